@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type CapabilityOptions, capabilityTag, withCapabilities } from "./capabilities.ts";
+import { type CapabilityOptions, capabilityTag, revisionOf, withCapabilities } from "./capabilities.ts";
 
 test.each<[string, CapabilityOptions, string, object?]>([
   ["default settings", {}, "dwqkht"],
@@ -19,5 +19,16 @@ test.each<[string, CapabilityOptions, string, object?]>([
   ["a zone that is not learnt yet", {}, "dwqkht", { zone: "auto" }],
 ])("a member with %s announces that", (_, options, letters, tags = {}) => {
   const { hk: _key, ...own } = tags as Record<string, string>;
-  expect(withCapabilities(own, options)).toEqual({ ...tags, [capabilityTag]: `1sca${letters}` });
+  expect(withCapabilities(own, options)).toEqual({ ...tags, [capabilityTag]: `2sca${letters}` });
+});
+
+test.each([
+  ["1sca", 1],
+  ["2scadwqkht", 2],
+  ["17sca", 17],
+  ["02sca", 0],
+  ["sca", 0],
+  ["2 sca", 0],
+])("the tag %s has revision %i", (value, revision) => {
+  expect(revisionOf({ [capabilityTag]: value })).toBe(revision);
 });

@@ -1,7 +1,7 @@
 /**
  * Capabilities: the extensions to Serf that a member supports. They are announced in one reserved tag, which Serf's agents
- * leave unchanged: a version number, then a letter for each capability. Only the letters matter; a later version may only add
- * letters.
+ * leave unchanged: the revision of the protocol, then a letter for each capability. A revision implies the abilities that cannot be
+ * switched off. Members of revision 1 accept any number and read only the letters, so every revision sends all of its letters.
  */
 import { encodeTags, type Tags } from "@hearsay/serf";
 import { identityTag } from "./identity/identity-tag.ts";
@@ -62,7 +62,8 @@ export const Capability = {
   extraBridge: "x",
 } as const;
 
-const version = 1;
+/** The revision of the protocol that this code speaks. docs/serf.md lists the abilities of each revision. */
+export const protocolRevision = 2;
 /** Letters of every capable member. The others are optional, because a program's own tags may leave no space for them. */
 const required = Capability.state + Capability.counters + Capability.aggregates;
 /** Added in this order, as long as the tags fit their size limit. */
@@ -133,7 +134,7 @@ export function withCapabilities(
 ): Tags {
   const own = publicKey === undefined ? {} : { [identityTag]: publicKey };
   const letters = publicKey === undefined ? required : required + Capability.signatures + Capability.proofs;
-  let all: Tags = { ...tags, ...own, [capabilityTag]: `${version}${letters}` };
+  let all: Tags = { ...tags, ...own, [capabilityTag]: `${protocolRevision}${letters}` };
   const left = [
     usesPhi ? Capability.needsNoHeartbeats : "",
     findsCrashes ? "" : Capability.crashes,
@@ -175,4 +176,9 @@ export function capabilitiesOf(tags: Tags): string {
   if (value !== latest.value && value.length <= maxLength)
     latest = { value, letters: /^[1-9][0-9]*([a-z]*)$/.exec(value)?.[1] ?? "" };
   return value.length <= maxLength ? latest.letters : "";
+}
+
+/** The revision of the protocol in a member's tags. 0 if the tag is missing or invalid. */
+export function revisionOf(tags: Tags): number {
+  return capabilitiesOf(tags) === "" ? 0 : Number.parseInt(tags[capabilityTag]!, 10);
 }

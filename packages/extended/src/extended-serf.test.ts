@@ -92,11 +92,11 @@ test("a member announces what it begins or ceases to do", () => {
     return lettersOf(machine);
   };
   const { now } = network;
-  expect(lettersOf(machine)).toBe("1scalbguedwqkhtzx");
-  expect(after(() => machine.setCanBridge(false, now))).toBe("1scalguedwqkhtz");
-  expect(after(() => machine.setCanBridge(true, now))).toBe("1scalbguedwqkhtzx");
-  expect(after(() => machine.usePhi(now))).toBe("1scalbguedwkhtzx");
-  expect(after(() => machine.setTags({}, now))).toBe("1scalbguedwkhtx");
+  expect(lettersOf(machine)).toBe("2scalbguedwqkhtzx");
+  expect(after(() => machine.setCanBridge(false, now))).toBe("2scalguedwqkhtz");
+  expect(after(() => machine.setCanBridge(true, now))).toBe("2scalbguedwqkhtzx");
+  expect(after(() => machine.usePhi(now))).toBe("2scalbguedwkhtzx");
+  expect(after(() => machine.setTags({}, now))).toBe("2scalbguedwkhtx");
   expect(machine.serf.local().tags.zone).toBeUndefined();
 });
 
@@ -205,7 +205,7 @@ test("requests of strangers get no answer, and drops of the extensions are count
 });
 
 test("a member that learns its zone goes on without one if its tags have no space for the name", () => {
-  const tagsWith = (zone: string, length: number) => ({ zone, x: "x".repeat(length), [capabilityTag]: "1sca" });
+  const tagsWith = (zone: string, length: number) => ({ zone, x: "x".repeat(length), [capabilityTag]: "2sca" });
   const length = Array.from({ length: 512 }, (_, i) => i).findLast((i) => fits(tagsWith("auto", i)))!;
   expect(fits(tagsWith("auto-n0", length))).toBe(false);
   const zonesAfter = (more: object) => {

@@ -313,7 +313,7 @@ describe("the capability tag", () => {
   it("is added to the program's tags, and cannot be overridden", () => {
     expect(withCapabilities({ role: "web", [capabilityTag]: "9zz" })).toEqual({
       role: "web",
-      [capabilityTag]: `1${all}`,
+      [capabilityTag]: `2${all}`,
     });
   });
 
@@ -321,26 +321,26 @@ describe("the capability tag", () => {
     const tags = { t: "x".repeat(512 - 1 - 1 - 2 - 3 - 8) };
     const used = (value: typeof tags) => withCapabilities(value)[capabilityTag];
     const long = Array.from({ length: 20 }, (_, i) => ({ t: tags.t + "x".repeat(i) })).filter(
-      (value) => used(value) === "1sca",
+      (value) => used(value) === "2sca",
     );
-    expect(used({ t: "x" })).toBe(`1${all}`);
-    expect(withCapabilities({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`1${all.replace("q", "")}`);
+    expect(used({ t: "x" })).toBe(`2${all}`);
+    expect(withCapabilities({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`2${all.replace("q", "")}`);
     expect(withCapabilities({ t: "x" }, { usesCuts: true })[capabilityTag]).toContain(Capability.cuts);
     expect(long.length).toBeGreaterThan(0);
   });
 
   it.each([
-    ["1sca", "sca"],
+    ["2sca", "sca"],
     ["2scaxyz", "scaxyz"],
     ["1", ""],
     ["", ""],
     ["sca", ""],
     ["0sca", ""],
-    ["-1sca", ""],
+    ["-2sca", ""],
     ["1SCA", ""],
-    ["1sca ", ""],
+    ["2sca ", ""],
     ["1s\nca", ""],
-    ["1sca\n", ""],
+    ["2sca\n", ""],
     ["1ſca", ""],
     [`1${"s".repeat(63)}`, "s".repeat(63)],
     [`1${"s".repeat(64)}`, ""],
@@ -351,7 +351,7 @@ describe("the capability tag", () => {
 
   it("is not read from the prototype of the tags object", () => {
     expect(capabilitiesOf({})).toBe("");
-    expect(capabilitiesOf(Object.create({ [capabilityTag]: "1sca" }))).toBe("");
+    expect(capabilitiesOf(Object.create({ [capabilityTag]: "2sca" }))).toBe("");
   });
 });
 

@@ -1,4 +1,11 @@
-export { Capability, capabilitiesOf, capabilityTag, withCapabilities } from "./capabilities.ts";
+export {
+  Capability,
+  capabilitiesOf,
+  capabilityTag,
+  protocolRevision,
+  revisionOf,
+  withCapabilities,
+} from "./capabilities.ts";
 export { SeenPeers } from "./capable-peers.ts";
 export { deviceMessageType } from "./envelope.ts";
 export { ExtendedSerf } from "./extended-serf.ts";

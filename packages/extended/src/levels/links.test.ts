@@ -23,7 +23,7 @@ class FakePool {
         status && {
           name,
           status,
-          tags: { ...(status === "serf" ? {} : { hs: "1scag" }), ...(region ? { region } : {}) },
+          tags: { ...(status === "serf" ? {} : { hs: "2scag" }), ...(region ? { region } : {}) },
         }
       );
     };
