@@ -19,9 +19,20 @@ export interface KeyPair {
 
 const ED25519 = { kty: "OKP", crv: "Ed25519" } as const;
 
+/** Node.js accepts JWK encodings here, but `@types/node` declares only PEM and DER. */
+const generateJwkPair = generateKeyPairSync as unknown as (
+  type: "ed25519",
+  options: Record<"publicKeyEncoding" | "privateKeyEncoding", { format: "jwk" }>,
+) => { privateKey: { x: string; d: string } };
+
+/**
+ * The generating call also exports the keys. A later `export()` can deadlock Node.js 20: it holds the key's lock while
+ * it allocates, and a garbage collection that frees the finished generation job waits for the same lock.
+ */
 export function newKeyPair(): KeyPair {
-  const { x, d } = generateKeyPairSync("ed25519").privateKey.export({ format: "jwk" });
-  return { publicKey: x!, privateKey: d! };
+  const jwk = { format: "jwk" } as const;
+  const { x, d } = generateJwkPair("ed25519", { publicKeyEncoding: jwk, privateKeyEncoding: jwk }).privateKey;
+  return { publicKey: x, privateKey: d };
 }
 
 /** Whether the two keys belong together. */
