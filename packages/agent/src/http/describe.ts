@@ -34,5 +34,11 @@ export function valuesByName<S extends v.GenericSchema>(
 /** A text with a description. */
 export const text = (description: string) => described(description, v.string());
 
-/** A number with a description. */
+/** A whole number. Generated clients read it into an integer type. */
+export const whole = v.pipe(v.number(), v.integer());
+
+/** A whole number with a description. */
+export const integer = (description: string) => described(description, whole);
+
+/** A number that can have a fraction, with a description. */
 export const number = (description: string) => described(description, v.number());

@@ -2,13 +2,13 @@
 import type { Explanation, Member, StateValue } from "@hearsay/node";
 import * as v from "valibot";
 import { evidenceText } from "../cli/evidence-text.ts";
-import { described, text, valuesByName } from "./describe.ts";
+import { described, text, valuesByName, whole } from "./describe.ts";
 import { HttpProblem } from "./problem.ts";
 
 export const memberSchema = v.object({
   name: v.string(),
   address: text("IP address."),
-  port: v.number(),
+  port: whole,
   tags: valuesByName(v.string()),
   status: described("Status as in Serf.", v.picklist(["alive", "leaving", "left", "failed", "none"])),
   state: described(
@@ -16,7 +16,7 @@ export const memberSchema = v.object({
     v.picklist(["alive", "suspect", "dead", "left"]),
   ),
   since: text("Start of the present status, as this agent saw it, in ISO 8601."),
-  incarnation: v.number(),
+  incarnation: whole,
   stopping: v.optional(described("The member has announced that its process stops.", v.literal(true))),
   damped: v.optional(described("Flap damping holds back the events of this member.", v.literal(true))),
   cause: v.optional(described("Of a failed member whose process has ended.", v.literal("connection refused"))),

@@ -53,7 +53,27 @@ export interface Operation {
 /** By media type. */
 type Content = Readonly<Record<string, { readonly schema: JsonSchema }>>;
 
-export function openApi(routes: readonly Route[]) {
+type Document = ReturnType<typeof exactOpenApi>;
+
+/** The document that the agent serves. */
+export function openApi(routes: readonly Route[]): Document {
+  return JSON.parse(JSON.stringify(exactOpenApi(routes)), (_, value: unknown) => forGenerators(value));
+}
+
+/**
+ * Rewrites a schema for generators of clients. Without a format, oapi-codegen reads a number into 32 bits. For an optional
+ * `const: true`, openapi-python-client writes code with a syntax error.
+ */
+function forGenerators(value: unknown): unknown {
+  const { const: constant, ...schema } = (value ?? {}) as JsonSchema;
+  if (typeof constant === "boolean") return { ...schema, type: "boolean" };
+  if (typeof constant === "string") return { ...schema, type: "string", enum: [constant] };
+  if (schema.type !== "integer" && schema.type !== "number") return value;
+  return { ...(value as JsonSchema), format: schema.type === "integer" ? "int64" : "double" };
+}
+
+/** The document with the schemas as the routes have them. The types of `hearsay/client` are made of it. */
+export function exactOpenApi(routes: readonly Route[]) {
   const paths: Record<string, Record<string, Operation>> = {};
   for (const route of routes) (paths[route.path] ??= {})[route.method.toLowerCase()] = operation(route);
   return {

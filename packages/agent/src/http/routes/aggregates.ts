@@ -1,7 +1,7 @@
 /** Routes for aggregates: statistics of one number of each member that takes part. */
 import * as v from "valibot";
 import type { AggregateView } from "../../agent/agent-aggregates.ts";
-import { described, number } from "../describe.ts";
+import { described, integer, number, whole } from "../describe.ts";
 import { HttpProblem } from "../problem.ts";
 import { emptyRoute, jsonRoute, type Route } from "../route.ts";
 
@@ -16,7 +16,7 @@ export const aggregateSchema = v.object({
       "The present estimate. Missing before the first result.",
       v.object({
         age: number("Time since the members took the values of this estimate: ms."),
-        epoch: v.number(),
+        epoch: whole,
         count: number("Number of members that had a value."),
         ...{ sum: v.number(), mean: v.number(), min: v.number(), max: v.number() },
         variance: number("Population variance of the values."),
@@ -72,7 +72,7 @@ export const AGGREGATE_ROUTES: readonly Route[] = [
     body: v.strictObject({
       value: v.number(),
       roundMs: v.optional(number("Time between two exchanges with other members. The same on all members.")),
-      epochRounds: v.optional(number("Rounds until all members start again with their present values.")),
+      epochRounds: v.optional(integer("Rounds until all members start again with their present values.")),
     }),
     run({ host: { aggregates }, params: { name = "" }, body: { value, roundMs, epochRounds } }) {
       aggregates.set(name, value, {

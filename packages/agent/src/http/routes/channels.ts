@@ -1,7 +1,7 @@
 /** Routes for channels: publishing a message, and the stream of messages. */
 import type { SavedPosition } from "@hearsay/node";
 import * as v from "valibot";
-import { described, number, text } from "../describe.ts";
+import { described, integer, text } from "../describe.ts";
 import { stateValue, valueEntries, valueJson } from "../json.ts";
 import { afterParameter, missedSchema } from "../parameters.ts";
 import { HttpProblem } from "../problem.ts";
@@ -44,7 +44,7 @@ export const CHANNEL_ROUTES: readonly Route[] = [
     events: {
       message: v.object({
         from: text("The member that has published the message."),
-        seq: number("Number of the message among those of this process of the sender, from 1."),
+        seq: integer("Number of the message among those of this process of the sender, from 1."),
         ...valueEntries,
         restarted: v.optional(described("The first message of a new process of the sender.", v.literal(true))),
       }),

@@ -1,6 +1,6 @@
 /** Routes for events: the stream of all events, and sending a user event. */
 import * as v from "valibot";
-import { described, number, text } from "../describe.ts";
+import { described, integer, text } from "../describe.ts";
 import { type EventFeed, MEMBER_EVENTS } from "../event-feed.ts";
 import { memberSchema, payloadBytes, payloadEntries } from "../json.ts";
 import { afterParameter, missedSchema } from "../parameters.ts";
@@ -25,7 +25,7 @@ const EVENTS = {
     time,
     name: v.string(),
     ...payloadEntries,
-    lTime: number("Lamport time of the event."),
+    lTime: integer("Lamport time of the event."),
     zone: v.optional(text("Zone of the sender. Only in events that were also sent to other zones.")),
   }),
   "remote-failed": described(

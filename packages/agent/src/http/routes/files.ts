@@ -2,21 +2,21 @@
 import type { PoolFile } from "@hearsay/node";
 import * as v from "valibot";
 import { latest } from "../../files/agent-fetches.ts";
-import { described, number, text } from "../describe.ts";
+import { described, integer, text } from "../describe.ts";
 import { HttpProblem } from "../problem.ts";
 import { contentRoute, jsonRoute, type Route } from "../route.ts";
 
 const fileSchema = v.object({
   name: text("Name in the pool."),
   version: v.string(),
-  size: number("Bytes."),
+  size: integer("Bytes."),
   root: text("SHA-256 Merkle root of the content, in hex."),
   publishedAt: text("Time in ISO 8601."),
   publisher: text("The member that has published the file."),
   publicKey: text("The publisher's public key."),
   state: described("How much of the file this agent has.", v.picklist(["none", "fetching", "paused", "complete"])),
-  bytes: number("Bytes that this agent has."),
-  peers: number("Number of other members that are known to have or to fetch the file."),
+  bytes: integer("Bytes that this agent has."),
+  peers: integer("Number of other members that are known to have or to fetch the file."),
   pinned: described("Whether the file is kept until it is removed.", v.boolean()),
 });
 

@@ -6,16 +6,16 @@ import { createHash } from "node:crypto";
 import type { HearsayNode, KeyResult } from "@hearsay/node";
 import { checkKey } from "@hearsay/node/encryption-key";
 import * as v from "valibot";
-import { described, number, text } from "../describe.ts";
+import { described, integer, text } from "../describe.ts";
 import { HttpProblem } from "../problem.ts";
 import { jsonRoute, type Route } from "../route.ts";
 
 const counts = {
   ok: described("Whether every member that was alive has carried out the operation.", v.boolean()),
   error: text("Empty if `ok`."),
-  nodes: number("Number of members that were alive, the agent included."),
-  responses: number("Number of members that answered."),
-  errors: number("Number of answers that report a failure."),
+  nodes: integer("Number of members that were alive, the agent included."),
+  responses: integer("Number of members that answered."),
+  errors: integer("Number of answers that report a failure."),
   messages: described("Reasons of failures, and remarks, by member.", v.record(v.string(), v.string())),
   silent: described("Members that have not answered.", v.array(v.string())),
 };
@@ -75,8 +75,8 @@ export const KEY_ROUTES: readonly Route[] = [
       keys: v.array(
         v.object({
           fingerprint,
-          members: number("Number of members that have the key."),
-          primary: number("Number of members that encrypt with it."),
+          members: integer("Number of members that have the key."),
+          primary: integer("Number of members that encrypt with it."),
         }),
       ),
       ...resultEntries,

@@ -1,7 +1,7 @@
 /** Routes that change the agent's membership: join, leave, force-leave and tags. */
 import * as v from "valibot";
 import { joinErrorText, oneLine } from "../../rpc/join-error.ts";
-import { described, number, valuesByName } from "../describe.ts";
+import { described, integer, valuesByName } from "../describe.ts";
 import { memberJson, memberSchema } from "../json.ts";
 import { switchParameter } from "../parameters.ts";
 import { HttpProblem } from "../problem.ts";
@@ -24,7 +24,7 @@ export const POOL_ROUTES: readonly Route[] = [
       ),
     }),
     answer: v.object({
-      contacted: number("Number of addresses that answered."),
+      contacted: integer("Number of addresses that answered."),
       failures: v.array(v.object({ address: v.string(), error: v.string() })),
     }),
     async run({ host, body: { addresses, replay } }) {

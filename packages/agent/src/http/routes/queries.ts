@@ -1,7 +1,7 @@
 /** Routes for queries: asking members, answering a query of another member, and the test of reachability. */
 import * as v from "valibot";
 import { isReservedQuery } from "../../rpc/event-commands.ts";
-import { described, number, text, valuesByName } from "../describe.ts";
+import { described, integer, text, valuesByName, whole } from "../describe.ts";
 import { payloadBytes, payloadEntries, payloadJson } from "../json.ts";
 import { HttpProblem } from "../problem.ts";
 import { emptyRoute, jsonRoute, type Route, streamRoute } from "../route.ts";
@@ -40,7 +40,7 @@ export const QUERY_ROUTES: readonly Route[] = [
       started: v.object({ deadline: v.string() }),
       ack: v.object({ from: text("The member that has received the query.") }),
       answer: v.object({ from: v.string(), ...payloadEntries }),
-      done: v.object({ acks: v.number(), answers: v.number() }),
+      done: v.object({ acks: whole, answers: whole }),
     },
     async stream({ host: { node }, body, signal }, stream) {
       const { name, members, tags, timeoutMs, relayFactor, scope, payload, payloadBase64 } = body;
@@ -85,7 +85,7 @@ export const QUERY_ROUTES: readonly Route[] = [
     summary: "Pings all members by gossip, and compares those that answer with those listed as alive.",
     asksMembers: true,
     answer: v.object({
-      answered: number("Number of members that have answered."),
+      answered: integer("Number of members that have answered."),
       silent: described("Names of members that are listed as alive and have not answered.", v.array(v.string())),
       unexpected: described("Names of members that have answered and are not listed as alive.", v.array(v.string())),
     }),

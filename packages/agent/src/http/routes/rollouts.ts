@@ -1,7 +1,7 @@
 /** Routes for staged roll-outs. */
 import type { RolloutStatus } from "@hearsay/node";
 import * as v from "valibot";
-import { described, number, text } from "../describe.ts";
+import { described, integer, number, text, whole } from "../describe.ts";
 import { HttpProblem } from "../problem.ts";
 import { emptyRoute, jsonRoute, type Route } from "../route.ts";
 
@@ -21,19 +21,19 @@ const rolloutSchema = v.object({
   reason: v.optional(text("Why it was stopped or taken back.")),
   time: text("Time of the start, in ISO 8601."),
   stages: described("Share of the members in each stage.", v.array(v.number())),
-  stage: number("Number of the present stage, from 1. 0: the first one has not begun."),
+  stage: integer("Number of the present stage, from 1. 0: the first one has not begun."),
   healthy: number("Share of a stage's members that must be healthy on the new version."),
-  forMs: number("How long they must be healthy."),
-  atLeast: number("Fewest members of a stage."),
+  forMs: integer("How long they must be healthy."),
+  atLeast: integer("Fewest members of a stage."),
   aggregate: v.optional(limitSchema),
-  applyTimeoutMs: v.optional(number("How long a member may apply the version.")),
+  applyTimeoutMs: v.optional(integer("How long a member may apply the version.")),
   members: described(
     "Members of the present stage.",
-    v.object({ healthy: v.number(), unhealthy: v.number(), pending: v.number(), failed: v.number() }),
+    v.object({ healthy: whole, unhealthy: whole, pending: whole, failed: whole }),
   ),
   versions: described(
     "Versions of all members that take part.",
-    v.array(v.object({ version: v.string(), members: v.number(), healthy: v.number() })),
+    v.array(v.object({ version: v.string(), members: whole, healthy: whole })),
   ),
   problems: described(
     "Unhealthy members; at most 100.",
@@ -43,8 +43,8 @@ const rolloutSchema = v.object({
     described(
       "Devices that take part: those of the present stage, and the versions of all.",
       v.object({
-        ...{ healthy: v.number(), unhealthy: v.number(), pending: v.number(), failed: v.number(), away: v.number() },
-        versions: v.array(v.object({ version: v.string(), devices: v.number(), healthy: v.number() })),
+        ...{ healthy: whole, unhealthy: whole, pending: whole, failed: whole, away: whole },
+        versions: v.array(v.object({ version: v.string(), devices: whole, healthy: whole })),
         problems: v.array(v.object({ device: v.string(), problem: v.string() })),
         isLearning: v.boolean(),
       }),
@@ -95,11 +95,11 @@ export const ROLLOUT_ROUTES: readonly Route[] = [
       version: v.string(),
       stages: v.optional(described("Share of the members in each stage, in rising order.", v.array(v.number()))),
       healthy: v.optional(number("Share of a stage's members that must be healthy on the new version.")),
-      forMs: v.optional(number("How long they must be healthy before the next stage begins.")),
-      atLeast: v.optional(number("Fewest members of a stage.")),
+      forMs: v.optional(integer("How long they must be healthy before the next stage begins.")),
+      atLeast: v.optional(integer("Fewest members of a stage.")),
       aggregate: v.optional(limitSchema),
       applyTimeoutMs: v.optional(
-        number("How long a member may apply the version, before it counts as unhealthy and its command is ended."),
+        integer("How long a member may apply the version, before it counts as unhealthy and its command is ended."),
       ),
     }),
     async run({ host: { node }, params: { name = "" }, body: { version, ...options }, signal }) {

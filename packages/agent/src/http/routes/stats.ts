@@ -1,10 +1,10 @@
 /** The route of the agent's counters. The dashboard draws them as charts. */
 import type { HearsayNode } from "@hearsay/node";
 import * as v from "valibot";
-import { described, number } from "../describe.ts";
+import { described, integer, whole } from "../describe.ts";
 import { jsonRoute, type Route } from "../route.ts";
 
-const both = v.object({ sent: v.number(), received: v.number() });
+const both = v.object({ sent: whole, received: whole });
 
 export const STATS_ROUTES: readonly Route[] = [
   jsonRoute({
@@ -12,20 +12,20 @@ export const STATS_ROUTES: readonly Route[] = [
     path: "/v1/stats",
     summary: "Counters of the agent since its start, and the lengths of its queues.",
     answer: v.object({
-      healthScore: number("Lifeguard's local health score: 0 is healthy."),
+      healthScore: integer("Lifeguard's local health score: 0 is healthy."),
       queues: described(
         "Broadcasts that wait to be sent.",
-        v.object({ member: v.number(), intent: v.number(), event: v.number(), query: v.number() }),
+        v.object({ member: whole, intent: whole, event: whole, query: whole }),
       ),
       packets: both,
       bytes: described("Bytes of the packets.", both),
       streams: both,
       probes: described(
         "Round-trip times of answered pings, as a histogram. The last bucket has no upper limit.",
-        v.object({ limitsMs: v.array(v.number()), counts: v.array(v.number()) }),
+        v.object({ limitsMs: v.array(v.number()), counts: v.array(whole) }),
       ),
       encrypted: v.boolean(),
-      drops: described("Number of dropped messages by reason.", v.record(v.string(), v.number())),
+      drops: described("Number of dropped messages by reason.", v.record(v.string(), whole)),
     }),
     run({ host: { node } }) {
       const stats = node.stats();

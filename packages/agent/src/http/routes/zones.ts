@@ -1,6 +1,6 @@
 /** The route of the zones that bridges connect with the agent's. */
 import * as v from "valibot";
-import { described, number, text } from "../describe.ts";
+import { described, integer, text, whole } from "../describe.ts";
 import { jsonRoute, type Route } from "../route.ts";
 
 const member = { zone: v.string(), name: v.string() };
@@ -14,15 +14,15 @@ export const ZONE_ROUTES: readonly Route[] = [
       zone: text("The zone of this agent."),
       region: v.optional(text("Its region. Missing if it has none.")),
       isBridge: described("Whether this agent is a bridge now.", v.boolean()),
-      zoneCount: number("Number of zones that can be reached."),
-      memberCount: number("Number of living members of these zones."),
+      zoneCount: integer("Number of zones that can be reached."),
+      memberCount: integer("Number of living members of these zones."),
       zones: described(
         "These zones; at most 32.",
-        v.array(v.object({ name: v.string(), members: v.number(), region: v.optional(v.string()) })),
+        v.array(v.object({ name: v.string(), members: whole, region: v.optional(v.string()) })),
       ),
       regions: described(
         "The regions, with the numbers of their zones and members; at most 16.",
-        v.array(v.object({ name: v.string(), zones: v.number(), members: v.number() })),
+        v.array(v.object({ name: v.string(), zones: whole, members: whole })),
       ),
       lost: described("Zones that cannot be reached: all their bridges have failed.", v.array(v.string())),
       failures: described(
@@ -31,7 +31,7 @@ export const ZONE_ROUTES: readonly Route[] = [
       ),
       bridges: described(
         "The bridges of all zones. Empty if this agent is none.",
-        v.array(v.object({ ...member, address: v.string(), port: v.number(), isAlive: v.boolean() })),
+        v.array(v.object({ ...member, address: v.string(), port: whole, isAlive: v.boolean() })),
       ),
     }),
     async run({ host: { node }, signal }) {
