@@ -20,4 +20,4 @@ EXPOSE 7946/tcp 7946/udp
 STOPSIGNAL SIGINT
 HEALTHCHECK CMD hearsay health -live || exit 1
 
-ENTRYPOINT ["tini", "--", "hearsay", "agent", "-config-dir=/etc/hearsay", "-snapshot=/var/lib/hearsay/pool.snapshot", "-state-file=/var/lib/hearsay/state", "-rejoin"]
+ENTRYPOINT ["tini", "--", "hearsay", "agent", "-config-dir=/etc/hearsay", "-snapshot=/var/lib/hearsay/pool.snapshot", "-state-file=/var/lib/hearsay/state", "-files-dir=/var/lib/hearsay/files", "-rejoin"]

@@ -34,6 +34,8 @@ spec:
         runAsNonRoot: true
         runAsUser: 1000
         fsGroup: 1000
+        # Otherwise each new pod would make the publisher's key readable for the group.
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
@@ -74,10 +76,15 @@ spec:
       volumes:
         - name: settings
           secret: { secretName: hearsay }
-        - name: data
-          emptyDir: {}
         - name: tmp
           emptyDir: {}
+  # The state, the files (by default up to 10 GiB) and the publisher's key survive the pod.
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 12Gi }
 ---
 # Nodes of the cluster are drained one at a time, so that no more than one agent is away.
 apiVersion: policy/v1
