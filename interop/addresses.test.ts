@@ -1,7 +1,8 @@
 /** Agents bound to 0.0.0.0, the default, on machines that get their address late or change it. */
+import { execFileSync } from "node:child_process";
 import { describe, expect, it } from "vitest";
 import { type Agent, all, canNetns, hasSerf, mendedMs, Pool, serfMembers, untilAllSee, waitFor } from "./harness.ts";
-import { Network } from "./network.ts";
+import { ipv6Of, Network } from "./network.ts";
 
 const bind = "0.0.0.0:7946";
 
@@ -33,6 +34,23 @@ describe.skipIf(!hasSerf || !canNetns).concurrent("the machine's address", () =>
     const seen = peer.events().filter(({ member }) => member === moved.name);
     expect(seen.map(({ type }) => type)).toEqual(["member-join", "member-update"]);
     expect(moved.output).toMatch(/WARN.*changed from 10\.77\.0\.4:7946 to 10\.77\.0\.33:7946/);
+  });
+
+  it("is IPv6, beside link-local IPv4 with a default route: the agent advertises it", async () => {
+    await using network = new Network(1);
+    await using pool = new Pool("egress");
+    const host = network.hosts[0]!;
+    network.readdress(host);
+    const ip = (line: string) => execFileSync("ip", ["-n", host.namespace, ...line.split(" ")]);
+    ip("link add egress type veth peer name outside");
+    for (const name of ["egress", "outside"]) ip(`link set ${name} up`);
+    ip("addr add 169.254.7.2/24 dev egress");
+    // Only the default route of IPv6 tells this address from the right one.
+    ip("addr add fd00:d0c::1/64 dev egress nodad");
+    ip("route add default via 169.254.7.1");
+    network.addIPv6();
+    const agent = await pool.hearsay({ host, address: "127.0.0.1", bind: "[::]:7946" });
+    expect((await serfMembers(agent))[0]!.addr).toBe(`[${ipv6Of(host)}]:7946`);
   });
 
   it("comes after the agent: the loopback address is never advertised", async () => {

@@ -79,6 +79,15 @@ export class Network implements AsyncDisposable {
     if (addresses.length > 0) in_(of, "route", "replace", "default", "via", this.hub.address);
   }
 
+  /** Gives the hub and every host the address that `ipv6Of` returns, in addition to the present ones. */
+  addIPv6(): void {
+    in_(this.hub, "addr", "add", `${ipv6Of(this.hub)}/64`, "dev", "bridge", "nodad");
+    for (const each of this.hosts) {
+      in_(each, "addr", "add", `${ipv6Of(each)}/64`, "dev", "eth0", "nodad");
+      in_(each, "-6", "route", "add", "default", "via", ipv6Of(this.hub));
+    }
+  }
+
   /** Restores all links that were cut or lose packets. */
   heal(): void {
     for (const each of this.hosts) nft(each, "flush chain inet cut input");
@@ -103,6 +112,11 @@ export class Network implements AsyncDisposable {
     nft(added, "add chain inet cut input { type filter hook input priority 0; }");
     this.hosts.push(added);
   }
+}
+
+/** The IPv6 address of a host after `addIPv6`. */
+export function ipv6Of({ address }: Host): string {
+  return address.replace("10.77.0.", "fd77::");
 }
 
 let created = 0;

@@ -164,3 +164,36 @@ test("an address given by the user is never changed; the log describes its probl
   expect(local.warnings).toEqual([]);
   expect([...advertised.moves, ...bound.moves, ...local.moves]).toEqual([]);
 });
+
+test("a link-local address is replaced as soon as the host has a better one", async () => {
+  const [alone, member, joining, joined] = Array.from({ length: 4 }, () => {
+    const machine = new Machine("0.0.0.0", "169.254.0.5");
+    machine.addresses = ["169.254.0.5"];
+    return machine;
+  }) as [Machine, Machine, Machine, Machine];
+  await alone.after(5000);
+  expect(alone.moves).toEqual([]);
+  member.peers = ["10.0.0.1"];
+  for (const machine of [alone, member, joining, joined]) {
+    machine.addresses.unshift("10.0.0.5");
+    machine.routes = { "10.0.0.1": "10.0.0.5" };
+  }
+  await alone.after(5000);
+  await member.after(5000);
+  await joining.watch.beforeJoin({ address: "10.0.0.1", port: 7946 });
+  joined.watch.onReached("10.0.0.5");
+  for (const { moves } of [alone, member, joining, joined]) expect(moves).toEqual(["10.0.0.5"]);
+});
+
+test.each([
+  ["0.0.0.0", "fd00::5", "advertises the IPv6 address [fd00::5]:7946, but listens only on IPv4 (0.0.0.0)"],
+  ["10.0.0.5", "fd00::5", "listens only on IPv4 (10.0.0.5)"],
+  ["fd00::5", "10.0.0.5", "advertises the IPv4 address 10.0.0.5:7946, but listens only on IPv6 (fd00::5)"],
+  ["::", "10.0.0.5", undefined],
+  ["::", "fd00::5", undefined],
+  ["::ffff:10.0.0.5", "10.0.0.5", undefined],
+  ["0.0.0.0", "203.0.113.9", undefined],
+])("bound to %s and advertising %s, the warning is: %s", (bound, advertised, warning) => {
+  const { lines } = new Machine(bound, advertised, true);
+  expect(lines.map(({ message }) => message)).toEqual(warning ? [expect.stringContaining(warning)] : []);
+});

@@ -4,12 +4,13 @@
  *
  * The address is checked every few seconds, before each join, and when other members suspect this node. It is replaced if the
  * host no longer has it, or if the system sends from another address to the members that suspect this node. An address that
- * still works is kept, and an address given by the user is never changed.
+ * still works is kept, unless it is link-local. An address given by the user is never changed.
  */
 
 import { type Endpoint, formatEndpoint, type Swim } from "@hearsay/core";
-import { findAddress, hasAddress, isLoopback, isWildcard, sourceAddress } from "./advertise.ts";
+import { findAddress, hasAddress, isLinkLocal, isLoopback, isWildcard, sourceAddress } from "./advertise.ts";
 import type { ConditionLog } from "./condition-log.ts";
+import { plainAddress } from "./sockets.ts";
 
 /**
  * Time between two checks in a node that is active: ms. Short enough to find a new address before the other members declare the
@@ -70,6 +71,7 @@ export class AddressWatch {
     const canChange = this.#changes || !(isLoopback(options.bound) || isWildcard(options.bound));
     this.#lookAt = canChange ? options.now() + LOOK_MS : Number.POSITIVE_INFINITY;
     if (canChange) this.#timer = setInterval(() => this.tick(), IDLE_LOOK_MS).unref();
+    if (options.fixed) this.#warnFamily();
   }
 
   close(): void {
@@ -99,12 +101,12 @@ export class AddressWatch {
       return;
     }
     await this.#reviewing;
-    if (!this.#isHere()) this.#move(await this.#network.source(to.address));
+    if (!this.#isHere() || this.#isProvisional()) this.#move(await this.#network.source(to.address));
   }
 
   /** Called when a peer has connected to this node at `address`. */
   onReached(address: string): void {
-    if (this.#changes && isLoopback(this.#options.swim.endpoint.address)) this.#move(address);
+    if (this.#changes && this.#isProvisional()) this.#move(address);
   }
 
   /** Called when this node has refuted a suspicion. */
@@ -128,20 +130,21 @@ export class AddressWatch {
       );
       return;
     }
-    if (isHere && this.#suspicions.length < SUSPICIONS) return;
+    const isGood = isHere && !this.#isProvisional();
+    if (isGood && this.#suspicions.length < SUSPICIONS) return;
     this.#suspicions = [];
-    this.#reviewing ??= this.#review(isHere).finally(() => {
+    this.#reviewing ??= this.#review(isGood).finally(() => {
       this.#reviewing = undefined;
     });
     await this.#reviewing;
   }
 
-  async #review(isHere: boolean): Promise<void> {
+  async #review(isGood: boolean): Promise<void> {
     const peers = this.#peers();
     if (peers.length > 0) {
       const sources = await Promise.all(peers.map(({ address }) => this.#network.source(address)));
       this.#move(majority(sources));
-    } else if (!isHere) this.#move(await this.#network.find(this.#options.bound));
+    } else if (!isGood) this.#move(await this.#network.find(this.#options.bound));
   }
 
   /** A few other members at addresses that are not loopback: living ones if there are any. */
@@ -166,6 +169,11 @@ export class AddressWatch {
     return !isLoopback(address) && this.#network.has(address);
   }
 
+  /** Whether the node advertises its address only because the host had no better one. */
+  #isProvisional(): boolean {
+    return !isUsable(this.#options.swim.endpoint.address);
+  }
+
   #move(address: string | undefined): void {
     const { swim, move, conditions } = this.#options;
     const old = swim.endpoint;
@@ -179,6 +187,20 @@ export class AddressWatch {
       to,
       { member: swim.name, from, to },
       `the advertised address of ${swim.name} changed from ${from} to ${to}; if others cannot reach it there, set -advertise (advertise)`,
+    );
+  }
+
+  /** A warning and no error, because a translator (NAT64) can forward one family to the other. */
+  #warnFamily(): void {
+    const { swim, bound, conditions } = this.#options;
+    const [listens, advertises] = [familyOf(bound), familyOf(swim.endpoint.address)];
+    if (bound === "::" || listens === advertises) return;
+    const own = formatEndpoint(swim.endpoint);
+    conditions.warn(
+      "address-family",
+      own,
+      { member: swim.name, address: own },
+      `${swim.name} advertises the ${advertises} address ${own}, but listens only on ${listens} (${bound}): others cannot reach it; set -bind (bind) to [::] for both`,
     );
   }
 
@@ -200,7 +222,11 @@ export class AddressWatch {
  * Whether members on other hosts can dial the address: it is neither a loopback nor a link-local address, which needs a zone.
  */
 function isUsable(address: string): boolean {
-  return !isLoopback(address) && !/^(169\.254\.|fe[89ab])/i.test(address);
+  return !isLoopback(address) && !isLinkLocal(address);
+}
+
+function familyOf(address: string): string {
+  return plainAddress(address).includes(":") ? "IPv6" : "IPv4";
 }
 
 /** The value that more than half of the list have. */

@@ -7,6 +7,7 @@ const lan: InterfaceAddress = { interfaceName: "eth0", address: "10.1.2.3", fami
 const wide: InterfaceAddress = { interfaceName: "eth1", address: "203.0.113.9", family: 4, internal: false };
 const link: InterfaceAddress = { interfaceName: "eth0", address: "fe80::1", family: 6, internal: false };
 const six: InterfaceAddress = { interfaceName: "eth0", address: "2001:db8::1", family: 6, internal: false };
+const egress: InterfaceAddress = { interfaceName: "v4if0", address: "169.254.3.7", family: 4, internal: false };
 
 test.each([
   ["10.9.9.9", [lan], "none", "10.9.9.9"],
@@ -18,6 +19,12 @@ test.each([
   ["0.0.0.0", [lo, link, six], "none", "127.0.0.1"],
   ["::", [lo, link, six], "none", "2001:db8::1"],
   ["::", [lo, six, lan], "none", "10.1.2.3"],
+  ["::", [lo, egress, link, six], "v4if0", "2001:db8::1"],
+  ["::", [lo, { ...link, address: "FEB0::1" }, six], "none", "2001:db8::1"],
+  ["0.0.0.0", [lo, egress, wide], "v4if0", "203.0.113.9"],
+  ["0.0.0.0", [lo, egress, six], "none", "169.254.3.7"],
+  ["::", [lo, link, egress], "none", "169.254.3.7"],
+  ["::", [lo, link], "none", "127.0.0.1"],
   ["0.0.0.0", [], "none", "127.0.0.1"],
 ] as const)("bound to %s with %j, default route by %s: %s", (bound, addresses, route, expected) => {
   expect(advertisedAddress(bound, addresses, route)).toBe(expected);

@@ -17,8 +17,8 @@ const REMOTE_ADDRESSES = { 4: "192.0.2.1", 6: "2001:db8::1" } as const;
 
 /**
  * The address to advertise for the bound IP address. For a wildcard, the first that exists of: a private IPv4 address, another
- * IPv4 address, for `::` a global IPv6 address, the loopback address. The interface of the default route comes first, so that
- * the address of a container bridge is not chosen.
+ * IPv4 address, for `::` a global IPv6 address, a link-local IPv4 address, the loopback address. The interface of the default
+ * route comes first, so that the address of a container bridge is not chosen.
  */
 export function advertisedAddress(
   bound: string,
@@ -32,21 +32,19 @@ export function advertisedAddress(
     ...outside.filter(({ interfaceName }) => interfaceName !== defaultInterface),
   ];
   const v4 = ordered.filter(({ family }) => family === 4);
-  const found = v4.find(({ address }) => isPrivate(address)) ?? v4[0];
-  if (found) return found.address;
-  if (bound === "::") {
-    const v6 = ordered.find(({ family, address }) => family === 6 && !address.toLowerCase().startsWith("fe80:"));
-    if (v6) return v6.address;
-  }
-  return "127.0.0.1";
+  const found =
+    v4.find(({ address }) => isPrivate(address)) ??
+    [...v4, ...(bound === "::" ? ordered : [])].find(({ address }) => !isLinkLocal(address)) ??
+    v4[0];
+  return found?.address ?? "127.0.0.1";
 }
 
 /** As `advertisedAddress`, with the host's present interfaces. */
 export async function findAddress(bound: string): Promise<string> {
   if (!isWildcard(bound)) return bound;
-  const local =
-    (await sourceAddress(REMOTE_ADDRESSES[4])) ??
-    (bound === "::" ? await sourceAddress(REMOTE_ADDRESSES[6]) : undefined);
+  let local = await sourceAddress(REMOTE_ADDRESSES[4]);
+  // A pod of an IPv6 cluster can have a link-local IPv4 address with a default route, for traffic to the outside.
+  if (bound === "::" && (local === undefined || isLinkLocal(local))) local = await sourceAddress(REMOTE_ADDRESSES[6]);
   const addresses = interfaceAddresses();
   return advertisedAddress(bound, addresses, addresses.find(({ address }) => address === local)?.interfaceName);
 }
@@ -75,6 +73,11 @@ export function isWildcard(address: string): boolean {
 
 export function isLoopback(address: string): boolean {
   return address.startsWith("127.") || address === "::1";
+}
+
+/** Whether the address is in 169.254/16 (RFC 3927) or fe80::/10 (RFC 4291 section 2.5.6), which no router forwards. */
+export function isLinkLocal(address: string): boolean {
+  return /^(169\.254\.|fe[89ab][0-9a-f]:)/i.test(address);
 }
 
 /** Whether the address is in 10/8, 172.16/12, 192.168/16 (RFC 1918) or 100.64/10 (RFC 6598), which clusters also use. */

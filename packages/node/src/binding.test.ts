@@ -11,6 +11,7 @@ const names: Readonly<Record<string, readonly string[]>> = {
   "node-a": ["::1", loopback],
   "public-a": ["2001:db8::5", "10.0.0.5"],
   "public-b": ["2001:db8::5"],
+  "linked-a": ["169.254.0.5", "fe80::5", "2001:db8::5"],
   "empty-a": [],
 };
 const resolver = {
@@ -41,6 +42,11 @@ test("IPv4 is preferred if a name has addresses of both kinds", async () => {
   expect(await bound({ bind: `${loopback}:0`, advertise: "public-b:80" })).toEqual({
     ...{ address: "2001:db8::5", port: 80, bytes: 16, on: loopback },
   });
+});
+
+test("of the addresses of a name, the node advertises one that is not link-local, in the family on which it listens", async () => {
+  expect(await bound({ bind: `${loopback}:0`, advertise: "linked-a" })).toMatchObject({ address: "2001:db8::5" });
+  expect(await bound({ bind: "[::1]:0", advertise: "public-a" })).toMatchObject({ address: "2001:db8::5" });
 });
 
 test("a name without an address is refused, with the option that has it", async () => {

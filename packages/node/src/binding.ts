@@ -1,12 +1,12 @@
 /** Binds the sockets of a node and determines the address that it advertises. */
 
 import { addressBytes, mappedBytes } from "@hearsay/core";
-import { findAddress, isWildcard } from "./advertise.ts";
+import { findAddress, isLinkLocal, isWildcard } from "./advertise.ts";
 import { Driver, type DriverOptions, type MachineDriver } from "./driver.ts";
 import { optionError, throwIfAborted } from "./errors.ts";
 import type { PoolSettings } from "./options.ts";
 import { type ResolveContext, type Resolver, resolveTarget } from "./resolve.ts";
-import { clientSockets, closeSockets, keepProcess, openSockets, type Sockets } from "./sockets.ts";
+import { clientSockets, closeSockets, keepProcess, listenAddress, openSockets, type Sockets } from "./sockets.ts";
 
 /** The addresses of a node, and its connection to the network. */
 export interface Binding {
@@ -35,21 +35,23 @@ export async function openBinding(
   signal?: AbortSignal,
   isClient = false,
 ): Promise<Binding> {
-  const lookUp = async (option: string, host: string): Promise<string> => {
+  const lookUp = async (option: string, host: string, prefersIPv6 = false): Promise<string> => {
     if (addressBytes(host)) return host;
     const context: ResolveContext = { resolver, defaultPort: 1, reach: "both", signal };
     try {
-      const found = await resolveTarget(host, context);
+      const found = (await resolveTarget(host, context)).map(({ address }) => address);
+      const routable = found.filter((address) => !isLinkLocal(address));
       // IPv4 is preferred: `localhost` often resolves to ::1 first, and the node would then have no IPv4 peers.
-      return (found.find(({ address }) => !address.includes(":")) ?? found[0]!).address;
+      return routable.find((address) => address.includes(":") === prefersIPv6) ?? routable[0] ?? found[0]!;
     } catch (error) {
       throwIfAborted(signal, "starting");
       throw optionError(option, host, "cannot be looked up; want an IP address, or a name that DNS knows", error);
     }
   };
-  const bindAddress = await lookUp("bind", settings.bindHost);
+  const bindAddress = await listenAddress(await lookUp("bind", settings.bindHost));
+  const isIPv6Only = bindAddress.includes(":") && bindAddress !== "::";
   const advertised =
-    settings.advertiseHost === undefined ? undefined : await lookUp("advertise", settings.advertiseHost);
+    settings.advertiseHost === undefined ? undefined : await lookUp("advertise", settings.advertiseHost, isIPv6Only);
   const sockets = isClient ? clientSockets() : await openSockets(bindAddress, settings.bindPort, signal);
   const address = advertised ?? (isClient ? bindAddress : await findAddress(bindAddress));
   const addr = addressBytes(address)!;

@@ -53,6 +53,21 @@ export async function openSockets(address: string, port: number, signal?: AbortS
   }
 }
 
+/**
+ * The address to bind for `address`. The wildcard `::` stands for both families, so it is `0.0.0.0` on a system without IPv6
+ * sockets, such as Linux with `ipv6.disable=1`.
+ */
+export async function listenAddress(address: string): Promise<string> {
+  if (address !== "::") return address;
+  try {
+    const udp = await bindUdp(address, 0, 6);
+    await new Promise<void>((resolve) => udp.close(() => resolve()));
+  } catch (error) {
+    if (systemCode((error as Error).cause) === "EAFNOSUPPORT") return "0.0.0.0";
+  }
+  return address;
+}
+
 /** Sockets of a process that only dials others. Neither is bound. */
 export function clientSockets(): Sockets {
   const tcp = createServer();

@@ -2,6 +2,7 @@
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { isIPv6 } from "node:net";
+import { listenAddress } from "@hearsay/node/sockets";
 import { ConfigError } from "../agent/config.ts";
 import { isLoopback } from "../agent/rpc-exposure.ts";
 
@@ -27,7 +28,7 @@ export async function httpEndpoint(
     const problem = `other machines can reach ${address}: set a token with -http-token, or listen at 127.0.0.1`;
     throw new ConfigError(`-http-addr: ${problem}`);
   }
-  return { ...at, host: ips[0]!.address };
+  return { ...at, host: await listenAddress(ips[0]!.address) };
 }
 
 /** Accepts `host`, `host:port`, `v6`, `[v6]` and `[v6]:port`. */
