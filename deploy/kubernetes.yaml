@@ -29,6 +29,8 @@ spec:
     metadata:
       labels: { app: hearsay }
     spec:
+      # The image's stop signal makes the agent leave the pool, which takes up to 16 s.
+      terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
@@ -42,10 +44,12 @@ spec:
           image: hearsay
           imagePullPolicy: IfNotPresent
           args:
+            # [::] is IPv4 and IPv6, whichever the pod has.
+            - -bind=[::]:7946
             - -advertise=$(POD_IP)
             - -retry-join=hearsay
             - -retry-interval=5s
-            - -http-addr=0.0.0.0:7374
+            - -http-addr=[::]:7374
           env:
             - name: POD_IP
               valueFrom:
@@ -60,9 +64,6 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5
-          lifecycle:
-            preStop:
-              exec: { command: [hearsay, leave] }
           resources:
             requests: { cpu: 50m, memory: 128Mi }
           securityContext:

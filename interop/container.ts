@@ -40,6 +40,8 @@ export class Container implements Disposable {
   /** Lets the container resolve a name. */
   addHost(name: string, addresses: readonly string[]): void {
     this.#sandbox.write("etc/hosts", addresses.map((address) => `${address} ${name}\n`).join(""));
+    // Without it the C library returns only the first address.
+    this.#sandbox.write("etc/host.conf", "multi on\n");
   }
 
   /** @param args arguments after the image's own */
@@ -68,9 +70,9 @@ export class Container implements Disposable {
       .join("");
   }
 
-  /** Sends the signal of `docker stop`. */
-  stop(): void {
-    process.kill(this.#init, instruction("STOPSIGNAL"));
+  /** @param signal default: that of the image, which `docker stop` and Kubernetes send */
+  stop(signal = instruction("STOPSIGNAL")): void {
+    process.kill(this.#init, signal);
   }
 
   [Symbol.dispose](): void {
