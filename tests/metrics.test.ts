@@ -57,6 +57,27 @@ test("a pool with a crash, an event, a write and beacons", async () => {
   expect(valuesOf(b.metrics()).hearsay_packets_sent_total).not.toBe(values.hearsay_packets_sent_total);
 });
 
+test.each([1, 5])(
+  "memberlist_node_instances forgets dead and left members as memberlist does: %i stay",
+  async (stay) => {
+    await using pool = await createTestPool(stay + 3);
+    const [a, leaver] = pool.nodes as [HearsayNode, HearsayNode];
+    const instances = () => {
+      const values = valuesOf(a.metrics({ serfNames: true }));
+      return ["alive", "suspect", "dead", "left"].map((state) => values[`memberlist_node_instances ${state}`]);
+    };
+    pool.crash(2);
+    pool.crash(3);
+    await pool.until(() => a.members().filter(({ status }) => status === "failed").length === 2);
+    await pool.until(leaver.leave());
+    await pool.until(() => a.member(leaver.name)?.status === "left");
+    expect(instances()).toEqual([stay, 0, 2, 1]);
+    await pool.advance("45s");
+    expect(instances()).toEqual([stay, 0, 0, 0]);
+    expect(valuesOf(a.metrics())).toMatchObject({ "hearsay_members failed": 2, "hearsay_members left": 1 });
+  },
+);
+
 test("the age of a broadcast that cannot be sent", async () => {
   await using pool = await createTestPool(1);
   const [a] = pool.nodes as [HearsayNode];

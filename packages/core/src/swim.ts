@@ -140,6 +140,14 @@ export class Swim implements Machine<SwimEvent> {
     return this.#s.members.length;
   }
 
+  /** Members that have left and are not yet forgotten. */
+  get leftCount(): number {
+    const { members } = this.#s;
+    return members.length === members.aliveCount
+      ? 0
+      : members.all().filter(({ state }) => state === MemberState.left).length;
+  }
+
   /** Number of times that each member sends a broadcast. */
   get transmitLimit(): number {
     return this.#gossip.transmitLimit();

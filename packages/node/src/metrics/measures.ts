@@ -31,6 +31,9 @@ const measureNames = [
   "flaps",
   /** Members that are suspected now. */
   "suspects",
+  /** Dead and left members that the failure detector has not forgotten. Serf's list keeps them much longer. */
+  "recentlyDead",
+  "recentlyLeft",
   /** Time since the last successful push/pull, or since the start: ms. */
   "exchangeAgeMs",
   /** Age of the oldest broadcast in each queue: ms. */
@@ -133,8 +136,11 @@ export function poolMeasuresOf(swim: Swim, events: EventCounts, loopDelay: Histo
 export function measuresOf({ machine, events, beacons, loopDelay, levels }: MeasuredParts, now: number): NodeMeasures {
   const { serf, swim } = machine;
   const ages = serf.queueAgesMs(now);
+  const recentlyLeft = swim.leftCount;
   return {
     ...poolMeasuresOf(swim, events, loopDelay, now),
+    recentlyDead: swim.memberCount - swim.aliveCount - recentlyLeft,
+    recentlyLeft,
     flaps: serf.stats().flaps,
     intentQueueAgeMs: ages.intentQueue,
     eventQueueAgeMs: ages.eventQueue,

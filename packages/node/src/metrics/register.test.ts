@@ -47,6 +47,33 @@ describe("prom-client", () => {
     expect(await registry.metrics()).not.toContain('node="b"');
   });
 
+  test.each([Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TYPE])(
+    "after clear(), the registry has the nodes that are registered again: %s",
+    async (type) => {
+      const registry = new Registry<OpenMetricsContentType>();
+      registry.setContentType(type as OpenMetricsContentType);
+      const a = new Source("a");
+      const removeOld = registerMetrics(a, registry);
+      await registry.metrics();
+      registerMetrics(new Source("b"), registry);
+      registry.clear();
+      registerMetrics(a, registry);
+      registerMetrics(new Source("c"), registry);
+      removeOld();
+      const samples = (await registry.metrics()).match(/^packets_total.*/gm);
+      expect(samples).toEqual(['packets_total{node="a"} 1', 'packets_total{node="c"} 1']);
+    },
+  );
+
+  test("a metric that the program has removed stays removed", async () => {
+    const registry = new Registry();
+    registerMetrics(new Source("a"), registry);
+    registry.removeSingleMetric("packets_total");
+    registerMetrics(new Source("b"), registry);
+    expect(await registry.metrics()).not.toContain("packets_total");
+    expect(await registry.metrics()).toContain('drops_total{node="b"');
+  });
+
   test("a scrape reads each node once", async () => {
     const registry = new Registry();
     const source = new Source("a");

@@ -7,6 +7,8 @@ import type { MetricFamily, MetricsOptions, MetricType } from "./metric-api.ts";
 export interface MetricRegistry {
   // `never`: prom-client accepts only its own classes by type, but any object with their methods.
   registerMetric(metric: never): void;
+  /** Reveals that the registry was cleared. */
+  getSingleMetric?(name: string): unknown;
 }
 
 /** What a registry reads from a metric. */
@@ -27,7 +29,8 @@ const registries = new WeakMap<MetricRegistry, RegisteredNodes>();
 
 /**
  * Adds the node's metrics to a registry of prom-client. Their label `node` has the node's name, so that a registry can have
- * several nodes. Returns a function that removes the node again, for programs that close it and continue.
+ * several nodes. Returns a function that removes the node again, for programs that close it and continue. `registry.clear()`
+ * removes all nodes.
  * @param node a node, or a member of a raw pool. The first one of a registry decides which metrics the registry has
  * @param options used for the first node of a registry
  */
@@ -37,9 +40,9 @@ export function registerMetrics(
   options: MetricsOptions = {},
 ): () => void {
   let nodes = registries.get(registry);
-  if (nodes === undefined) {
+  if (!nodes?.isIn(registry)) {
     nodes = new RegisteredNodes(options);
-    for (const family of node.metrics(options)) registry.registerMetric(nodes.metric(family) as never);
+    for (const family of node.metrics(options)) nodes.register(family, registry);
     registries.set(registry, nodes);
   }
   return nodes.add(node);
@@ -50,6 +53,8 @@ type Source = Pick<HearsayNode, "name" | "metrics">;
 class RegisteredNodes {
   readonly #nodes = new Set<Source>();
   readonly #options: MetricsOptions;
+  /** The objects that the registry was given, by the name of their metric. */
+  readonly #metrics = new Map<string, object>();
   /** Samples by the name of their metric, while a registry reads all metrics. */
   #samples: ReadonlyMap<string, CollectedMetric["values"]> | undefined;
 
@@ -62,8 +67,20 @@ class RegisteredNodes {
     return () => void this.#nodes.delete(node);
   }
 
+  register(family: MetricFamily, registry: MetricRegistry): void {
+    const metric = this.#metric(family);
+    registry.registerMetric(metric as never);
+    this.#metrics.set(family.name, metric);
+  }
+
+  /** Whether the registry still has one of the metrics. A program may have removed others on purpose. */
+  isIn(registry: MetricRegistry): boolean {
+    if (!registry.getSingleMetric) return true;
+    return [...this.#metrics].some(([name, metric]) => registry.getSingleMetric?.(name) === metric);
+  }
+
   /** An object with the methods of prom-client's metrics. The registry may shorten its `name`. */
-  metric({ name: family, help, type }: MetricFamily) {
+  #metric({ name: family, help, type }: MetricFamily) {
     const read = () => this.#read().get(family) ?? [];
     return {
       name: family,

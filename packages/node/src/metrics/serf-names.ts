@@ -46,11 +46,11 @@ export function serfMetricSpecs(): readonly MetricSpec<NodeNumbers>[] {
       type: "gauge",
       label: "node_state",
       help: "Known members by the state of the failure detector.",
-      read: ({ stats, measures: { suspects } }) => ({
+      read: ({ stats, measures: { suspects, recentlyDead, recentlyLeft } }) => ({
         alive: stats.alive - suspects,
         suspect: suspects,
-        dead: stats.failed,
-        left: stats.left,
+        dead: recentlyDead,
+        left: recentlyLeft,
       }),
     },
     ...counters.map(([name, help, read]) => ({ name, help, read, type: "counter" as const })),
