@@ -70,7 +70,7 @@ export class WorkerHost implements NodeListener {
     this.#port = port;
     this.#start = start;
     this.#counters = new Float64Array(start.counters);
-    port.on("message", (message: ToWorker) => this.#onMessage(message));
+    port.on("message", this.#onMessage);
   }
 
   onEvent(event: PortEvent): void {
@@ -81,7 +81,7 @@ export class WorkerHost implements NodeListener {
   onFailure(error: NodeError): void {
     this.#flush();
     this.#post({ type: "stopped", error: plainError(error) });
-    this.#port.close();
+    this.#closePort();
     void this.#node?.close();
   }
 
@@ -110,7 +110,7 @@ export class WorkerHost implements NodeListener {
     }
   }
 
-  #onMessage(message: ToWorker): void {
+  readonly #onMessage = (message: ToWorker): void => {
     switch (message.type) {
       case "call":
         void this.#call(message.id, message.method, message.args);
@@ -123,7 +123,7 @@ export class WorkerHost implements NodeListener {
         this.#flushSoon();
         break;
     }
-  }
+  };
 
   async #call(id: number, method: Method, args: readonly unknown[]): Promise<void> {
     const controller = new AbortController();
@@ -133,14 +133,14 @@ export class WorkerHost implements NodeListener {
       // The main thread must see the changes of the call before its answer.
       this.#flush(true);
       this.#post({ type: "answer", id, value });
-      if (method === "leave") this.#port.close();
+      if (method === "leave") this.#closePort();
     } catch (error) {
       // A call can change something and then fail: an addition to a counter counts even if it could not be written to the disk.
       this.#flush(true);
       this.#post({ type: "refusal", id, error: plainError(error) });
     }
     this.#calls.delete(id);
-    if (method === "close") this.#port.close();
+    if (method === "close") this.#closePort();
   }
 
   async #carryOut(method: Method, args: readonly unknown[], signal: AbortSignal): Promise<unknown> {
@@ -268,6 +268,12 @@ export class WorkerHost implements NodeListener {
       this.#flushSoon();
     };
     return { trace: log("trace"), debug: log("debug"), info: log("info"), warn: log("warn"), error: log("error") };
+  }
+
+  /** Lets the thread end. The port of Deno's workers has no `close`, and keeps the thread running while it has a listener. */
+  #closePort(): void {
+    if (typeof this.#port.close === "function") this.#port.close();
+    else this.#port.off("message", this.#onMessage);
   }
 
   #post(message: ToMain): void {
