@@ -20,12 +20,15 @@ const peers =
     : {
         serf: process.env.HEARSAY_SERF || undefined,
         prometheus: process.env.HEARSAY_PROMETHEUS || undefined,
+        alertmanager: process.env.HEARSAY_ALERTMANAGER || undefined,
         namespaces: process.env.HEARSAY_NETNS === "1",
       };
 export const hasSerf = peers.serf !== undefined;
 export const canNetns = peers.namespaces;
 /** Path of the Prometheus server, if it is there. */
 export const prometheus = peers.prometheus;
+/** Path of Alertmanager, if it is there. */
+export const alertmanager = peers.alertmanager;
 
 const hearsayBin = fileURLToPath(new URL("../packages/hearsay/bin/hearsay.mjs", import.meta.url));
 /** Path of the `hearsay` command in a checkout of an older version, see `scripts/released.mjs`. */

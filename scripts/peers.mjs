@@ -12,6 +12,7 @@ import { root, run } from "./bootstrap.mjs";
  * @typedef {object} Peers
  * @property {string | undefined} serf path of HashiCorp's serf
  * @property {string | undefined} prometheus path of the Prometheus server; `promtool` is in the same folder
+ * @property {string | undefined} alertmanager path of Debian's Alertmanager
  * @property {boolean} namespaces whether network namespaces with packet filters can be created
  * @property {boolean} shells whether zsh and fish are installed, for tests of the completion scripts
  * @property {string | undefined} chromium path of a Chromium browser, for tests of the pages
@@ -32,12 +33,14 @@ export async function findPeers() {
   const serf = process.env.HEARSAY_SERF || find("serf");
   const prometheus = process.env.HEARSAY_PROMETHEUS || find("prometheus");
   const chromium = process.env.HEARSAY_CHROMIUM || which("chromium") || which("google-chrome");
-  return { serf, prometheus, namespaces: await canNetns(), shells: hasShells(), chromium };
+  const alertmanager = process.env.HEARSAY_ALERTMANAGER || find("prometheus-alertmanager");
+  return { serf, prometheus, alertmanager, namespaces: await canNetns(), shells: hasShells(), chromium };
 }
 
 /**
- * Installs missing peers if possible, then finds them. Debian's serf and prometheus are unpacked into .cache, which needs no
- * root and starts no service. The namespace tools, the shells and Chromium are installed only if this process runs as root.
+ * Installs missing peers if possible, then finds them. Debian's serf, prometheus and Alertmanager are unpacked into .cache,
+ * which needs no root and starts no service.
+ * The namespace tools, the shells and Chromium are installed only if this process runs as root.
  * @returns {Promise<Peers>}
  */
 export async function bringPeers() {
@@ -45,6 +48,7 @@ export async function bringPeers() {
   if (
     peers.serf &&
     peers.prometheus &&
+    peers.alertmanager &&
     peers.namespaces &&
     peers.shells &&
     peers.chromium &&
@@ -60,17 +64,18 @@ export async function bringPeers() {
     ...missingPrograms(),
   ];
   const tools = isRoot && wanted.length > 0;
-  if (peers.serf && peers.prometheus && !tools) return peers;
+  if (peers.serf && peers.prometheus && peers.alertmanager && !tools) return peers;
   process.stderr.write("hearsay: bringing the peers of the interop suites ... ");
   const fetch = async () => {
     const serf = peers.serf !== undefined || (await unpack("serf"));
     const prometheus = peers.prometheus !== undefined || (await unpack("prometheus"));
+    const alertmanager = peers.alertmanager !== undefined || (await unpack("prometheus-alertmanager"));
     const install = ["install", "-y", "-qq", "--no-install-recommends", ...wanted];
-    return serf && prometheus && (!tools || (await apt(install)));
+    return serf && prometheus && alertmanager && (!tools || (await apt(install)));
   };
   if (!(await fetch()) && isRoot && (await apt(["update", "-qq"]))) await fetch();
   peers = await findPeers();
-  process.stderr.write(peers.serf && peers.prometheus ? "done\n" : "not possible here\n");
+  process.stderr.write(peers.serf && peers.prometheus && peers.alertmanager ? "done\n" : "not possible here\n");
   return peers;
 }
 
@@ -83,6 +88,8 @@ export function missing(peers) {
       "interop with real serf agents: install serf (Debian and Ubuntu: apt-get install serf), or set HEARSAY_SERF",
     );
   if (!peers.prometheus) lines.push("metrics read by Prometheus: install prometheus, or set HEARSAY_PROMETHEUS");
+  if (!peers.alertmanager)
+    lines.push("a raw pool with Alertmanager: install prometheus-alertmanager, or set HEARSAY_ALERTMANAGER");
   if (!peers.namespaces)
     lines.push("interop with cut networks: needs Linux, root, and ip and nft (apt-get install iproute2 nftables)");
   if (!peers.chromium)

@@ -88,6 +88,7 @@ async function peerEnvironment() {
   return {
     HEARSAY_SERF: peers.serf ?? "",
     HEARSAY_PROMETHEUS: peers.prometheus ?? "",
+    HEARSAY_ALERTMANAGER: peers.alertmanager ?? "",
     HEARSAY_NETNS: peers.namespaces ? "1" : "",
     HEARSAY_CHROMIUM: peers.chromium ?? "",
   };
