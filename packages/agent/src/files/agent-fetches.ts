@@ -39,7 +39,12 @@ export async function fetchFor(
   try {
     const waited = sleep(waitMs, undefined, { signal: timer.signal }).catch(() => undefined);
     const file = await Promise.race([running.done, waited]);
-    return file ?? latest(await node.files(), name, version);
+    if (file !== undefined) return file;
+    const listed = latest(await node.files(), name, version);
+    if (listed?.state !== "complete") return listed;
+    // The node is still checking its copy.
+    const { path: _, ...unchecked } = listed;
+    return { ...unchecked, state: "fetching" };
   } finally {
     timer.abort();
   }

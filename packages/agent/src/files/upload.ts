@@ -1,24 +1,31 @@
 /** A file that a client sends to the agent in parts, to be published. */
-import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { type FileHandle, open } from "node:fs/promises";
+import type { HearsayNode } from "@hearsay/node";
+import { type ScratchFile, scratchFile } from "@hearsay/node/content/leftovers";
 
 export class Upload {
   readonly path: string;
-  readonly #folder: string;
+  readonly #scratch: ScratchFile;
   readonly #file: FileHandle;
   #bytes = 0;
 
-  private constructor(folder: string, path: string, file: FileHandle) {
-    this.#folder = folder;
-    this.path = path;
+  private constructor(scratch: ScratchFile, file: FileHandle) {
+    this.#scratch = scratch;
+    this.path = scratch.path;
     this.#file = file;
   }
 
-  static async begin(): Promise<Upload> {
-    const folder = await mkdtemp(join(tmpdir(), "hearsay-upload-"));
-    const path = join(folder, "content");
-    return new Upload(folder, path, await open(path, "wx", 0o600));
+  /** @param folder the node's folder of files, if it has one that is not temporary */
+  static async begin(node: HearsayNode, folder: string | undefined): Promise<Upload> {
+    // The node creates and locks its folder at the first use, and then deletes the uploads in it.
+    if (folder) await node.files();
+    const scratch = await scratchFile(folder);
+    try {
+      return new Upload(scratch, await open(scratch.path, "wx", 0o600));
+    } catch (error) {
+      await scratch.remove();
+      throw error;
+    }
   }
 
   get bytes(): number {
@@ -32,6 +39,6 @@ export class Upload {
 
   async remove(): Promise<void> {
     await this.#file.close();
-    await rm(this.#folder, { recursive: true, force: true });
+    await this.#scratch.remove();
   }
 }

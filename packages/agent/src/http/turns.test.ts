@@ -1,4 +1,5 @@
 /** Many or slow HTTP clients delay neither gossip nor the end of the agent. */
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
@@ -50,8 +51,13 @@ test("the server waits a second for the end of a download", async () => {
   const path = join(folder, "report");
   const size = 16 * 1024 * 1024;
   writeFileSync(path, new Uint8Array(size));
+  // The Merkle root of 64 equal chunks.
+  const hash = (...parts: Uint8Array[]) => createHash("sha256").update(Buffer.concat(parts)).digest();
+  let top = hash(new Uint8Array(1 + size / 64));
+  for (let level = 0; level < 6; level++) top = hash(Uint8Array.of(1), top, top);
+  const root = top.toString("hex");
   const agent = await HttpTest.start();
-  Object.assign(agent.node, { files: async () => [{ ...examples(new Date(0), path).files.at(-1), size }] });
+  Object.assign(agent.node, { files: async () => [{ ...examples(new Date(0), path).files.at(-1), size, root }] });
   const socket = connect(agent.server.port, "127.0.0.1").on("error", () => {});
   socket.write(REQUEST.replace("members", "files/report"));
   await once(socket, "readable");

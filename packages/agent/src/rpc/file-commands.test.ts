@@ -123,6 +123,12 @@ test("clients share a download, which goes on without them; after a failure the 
   await expect(third).rejects.toThrow("no member has it");
 });
 
+test("a copy that the node is still checking is not reported as complete", async () => {
+  Object.assign(node, { fetchFile: () => new Promise(() => {}), files: async () => [file({ path: "/copy" })] });
+  const progress = await fetchFor(node, { name: "report", version: undefined, pin: false }, 1);
+  expect([progress?.state, progress?.path]).toEqual(["fetching", undefined]);
+});
+
 test("a download that is complete ends the wait for its progress", async () => {
   const wait = vi.spyOn(timers, "setTimeout");
   syncBuiltinESMExports();

@@ -56,7 +56,7 @@ async function upload(
 ): Promise<Answer> {
   if (offset === 0) {
     await endUpload(session);
-    const begun = await Upload.begin();
+    const begun = await Upload.begin(session.host.node, session.host.config.filesDir);
     uploads.set(session, begun);
     session.gone.addEventListener("abort", () => void endUpload(session), { once: true });
     if (session.gone.aborted) await endUpload(session);

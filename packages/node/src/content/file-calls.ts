@@ -15,6 +15,7 @@ import type { PoolFile } from "./file-api.ts";
 import type { FileSettings } from "./file-options.ts";
 import type { FilePort } from "./file-port.ts";
 import type { FileService } from "./file-service.ts";
+import { isScratch } from "./leftovers.ts";
 import { type FilePool, keyFile, MemberNetwork } from "./member-network.ts";
 
 /** Time from a failed start to the next attempt: ms. It doubles up to the longest. */
@@ -56,7 +57,7 @@ export class FileCalls implements FilePort {
     const { settings, state, logger, platform } = this.#options;
     if (state === undefined || settings.folder === undefined) return;
     const names = await readdir(settings.folder).catch(() => []);
-    if (!names.some((name) => name.endsWith(".json") && name !== keyFile)) return;
+    if (!names.some((name) => (name.endsWith(".json") && name !== keyFile) || isScratch(name))) return;
     let waitMs = FIRST_RETRY_MS;
     while (!this.#closed) {
       try {

@@ -1,5 +1,17 @@
 /** Tests the rules of published and fetched files, with several services in one pool, real folders and virtual time. */
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  existsSync,
+  linkSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ChunkRequest, decodeReply, decodeRequest, encodeRequest } from "@hearsay/content";
@@ -18,7 +30,6 @@ const folder = mkdtempSync(join(tmpdir(), "hearsay-service-rules-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const chunkBytes = 262_144;
-const hour = 3_600_000;
 
 class Pool {
   readonly folder = mkdtempSync(join(folder, "pool-"));
@@ -152,28 +163,119 @@ test("a paused service requests nothing until it is resumed", async () => {
   expect(b.service.isFetching).toBe(false);
 });
 
-test("a program gets a finished file without a check for an hour, then only if it is sound; a pinned one always", async () => {
+/** Changes a byte of the second chunk, and keeps the size and the times. */
+function flip(path: string): void {
+  const { atime, mtime } = statSync(path);
+  const bytes = readFileSync(path);
+  bytes[chunkBytes + 9]! ^= 1;
+  writeFileSync(path, bytes);
+  utimesSync(path, atime, mtime);
+}
+
+const damagedLine = "app 1 is damaged on the disk, and is fetched again; if no other member has it, publish it again";
+const chunksAsked = () =>
+  [...new Set(pool.asked.filter(({ wants }) => wants === "chunk").map(({ chunk }) => chunk))].sort();
+
+test.each<[string, (path: string) => void, number[]]>([
+  ["has a changed byte", flip, [1]],
+  ["is cut", (path) => truncateSync(path, 2 * chunkBytes + 1), [2]],
+  ["is longer", (path) => appendFileSync(path, "x"), []],
+  ["is gone", (path) => rmSync(path), [0, 1, 2]],
+])(
+  "a pinned copy that %s is repaired before a program gets it, from the chunks that are sound",
+  async (_, damage, asked) => {
+    begin();
+    const [a, b] = [await pool.start("a"), await pool.start("b")];
+    const content = readFileSync((await pool.publish(a.service, "app", "1", 3)).path!);
+    const fetch = async (pin: boolean) => (await pool.during(b.service.fetch("app", "1", pin, undefined))) as PoolFile;
+    damage((await fetch(true)).path!);
+    pool.asked.length = 0;
+    for (const file of await Promise.all([fetch(false), fetch(false)]))
+      expect([readFileSync(file.path!).equals(content), file.pinned]).toEqual([true, true]);
+    expect(chunksAsked()).toEqual(asked);
+    const warnings = b.lines.filter(({ level }) => level === "warn").map(({ message }) => message);
+    expect(warnings).toEqual(asked.length > 0 ? [damagedLine] : []);
+  },
+);
+
+test("a repair leaves a file alone that a program has linked to the copy", async () => {
   begin();
   const [a, b] = [await pool.start("a"), await pool.start("b")];
-  const fetch = async (name: string, pin = false) => {
-    const file = (await pool.during(b.service.fetch(name, "1", pin, undefined))) as PoolFile;
-    return readFileSync(file.path!)[9]!;
-  };
-  for (const [name, pin] of [["app", false] as const, ["kept", true] as const]) {
-    await pool.publish(a.service, name, "1", 2);
-    await fetch(name, pin);
-    const { path } = (await b.service.list()).find((file) => file.name === name)!;
-    const damaged = readFileSync(path!);
-    damaged[9] = 0;
-    writeFileSync(path!, damaged);
+  const content = readFileSync((await pool.publish(a.service, "app", "1", 2)).path!);
+  const fetch = async () => ((await pool.during(b.service.fetch("app", "1", false, undefined))) as PoolFile).path!;
+  const installed = join(pool.folder, "installed");
+  linkSync(await fetch(), installed);
+  writeFileSync(installed, "edited");
+  expect([readFileSync(await fetch()).equals(content), readFileSync(installed, "utf8")]).toEqual([true, "edited"]);
+});
+
+test("a disk that damages each download ends the call", async () => {
+  begin();
+  const [a, b] = [await pool.start("a"), await pool.start("b")];
+  await pool.publish(a.service, "app", "1", 2);
+  b.events.push = ({ file }) => Number(file.path && flip(file.path));
+  expect(await pool.during(b.service.fetch("app", "1", false, undefined))).toMatch(
+    /^FILE_STORAGE \| .*: app 1 is damaged after each download; check the disk$/,
+  );
+});
+
+test("publishing again repairs the only copy, also for a call that waits for it", async () => {
+  begin();
+  const a = await pool.start("a");
+  const { path } = await pool.publish(a.service, "app", "1", 2);
+  const content = readFileSync(path!);
+  flip(path!);
+  await pool.publish(a.service, "app", "1", 2);
+  expect(readFileSync(path!).equals(content)).toBe(true);
+  flip(path!);
+  const fetching = a.service.fetch("app", "1", false, undefined);
+  await pool.until(() => a.service.isFetching);
+  expect(await a.service.list()).toMatchObject([{ state: "fetching", bytes: chunkBytes, pinned: true }]);
+  await pool.publish(a.service, "app", "1", 2);
+  expect(readFileSync((await fetching).path!).equals(content)).toBe(true);
+  expect(readdirSync(join(pool.folder, "a")).filter((name) => /part|have|new/.test(name))).toEqual([]);
+});
+
+test("an earlier version that is published again is the latest, whichever member publishes it", async () => {
+  begin();
+  const [a, b] = [await pool.start("a"), await pool.start("b")];
+  const latest = async () =>
+    ((await pool.during(b.service.fetch("app", undefined, false, undefined))) as PoolFile).version;
+  const seen: string[] = [];
+  for (const [{ service }, version] of [
+    [a, "1"],
+    [a, "2"],
+    [a, "1"],
+    [b, "2"],
+    [b, "1"],
+  ] as const) {
+    await pool.publish(service, "app", version);
+    seen.push(await latest());
   }
-  pool.time.advance(hour - 10_000);
-  expect([await fetch("app"), await fetch("kept")]).toEqual([0, 0]);
-  pool.time.advance(10_000);
-  expect([(await fetch("app")) > 0, await fetch("kept")]).toEqual([true, 0]);
-  expect(b.lines.filter(({ level }) => level === "warn").map(({ message }) => message)).toEqual([
-    "app 1 is damaged on the disk, and is fetched again",
-  ]);
+  expect(seen).toEqual(["1", "2", "1", "2", "1"]);
+  // A device that starts without a gateway has only the manifests of its folder.
+  await b.service.close();
+  const stored = (await pool.start("b")).service.stored().sort((x, y) => x.publishedAt - y.publishedAt);
+  expect(stored.map(({ version }) => version)).toEqual(["2", "1"]);
+});
+
+test("with publishers, only a listed member makes an earlier version the latest, also a withdrawn one", async () => {
+  begin();
+  const signer = createSigner(newKeyPair(), 1);
+  const options = { publishers: [signer.publicKey] };
+  const listed = { signer: async () => signer };
+  const [a, b, c] = [
+    await pool.start("a", options, listed),
+    await pool.start("b", options),
+    await pool.start("c", options, listed),
+  ];
+  for (const version of ["1", "2"]) await pool.publish(a.service, "app", version);
+  expect(await pool.publish(b.service, "app", "1").catch(errorText)).toMatch(
+    /^NOT_PUBLISHER \| .* ignore the publication;/,
+  );
+  await c.service.remove("app", "1", true);
+  await pool.publish(a.service, "app", "1");
+  expect(await states(b.service)).toEqual(["app 2 none", "app 1 none"]);
 });
 
 test("a file that only others want is given up without a member that has it, and tried again a minute later", async () => {
@@ -227,7 +329,7 @@ test("removing a file here and everywhere", async () => {
   const latest = b.service.fetch("app", undefined, false, undefined).catch(errorText);
   await pool.until(() => b.service.isFetching);
   expect(await b.service.publish(join(pool.folder, "source"), "app", "3", false, undefined).catch(errorText)).toBe(
-    "FILE_EXISTS | app 3 is published, and this node is fetching it",
+    "FILE_EXISTS | app 3 was published with another content; choose another version",
   );
   expect(await states(b.service)).toEqual(["a-tool 1 none", "app 1 complete", "app 2 none", "app 3 fetching"]);
   await b.service.remove("app", "3", false);
@@ -263,17 +365,16 @@ test("a member that publishes a file that it has fetched pins it", async () => {
   expect(await b.service.list()).toHaveLength(1);
 });
 
-test("a damaged chunk is not sent, and a log line says what to do", async () => {
+test("a member that finds a damaged chunk while it sends a file repairs its copy", async () => {
   begin();
   const [a, b] = [await pool.start("a"), await pool.start("b")];
-  const { path } = await pool.publish(a.service, "app", "1", 2);
-  writeFileSync(path!, Buffer.alloc(2 * chunkBytes));
-  const fetching = b.service.fetch("app", "1", false, undefined).catch(errorText);
+  const { path, root } = await pool.publish(a.service, "app", "1", 2);
+  const content = readFileSync(path!);
+  await pool.during(b.service.fetch("app", "1", false, undefined));
+  flip(path!);
+  const request = { root: Buffer.from(root, "hex"), wants: "chunk", chunk: 1, have: new Uint8Array(1) } as const;
+  expect(decodeReply((await pool.ask("a", "b", encodeRequest(request)))!)!.status).toBe("missing");
   await pool.until(() => a.lines.length > 1);
-  expect(a.lines.map(({ message }) => message.replace(path!, "PATH"))).toEqual(
-    Array(2).fill("PATH (app 1) is damaged on the disk; remove this copy, and fetch or publish the file again"),
-  );
-  await b.service.close();
-  expect(await fetching).toContain("CLOSED");
-  pool.services.delete("b");
+  expect(a.lines.map(({ message }) => message)).toEqual([damagedLine, "fetched app 1"]);
+  expect(readFileSync(path!).equals(content)).toBe(true);
 });

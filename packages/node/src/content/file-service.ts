@@ -5,7 +5,7 @@ import { abortable, abortedError, closedError, NodeError, throwIfAborted } from 
 import type { PoolFile } from "./file-api.ts";
 import type { FileNetwork } from "./file-network.ts";
 import type { FileSettings } from "./file-options.ts";
-import { FileStore, storageError } from "./file-store.ts";
+import { type Content, FileStore, storageError } from "./file-store.ts";
 import { KnownPeers } from "./known-peers.ts";
 import { keyOf, Publications } from "./publications.ts";
 import { RunningDownload } from "./running-download.ts";
@@ -17,8 +17,8 @@ const manifestMs = 10_000;
 const lookMs = 100;
 /** Time after which a file that could not be fetched for others is tried again: ms. */
 const obtainMs = 60_000;
-/** Time after which a finished file is read and checked before a program gets it again: ms. It may install the file. */
-const soundMs = 3_600_000;
+/** Downloads after which a call fails if the file is still damaged on the disk. */
+const maxDownloads = 3;
 /** Shortest time between two `file-progress` events about one file: ms. */
 const progressMs = 250;
 
@@ -41,8 +41,6 @@ export class FileService {
   readonly #active = new Map<string, Active>();
   readonly #peers = new Map<string, KnownPeers>();
   readonly #reportedAt = new Map<string, number>();
-  /** When a finished file was checked last. */
-  readonly #checkedAt = new WeakMap<StoredFile, number>();
   readonly #onProgress: (file: PoolFile) => void;
   readonly publications: Publications;
   /** By the root of a file that could not be fetched for others: when it may be tried again. */
@@ -213,16 +211,10 @@ export class FileService {
   ): Promise<PoolFile> {
     throwIfAborted(signal, "publishing");
     const { time } = this.#network;
-    const sign = async (content: Pick<Manifest, "size" | "chunkBytes" | "root">): Promise<Manifest> => {
-      const id = version ?? hex(content.root).slice(0, 12);
-      const known = this.publications.list(name).find((one) => one.version === id);
-      const isActive = known !== undefined && this.#active.has(this.#store.find(known)?.id ?? "");
-      if (isActive) throw new NodeError("FILE_EXISTS", `${name} ${id} is published, and this node is fetching it`);
-      if (known !== undefined) {
-        if (hex(known.root) === hex(content.root)) return known;
-        throw new NodeError("FILE_EXISTS", `${name} ${id} was published with another content; choose another version`);
-      }
-      return this.publications.sign({ name, version: id, ...content });
+    let manifest!: Manifest;
+    const sign = async (content: Content): Promise<Manifest> => {
+      manifest = this.publications.latest({ name, version: version ?? hex(content.root).slice(0, 12), ...content });
+      return manifest;
     };
     let file: StoredFile;
     try {
@@ -230,8 +222,9 @@ export class FileService {
     } catch (error) {
       throw signal?.aborted ? abortedError(signal, "publishing") : error;
     }
-    await this.publications.publish(file.manifest, isWide);
-    return this.#describe(file.manifest);
+    this.#active.get(file.id)?.download.succeed();
+    await this.publications.publish(manifest, isWide);
+    return this.#describe(manifest);
   }
 
   async fetch(
@@ -244,35 +237,38 @@ export class FileService {
     const manifest = await this.#find(name, version, signal);
     let file = this.#store.find(manifest);
     try {
-      if (file?.isComplete && !(await this.#isIntact(file))) {
-        await this.#store.remove(file);
-        file = undefined;
-      }
       file ??= await this.#store.create(manifest, pin, this.#network.time.wallNow());
       await this.#store.resume(file);
-      await file.set({ pinned: pin || file.pinned, wanted: true });
+      await file.set({ pinned: pin || file.pinned, wanted: true, manifest });
       await file.use(this.#network.time.wallNow());
     } catch (error) {
       throw this.#failed(manifest, error);
     }
-    // Deleted meanwhile, to make space for another file.
-    if (this.#store.find(manifest) !== file) return this.fetch(name, manifest.version, pin, signal);
-    if (!file.isComplete) await this.#wait(file, signal);
+    for (let downloads = 0; ; downloads++) {
+      const isSound = await abortable(this.#check(file), signal, "fetching");
+      if (this.#closed) throw closedError();
+      // Deleted meanwhile, to make space for another file.
+      if (this.#store.find(manifest) !== file) return this.fetch(name, manifest.version, pin, signal);
+      if (isSound) break;
+      if (downloads === maxDownloads) {
+        const problem = `${name} ${manifest.version} is damaged after each download; check the disk`;
+        throw this.#failed(manifest, new NodeError("FILE_STORAGE", `${this.#store.folder}: ${problem}`));
+      }
+      if (!file.isComplete) await this.#wait(file, signal);
+    }
     return this.#describe(manifest);
   }
 
-  /** Whether the disk still has the content of a finished file. */
-  async #isIntact(file: StoredFile): Promise<boolean> {
-    if (!(await file.isThere())) return false;
-    const now = this.now();
-    const isFresh = now - (this.#checkedAt.get(file) ?? Number.NEGATIVE_INFINITY) < soundMs;
-    // A pinned copy may be the only one, and most of it is of use to others.
-    if (isFresh || file.pinned) return true;
-    this.#checkedAt.set(file, now);
-    if (await file.isSound()) return true;
+  /** As `StoredFile.check`, with a log line about damage. */
+  async #check(file: StoredFile): Promise<boolean> {
+    const isFirst = file.isComplete && !file.isChecking;
+    const isSound = await file.check().catch((error: unknown) => {
+      throw this.#failed(file.manifest, error);
+    });
     const { name, version } = file.manifest;
-    this.#network.logger?.warn({ file: name }, `${name} ${version} is damaged on the disk, and is fetched again`);
-    return false;
+    const text = `${name} ${version} is damaged on the disk, and is fetched again; if no other member has it, publish it again`;
+    if (isFirst && !file.isComplete) this.#network.logger?.warn({ file: name }, text);
+    return isSound;
   }
 
   async list(): Promise<PoolFile[]> {
@@ -339,7 +335,6 @@ export class FileService {
     const done = download.done.then(
       () => {
         this.#forget(file, download);
-        this.#checkedAt.set(file, this.now());
         this.#network.logger?.info({ file: manifest.name }, `fetched ${manifest.name} ${manifest.version}`);
         this.#report(manifest, 0);
       },
@@ -363,11 +358,18 @@ export class FileService {
     if (this.#active.get(id)?.download === download) this.#active.delete(id);
   }
 
-  /** A chunk is damaged on the disk. An unfinished file fetches it again. */
+  /** A chunk is damaged on the disk, and is fetched again. */
   onLost(file: StoredFile, chunk: number): void {
+    if (file.isComplete) {
+      const repair = () => !file.isComplete && this.#store.find(file.manifest) === file && this.#download(file, true);
+      // `#check` has logged the error, or the node has closed.
+      this.#check(file)
+        .then(repair)
+        .catch(() => {});
+      return;
+    }
     const { name, version } = file.manifest;
-    const remedy = file.isComplete ? "; remove this copy, and fetch or publish the file again" : "";
-    this.#network.logger?.warn({ file: name }, `${file.path} (${name} ${version}) is damaged on the disk${remedy}`);
+    this.#network.logger?.warn({ file: name }, `${file.path} (${name} ${version}) is damaged on the disk`);
     const active = this.#active.get(file.id);
     if (active) active.download.onLost(chunk);
     else deleteChunk(file.have, chunk);

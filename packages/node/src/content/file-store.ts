@@ -14,8 +14,9 @@ import {
 import { NodeError, systemCode } from "../errors.ts";
 import { FolderLock, lockName } from "../files/folder-lock.ts";
 import { sha256 } from "./hash.ts";
-import { removeLeftovers, temporaryPrefix } from "./leftovers.ts";
+import { isScratch, removeLeftovers, scratchFile, temporaryPrefix } from "./leftovers.ts";
 import { idOf, StoredFile } from "./stored-file.ts";
+import { changedError, requireUnchanged } from "./true-content.ts";
 
 /** The content of a file to publish, as far as it does not depend on the publisher. */
 export type Content = Pick<Manifest, "size" | "chunkBytes" | "root">;
@@ -34,7 +35,6 @@ export class FileStore {
   readonly #creating = new Map<string, Promise<StoredFile>>();
   /** Files that are being deleted, by their id. A new one with the same id must wait. */
   readonly #removing = new Map<string, Promise<void>>();
-  #imports = 0;
   /** Space of files that are about to be created: bytes. */
   #reserved = 0;
   /** The last call that makes space. They run one after the other, so that each one knows what the others have reserved. */
@@ -141,7 +141,7 @@ export class FileStore {
     signal: AbortSignal | undefined,
     wallMs: number,
   ): Promise<StoredFile> {
-    const copy = join(this.folder, `${++this.#imports}.new`);
+    const copy = await scratchFile(this.folder);
     try {
       const source = await open(path, "r").catch((error: unknown) => {
         throw new NodeError("FILE_STORAGE", `${path} cannot be read (${systemCode(error) ?? String(error)})`, {
@@ -149,13 +149,14 @@ export class FileStore {
         });
       });
       try {
-        const stats = await source.stat();
-        const { size } = stats;
+        const stats = await source.stat({ bigint: true });
+        const size = Number(stats.size);
         if (!stats.isFile()) throw new NodeError("FILE_STORAGE", `${path} is not a regular file`);
         if (size > maxFileBytes) throw new NodeError("FILE_STORAGE", `${path} is larger than 64 GiB`);
         return await this.#withSpace(size, undefined, async () => {
-          const { content, hashes } = await copyFile(source, copy, size, path, signal);
-          return await this.#adopt(await sign(content), hashes, copy, wallMs);
+          const { content, hashes } = await copyFile(source, copy.path, size, path, signal);
+          requireUnchanged(path, stats, await source.stat({ bigint: true }));
+          return await this.#adopt(await sign(content), hashes, copy.path, wallMs);
         });
       } finally {
         await source.close();
@@ -163,18 +164,20 @@ export class FileStore {
     } catch (error) {
       throw storageError(this.folder, error);
     } finally {
-      await rm(copy, { force: true });
+      await copy.remove();
     }
   }
 
-  /** Adds a copy with its manifest, unless the folder has the file already. */
+  /** Adds a copy with its manifest. It takes the place of an unfinished or damaged copy. */
   async #adopt(manifest: Manifest, hashes: Uint8Array, copy: string, wallMs: number): Promise<StoredFile> {
+    await this.#creating.get(idOf(manifest))?.catch(() => {});
+    await this.find(manifest)?.check();
     const known = this.find(manifest);
-    if (known?.isComplete) {
-      await known.set({ pinned: true });
+    if (known) {
+      await known.set({ pinned: true, manifest });
+      if (!known.isComplete) await known.fill(hashes, copy);
       return known;
     }
-    if (known) await this.remove(known);
     await this.#removing.get(idOf(manifest));
     const file = await StoredFile.adopt(this.folder, manifest, hashes, copy, wallMs);
     this.#files.set(file.id, file);
@@ -247,7 +250,7 @@ export class FileStore {
   async #load(): Promise<void> {
     const names = await readdir(this.folder);
     // Copies that a crash has interrupted.
-    for (const name of names) if (/^\d+\.new$/.test(name)) await rm(join(this.folder, name), { force: true });
+    for (const name of names) if (isScratch(name)) await rm(join(this.folder, name), { force: true });
     for (const name of names) {
       const id = /^([0-9a-f]{40})\.json$/.exec(name)?.[1];
       const file = id === undefined ? undefined : await StoredFile.read(this.folder, id);
@@ -256,9 +259,9 @@ export class FileStore {
   }
 }
 
-/** Pinned files, and downloads that run or will continue, are kept. */
-function isEvictable({ pinned, isComplete, wanted }: StoredFile): boolean {
-  return !pinned && (isComplete || !wanted);
+/** Pinned files, files that are being checked for a caller, and downloads that run or will continue, are kept. */
+function isEvictable({ pinned, isChecking, isComplete, wanted }: StoredFile): boolean {
+  return !pinned && !isChecking && (isComplete || !wanted);
 }
 
 /** The space that a file takes, or will take when its download has ended: bytes. */
@@ -277,8 +280,7 @@ async function copyFile(source: FileHandle, copy: string, size: number, path: st
       const chunk = Buffer.allocUnsafe(chunkLength({ size, chunkBytes }, hashes.length));
       for (let filled = 0; filled < chunk.length; ) {
         const { bytesRead } = await source.read(chunk, filled, chunk.length - filled, at + filled);
-        if (bytesRead === 0)
-          throw new NodeError("FILE_STORAGE", `${path} was changed while it was read; publish it again`);
+        if (bytesRead === 0) throw changedError(path);
         filled += bytesRead;
       }
       hashes.push(leafHash(chunk, sha256));

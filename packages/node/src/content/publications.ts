@@ -83,16 +83,39 @@ export class Publications {
     return this.#signed({ ...content, publishedAt }, signedBytes);
   }
 
+  /**
+   * The publication of a version: a new one, which makes it the latest, unless another member has published it as the latest.
+   * @throws NodeError FILE_EXISTS, NOT_PUBLISHER
+   */
+  latest(content: Parameters<Publications["sign"]>[0]): Manifest {
+    const { name, version, root } = content;
+    const all = this.list(name);
+    const known = all.find((one) => one.version === version);
+    if (known === undefined) return this.sign(content);
+    if (Buffer.compare(known.root, root) !== 0)
+      throw new NodeError(
+        "FILE_EXISTS",
+        `${name} ${version} was published with another content; choose another version`,
+      );
+    const isOwn = Buffer.from(known.publicKey).toString("base64url") === this.#signer.publicKey;
+    if (!isOwn && all.every((one) => one === known || one.publishedAt < known.publishedAt)) return known;
+    this.#requireListed("publication", "publish");
+    return this.sign(content);
+  }
+
+  #requireListed(what: string, remedy: string): void {
+    if (this.#publishers?.includes(this.#signer.publicKey) !== false) return;
+    const problem = `this node's key is not in files.publishers, so other members would ignore the ${what}`;
+    throw new NodeError("NOT_PUBLISHER", `${problem}; ${remedy} the file on the member that has published it`);
+  }
+
   async publish(manifest: Manifest, isWide = false): Promise<void> {
     await this.#network.publish(keyOf(manifest), encodeManifest(manifest), undefined, isWide);
   }
 
   /** @throws NodeError NOT_PUBLISHER */
   async withdraw(manifests: readonly Manifest[]): Promise<void> {
-    if (this.#publishers?.includes(this.#signer.publicKey) === false) {
-      const problem = "this node's key is not in files.publishers, so other members would ignore the withdrawal";
-      throw new NodeError("NOT_PUBLISHER", `${problem}; withdraw the file on the member that has published it`);
-    }
+    this.#requireListed("withdrawal", "withdraw");
     for (const manifest of manifests) {
       const key = keyOf(manifest);
       const publishedAt = Math.max(this.#network.time.wallNow(), manifest.publishedAt);

@@ -115,6 +115,12 @@ export class RunningDownload {
     this.#reject(reason);
   }
 
+  /** Ends the download of a file whose content this node has got in another way. */
+  succeed(): void {
+    this.#end();
+    this.#resolve();
+  }
+
   #end(): void {
     this.#ended = true;
     this.#clearTimer();
@@ -211,7 +217,9 @@ export class RunningDownload {
       }
     } catch (error) {
       this.#end();
-      this.#reject(error);
+      // This node may have published the same content meanwhile.
+      if (this.#file.isComplete) this.#resolve();
+      else this.#reject(error);
     }
     this.#pump();
   }

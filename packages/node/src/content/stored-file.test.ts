@@ -50,8 +50,8 @@ test("a download goes on with the chunks that it has", async () => {
   await file.write(1, chunks[1]!);
   addChunk(file.have, 1);
   await file.finish();
-  expect([file.isComplete, file.bytes, file.path, await file.isSound(), await file.isThere()]).toEqual([
-    ...[true, manifest.size, at("data"), true, true],
+  expect([file.isComplete, file.bytes, file.path, await file.check()]).toEqual([
+    ...[true, manifest.size, at("data"), true],
   ]);
   expect([existsSync(at("have")), existsSync(at("part"))]).toEqual([false, false]);
   await file.use(1_700_000_000_000);
@@ -103,13 +103,11 @@ test("a file whose description is damaged, or belongs to another one, is not rea
   }
 });
 
-test("a finished file that is gone or too short is not there, and a closed one is not written", async () => {
+test("a finished file that is gone has no chunks, and a closed one is not written", async () => {
   const file = await begun(0, 1, 2);
   await file.finish();
-  truncateSync(at("data"), 10);
-  expect([await file.isThere(), await file.isSound()]).toEqual([false, false]);
   rmSync(at("data"));
-  expect([await file.isThere(), await file.chunk(0)]).toEqual([false, undefined]);
+  expect(await file.chunk(0)).toBeUndefined();
   await expect(file.write(0, chunks[0]!)).rejects.toThrow("is closed");
   await file.remove();
   const closed = await begun();

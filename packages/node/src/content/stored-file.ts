@@ -10,7 +10,7 @@
  * A number is appended after its chunk was written. After a crash each listed chunk is checked again, and only these.
  */
 import { constants } from "node:fs";
-import { type FileHandle, open, readFile, rename, rm, stat, utimes } from "node:fs/promises";
+import { chmod, type FileHandle, lstat, open, readFile, rename, rm, stat, truncate, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import {
   addChunk,
@@ -33,7 +33,7 @@ import { replaceFile } from "../files/replace-file.ts";
 import { sha256 } from "./hash.ts";
 
 interface Record {
-  readonly manifest: string;
+  manifest: string;
   pinned: boolean;
   wanted: boolean;
 }
@@ -45,7 +45,8 @@ export function idOf({ name, version, root }: Pick<Manifest, "name" | "version" 
 
 export class StoredFile {
   readonly id: string;
-  readonly manifest: Manifest;
+  /** The latest known publication of this version and content. */
+  manifest: Manifest;
   readonly chunks: number;
   /** The chunks that are on the disk. */
   readonly have: Uint8Array;
@@ -57,6 +58,7 @@ export class StoredFile {
   #isRemoved = false;
   /** The last replacement of one of the small files. */
   #replacing: Promise<unknown> = Promise.resolve();
+  #checking: Promise<boolean> | undefined;
   readonly #base: string;
   readonly #record: Record;
   #content: Promise<FileHandle> | undefined;
@@ -76,7 +78,7 @@ export class StoredFile {
 
   /** Begins a file of which nothing is stored. */
   static async create(folder: string, manifest: Manifest, pinned: boolean, usedAt: number): Promise<StoredFile> {
-    const record = { manifest: Buffer.from(encodeManifest(manifest)).toString("base64"), pinned, wanted: true };
+    const record = { manifest: textOf(manifest), pinned, wanted: true };
     const file = new StoredFile(folder, manifest, record, usedAt);
     await file.#save();
     return file;
@@ -94,10 +96,7 @@ export class StoredFile {
     usedAt: number,
   ): Promise<StoredFile> {
     const file = await StoredFile.create(folder, manifest, true, usedAt);
-    await file.setHashes(hashes);
-    await rename(content, `${file.#base}.data`);
-    file.isComplete = true;
-    file.have.set(allChunks(file.chunks));
+    await file.fill(hashes, content);
     return file;
   }
 
@@ -120,6 +119,10 @@ export class StoredFile {
     return this.#record.wanted;
   }
 
+  get isChecking(): boolean {
+    return this.#checking !== undefined;
+  }
+
   get path(): string {
     return `${this.#base}.${this.isComplete ? "data" : "part"}`;
   }
@@ -132,10 +135,12 @@ export class StoredFile {
     return countChunks(this.have) * this.manifest.chunkBytes - missing;
   }
 
-  async set(change: Partial<Pick<Record, "pinned" | "wanted">>): Promise<void> {
-    const { pinned = this.pinned, wanted = this.wanted } = change;
-    if (pinned === this.pinned && wanted === this.wanted) return;
-    Object.assign(this.#record, { pinned, wanted });
+  async set(change: { pinned?: boolean; wanted?: boolean; manifest?: Manifest }): Promise<void> {
+    const { pinned = this.pinned, wanted = this.wanted, manifest = this.manifest } = change;
+    const text = textOf(manifest);
+    if (pinned === this.pinned && wanted === this.wanted && text === this.#record.manifest) return;
+    this.manifest = manifest;
+    Object.assign(this.#record, { pinned, wanted, manifest: text });
     await this.#save();
   }
 
@@ -196,16 +201,67 @@ export class StoredFile {
     await rm(`${this.#base}.have`, { force: true });
   }
 
-  /** Whether a finished file is still on the disk. */
-  async isThere(): Promise<boolean> {
-    const found = await stat(this.path).catch(() => undefined);
-    return found?.size === this.manifest.size;
+  /**
+   * Finishes the file with its whole content.
+   * @param content path of the content, which is moved
+   */
+  async fill(hashes: Uint8Array, content: string): Promise<void> {
+    await this.setHashes(hashes);
+    await rename(content, `${this.#base}.data`);
+    this.isComplete = true;
+    this.have.set(allChunks(this.chunks));
+    await this.#closeHandles();
+    for (const part of ["part", "have"]) await rm(`${this.#base}.${part}`, { force: true });
+    // This syncs the folder, and with it the new name.
+    await this.#save();
   }
 
-  /** Reads and checks the whole file. */
-  async isSound(): Promise<boolean> {
-    for (let chunk = 0; chunk < this.chunks; chunk++) if (!(await this.chunk(chunk))) return false;
-    return true;
+  /**
+   * Reads the whole file, and resolves to whether it is finished and has the published content. A damaged file becomes unfinished and
+   * keeps its sound chunks: it may be the only copy.
+   * @throws the system's error
+   */
+  check(): Promise<boolean> {
+    if (!this.isComplete) return Promise.resolve(false);
+    this.#checking ??= this.#check().finally(() => {
+      this.#checking = undefined;
+    });
+    return this.#checking;
+  }
+
+  async #check(): Promise<boolean> {
+    const sound: number[] = [];
+    for (let chunk = 0; chunk < this.chunks && !this.#isClosed; chunk++) {
+      const data = await this.chunk(chunk).catch((error: unknown) => {
+        if (systemCode(error) !== "EIO") throw error;
+      });
+      if (data) sound.push(chunk);
+    }
+    const size = (await stat(this.path).catch(() => undefined))?.size;
+    if (sound.length === this.chunks && size === this.manifest.size) return true;
+    if (!this.#isClosed) await this.#inTurn(() => this.#reopen(sound));
+    return this.isComplete && !this.#isClosed;
+  }
+
+  /** Makes a damaged file an unfinished one with these chunks. A file whose only damage is appended bytes stays finished. */
+  async #reopen(sound: number[]): Promise<void> {
+    const stats = await lstat(this.path).catch(() => undefined);
+    // A program may have linked the file to another place, which a repair must not change.
+    const isOwn = stats?.isFile() === true && stats.nlink === 1;
+    const kept = isOwn ? sound : [];
+    if (isOwn) {
+      await chmod(this.path, 0o600);
+      if (stats.size > this.manifest.size) await truncate(this.path, this.manifest.size);
+      if (kept.length === this.chunks) return;
+    }
+    const list = Buffer.alloc(4 * kept.length);
+    for (const [i, chunk] of kept.entries()) list.writeUInt32BE(chunk, 4 * i);
+    await replaceFile(`${this.#base}.have`, [list]);
+    await (isOwn ? rename(this.path, `${this.#base}.part`) : rm(this.path, { force: true }));
+    this.isComplete = false;
+    this.#listed = kept.length;
+    this.have.fill(0);
+    for (const chunk of kept) addChunk(this.have, chunk);
   }
 
   async use(wallMs: number): Promise<void> {
@@ -308,6 +364,8 @@ export class StoredFile {
     await turn;
   }
 }
+
+const textOf = (manifest: Manifest) => Buffer.from(encodeManifest(manifest)).toString("base64");
 
 /** Unlike the flag `w`, keeps the content of the file; unlike `r+`, creates it. */
 function openForWriting(path: string): Promise<FileHandle> {

@@ -65,6 +65,32 @@ test("a file that takes several periods survives restarts and the absence of all
   expect(hasContent(await fetched, content)).toBe(true);
 });
 
+test("a device repairs its damaged copy, also from a gateway whose copy is damaged", async () => {
+  const { path, content } = fileOf(2);
+  const a = await gateway("a");
+  await a.publishFile(path, { name: "firmware", version: "1" });
+  const d = await device("d", [addressOf(a)]);
+  const copy = await d.fetchFile("firmware", { pin: true });
+  const damage = (file: PoolFile) => writeFileSync(file.path!, "ZZZZ", { flag: "r+" });
+  damage(copy);
+  expect(hasContent(await d.fetchFile("firmware"), content)).toBe(true);
+  for (const file of [copy, ...(await a.files())]) damage(file);
+  const fetching = d.fetchFile("firmware");
+  await expect.poll(async () => (await a.files())[0]!.state).toBe("fetching");
+  await a.publishFile(path, { name: "firmware", version: "1" });
+  expect(hasContent(await fetching, content)).toBe(true);
+});
+
+test("a device takes an earlier version that is published again as the latest", async () => {
+  const a = await gateway("a");
+  const d = await device("d", [addressOf(a)], { periodMs: 200, awakeMs: 100 });
+  const paths = { good: fileOf(0.5).path, mistake: fileOf(1).path };
+  for (const version of ["good", "mistake", "good"] as const) {
+    await a.publishFile(paths[version], { name: "firmware", version });
+    await expect.poll(async () => (await d.fetchFile("firmware")).version).toBe(version);
+  }
+});
+
 test("a device without space says so", async () => {
   const a = await gateway("a");
   await a.publishFile(fileOf(2).path, { name: "firmware", version: "1" });

@@ -57,6 +57,15 @@ export function replaceFile(
   return runAsync(replacement(options.fileSystem ?? realFileSystem, path, content, options));
 }
 
+/** As `replaceFile`, for content that arrives over time. If the content throws, the file is unchanged. */
+export function replaceFileFrom(
+  path: string,
+  content: AsyncIterable<Uint8Array>,
+  options: Omit<ReplaceOptions, "allowInPlace"> & { readonly fileSystem?: FileSystem } = {},
+): Promise<number> {
+  return runAsync(replacement(options.fileSystem ?? realFileSystem, path, content, options));
+}
+
 /** As `replaceFile`, synchronously. */
 export function replaceFileSync(
   path: string,
@@ -102,7 +111,7 @@ function runSync<T>(job: Job<T>): T {
 function* replacement(
   files: AnyFileSystem,
   path: string,
-  content: Iterable<string | Uint8Array>,
+  content: Iterable<string | Uint8Array> | AsyncIterable<Uint8Array>,
   { mode = 0o600, temporary = ".new", allowInPlace = false }: ReplaceOptions,
 ): Job<number> {
   const target = yield* resolveLinks(files, path);
@@ -114,7 +123,10 @@ function* replacement(
     yield* call(files.rm(temporaryPath, { force: true }));
     // `wx`: a symbolic link that another user has created there is not followed.
     file = yield* call(files.open(temporaryPath, "wx", old ? 0o600 : mode));
-    for (const chunk of chunksOf(content)) {
+    const chunks = Symbol.iterator in content ? chunksOf(content) : content[Symbol.asyncIterator]();
+    for (;;) {
+      const { done, value: chunk } = yield* call<IteratorResult<Uint8Array, undefined>>(chunks.next());
+      if (done) break;
       yield* call(file.writeFile(chunk));
       bytes += chunk.length;
     }
@@ -128,7 +140,7 @@ function* replacement(
   } catch (error) {
     yield* attempt(() => file?.close());
     yield* attempt(() => files.rm(temporaryPath, { force: true }));
-    if (old && allowInPlace && REFUSED.has(systemCode(error) ?? "")) {
+    if (old && allowInPlace && Symbol.iterator in content && REFUSED.has(systemCode(error) ?? "")) {
       return yield* overwrite(files, target, Number(old.size), Buffer.concat([...chunksOf(content)]));
     }
     throw error;

@@ -1,4 +1,5 @@
 /** What each command asks of an agent with each of its flags, and what it prints. */
+import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -215,7 +216,7 @@ function sameAnywhere(text: string): string {
     .replaceAll(folder, "FOLDER")
     .replaceAll(KEY, "KEY")
     .replaceAll(VERSION, "VERSION")
-    .replace(/\/\S*\/hearsay-upload-\w+/g, "UPLOAD")
+    .replace(/\/\S*\/hearsay-files-\w+\/\d+\.new/g, "UPLOAD")
     .replace(/[\w-]{43,}/g, "RANDOM")
     .replace(/\d\.\d\d sec/g, "N sec")
     .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (time) => new Date(time).toLocaleString("sv"));
@@ -264,5 +265,9 @@ function fill({ host, node }: CliStand): void {
     ],
   };
   node.explanations.set("n3", explanation as unknown as Explanation);
-  show(node, examples(TIME, join(folder, "notes")));
+  const shown = examples(TIME, join(folder, "notes"));
+  show(node, shown);
+  // `fetch -o` checks the content. The root of one chunk is the hash of a zero byte and the chunk.
+  const root = createHash("sha256").update("\0some notes\n").digest("hex");
+  Object.assign(node, { fetchFile: async () => ({ ...shown.files.at(-1), root }) });
 }

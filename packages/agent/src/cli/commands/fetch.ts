@@ -1,23 +1,27 @@
 /** `hearsay fetch`: lets the agent fetch a file, and copies it from the agent. */
+import { randomBytes } from "node:crypto";
 import { createWriteStream } from "node:fs";
-import { chmod, mkdtemp, realpath, rename, rm, stat } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { stat } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { PoolFile } from "@hearsay/node";
+import { checkedContent } from "@hearsay/node/content/true-content";
+import { replaceFileFrom } from "@hearsay/node/files/replace-file";
 import type { RpcClient } from "../../rpc/client.ts";
 import { byteText } from "../byte-text.ts";
 import { withHearsayAgent } from "../hearsay-agent.ts";
 import { Interruption } from "../interruption.ts";
 import { printable } from "../output.ts";
 import { ProgressLine } from "../progress-line.ts";
-import type { Call, Io } from "../spec.ts";
+import { type Call, CommandError, type Io } from "../spec.ts";
+import { fileProblem } from "../typed-value.ts";
 import { NO_FILES } from "./publish.ts";
 
 export async function run(call: Call): Promise<number> {
   const { flags, args, io } = call;
   const [name] = args as [string];
-  const target = flags.text("o");
+  const target = await targetOf(flags.text("o"), name);
   return await withHearsayAgent(call, `Error fetching ${printable(name)}`, NO_FILES, async (client) => {
     using interruption = new Interruption();
     const { signal } = interruption;
@@ -33,6 +37,16 @@ export async function run(call: Call): Promise<number> {
       return Interruption.exitCode;
     }
   });
+}
+
+/** The path that `-o` stands for: in a folder, the last part of the file's name. */
+async function targetOf(path: string | undefined, name: string): Promise<string | undefined> {
+  if (path === undefined || path === "-") return path;
+  const isFolder = (await stat(path).catch(() => undefined))?.isDirectory();
+  if (!isFolder && path.endsWith("/")) throw new CommandError(`-o: ${printable(path)} is no folder; create it first`);
+  if (isFolder && /^\.{0,2}$/.test(basename(name)))
+    throw new CommandError(`-o: a file in a folder cannot have the name ${printable(name)}; give the path of a file`);
+  return isFolder ? join(path, basename(name)) : path;
 }
 
 async function complete(
@@ -60,11 +74,11 @@ async function complete(
 }
 
 /**
- * Writes the content to a file or to standard output. A file is replaced when the content is complete; a device or a pipe is
- * written to.
+ * Writes the content to a file or to standard output. A file is replaced when the content is complete and checked; a device
+ * or a pipe is written to.
  */
 async function copy(client: RpcClient, file: PoolFile, target: string, io: Io, signal: AbortSignal): Promise<void> {
-  const content = client.files.read(file, file.size, { signal });
+  const content = checkedContent(client.files.read(file, file.size, { signal }), file);
   if (target === "-") {
     const write = io.outBytes?.bind(io);
     for await (const part of content) write?.(part);
@@ -75,16 +89,12 @@ async function copy(client: RpcClient, file: PoolFile, target: string, io: Io, s
     await pipeline(Readable.from(content), createWriteStream(target, { signal }));
     return;
   }
-  // A symbolic link stays: the file that it leads to is replaced.
-  const place = old === undefined ? target : await realpath(target);
-  // The folder is new, so it contains no file of the user.
-  const folder = await mkdtemp(join(dirname(place), ".hearsay-fetch-"));
-  try {
-    const unfinished = join(folder, "part");
-    await pipeline(Readable.from(content), createWriteStream(unfinished, { signal }));
-    if (old !== undefined) await chmod(unfinished, old.mode & 0o777);
-    await rename(unfinished, place);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  const temporary = `.${randomBytes(4).toString("hex")}.new`;
+  await replaceFileFrom(target, content, { mode: 0o666, temporary }).catch((error: NodeJS.ErrnoException) => {
+    if (error.path === undefined && error.code !== "ENOSPC") throw error;
+    throw new CommandError(`${printable(target)} cannot be written: ${fileProblem(error)}`, { cause: error });
+  });
+  const { uid, gid } = await stat(target);
+  if (old !== undefined && (uid !== old.uid || gid !== old.gid))
+    io.err(`Warning: ${printable(target)} now belongs to ${uid}:${gid}; only root can keep ${old.uid}:${old.gid}\n`);
 }

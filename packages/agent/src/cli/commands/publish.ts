@@ -1,7 +1,8 @@
 /** `hearsay publish`: sends a file to the agent, which publishes it. */
-import { createReadStream } from "node:fs";
-import { stat } from "node:fs/promises";
+import { fstatSync } from "node:fs";
+import { open, stat } from "node:fs/promises";
 import { basename } from "node:path";
+import { requireUnchanged } from "@hearsay/node/content/true-content";
 import { byteText } from "../byte-text.ts";
 import { withHearsayAgent } from "../hearsay-agent.ts";
 import { printable } from "../output.ts";
@@ -22,13 +23,28 @@ export async function run(call: Call): Promise<number> {
   const size = path === "-" ? undefined : await sizeOf(path);
   const file = await withHearsayAgent(call, `Error publishing ${printable(name)}`, NO_FILES, async (client) => {
     using progress = new ProgressLine(io);
-    const content = path === "-" ? process.stdin : createReadStream(path, { highWaterMark: 1024 * 1024 });
+    const content = contentOf(path);
     const total = size === undefined ? "" : ` of ${byteText(size)}`;
     const choice = { name, version: flags.text("version"), scope };
     return await client.files.publish(choice, content, (sent) => progress.show(() => `${byteText(sent)}${total}`));
   });
   io.out(`Published ${printable(file.name)}, version ${printable(file.version)} (${byteText(file.size)})\n`);
   return 0;
+}
+
+/** The content of a file or of standard input. Throws at its end if a regular file has changed meanwhile. */
+async function* contentOf(path: string): AsyncGenerator<Uint8Array> {
+  const file = path === "-" ? undefined : await open(path, "r");
+  try {
+    const status = () => fstatSync(file?.fd ?? 0, { bigint: true });
+    const before = status();
+    yield* file
+      ?.createReadStream({ highWaterMark: 1024 * 1024, autoClose: false })
+      .iterator({ destroyOnReturn: false }) ?? process.stdin;
+    if (before.isFile()) requireUnchanged(file ? printable(path) : "standard input", before, status());
+  } finally {
+    await file?.close();
+  }
 }
 
 /** @throws CommandError if the file cannot be read */

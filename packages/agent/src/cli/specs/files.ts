@@ -30,7 +30,7 @@ standard input.`,
     about: `Makes the agent fetch a file, and waits until it is complete and checked. Prints where the agent keeps it,
 or writes it to the file given by -o. After Ctrl-C the agent continues; the same command waits again.`,
     flags: [
-      { name: "o", value: "FILE", help: "Write the content to this file; - is standard output." },
+      { name: "o", value: "FILE", help: "Write the content to this file, or into this folder; - is standard output." },
       { name: "version", value: "VERSION", help: "Default: the version that was published last." },
       { name: "pin", help: "Keep the file in the agent's folder until it is removed." },
       ...RPC_FLAGS,

@@ -1,7 +1,8 @@
 /** Routes for the files of the pool: their list, and the content of those that this agent has. */
 import type { PoolFile } from "@hearsay/node";
 import * as v from "valibot";
-import { latest } from "../../files/agent-fetches.ts";
+import { fetchFor, latest } from "../../files/agent-fetches.ts";
+import { servedFile } from "../../files/served-files.ts";
 import { described, integer, text } from "../describe.ts";
 import { HttpProblem } from "../problem.ts";
 import { contentRoute, jsonRoute, type Route } from "../route.ts";
@@ -42,8 +43,15 @@ export const FILE_ROUTES: readonly Route[] = [
     async content({ host: { node }, params: { name = "" }, query: { version }, signal }) {
       const file = latest(await node.files({ signal }), name, version);
       if (file === undefined) throw new HttpProblem(404, "UNKNOWN_FILE", `no file "${name}" is published`);
-      const { path, size, root, publishedAt, state } = file;
-      if (path !== undefined) return { path, size, name, tag: root, modified: publishedAt };
+      const { path, size, root, state } = file;
+      if (path !== undefined) {
+        const served = servedFile(node, name, version);
+        const modified = served.modified(file);
+        if (await served.isSound(file, path)) return { path, size, name, tag: root, modified };
+        fetchFor(node, { name, version: file.version, pin: false }, 0).catch(() => {});
+        const problem = `this agent's copy of "${name}" is damaged, and is fetched again; try again later`;
+        throw new HttpProblem(409, "INCOMPLETE_FILE", problem);
+      }
       const remedy = state === "fetching" ? "try again later" : `run: hearsay fetch ${name}`;
       throw new HttpProblem(409, "INCOMPLETE_FILE", `this agent does not have all of "${name}"; ${remedy}`);
     },
