@@ -73,6 +73,7 @@ import {
   type ReleaseOutcome,
   SignedClaims,
 } from "./identity/signed-claims.ts";
+import type { TrustSettings } from "./identity/trust.ts";
 import { OwnZone } from "./own-zone.ts";
 import type { TreeActions } from "./tree/broadcast-tree.ts";
 import { Outsiders } from "./tree/outsiders.ts";
@@ -447,6 +448,13 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
   /** The revocations of the authority that this node knows, to be saved: see `IdentitySettings.revocations`. */
   revocations(): readonly Uint8Array[] {
     return this.#claims?.revocations() ?? [];
+  }
+
+  /** See `SignedClaims.setTrust`. */
+  setTrust(trust: TrustSettings, now: number): void {
+    this.#request(now, () => {
+      for (const name of this.#claims?.setTrust(trust, this.swim.members()) ?? []) this.state.retire(name);
+    });
   }
 
   /** See `SignedClaims.releaseName`. Undefined without signed claims. */

@@ -70,9 +70,10 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
   readonly #joins = new Map<number, Waiter>();
   readonly #broadcasts = new Map<number, Waiter>();
   readonly #leaveWaiters: Waiter[] = [];
-  readonly #plan: SeedPlan | undefined;
+  #seeds: readonly string[] = [];
+  #plan: SeedPlan | undefined;
   readonly #aliases = new SeedAliases();
-  readonly #seedTimer: TimerHandle | undefined;
+  #seedTimer: TimerHandle | undefined;
   readonly #rejoiner: Rejoiner | undefined;
   readonly #address: AddressWatch;
   /** The last error of each seed, so that a lasting error is logged once. */
@@ -126,11 +127,7 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
       conditions,
       now: () => this.driver.now(),
     });
-    if (options.settings.seeds.length > 0) {
-      const rng = platform.newRng();
-      this.#plan = new SeedPlan({ random: () => rng.float(), lazy: options.settings.lazySeeds });
-      this.#seedTimer = scheduler.add(this.#onSeedsDue);
-    }
+    this.setSeeds(settings.seeds);
     if (options.remembered) this.#rejoiner = this.#makeRejoiner(options.remembered, scheduler);
   }
 
@@ -145,9 +142,8 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
 
   /** See `NodePort`. */
   get joinProblem(): string | undefined {
-    const { swim, settings } = this.#options;
-    const isNew = !this.#wasMember && swim.aliveCount <= 1;
-    return isNew && settings.seeds.length > 0 ? this.#joinProblem : undefined;
+    const isNew = !this.#wasMember && this.#options.swim.aliveCount <= 1;
+    return isNew && this.#seeds.length > 0 ? this.#joinProblem : undefined;
   }
 
   /** See `AddressWatch`. */
@@ -390,7 +386,7 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
     await Promise.all(Array.from({ length: Math.min(JOIN_WIDTH, queue.length) }, worker));
     if (answered.length > 0 && !this.closed && !this.#leaving) this.run((now) => this.#options.joined(now));
     this.#wasMember ||= answered.some((to) => !own.has(formatEndpoint(to)));
-    if (targets.some((target) => this.#options.settings.seeds.includes(target))) {
+    if (targets.some((target) => this.#seeds.includes(target))) {
       // A name without an address belongs to a member that has never started. An address that does not let this node in belongs
       // to its pool. If the seeds lead only to this node, it is the first member.
       const refusal = failures.find(({ address }) => endpoints.has(address)) ?? (leadsHere ? undefined : failures[0]);
@@ -464,6 +460,17 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
 
   // Seeds
 
+  /** Replaces the seeds, from the next attempt on. */
+  setSeeds(seeds: readonly string[]): void {
+    this.#seeds = seeds;
+    if (seeds.length === 0 || this.#plan) return;
+    const { platform, settings, swim } = this.#options;
+    const rng = platform.newRng();
+    this.#plan = new SeedPlan({ random: () => rng.float(), lazy: settings.lazySeeds });
+    this.#seedTimer = platform.scheduler.add(this.#onSeedsDue);
+    if (swim.aliveCount > 1) this.#updateSeedPlan();
+  }
+
   /** Informs the seed plan whether other members are alive. */
   #updateSeedPlan(): void {
     if (!this.#plan || this.#leaving || this.closed) return;
@@ -491,10 +498,10 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
   }
 
   async #runSeedTask(task: SeedTask): Promise<void> {
-    const { settings, logger } = this.#options;
+    const { logger } = this.#options;
     const own = this.#ownAddresses();
     const known = task === "look" ? this.#livingAddresses() : undefined;
-    const result = await this.#joinAll(settings.seeds, task === "look" || this.#isReturning, (to) => {
+    const result = await this.#joinAll(this.#seeds, task === "look" || this.#isReturning, (to) => {
       const text = formatEndpoint(to);
       return !own.has(text) && !(known && (known.has(text) || !this.#aliases.worthTrying(text)));
     });

@@ -332,6 +332,18 @@ export class LocalPort implements NodePort {
     this.#identity.forget(name);
   }
 
+  async reconfigure({ seeds, signedClaims, files }: NodeSettings): Promise<void> {
+    this.#engine.requireOpen();
+    this.#engine.setSeeds(seeds);
+    this.#files.setPublishers(files.publishers);
+    if (signedClaims) {
+      this.#engine.run((now) => this.#machine.setTrust(signedClaims.trust, now));
+      this.#levels?.setTrust(signedClaims);
+    }
+    this.#traitChanges++;
+    this.#listener.onChanged?.(this.#settings.name);
+  }
+
   async respond(lTime: number, id: number, payload: Uint8Array): Promise<void> {
     this.#calls.respond(lTime, id, payload);
   }

@@ -11,8 +11,8 @@ export interface Selectable {
   readonly name: string;
   readonly state: string;
   readonly status?: string;
-  readonly stopping?: true;
-  readonly damped?: true;
+  readonly stopping?: boolean;
+  readonly damped?: boolean;
   readonly tags?: Readonly<Record<string, string>>;
 }
 
@@ -40,16 +40,11 @@ export class MemberSelector<M extends Selectable> {
     this.#source = source;
   }
 
-  /**
-   * Members that are alive, neither suspect nor leaving nor stopping, in the order of the source. Damped ones only if all are
-   * damped.
-   */
+  /** The serving members with these tags, in the order of the source. */
   alive(tags: Tags, withSelf: boolean): M[] {
-    const found = this.#kept(withSelf ? this.#alive : this.#others, tags, () => {
-      const all = this.#members.filter((m) => isServing(m) && (withSelf || m.name !== this.#self) && hasTags(m, tags));
-      const stable = all.filter(({ damped }) => !damped);
-      return stable.length > 0 ? stable : all;
-    });
+    const found = this.#kept(withSelf ? this.#alive : this.#others, tags, () =>
+      serving(this.#members, tags, withSelf ? undefined : this.#self),
+    );
     return found.slice();
   }
 
@@ -82,8 +77,18 @@ export class MemberSelector<M extends Selectable> {
   }
 }
 
-function isServing({ state, status, stopping }: Selectable): boolean {
-  return state === "alive" && status !== "leaving" && !stopping;
+/**
+ * The members to send requests to: alive, and neither suspect nor leaving nor stopping. Damped ones only if all are damped.
+ * @param except name of a member to leave out
+ */
+export function serving<M extends Selectable>(members: readonly M[], tags: Tags, except: string | undefined): M[] {
+  const all = members.filter((m) => isServing(m) && m.name !== except && hasTags(m, tags));
+  const stable = all.filter(({ damped }) => !damped);
+  return stable.length > 0 ? stable : all;
+}
+
+function isServing({ state, status = "alive", stopping }: Selectable): boolean {
+  return state === "alive" && status === "alive" && !stopping;
 }
 
 function hasTags(member: Selectable, wanted: Tags): boolean {

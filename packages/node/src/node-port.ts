@@ -13,6 +13,7 @@ import type { NodeError } from "./errors.ts";
 import type { IdentityInfo } from "./identity/identity-api.ts";
 import type { ZoneOverview } from "./levels/levels-api.ts";
 import type { NodeMeasures } from "./metrics/measures.ts";
+import type { NodeSettings } from "./options.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { Coordinate, IncomingQuery, KeyResult, QueryCall } from "./serf-api.ts";
 import type { SharedListener, StatePort } from "./state/state-port.ts";
@@ -38,6 +39,8 @@ export interface NodeCalls {
   showIdentity(signal: Signal): Promise<IdentityInfo>;
   revokeKey(revocation: Uint8Array, signal: Signal): Promise<void>;
   forgetKey(name: string, signal: Signal): Promise<void>;
+  /** Applies those settings that can change while the node runs; see `reconfigure.ts`. */
+  reconfigure(settings: NodeSettings, signal: Signal): Promise<void>;
   /** Answers the incoming query with this Lamport time and id. */
   respond(lTime: number, id: number, payload: Uint8Array, signal: Signal): Promise<void>;
 }

@@ -61,6 +61,7 @@ import type { Platform } from "./platform.ts";
 import { poolKeys } from "./pool-keys.ts";
 import { warnOfTakenName } from "./process-warning.ts";
 import { quietLogger } from "./quiet-logger.ts";
+import { type Reconfigurable, reconfigureMethod } from "./reconfigure.ts";
 import { RolloutsImplementation } from "./rollout/index.ts";
 import type { DeviceOverview, RolloutOptions, RolloutPart, Rollouts } from "./rollout/rollout-api.ts";
 import type { Coordinate, PoolKeys, QueryCall, QueryOptions } from "./serf-api.ts";
@@ -105,7 +106,7 @@ async function startNode(options: NodeOptions, open: OpenPort): Promise<HearsayN
   return PublicNode.start(settings, await open(settings, context), context);
 }
 
-class PublicNode extends Observable<NodeEventMap, MemberEvent> implements HearsayNode {
+class PublicNode extends Observable<NodeEventMap, MemberEvent> implements HearsayNode, Reconfigurable {
   readonly name: string;
   readonly keys: PoolKeys;
   readonly identity: NodeIdentity;
@@ -284,6 +285,10 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   async zones(options?: CallOptions): Promise<ZoneOverview> {
     const { signal } = callOptions("zones", options);
     return unlessAborted(signal, "zones", () => this.#port.showZones(signal));
+  }
+
+  [reconfigureMethod](options: NodeOptions): Promise<void> {
+    return this.#port.reconfigure(nodeSettings(options), undefined);
   }
 
   setHealthy(healthy: boolean): void {

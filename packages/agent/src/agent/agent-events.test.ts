@@ -182,7 +182,7 @@ test("of many reloads at the same time, only the first and the last broadcast th
   const agent = await start({ tags: { a: "0" } });
   const before = node.calls.length;
   const first = agent.reload(config({ tags: { a: "1" } }));
-  await Promise.resolve();
+  await expect.poll(() => node.calls.length).toBeGreaterThan(before);
   await Promise.all([first, ...["2", "3", "4"].map((a) => agent.reload(config({ tags: { a } })))]);
   expect(node.calls.slice(before)).toEqual([
     ["setTags", { a: "1" }],

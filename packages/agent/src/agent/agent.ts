@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
 import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions, NodeOptions, Replay } from "@hearsay/node";
 import { ConditionLog } from "@hearsay/node/condition-log";
+import { reconfigure } from "@hearsay/node/reconfigure";
 import { parseRpcAddress } from "../cli/rpc-connection.ts";
 import { EventHandlers } from "../handlers/event-handlers.ts";
 import { handlerStats } from "../handlers/handler-spec.ts";
@@ -27,8 +28,9 @@ import { EventPipeline } from "./event-pipeline.ts";
 import { inFlagWords } from "./flag-words.ts";
 import { listenProblem } from "./listen-problem.ts";
 import { checkNodeName, watchName } from "./name-watch.ts";
-import { bindAddress, nodeOptions } from "./node-options.ts";
+import { bindAddress, type Derived, nodeOptions } from "./node-options.ts";
 import { exposureWarning } from "./rpc-exposure.ts";
+import { afterReload } from "./setting-effects.ts";
 import { statGroups } from "./stats.ts";
 import { readTagsFile, TAGS_TWICE, tagsAtStart, writeTagsFile } from "./tags-file.ts";
 
@@ -51,8 +53,11 @@ export class Agent implements RpcHost, AsyncDisposable {
   /** The configured gossip address, `host:port`. */
   readonly bindAddress: string;
   #end: (ending: Ending) => void = () => {};
-  /** The configuration at the start. `reload` does not change it. */
-  readonly #config: AgentConfig;
+  /** The configuration in force. */
+  #config: AgentConfig;
+  readonly #derived: Derived;
+  /** Ends the attempts of `-retry-join`. */
+  #retrying = new AbortController();
   #rpc: RpcServer | undefined;
   #http: HttpServer | undefined;
   #discovery: AsyncDisposable | undefined;
@@ -60,8 +65,6 @@ export class Agent implements RpcHost, AsyncDisposable {
   readonly #handlers: EventHandlers;
   readonly #health: HealthWatch;
   #tagChange: Promise<void> = Promise.resolve();
-  /** The configuration of the latest reload. */
-  #reloaded: AgentConfig | undefined;
   readonly #stopLogging: () => void;
   readonly #stopWatching: () => void;
   readonly #closing = new AbortController();
@@ -69,11 +72,18 @@ export class Agent implements RpcHost, AsyncDisposable {
   readonly #nodeLifetime: AbortController;
   #leaving: Promise<void> | undefined;
 
-  private constructor(node: HearsayNode, lifetime: AbortController, config: AgentConfig, bind: string, log: AgentLog) {
+  private constructor(
+    node: HearsayNode,
+    lifetime: AbortController,
+    config: AgentConfig,
+    derived: Derived,
+    log: AgentLog,
+  ) {
     this.node = node;
     this.#nodeLifetime = lifetime;
     this.aggregates = new AgentAggregates(this.node);
-    this.bindAddress = bind;
+    this.bindAddress = derived.bind;
+    this.#derived = derived;
     this.#config = config;
     this.log = log.child("agent");
     this.logBuffer = log.buffer;
@@ -114,7 +124,7 @@ export class Agent implements RpcHost, AsyncDisposable {
     const node = await createNode(options).catch((error: unknown) => {
       throw new ConfigError(inFlagWords(error, config), { cause: error });
     });
-    const agent = new Agent(node, lifetime, config, derived.bind, log);
+    const agent = new Agent(node, lifetime, config, derived, log);
     try {
       await agent.#discover(log.child("agent.mdns"));
     } catch (error) {
@@ -170,11 +180,11 @@ export class Agent implements RpcHost, AsyncDisposable {
 
   /** Takes part in roll-outs. While an agent looks for its pool, it may have old records from its state file. */
   async #takePart(): Promise<void> {
-    const { rollouts, retryJoin } = this.#config;
+    const { rollouts } = this.#config;
     const { signal } = this.#closing;
     if (Object.keys(rollouts).length === 0) return;
     try {
-      while (retryJoin.length > 0 && !this.#inCompany()) await sleep(1000, undefined, { signal });
+      while (this.#config.retryJoin.length > 0 && !this.#inCompany()) await sleep(1000, undefined, { signal });
       const { takePart } = await import("../handlers/rollout-handlers.ts");
       takePart(this.node, rollouts, this.log, signal);
     } catch (error) {
@@ -261,8 +271,7 @@ export class Agent implements RpcHost, AsyncDisposable {
 
   /** The configuration in force: of the settings that a reload changes, the latest values. */
   get config(): AgentConfig {
-    const { logLevel, eventHandlers, leaveOnTerminate, skipLeaveOnInterrupt, tags } = this.#reloaded ?? this.#config;
-    return { ...this.#config, logLevel, eventHandlers, leaveOnTerminate, skipLeaveOnInterrupt, tags };
+    return this.#config;
   }
 
   /** The metrics of the agent and its node, in Prometheus' text format. */
@@ -288,22 +297,37 @@ export class Agent implements RpcHost, AsyncDisposable {
   }
 
   /**
-   * Applies the settings that can change at run time: the event handlers, from the next event on, and the tags, which replace
-   * tags set by command. If the new tags are invalid, the old ones stay and the error is logged. Resolves when the tags have
-   * been broadcast, which may take seconds; never rejects.
+   * Applies the settings that can change at run time, and names the changed ones that need a restart. A value that the node refuses
+   * changes nothing. The tags replace those set by command; if the new tags are invalid, the old ones stay and the error is logged.
+   * Resolves when the tags have been broadcast, which may take seconds; never rejects.
    */
-  async reload(config: AgentConfig): Promise<void> {
-    this.#handlers.replace(config.eventHandlers);
-    this.#reloaded = config;
+  async reload(read: AgentConfig): Promise<void> {
+    const before = this.#config;
+    const { config, needRestart } = afterReload(before, read);
+    try {
+      const applied = reconfigure(this.node, nodeOptions(config, this.#derived, this.log));
+      this.#config = config;
+      this.#log.level = config.logLevel;
+      this.#handlers.replace(config.eventHandlers);
+      await applied;
+    } catch (error) {
+      const problem = oneLine(inFlagWords(error, config));
+      if (!this.#closing.signal.aborted) this.log.error({}, `configuration not reloaded: ${problem}`);
+      return;
+    }
+    if (retryTerms(config) !== retryTerms(before)) void this.#retryJoin(this.#inCompany());
+    const keys = needRestart.map((key) => `"${key}"`).join(", ");
+    if (keys !== "") this.log.warn({ keys: needRestart }, `changed settings need a restart of the agent: ${keys}`);
     try {
       // Skip the tags of a configuration that a later reload has already replaced.
       await this.#afterTagChanges(async () => {
-        if (this.#reloaded === config) await this.#reloadTags(config);
+        if (this.#config === config) await this.#reloadTags(config);
       });
     } catch (error) {
       if (!this.#closing.signal.aborted) this.log.error({}, `tags not reloaded: ${oneLine((error as Error).message)}`);
     }
-    if (!this.#closing.signal.aborted) this.log.info({}, "configuration reloaded");
+    if (!this.#closing.signal.aborted)
+      this.log.info({}, `configuration reloaded${keys === "" ? "" : `, except ${keys}`}`);
   }
 
   /**
@@ -332,6 +356,7 @@ export class Agent implements RpcHost, AsyncDisposable {
 
   async #disconnect(): Promise<void> {
     this.#closing.abort();
+    this.#retrying.abort();
     await this.#discovery?.[Symbol.asyncDispose]();
     // Not awaited: clients may take seconds to read their last answers, and event handlers and files need this time.
     void this.#http?.close();
@@ -351,15 +376,19 @@ export class Agent implements RpcHost, AsyncDisposable {
   /**
    * `-retry-join`: repeats the join until another member is alive. From then on the node itself rejoins its seeds when it is
    * isolated. The list may contain this agent's own address, so that all agents can share one list: a join that reached only
-   * this agent counts as failed.
+   * this agent counts as failed. A further call ends the attempts of the last one.
+   * @param isMember the agent is in a pool already, and does not stop when the attempts are used up
    */
-  async #retryJoin(): Promise<void> {
+  async #retryJoin(isMember = false): Promise<void> {
     const { retryJoin, retryIntervalMs, retryMaxAttempts } = this.#config;
-    const { signal } = this.#closing;
-    if (retryJoin.length === 0) return;
+    this.#retrying.abort();
+    this.#retrying = new AbortController();
+    const { signal } = this.#retrying;
+    if (retryJoin.length === 0 || this.#closing.signal.aborted) return;
     try {
       for (let attempt = 0; ; attempt++) {
         const { contacted, failures } = await this.#exchange(retryJoin, this.configuredReplay);
+        if (signal.aborted) return;
         if (contacted > 0 && this.#inCompany()) {
           this.log.info({}, `Join completed. Synced with ${contacted} initial agents`);
           return;
@@ -367,7 +396,9 @@ export class Agent implements RpcHost, AsyncDisposable {
         const others = failures.length === 0 ? "" : `; ${oneLine(joinErrorText(failures))}`;
         const problem = contacted > 0 ? `only this agent itself answered${others}` : others.slice(2);
         if (retryMaxAttempts > 0 && attempt >= retryMaxAttempts) {
-          this.#fail(`gave up joining after ${attempt + 1} tries: ${problem}`);
+          const text = `gave up joining after ${attempt + 1} tries: ${problem}`;
+          if (isMember) this.log.warn({}, text);
+          else this.#fail(text);
           return;
         }
         const next = `trying again in ${formatDuration(retryIntervalMs)}`;
@@ -458,6 +489,9 @@ export class Agent implements RpcHost, AsyncDisposable {
     });
   }
 }
+
+const retryTerms = ({ retryJoin, retryIntervalMs, retryMaxAttempts }: AgentConfig): string =>
+  JSON.stringify([retryJoin, retryIntervalMs, retryMaxAttempts]);
 
 function sameTags(a: Readonly<Record<string, string>>, b: Readonly<Record<string, string>>): boolean {
   const keys = Object.keys(a);

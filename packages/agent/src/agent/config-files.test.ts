@@ -230,6 +230,7 @@ describe("merging", () => {
       expect.stringMatching(/^'RejoinAfterLeave' enabled without snapshot file/),
       expect.stringMatching(/^the log cannot go to syslog by itself: .*logger -t serf/),
       expect.stringMatching(/^"statsd_addr" has no effect: .*hearsay info/),
+      '"syslog_facility" has no effect in Hearsay: remove it',
     ];
     expect((await load("-config-file", file)).warnings).toEqual(expected);
     expect((await load("-syslog")).warnings).toEqual(expected.slice(1, 2));

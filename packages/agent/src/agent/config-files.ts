@@ -5,7 +5,8 @@ import type { JsonFile } from "@hearsay/node/files/json-file";
 import { nearest } from "../cli/argv.ts";
 import type { Flags } from "../cli/spec.ts";
 import { parseTags } from "../cli/tags.ts";
-import { type AgentConfig, ConfigError, type ConfigLayer, configWarnings, mergeConfig } from "./config.ts";
+import { type AgentConfig, ConfigError, type ConfigLayer, mergeConfig } from "./config.ts";
+import { settingWarnings } from "./setting-effects.ts";
 import { enumeration, objectOf, readValue } from "./setting-values.ts";
 import { type AgentSetting, isRepeatable, settingEntries } from "./settings.ts";
 
@@ -36,8 +37,9 @@ export async function loadConfig(flags: Flags): Promise<LoadedConfig> {
     if (problems[0] !== undefined) throw problems[0];
     layers.push(layer);
   }
-  const config = mergeConfig([...layers, flagLayer(flags)]);
-  return { config, keys: await readKeys(config), warnings: configWarnings(config) };
+  layers.push(flagLayer(flags));
+  const config = mergeConfig(layers);
+  return { config, keys: await readKeys(config), warnings: settingWarnings(layers) };
 }
 
 /**

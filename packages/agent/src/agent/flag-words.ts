@@ -33,6 +33,7 @@ const settingNamed = (flagName: string) => settingEntries.find(([, { flag }]) =>
 
 function flagOf(option: string, { startJoin, keyringFile }: AgentConfig): string | undefined {
   if (option.startsWith("tags.")) return `-tag ${option.slice(5)}`;
+  if (option.startsWith("memberKeys.")) return option.replace("memberKeys", "member_keys");
   const seed = /^seeds\[(\d+)\]$/.exec(option)?.[1];
   // The node's seeds are the addresses of -join, then those of -retry-join.
   if (seed !== undefined) return Number(seed) < new Set(startJoin).size ? "-join" : "-retry-join";

@@ -111,7 +111,7 @@ test("the configuration in force: a reload changes some settings only", async ()
     eventHandlers: [parseHandlerSpec("user=x")],
   };
   await started.reload(config({ ...changed, label: "b", rpcAuth: "token", retryMaxAttempts: 7 }));
-  expect(started.config).toEqual(config({ label: "a", ...changed }));
+  expect(started.config).toEqual(config({ label: "a", retryMaxAttempts: 7, ...changed }));
 });
 
 test.each([

@@ -6,7 +6,7 @@ import { settingEntries } from "./settings.ts";
 const GOSSIP_PORT = 7946;
 
 /** Values that the agent derives from its settings, its files and the network interfaces. */
-interface Derived {
+export interface Derived {
   /** Primary first. Unused with a keyring file, which the node reads itself. */
   readonly keys: readonly string[];
   /** From the tags file, if there is one. */

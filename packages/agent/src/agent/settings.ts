@@ -44,6 +44,10 @@ interface Uses<Option extends string = string> {
   readonly flagTurnsOff?: boolean;
   /** The node's option that receives the value. */
   readonly option?: Option;
+  /** A reload applies a change. For all other settings, a reload says that the change needs a restart. */
+  readonly reloads?: true;
+  /** Keys of other settings. This setting has no effect unless one of them is set, or is on. Empty: it never has one. */
+  readonly needs?: readonly string[];
   readonly help: string;
 }
 
@@ -110,11 +114,12 @@ export const agentSettings = {
     {
       flag: ["tag", "KEY=VALUE"],
       option: "tags",
+      reloads: true,
       help: "A tag of this member. May be repeated.",
     },
   ),
   /** Not in `AgentConfig`: merging converts it to a tag. */
-  role: text("role", undefined, { flag: ["role", "ROLE"], help: "Old form of -tag role=ROLE." }),
+  role: text("role", undefined, { flag: ["role", "ROLE"], reloads: true, help: "Old form of -tag role=ROLE." }),
   tagsFile: text("tags_file", undefined, {
     flag: ["tags-file", "FILE"],
     help: "Keep the tags and their changes in this file for the next start. SIGHUP reads it again. Cannot be combined with -tag.",
@@ -127,6 +132,7 @@ export const agentSettings = {
   }),
   eventHandlers: ofKind("handlers")("event_handlers", [], {
     flag: ["event-handler", "[FILTER=]COMMAND"],
+    reloads: true,
     help: "Command to run for events, see above. May be repeated. Handlers do not wait for each other.",
   }),
   rollouts: ofKind("tags")(
@@ -134,6 +140,7 @@ export const agentSettings = {
     {},
     {
       flag: ["rollout", "NAME=COMMAND"],
+      needs: ["state"],
       help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/rollouts.md. May be repeated.",
     },
   ),
@@ -152,18 +159,24 @@ export const agentSettings = {
   }),
   retryJoin: list("retry_join", [], {
     flag: ["retry-join", "ADDRESS"],
+    reloads: true,
     help: "Address of a member to join in the background. Repeated until another member is alive. May be given several times.",
   }),
   retryIntervalMs: duration("retry_interval", 30_000, {
     flag: ["retry-interval", "DURATION"],
+    reloads: true,
+    needs: ["retry_join"],
     help: "Time between two attempts of -retry-join. Default 30s.",
   }),
   retryMaxAttempts: ofKind("count")("retry_max_attempts", 0, {
     flag: ["retry-max", "N"],
+    reloads: true,
+    needs: ["retry_join"],
     help: "Stop the agent after N failed retries. Default 0: never.",
   }),
   replayOnJoin: onOff("replay_on_join", false, {
     flag: ["replay"],
+    needs: ["start_join", "retry_join", "discover"],
     help: "When joining, deliver all user events that the pool remembers.",
   }),
   discover: text("discover", undefined, {
@@ -176,10 +189,12 @@ export const agentSettings = {
   }),
   mdnsDisableIpv4: onOff("mdns.disable_ipv4", false, {
     flag: ["mdns-disable-ipv4"],
+    needs: ["discover"],
     help: "Do not use multicast DNS over IPv4.",
   }),
   mdnsDisableIpv6: onOff("mdns.disable_ipv6", false, {
     flag: ["mdns-disable-ipv6"],
+    needs: ["discover"],
     help: "Do not use multicast DNS over IPv6.",
   }),
   snapshotPath: text("snapshot_path", undefined, {
@@ -204,11 +219,13 @@ export const agentSettings = {
   encryptVerifyIncoming: onOff("encrypt_verify_incoming", true, {
     flag: ["encrypt-verify-incoming"],
     option: "verifyIncoming",
+    needs: ["encrypt_key", "keyring_file"],
     help: "Refuse unencrypted messages. On by default; -encrypt-verify-incoming=false accepts them, while encryption is introduced.",
   }),
   encryptVerifyOutgoing: onOff("encrypt_verify_outgoing", true, {
     flag: ["encrypt-verify-outgoing"],
     option: "verifyOutgoing",
+    needs: ["encrypt_key", "keyring_file"],
     help: "Encrypt all messages. On by default; -encrypt-verify-outgoing=false encrypts those to members that encrypt theirs.",
   }),
   rpcAddr: text("rpc_addr", "127.0.0.1:7373", {
@@ -225,6 +242,7 @@ export const agentSettings = {
   }),
   httpToken: text("http_token", "", {
     flag: ["http-token", "TOKEN"],
+    needs: ["http_addr"],
     help: "Token that HTTP clients must send. Without one the HTTP API can only be read.",
   }),
   profile: choice("profile", ["lan", "wan", "local"], "lan", {
@@ -263,6 +281,7 @@ export const agentSettings = {
   disableCoordinates: onOff("disable_coordinates", false, { help: "Do not compute network coordinates." }),
   logLevel: ofKind("level")("log_level", "INFO", {
     flag: ["log-level", "LEVEL"],
+    reloads: true,
     help: "trace, debug, info (the default), warn or err.",
   }),
   logFormat: choice("log_format", ["text", "json"], "text", {
@@ -273,10 +292,11 @@ export const agentSettings = {
     flag: ["syslog"],
     help: "No effect: pipe the log to logger(1), or run the agent under systemd.",
   }),
-  syslogFacility: text("syslog_facility", undefined, { help: "No effect." }),
+  syslogFacility: text("syslog_facility", undefined, { needs: [], help: "No effect." }),
   statsdAddr: text("statsd_addr", undefined, { help: "No effect: Prometheus can read the agent's metrics." }),
   statsiteAddr: text("statsite_addr", undefined, { help: "No effect: Prometheus can read the agent's metrics." }),
   msgpackUseNewTimeFormat: onOff("msgpackusenewtimeformat", false, {
+    needs: [],
     help: "No effect: the time format in the RPC of recent Serf agents. Hearsay's RPC sends no times.",
   }),
   label: text("label", undefined, {
@@ -302,24 +322,30 @@ export const agentSettings = {
   filesDir: text("files_dir", undefined, {
     flag: ["files-dir", "FOLDER"],
     option: "files.folder",
+    needs: ["state"],
     help: "Keep published and fetched files in this folder. Created if missing. Default: a temporary folder that ends with the agent.",
   }),
   filesMaxBytes: size("files_max_bytes", undefined, {
     option: "files.maxBytes",
+    needs: ["state"],
     help: "Largest size of all files in the folder. Default 10 GiB.",
   }),
   filesUploadRate: size("files_upload_rate", undefined, {
     flag: ["files-upload-rate", "BYTES"],
     option: "files.uploadRate",
+    needs: ["state"],
     help: "Send at most this number of bytes a second of files to other members. Default: no limit.",
   }),
   filesDownloadRate: size("files_download_rate", undefined, {
     flag: ["files-download-rate", "BYTES"],
     option: "files.downloadRate",
+    needs: ["state"],
     help: "Fetch at most this number of bytes a second. Default: no limit.",
   }),
   filesPublishers: list("files_publishers", [], {
     option: "files.publishers",
+    reloads: true,
+    needs: ["state"],
     help: "Public keys of those who may publish files. Default: any member.",
   }),
   devices: onOff("devices", false, {
@@ -335,6 +361,7 @@ export const agentSettings = {
   identityFile: text("identity_file", undefined, {
     flag: ["identity-file", "FILE"],
     option: "identityFile",
+    needs: ["signed_claims"],
     help: "Key pair with which this agent signs its claims. The agent creates the file if it is missing.",
   }),
   memberKeys: ofKind("tags")(
@@ -342,27 +369,36 @@ export const agentSettings = {
     {},
     {
       option: "memberKeys",
+      reloads: true,
+      needs: ["signed_claims"],
       help: "Public keys by member name. No other key may use these names.",
     },
   ),
   authorityKey: text("authority_key", undefined, {
     option: "authorityKey",
+    needs: ["signed_claims"],
     help: "Public key of the authority that admits members by tickets.",
   }),
   admissionTicket: text("admission_ticket", undefined, {
     option: "admissionTicket",
+    needs: ["signed_claims"],
     help: "Ticket of this agent, see identity issue.",
   }),
   revokedKeys: list("revoked_keys", [], {
     option: "revokedKeys",
+    reloads: true,
+    needs: ["signed_claims"],
     help: "Public keys that no member may use.",
   }),
   listedMembersOnly: onOff("listed_members_only", false, {
     option: "listedMembersOnly",
+    needs: ["signed_claims"],
     help: "Refuse members that are not in member_keys or unsigned_members.",
   }),
   unsignedMembers: list("unsigned_members", [], {
     option: "unsignedMembers",
+    reloads: true,
+    needs: ["signed_claims"],
     help: "Names of members that sign nothing, such as Serf agents.",
   }),
   detector: choice("detector", ["swim", "phi", "cut"], "swim", {
@@ -373,6 +409,7 @@ export const agentSettings = {
   crashGraceMs: duration("crash_grace", 250, {
     flag: ["crash-grace", "DURATION"],
     option: "crashGraceMs",
+    needs: ["state"],
     help: "Time from the first refused connection to a member until it is declared dead. 0 turns this off. Default 250ms.",
   }),
   flapDamping: onOff("flap_damping", true, {
@@ -403,6 +440,7 @@ export const agentSettings = {
   bridges: ofKind("count")("bridges", 3, {
     flag: ["bridges", "N"],
     option: "levels.bridges",
+    needs: ["retry_join_wan"],
     help: "Bridges that each zone chooses in addition to the addresses of -retry-join-wan, the same for all its agents. Default 3.",
   }),
   region: text("region", undefined, {
@@ -416,9 +454,11 @@ export const agentSettings = {
     help: "Run the protocol in a separate thread, so that other work of the process cannot delay it.",
   }),
   leaveOnTerminate: onOff("leave_on_terminate", false, {
+    reloads: true,
     help: "SIGTERM makes the agent leave the pool, as SIGINT does.",
   }),
   skipLeaveOnInterrupt: onOff("skip_leave_on_interrupt", false, {
+    reloads: true,
     help: "SIGINT stops the agent without leaving the pool, as SIGTERM does.",
   }),
 };

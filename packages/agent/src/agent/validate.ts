@@ -6,11 +6,12 @@ import { hostname } from "node:os";
 import type { Logger } from "@hearsay/node";
 import { parseRpcAddress } from "../cli/rpc-connection.ts";
 import { UsageError } from "../cli/spec.ts";
-import { type AgentConfig, ConfigError, configWarnings, contradictions, mergeLayers } from "./config.ts";
+import { type AgentConfig, ConfigError, contradictions, mergeLayers } from "./config.ts";
 import { type ConfigFile, jsonFiles, readConfigFile } from "./config-files.ts";
 import { inFlagWords, inKeyWords, settingIn } from "./flag-words.ts";
 import { checkNodeName } from "./name-watch.ts";
 import { bindAddress, nodeOptions } from "./node-options.ts";
+import { settingWarnings } from "./setting-effects.ts";
 import { tagsAtStart } from "./tags-file.ts";
 
 /** Each text is one line. */
@@ -37,8 +38,9 @@ export async function validate(paths: readonly string[]): Promise<Validation> {
   const problems = [...wrong, ...files.flatMap((file) => file.problems.map(({ message }) => message))];
   // A wrong value is missing in the merged configuration, where it would cause further errors.
   if (problems.length > 0) return { problems, warnings };
-  const config = mergeLayers(files.map(({ layer }) => layer));
-  warnings.push(...configWarnings(config));
+  const layers = files.map(({ layer }) => layer);
+  const config = mergeLayers(layers);
+  warnings.push(...settingWarnings(layers));
   const note = (_fields: object, message: string) => void warnings.push(message);
   const found = await configProblems(config, { trace() {}, debug() {}, info() {}, warn: note, error: note });
   return { problems: await Promise.all(found.map((problem) => withPlace(problem, files))), warnings };

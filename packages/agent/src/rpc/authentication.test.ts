@@ -1,4 +1,4 @@
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { FakeHost } from "../../test/fake-host.ts";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
 import { HANDSHAKE, Peer, request } from "../../test/peer.ts";
@@ -8,6 +8,7 @@ import { RpcServer } from "./server.ts";
 let server: RpcServer | undefined;
 const peers: Peer[] = [];
 afterEach(async () => {
+  vi.useRealTimers();
   for (const { socket } of peers.splice(0)) socket.destroy();
   await server?.close();
 });
@@ -42,4 +43,18 @@ test.each([...COMMANDS.keys()].filter((name) => name !== "handshake"))("%s needs
   expect(await peer.header()).toEqual({ seq: 1, error: "Handshake required" });
   expect(await peer.next()).toBe("closed");
   expect([host.node.calls, host.ended]).toEqual([[], false]);
+});
+
+test("a connection without the right token is closed after 10 s, whatever it has sent", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const { dial } = await listen();
+  const silent = dial();
+  const wrong = dial().send(...HANDSHAKE, request("auth", 1), { AuthKey: "x" });
+  const right = dial().send(...HANDSHAKE, request("auth", 1), { AuthKey: "sesame" });
+  for (const peer of [wrong, right, wrong, right]) await peer.header();
+  vi.advanceTimersByTime(9999);
+  expect(await wrong.send(request("members", 2)).header()).toEqual({ seq: 2, error: "Authentication required" });
+  vi.advanceTimersByTime(1);
+  expect([await silent.next(), await wrong.next()]).toEqual(["closed", "closed"]);
+  expect(await right.send(request("members", 2)).header()).toEqual({ seq: 2, error: "" });
 });

@@ -43,6 +43,8 @@ export interface MemberRecord {
   readonly isSuspect: boolean;
   /** Fails and returns too often: the agent holds back its returns. Only Hearsay agents report it. */
   readonly isDamped: boolean;
+  /** Has announced that its process stops. Only Hearsay agents report it. */
+  readonly isStopping: boolean;
 }
 
 /** Concatenates the encodings of several values. */
@@ -223,13 +225,14 @@ export function memberBody(member: Member): MsgpackInput {
     // Not in Serf, whose clients ignore it.
     ...(member.state === "suspect" ? { Suspect: true } : {}),
     ...(member.damped ? { Damped: true } : {}),
+    ...(member.stopping ? { Stopping: true } : {}),
   };
 }
 
 const MEMBER_FIELDS = [
   ...["Name", "Addr", "Port", "Tags", "Status"],
   ...["ProtocolMin", "ProtocolMax", "ProtocolCur", "DelegateMin", "DelegateMax", "DelegateCur"],
-  ...["Suspect", "Damped"],
+  ...["Suspect", "Damped", "Stopping"],
 ] as const;
 
 export function decodeMembers(bytes: Uint8Array): readonly MemberRecord[] {
@@ -250,6 +253,7 @@ export function readMember(reader: Reader): MemberRecord {
   const versions = [0, 0, 0, 0, 0, 0];
   let isSuspect = false;
   let isDamped = false;
+  let isStopping = false;
   reader.struct(MEMBER_FIELDS, (field) => {
     if (field === 0) name = reader.textLossy();
     else if (field === 1) address = addressText(reader.blobView() ?? new Uint8Array(0));
@@ -258,11 +262,12 @@ export function readMember(reader: Reader): MemberRecord {
     else if (field === 4) status = reader.textLossy();
     else if (field === 11) isSuspect = reader.bool();
     else if (field === 12) isDamped = reader.bool();
+    else if (field === 13) isStopping = reader.bool();
     else versions[field - 5] = reader.uint(UINT8);
   });
   const [protocolMin, protocolMax, protocolCur, delegateMin, delegateMax, delegateCur] = versions as Six;
   return {
-    ...{ name, address, port, tags, status },
+    ...{ name, address, port, tags, status, isStopping },
     ...{ protocolMin, protocolMax, protocolCur, delegateMin, delegateMax, delegateCur, isSuspect, isDamped },
   };
 }

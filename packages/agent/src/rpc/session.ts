@@ -25,6 +25,9 @@ const MAX_REQUEST_BYTES = 256 * 1024;
  */
 const LINGER_MS = 1000;
 
+/** Time for a client to send the token, if one is required: ms. Idle clients would otherwise take all of the server's places. */
+const AUTH_LIMIT_MS = 10_000;
+
 /** Longest time of work for one client before other tasks get a turn: ms. There may be 256 clients. */
 const SLICE_MS = 2;
 
@@ -67,6 +70,7 @@ export class Session implements CommandContext {
   readonly #conditions: ConditionLog;
   readonly #leaving = new AbortController();
   #authenticated = false;
+  #authTimer: NodeJS.Timeout | undefined;
 
   constructor(socket: Socket, host: RpcHost, { token, counts, commands, conditions }: SessionOptions) {
     this.#socket = socket;
@@ -87,6 +91,15 @@ export class Session implements CommandContext {
     });
     this.watches = new OpenWatches(this.#writer, counts.watches);
     socket.on("drain", () => this.streams.flush()).on("close", () => this.#end());
+    if (!this.#mustAuthenticate) return;
+    this.#authTimer = setTimeout(() => this.#onAuthLimit(), AUTH_LIMIT_MS).unref();
+    socket.on("close", () => clearTimeout(this.#authTimer));
+  }
+
+  #onAuthLimit(): void {
+    const cause = `no valid token within ${AUTH_LIMIT_MS / 1000} s`;
+    this.#warn("client-refused", cause, `closed ${this.peer}: sent ${cause}`);
+    this.#socket.destroy();
   }
 
   /** Repeated warnings are recognised by host and cause, since a client that reconnects has a new port. */
@@ -204,8 +217,10 @@ export class Session implements CommandContext {
   /** Once the token has been correct, the connection stays authenticated. */
   authenticate(token: string): boolean {
     const right = timingSafeEqual(digest(token), digest(this.#token));
-    if (right) this.#authenticated = true;
-    return right;
+    if (!right) return false;
+    this.#authenticated = true;
+    clearTimeout(this.#authTimer);
+    return true;
   }
 
   /** Ends the stream, the monitor, the watch and the queries with this sequence number, if they exist. */

@@ -42,7 +42,7 @@ test.each<[string, (bytes: Uint8Array) => unknown, MsgpackInput, object]>([
     "a member with an empty address",
     (bytes) => decodeMembers(bytes)[0],
     { Members: [{ Name: "a", Addr: new Uint8Array(0), Suspect: true }] },
-    { name: "a", address: "", port: 0, status: "none", isSuspect: true, isDamped: false },
+    { name: "a", address: "", port: 0, status: "none", isSuspect: true, isDamped: false, isStopping: false },
   ],
 ])("%s", (_, decode, body, expected) => {
   expect(decode(encode(body))).toMatchObject(expected);

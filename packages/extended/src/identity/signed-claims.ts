@@ -257,6 +257,31 @@ export class SignedClaims implements ClaimGuard {
     };
   }
 
+  /**
+   * Replaces the lists of keys and names. In the mode `enforce`, living members that the new lists do not admit are declared left.
+   * Returns their names.
+   */
+  setTrust(trust: TrustSettings, members: readonly MemberView[]): readonly string[] {
+    const { name: own } = this.#context;
+    const isTrusted = ({ name, meta }: MemberView) =>
+      this.#trust.isUnsigned(name) || (this.#trust.keyOf(name) ?? "") === publicKeyIn(meta);
+    const trusted = members.filter((member) => member.name !== own && isTrusted(member));
+    this.#trust.setLists(trust, (name) => this.#living(name) !== undefined);
+    this.#trust.bind(own, this.#settings.signer.publicKey);
+    const excluded: string[] = [];
+    for (const { name, meta, incarnation } of trusted.filter((member) => !isTrusted(member))) {
+      this.#latest.delete(name);
+      this.#challenges.drop(name);
+      if (!this.#living(name)) continue;
+      const key = publicKeyIn(meta);
+      this.#onUnproven(name, key === undefined ? "no-key" : this.#trust.isRevoked(key) ? "revoked" : "other-key");
+      if (this.#settings.mode !== "enforce") continue;
+      this.#apply({ type: MessageType.dead, incarnation, node: name, from: name });
+      excluded.push(name);
+    }
+    return excluded;
+  }
+
   /** Releases the name of a member that is gone, so that a process with another key can use it. */
   releaseName(name: string): ReleaseOutcome {
     const known = this.#trust.known().find((one) => one.name === name);
@@ -289,7 +314,7 @@ export class SignedClaims implements ClaimGuard {
   }
 
   isProtected(name: string): boolean {
-    return this.#settings.mode === "enforce" && this.#trust.keyOf(name) !== undefined;
+    return this.#settings.mode === "enforce" && (name === this.#applying || this.#trust.keyOf(name) !== undefined);
   }
 
   // Input

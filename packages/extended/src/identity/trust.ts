@@ -37,24 +37,40 @@ export interface KnownKey extends LearnedKey {
 
 export class Trust {
   readonly authority: string | undefined;
-  readonly #listed: ReadonlyMap<string, string>;
-  readonly #unsigned: ReadonlySet<string>;
-  readonly #revoked: Set<string>;
+  #listed: ReadonlyMap<string, string>;
+  #unsigned: ReadonlySet<string>;
+  /** Keys that the authority has revoked. */
+  readonly #revoked = new Set<string>();
+  /** Keys that the settings revoke. */
+  #refused: ReadonlySet<string>;
   readonly #firstUse: boolean;
   readonly #learned = new Map<string, LearnedKey>();
 
   constructor({ keys = {}, authority, firstUse = true, revoked = [], unsigned = [] }: Partial<TrustSettings> = {}) {
     this.authority = authority;
     this.#listed = new Map(Object.entries(keys));
-    this.#revoked = new Set(revoked);
+    this.#refused = new Set(revoked);
     this.#unsigned = new Set(unsigned);
     this.#firstUse = firstUse;
+  }
+
+  /** Replaces the lists. Under first-use trust, a living member that is no longer listed keeps its key as a learned one. */
+  setLists({ keys, revoked, unsigned }: TrustSettings, isLiving: (name: string) => boolean): void {
+    if (this.#firstUse && this.authority === undefined) {
+      for (const [name, key] of this.#listed) if (isLiving(name)) this.#learned.set(name, { key, until: 0 });
+    }
+    this.#listed = new Map(Object.entries(keys));
+    this.#refused = new Set(revoked);
+    this.#unsigned = new Set(unsigned);
+    for (const [name, { key }] of this.#learned) {
+      if (this.#listed.has(name) || this.isUnsigned(name) || this.isRevoked(key)) this.#learned.delete(name);
+    }
   }
 
   /** The key that this name belongs to; undefined if none is known, or if it is revoked. */
   keyOf(name: string): string | undefined {
     const key = this.#listed.get(name) ?? this.#learned.get(name)?.key;
-    return key === undefined || this.#revoked.has(key) ? undefined : key;
+    return key === undefined || this.isRevoked(key) ? undefined : key;
   }
 
   /** The names that belong to a key. */
@@ -66,12 +82,12 @@ export class Trust {
   known(): readonly KnownKey[] {
     const listed = Array.from(this.#listed, ([name, key]) => ({ name, key, until: 0, isListed: true }));
     const learned = Array.from(this.#learned, ([name, { key, until }]) => ({ name, key, until, isListed: false }));
-    return [...listed, ...learned].filter(({ key }) => !this.#revoked.has(key));
+    return [...listed, ...learned].filter(({ key }) => !this.isRevoked(key));
   }
 
   /** All revoked keys. */
   revoked(): readonly string[] {
-    return [...this.#revoked];
+    return [...new Set([...this.#refused, ...this.#revoked])];
   }
 
   /** Revokes a key for good. Its names are released, unless they are listed. */
@@ -81,7 +97,7 @@ export class Trust {
   }
 
   isRevoked(key: string): boolean {
-    return this.#revoked.has(key);
+    return this.#revoked.has(key) || this.#refused.has(key);
   }
 
   /** Whether a member of this name needs no key. */
@@ -94,7 +110,7 @@ export class Trust {
    * @param until end of the valid ticket that it has shown: ms since 1970; 0 for none
    */
   admit(name: string, key: string, until: number): boolean {
-    if (this.#revoked.has(key)) return false;
+    if (this.isRevoked(key)) return false;
     const listed = this.#listed.get(name);
     if (listed !== undefined) return listed === key;
     const learned = this.#learned.get(name);

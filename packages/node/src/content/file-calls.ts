@@ -37,7 +37,7 @@ export interface FileCallsOptions {
 }
 
 export class FileCalls implements FilePort {
-  readonly #options: FileCallsOptions;
+  #options: FileCallsOptions;
   #network: MemberNetwork | undefined;
   #opening: Promise<FileService> | undefined;
   #service: FileService | undefined;
@@ -143,6 +143,12 @@ export class FileCalls implements FilePort {
     );
   }
 
+  /** Replaces `files.publishers`. */
+  setPublishers(publishers: readonly string[] | undefined): void {
+    this.#options = { ...this.#options, settings: { ...this.#options.settings, publishers } };
+    this.#service?.publications.setPublishers(publishers);
+  }
+
   async close(): Promise<void> {
     this.#lifetime.abort();
     const service = await this.#opening?.catch(() => undefined);
@@ -195,6 +201,8 @@ export class FileCalls implements FilePort {
       throw closedError();
     }
     this.#service = service;
+    // The list may have changed while the folder was opened.
+    service.publications.setPublishers(this.#options.settings.publishers);
     return service;
   }
 }

@@ -27,7 +27,7 @@ const repeatMs = 5000;
 
 export class Publications {
   readonly #network: FileNetwork;
-  readonly #publishers: readonly string[] | undefined;
+  #publishers: readonly string[] | undefined;
   readonly #signer: Signer;
   /** Valid manifests by their kind and their bytes. Undefined: invalid. */
   #checked = new Map<string, Manifest | undefined>();
@@ -40,6 +40,16 @@ export class Publications {
     this.#network = network;
     this.#publishers = publishers;
     this.#signer = signer;
+  }
+
+  /** Replaces the list of publishers. Each publication is judged again. */
+  setPublishers(publishers: readonly string[] | undefined): void {
+    if (publishers?.join() === this.#publishers?.join()) return;
+    this.#publishers = publishers;
+    this.#checked = new Map();
+    for (const [key, { publicKey }] of this.#kept) {
+      if (!publishers?.includes(Buffer.from(publicKey).toString("base64url"))) this.#kept.delete(key);
+    }
   }
 
   /** Checks the signatures of all publications without blocking the event loop, so that `list` has nothing left to check. */

@@ -59,6 +59,7 @@ export class WorkerPort implements NodePort {
   readonly showIdentity = this.#remote("showIdentity");
   readonly revokeKey = this.#remote("revokeKey");
   readonly forgetKey = this.#remote("forgetKey");
+  readonly reconfigure = this.#remote("reconfigure");
   readonly respond = this.#remote("respond");
   readonly publish = this.#remote("publish");
   readonly subscribe = this.#remote("subscribe");

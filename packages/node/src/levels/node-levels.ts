@@ -4,6 +4,7 @@
  */
 
 import { formatEndpoint } from "@hearsay/core";
+import type { TrustSettings } from "@hearsay/extended";
 import {
   type AggregateSummary,
   type ExtendedEvent,
@@ -22,6 +23,7 @@ import { isWildcard } from "../advertise.ts";
 import type { Logger, NodeEventMap } from "../api.ts";
 import { ConditionLog } from "../condition-log.ts";
 import { closedError, NodeError } from "../errors.ts";
+import type { SignedClaimSettings } from "../identity/identity-options.ts";
 import type { LevelsMeasures } from "../metrics/measures.ts";
 import type { NodeSettings } from "../options.ts";
 import type { Platform } from "../platform.ts";
@@ -35,7 +37,7 @@ import type { LevelsSettings } from "./levels-options.ts";
 import { UpperPool } from "./upper-pool.ts";
 import { WideCalls } from "./wide-calls.ts";
 import { type KeyPool, WideKeys } from "./wide-keys.ts";
-import { signerAbove } from "./zone-identity.ts";
+import { identityAbove, signerAbove } from "./zone-identity.ts";
 
 /** Longest time that a leaving bridge takes to relay events, and time between two checks: ms. */
 const RELAY_MS = 5000;
@@ -97,6 +99,8 @@ export class NodeLevels {
   readonly #lifetime = new AbortController();
   /** From the opening of its sockets until they are closed. */
   #pool: UpperPool | undefined;
+  /** The settings of signed claims in the pool of the bridges, if they have changed since the start. */
+  #trustAbove: TrustSettings | undefined;
   /** Whether `Levels` may use the pool: not while this node leaves it. */
   #isOpen = false;
   /** The latest request to open the pool. Undefined while this node is no bridge. */
@@ -478,8 +482,20 @@ export class NodeLevels {
     pool.keepProcess(this.#keepsProcess);
     pool.start();
     this.#isOpen = true;
+    this.#applyTrust();
     this.#enter((now) => this.#levels.onUpperOpened(now));
     this.#options.onBridge();
+  }
+
+  /** Replaces the lists of keys in the pool of the bridges, now and whenever this node enters it. */
+  setTrust(signedClaims: SignedClaimSettings): void {
+    this.#trustAbove = identityAbove(signedClaims).trust;
+    this.#applyTrust();
+  }
+
+  #applyTrust(): void {
+    const [pool, trust] = [this.#pool, this.#trustAbove];
+    if (this.#isOpen && pool && trust) pool.run((now) => pool.machine.setTrust(trust, now));
   }
 
   #closePool(): void {

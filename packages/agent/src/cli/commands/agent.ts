@@ -70,7 +70,7 @@ export async function run(call: Call): Promise<number> {
   say("\n==> Log data will now stream in as it occurs:\n");
   log.open();
   void reportReady(agent, manager);
-  return await serve(agent, { call, log, signals, say, config, manager });
+  return await serve(agent, { call, signals, say, manager });
 }
 
 /**
@@ -88,17 +88,14 @@ async function untilClosed(closed: Promise<void>, { ownsProcess }: Io): Promise<
 
 interface Running {
   readonly call: Call;
-  readonly log: AgentLog;
   readonly signals: Signals;
   readonly say: (text: string) => void;
-  readonly config: AgentConfig;
   readonly manager: ServiceManager;
 }
 
 /** Runs until the agent ends. Resolves to the exit code. */
 async function serve(agent: Agent, running: Running): Promise<number> {
-  const { call, log, signals, say, manager } = running;
-  let { config } = running;
+  const { call, signals, say, manager } = running;
   for (;;) {
     const what = await Promise.race([agent.ended, signals.next()]);
     if (what !== "hangup") manager.notify("STOPPING=1").catch(() => {});
@@ -109,9 +106,10 @@ async function serve(agent: Agent, running: Running): Promise<number> {
     say(`==> Caught signal: ${what}`);
     if (what === "hangup") {
       say("==> Reloading configuration...");
-      config = await reload(agent, call, log, config);
+      await reload(agent, call);
       continue;
     }
+    const { config } = agent;
     const graceful = what === "interrupt" ? !config.skipLeaveOnInterrupt : config.leaveOnTerminate;
     if (!graceful) {
       agent.log.warn({}, "stopping without leaving the pool: the others will find out");
@@ -167,19 +165,16 @@ async function joinAtStart(agent: Agent, config: AgentConfig, say: (text: string
 }
 
 /**
- * Applies a changed log level, event handlers, tags and leave switches. An invalid configuration changes nothing. Does not wait
- * for the tags to spread, since the next signal may ask the agent to stop.
+ * Reads the configuration again. An invalid one changes nothing. Does not wait for the tags to spread, since the next signal may
+ * ask the agent to stop.
  */
-async function reload(agent: Agent, { flags }: Call, log: AgentLog, before: AgentConfig): Promise<AgentConfig> {
+async function reload(agent: Agent, { flags }: Call): Promise<void> {
   try {
     const { config, warnings } = await loadConfig(flags);
     for (const warning of warnings) agent.log.warn({}, warning);
-    log.level = config.logLevel;
     void agent.reload(config);
-    return config;
   } catch (error) {
     agent.log.error({}, `configuration not reloaded: ${oneLine((error as Error).message)}`);
-    return before;
   }
 }
 

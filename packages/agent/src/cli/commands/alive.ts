@@ -1,5 +1,6 @@
 /** `hearsay alive`: lists the alive members with certain tags, for example the backends of a load balancer. */
-import { hasTags, ownName } from "../member-choice.ts";
+import { serving } from "@hearsay/node/member-selector";
+import { ownName } from "../member-choice.ts";
 import { parseFormat } from "../output.ts";
 import { withAgent } from "../rpc-connection.ts";
 import type { Call } from "../spec.ts";
@@ -12,11 +13,12 @@ export async function run(call: Call): Promise<number> {
   const tags = parseTags(flags.texts("tag"));
   const alive = await withAgent(call, "Error retrieving members", async (client) => {
     const self = flags.on("self") ? undefined : await ownName(client, "add -self");
-    return (await client.members()).filter(
-      (member) => member.status === "alive" && !member.isSuspect && member.name !== self && hasTags(member, tags),
-    );
+    const members = (await client.members()).map((member) => ({
+      ...member,
+      ...{ state: member.isSuspect ? "suspect" : "alive", stopping: member.isStopping, damped: member.isDamped },
+    }));
+    return serving(members, tags, self);
   });
-  const stable = alive.filter(({ isDamped }) => !isDamped);
-  io.out(render((stable.length > 0 ? stable : alive).sort(byName), format, false));
+  io.out(render(alive.sort(byName), format, false));
   return 0;
 }

@@ -173,6 +173,11 @@ describe("alive and owner", () => {
     expect(members).toMatchObject([{ name: "n2", addr: "10.0.0.2:7946" }]);
   });
 
+  test("alive: without a member that has announced its stop", async () => {
+    stand.node.table.push(fakeMember("n7", { address: "10.0.0.7", stopping: true }));
+    expect(names(await stand.ok("alive"))).toEqual(["n2", "n4", "n6"]);
+  });
+
   test("members and alive: sorted by name, whatever the agent's order", async () => {
     const all = stand.node.members();
     stand.node.members = () => [2, 0, 5, 1, 4, 3].map((i) => all[i]!);

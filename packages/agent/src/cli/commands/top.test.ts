@@ -10,7 +10,16 @@ import { topLines } from "./top/screen.ts";
 import { Terminal } from "./top/terminal.ts";
 
 const record = (name: string, status: string, isSuspect = false): MemberRecord => ({
-  ...{ name, address: "10.0.0.1", port: 7946, tags: { role: "web" }, status, isSuspect, isDamped: false },
+  ...{
+    name,
+    address: "10.0.0.1",
+    port: 7946,
+    tags: { role: "web" },
+    status,
+    isSuspect,
+    isDamped: false,
+    isStopping: false,
+  },
   ...{ protocolMin: 1, protocolMax: 5, protocolCur: 2, delegateMin: 2, delegateMax: 5, delegateCur: 5 },
 });
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the sequences that colour a terminal

@@ -17,9 +17,9 @@ export const POOL_SPECS: readonly CommandSpec[] = [
     maxArgs: 0,
     summary: "Lists the live members, filtered by tag",
     about: `Lists the live members, without the agent that answers: for example the backends of a load balancer. The
-output has the form of "hearsay members". Members that are suspected to have failed are left out, except by
-Serf agents, which do not report suspicions. So are members that fail and return again and again, unless
-all do.`,
+output has the form of "hearsay members". Members that are suspected to have failed, or have announced their
+stop, are left out, except by Serf agents, which report neither. So are members that fail and return again
+and again, unless all do.`,
     flags: [EXACT_TAG, { name: "self", help: "Include the agent that answers." }, FORMAT, ...RPC_FLAGS],
     load: () => import("../commands/alive.ts"),
   },
