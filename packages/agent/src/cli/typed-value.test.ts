@@ -13,6 +13,11 @@ test("a word that is not UTF-8 is a value of bytes, but no JSON", () => {
   expect(() => typedValue('"\udce9"', true)).toThrow("VALUE is no JSON: it is not UTF-8");
 });
 
+test("an integer that JSON.parse would round is refused with -json, and is a text without", () => {
+  expect(() => typedValue("9007199254740993", true)).toThrow(/^VALUE: the integer 9007199254740993 .* as a string$/);
+  expect(typedValue("9007199254740993", false)).toBe("9007199254740993");
+});
+
 test("a file of 255 KiB is read, a larger one is refused", async () => {
   const file = join(folder, "value");
   writeFileSync(file, Buffer.alloc(261_120, 1));

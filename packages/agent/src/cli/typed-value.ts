@@ -1,5 +1,6 @@
 /** Values that a user types, or passes in a file or by standard input. */
 import type { JsonValue, StateValue } from "@hearsay/node";
+import { roundedInteger } from "../rounded-integer.ts";
 import { MAX_SENT_VALUE_BYTES } from "../rpc/client-state.ts";
 import { CommandError, UsageError } from "./spec.ts";
 import { isText, wordBytes } from "./typed-words.ts";
@@ -8,11 +9,15 @@ import { isText, wordBytes } from "./typed-words.ts";
 export function typedValue(text: string, isJson: boolean): StateValue {
   if (!isJson) return isText(text) ? text : wordBytes(text);
   if (!isText(text)) throw new UsageError("VALUE is no JSON: it is not UTF-8");
+  let value: JsonValue;
   try {
-    return JSON.parse(text) as JsonValue;
+    value = JSON.parse(text) as JsonValue;
   } catch (error) {
     throw new UsageError(`VALUE is no JSON: ${(error as Error).message}`);
   }
+  const rounded = roundedInteger(text);
+  if (rounded !== undefined) throw new UsageError(`VALUE: ${rounded}`);
+  return value;
 }
 
 /**

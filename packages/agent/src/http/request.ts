@@ -1,6 +1,7 @@
 /** Reads and validates the query string and the body of a request by the schemas of its route. */
 import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
+import { roundedInteger } from "../rounded-integer.ts";
 import { oneLine } from "../rpc/join-error.ts";
 import { HttpProblem } from "./problem.ts";
 import type { QuerySchema } from "./route.ts";
@@ -39,12 +40,16 @@ export async function readBody(request: IncomingMessage, schema: v.GenericSchema
 }
 
 function parsed(bytes: Buffer): unknown {
+  let text: string;
   let value: unknown;
   try {
-    value = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
+    text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    value = JSON.parse(text);
   } catch (error) {
     throw new HttpProblem(400, "BAD_JSON", `the body must be JSON in UTF-8: ${oneLine((error as Error).message)}`);
   }
+  const rounded = roundedInteger(text);
+  if (rounded !== undefined) throw new HttpProblem(400, "BAD_REQUEST", rounded);
   // For the schemas, an array is an object whose keys are numbers.
   if (Array.isArray(value)) throw new HttpProblem(400, "BAD_REQUEST", "the body must be a JSON object, not an array");
   return value;

@@ -100,6 +100,11 @@ describe("keys", () => {
     ["state-set", { Key: "k", Member: "b", Json: "1" }, "Only a member itself writes its keys"],
     ["state-set", { Key: "k" }, "The value is neither JSON nor bytes"],
     ["state-set", { Key: "k", Json: "{" }, "The value is neither JSON nor bytes"],
+    [
+      "state-set",
+      { Key: "k", Json: "[9007199254740993]" },
+      "The value is not exact: the integer 9007199254740993 would become 9007199254740992; send it as a string",
+    ],
     ["state-set", { Key: "", Json: "1" }, "a key has 1 to 255 bytes"],
     ["state-set", { Key: "k", Bytes: new Uint8Array(70_000) }, "a value of 70000 bytes is over the limit"],
     ["state-delete", { Key: "k" }, "No such key"],

@@ -5,6 +5,7 @@
 import type { HearsayNode, Scope, SharedChange, StateChange, Watched } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { isUnknownMember, readPage, recordOf, recordsAfter } from "../agent/state-records.ts";
+import { roundedInteger } from "../rounded-integer.ts";
 import type { Answer } from "./answer.ts";
 import type { Command, CommandContext } from "./command.ts";
 import { RefusedRequest, STATE_ERRORS, serfText, type Translations } from "./errors.ts";
@@ -123,10 +124,13 @@ function isOwn(node: HearsayNode, { shared, member }: StateRequest): boolean {
   return shared || member === "" || member === node.name;
 }
 
-/** Undefined for an invalid value. The client gets an error, and the connection stays open. */
+/** Undefined for an invalid value; throws for a rounded one. The client gets an error, and the connection stays open. */
 export function readSent({ json, bytes }: Pick<StateRequest, "json" | "bytes">) {
   try {
-    return readValue(json, bytes);
+    const value = readValue(json, bytes);
+    const rounded = bytes === undefined ? roundedInteger(json ?? "") : undefined;
+    if (rounded !== undefined) throw new Error(`The value is not exact: ${rounded}`);
+    return value;
   } catch (error) {
     if (error instanceof RefusedRequest) return undefined;
     throw error;

@@ -113,7 +113,7 @@ test("all views and actions", async () => {
     await act("Query", "Send query", { Name: "load", Payload: "5m" });
     await act("Tags of web-1", "Change tag", { Tag: "role", Value: "db" });
     await act("Tags of web-1", "Change tag", { Value: "" });
-    await act("Shared key", "Write key", { Key: "a/b", Value: '{"x":1}' });
+    await act("Shared key", "Write key", { Key: "a/b", Value: '{"x":1234567890123456789}' });
     await act("Shared key", "Write key", { Value: "" });
     await act("Failed member", "Force leave", {});
     await act("Failed member", "Force leave", { Member: "queue-100", "Remove it": true });

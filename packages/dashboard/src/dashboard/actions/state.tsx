@@ -17,12 +17,12 @@ export function ChangeSharedKey({ obstacle }: ActionProps): JSX.Element {
       consequence={() =>
         value === ""
           ? `The key "${key}" will be deleted on all members.`
-          : `All members will have the value ${JSON.stringify(parsed(value))} for "${key}". An earlier value is lost.`
+          : `All members will have the value ${asJson(value)} for "${key}". An earlier value is lost.`
       }
       run={async () => {
         const path = `v1/shared/${encodeURIComponent(key)}`;
         if (value === "") await api.json(path, { method: "DELETE" });
-        else await api.json(path, { method: "PUT", body: { value: parsed(value) } });
+        else await api.json(path, { method: "PUT", body: `{"value":${asJson(value)}}` });
         return value === "" ? `Deleted ${key}.` : `Wrote ${key}.`;
       }}
     >
@@ -32,11 +32,12 @@ export function ChangeSharedKey({ obstacle }: ActionProps): JSX.Element {
   );
 }
 
-/** JSON if the text is JSON, else the text itself. */
-function parsed(text: string): unknown {
+/** JSON stays as it was typed, because parsing rounds large integers. Other text becomes a string. */
+function asJson(text: string): string {
   try {
-    return JSON.parse(text);
-  } catch {
+    JSON.parse(text);
     return text;
+  } catch {
+    return JSON.stringify(text);
   }
 }

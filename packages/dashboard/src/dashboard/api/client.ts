@@ -16,7 +16,7 @@ export class ApiError extends Error {
 
 export interface ApiRequest {
   readonly method?: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
-  /** Sent as JSON. */
+  /** Sent as JSON. A string is JSON already. */
   readonly body?: unknown;
   readonly signal?: AbortSignal;
   /** For streams: the id of the last event that the page has seen. */
@@ -67,7 +67,7 @@ export class Api {
     const response = await fetch(path, {
       method,
       headers,
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+      ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),
       ...(signal && { signal }),
     }).catch(unreachable);
     const date = Date.parse(response.headers.get("date") ?? "");
