@@ -134,7 +134,10 @@ export class FakeAgent {
   #comments: ReturnType<typeof setInterval> | undefined;
   #held: ReadableStream<Uint8Array> | undefined;
 
-  readonly fetch = async (path: string, { method = "GET", headers = {}, body }: RequestInit): Promise<Response> => {
+  readonly fetch = async (
+    path: string,
+    { method = "GET", headers = {}, body, signal }: RequestInit,
+  ): Promise<Response> => {
     if (this.isDown) throw new TypeError("fetch failed");
     const sent = (headers as Readonly<Record<string, string>>).authorization;
     if (this.token !== "" && sent !== `Bearer ${this.token}`) {
@@ -146,7 +149,7 @@ export class FakeAgent {
     if (this.refused.has(path)) return Response.json({ code: "OFF", message: "this is off" }, { status: 503 });
     if (method !== "GET" && this.refusal) return Response.json(this.refusal, { status: 500 });
     if (method === "GET" && this.own.has(path)) return Response.json(this.own.get(path));
-    if (path === "v1/events" && method === "GET") return new Response(this.#open());
+    if (path === "v1/events" && method === "GET") return new Response(this.#open(signal));
     if (path === "v1/queries") return new Response(this.#held ?? this.#query());
     if (path === "v1/stats") return Response.json(this.#stats());
     if (path === "v1/members") return Response.json({ members: this.members });
@@ -178,10 +181,14 @@ export class FakeAgent {
   }
 
   /** With a comment every 15 s, by which the page knows that the connection still works. */
-  #open(): ReadableStream<Uint8Array> {
+  #open(signal: AbortSignal | null | undefined): ReadableStream<Uint8Array> {
     return new ReadableStream({
       start: (controller) => {
         this.#stream = controller;
+        signal?.addEventListener("abort", () => {
+          clearInterval(this.#comments);
+          controller.error(signal.reason);
+        });
         clearInterval(this.#comments);
         this.#comments = setInterval(() => controller.enqueue(new TextEncoder().encode(":\n\n")), 15_000);
       },

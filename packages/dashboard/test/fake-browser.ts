@@ -229,6 +229,7 @@ export class FakeBrowser {
     const globals = {
       document: {
         hidden: false,
+        addEventListener: () => {},
         documentElement: new FakeElement("html"),
         createElementNS: (_: string, name: string) => new FakeElement(name),
         createTextNode: (data: string) => new FakeText(data),

@@ -204,7 +204,7 @@ test("each view asks the agent only for what it shows", async () => {
   });
 });
 
-test("a hidden page asks for nothing but events, and a refused question is not repeated", async () => {
+test("a hidden page asks for no statistics, and a refused question is not repeated", async () => {
   const agent = new FakeAgent();
   agent.refused.add("v1/state");
   await visiting(agent, async (browser) => {
@@ -213,7 +213,7 @@ test("a hidden page asks for nothing but events, and a refused question is not r
     (document as { hidden: boolean }).hidden = true;
     agent.reads.length = 0;
     await browser.wait(60_000);
-    expect(agent.reads.filter((path) => /stats|members/.test(path))).toEqual([]);
+    expect(agent.reads.filter((path) => /stats/.test(path))).toEqual([]);
   });
 });
 

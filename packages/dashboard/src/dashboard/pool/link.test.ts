@@ -6,7 +6,7 @@ import { Pool } from "./pool.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ now: noon });
-  vi.stubGlobal("document", { hidden: false });
+  vi.stubGlobal("document", Object.assign(new EventTarget(), { hidden: false }));
   vi.stubGlobal("sessionStorage", { getItem: () => null });
 });
 afterEach(() => {
@@ -120,4 +120,33 @@ test("a new connection ends the loads of the old one, and a refused load keeps t
   await vi.advanceTimersByTimeAsync(50_000);
   expect(agent.reads).toEqual(["v1/members", "v1/members"]);
   expect(pool.members).toHaveLength(members.length);
+});
+
+function hide(hidden: boolean): void {
+  Object.assign(document, { hidden }).dispatchEvent(new Event("visibilitychange"));
+}
+
+test("a hidden page has no stream and asks for nothing, and continues after its last event when it is shown", async () => {
+  hide(true);
+  const { agent, attempts, link } = connect();
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(agent.reads).toEqual([]);
+  hide(false);
+  await vi.advanceTimersByTimeAsync(500);
+  agent.send("user-event", { name: "deploy" });
+  await vi.advanceTimersByTimeAsync(500);
+  const states: string[] = [];
+  link.onChange = () => states.push(link.state.type);
+  agent.reads.length = 0;
+  hide(true);
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect([states, agent.reads]).toEqual([["connecting"], []]);
+  hide(false);
+  await vi.advanceTimersByTimeAsync(0);
+  // A short change to another tab is no lost connection either.
+  hide(true);
+  hide(false);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(states).toEqual(["connecting", "live", "connecting", "live"]);
+  expect(attempts).toEqual(["1: 0", "62: r-1", "62: r-1"]);
 });

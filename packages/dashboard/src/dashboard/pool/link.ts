@@ -1,4 +1,4 @@
-/** Loads the members from the agent and follows its events. Connects again whenever the agent was away. */
+/** Loads the members from the agent and follows its events. Connects again whenever the agent was away or the page was hidden. */
 import { type Api, ApiError } from "../api/client.ts";
 import type { Member, MemberChange, Query, UserEvent } from "../api/types.ts";
 import type { Pool } from "./pool.ts";
@@ -10,6 +10,8 @@ export type LinkState =
   /** The agent wants a token. */
   | { readonly type: "locked"; readonly isWrong: boolean };
 
+/** Reason for ending a stream. */
+const HIDDEN = "hidden";
 const FIRST_RETRY_MS = 500;
 const LAST_RETRY_MS = 5000;
 /** Time between two loads of the whole list, for the few changes without an event: ms, and ms for each member. */
@@ -32,12 +34,17 @@ export class Link {
   /** Never resolves. */
   async run(): Promise<void> {
     let retryMs = FIRST_RETRY_MS;
+    // A browser opens only six connections to a server, for all tabs together. So the stream ends when the page is hidden, and
+    // when the list cannot be loaded.
+    let ending = new AbortController();
+    let onShown = () => {};
+    document.addEventListener("visibilitychange", () => (document.hidden ? ending.abort(HIDDEN) : onShown()));
     while (true) {
+      while (document.hidden) await new Promise<void>((resolve) => (onShown = resolve));
+      ending = new AbortController();
+      let problem = "the agent has stopped, or cannot be reached";
       try {
-        // Ends the stream when the list cannot be loaded. A browser opens only six connections to a server.
-        const ending = new AbortController();
         await this.#follow(ending.signal, () => (retryMs = FIRST_RETRY_MS)).finally(() => ending.abort());
-        this.#lose("the agent has stopped, or cannot be reached");
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         if (error.status === 401) {
@@ -45,8 +52,13 @@ export class Link {
           await new Promise<void>((resolve) => (this.#wake = resolve));
           continue;
         }
-        this.#lose(error.message);
+        problem = error.message;
       }
+      if (ending.signal.reason === HIDDEN) {
+        if (this.state.type === "live") this.#set({ type: "connecting" });
+        continue;
+      }
+      this.#lose(problem);
       await new Promise((resolve) => setTimeout(resolve, retryMs));
       retryMs = Math.min(2 * retryMs, LAST_RETRY_MS);
     }
@@ -94,7 +106,6 @@ export class Link {
   }
 
   async #reload(): Promise<void> {
-    if (document.hidden) return;
     const answer = await this.#api.json<{ members: Member[] }>("v1/members").catch(() => undefined);
     if (answer !== undefined && this.state.type === "live") this.#pool.replace(answer.members);
   }
