@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { EventStream } from "./event-stream.ts";
 
 class Client extends EventEmitter {
+  readonly req = { method: "GET", headers: {} };
   headersSent = false;
   writableNeedDrain = false;
   isEnded = false;

@@ -19,7 +19,7 @@ export class EventStream {
     this.#response = response;
     this.#signal = signal;
     this.#keepAlive = setInterval(() => {
-      if (this.started && !response.writableNeedDrain) response.write(this.#idleLine());
+      if (this.started && !response.writableNeedDrain && !response.writableEnded) response.write(this.#idleLine());
     }, KEEP_ALIVE_MS).unref();
   }
 
@@ -38,12 +38,19 @@ export class EventStream {
       // nginx would collect events before it passes them on.
       "x-accel-buffering": "no",
     });
-    this.#response.write(this.#idleLine());
+    // The headers are the whole answer to HEAD. The end of the response aborts the route.
+    if (this.#response.req.method === "HEAD") this.#response.end();
+    else this.#response.write(this.#idleLine());
   }
 
-  /** A comment, or an id without an event. Clients pass neither on to the program. */
+  /**
+   * A comment, or an id without an event. The npm package `eventsource` ignores an id without data, so clients that ask as an
+   * `EventSource` does get the event `position`. An `EventSource` passes on only the events that have a listener.
+   */
   #idleLine(): string {
-    return this.position === undefined ? ":\n\n" : `id: ${this.position()}\n\n`;
+    if (this.position === undefined) return ":\n\n";
+    const isEventSource = /text\/event-stream/i.test(this.#response.req.headers.accept ?? "");
+    return isEventSource ? eventText("position", "{}", this.position()) : `id: ${this.position()}\n\n`;
   }
 
   /**
@@ -58,7 +65,7 @@ export class EventStream {
   async write(text: string): Promise<void> {
     if (this.#signal.aborted) return;
     this.open();
-    if (!this.#response.write(text)) await this.#drained();
+    if (!this.#response.writableEnded && !this.#response.write(text)) await this.#drained();
   }
 
   #drained(): Promise<void> {

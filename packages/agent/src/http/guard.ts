@@ -31,8 +31,10 @@ export function checkAccess(headers: IncomingHttpHeaders, access: Access, token:
     throw new HttpProblem(421, "WRONG_HOST", problem);
   }
   const { origin } = headers;
-  if (origin === undefined ? isForeignLoad(headers) : !isSameHost(origin, host)) {
-    throw new HttpProblem(403, "OTHER_ORIGIN", `web pages of ${origin ?? "other origins"} may not use this agent`);
+  if (origin === undefined ? isForeignLoad(headers) : !isSameHost(origin, host, headers["sec-fetch-site"])) {
+    const hint = origin === undefined ? "" : ` at "${host}"; a proxy must pass on the Host header with its port`;
+    const problem = `web pages of ${origin ?? "other origins"} may not use this agent${hint}`;
+    throw new HttpProblem(403, "OTHER_ORIGIN", problem);
   }
   if (access.isPublic) return;
   if (token !== "") checkToken(headers.authorization, token);
@@ -52,9 +54,14 @@ function isLocalHost(host: string): boolean {
   return name === "localhost" || name.endsWith(".localhost") || isIP(name.replace(/^\[(.*)\]$/, "$1")) !== 0;
 }
 
-/** The scheme is not compared: a proxy in front of the agent may add TLS. */
-function isSameHost(origin: string, host: string): boolean {
-  return origin.replace(/^https?:\/\//, "").toLowerCase() === host.toLowerCase();
+/**
+ * The scheme is not compared: a proxy in front of the agent may add TLS. A proxy may also drop the port from `Host`, as `$host` of
+ * nginx does. Then the browser must confirm the origin in `Sec-Fetch-Site`, which a page cannot set.
+ */
+function isSameHost(origin: string, host: string, site: unknown): boolean {
+  const authority = origin.replace(/^https?:\/\//, "").toLowerCase();
+  const wanted = host.toLowerCase();
+  return authority === wanted || (site === "same-origin" && authority.replace(/:\d+$/, "") === wanted);
 }
 
 function checkToken(authorization: string | undefined, token: string): void {

@@ -3,7 +3,7 @@
  * for server-sent events: the schema of a stream describes one event as an object.
  */
 import { type ConversionConfig, type JsonSchema, toJsonSchema, toJsonSchemaDefs } from "@valibot/to-json-schema";
-import type { GenericSchema } from "valibot";
+import { type GenericSchema, object } from "valibot";
 import { VERSION } from "../version.ts";
 import { explanationSchema, memberSchema } from "./json.ts";
 import { missedSchema } from "./parameters.ts";
@@ -129,7 +129,7 @@ function asBoolean(schema: JsonSchema): JsonSchema {
   return String(schema.enum) === "true,false" ? { type: "boolean", default: false } : schema;
 }
 
-function answer({ answer: schema, textType, events, content }: Partial<Route>): Operation["responses"] {
+function answer({ method, answer: schema, textType, events, content }: Partial<Route>): Operation["responses"] {
   if (schema !== undefined) return { 200: { description: "The answer", content: json(schema) } };
   if (textType !== undefined) {
     return { 200: { description: "A text", content: { [textType]: { schema: { type: "string" } } } } };
@@ -143,6 +143,7 @@ function answer({ answer: schema, textType, events, content }: Partial<Route>): 
   }
   if (events === undefined) return { 204: { description: "Done" } };
   const names = new Map<GenericSchema, string[]>([[problemSchema, ["problem"]]]);
+  if (method === "GET") names.set(object({}), ["position"]);
   for (const [name, data] of Object.entries(events)) names.set(data, [...(names.get(data) ?? []), name]);
   const forms = [...names].map(([data, options]) => ({
     type: "object" as const,

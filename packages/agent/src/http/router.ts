@@ -1,6 +1,6 @@
 /** Finds the route for a method and a path. */
 import { HttpProblem } from "./problem.ts";
-import type { Method, Route } from "./route.ts";
+import type { Route } from "./route.ts";
 
 export interface FoundRoute {
   readonly route: Route;
@@ -30,7 +30,9 @@ export class Router {
     if (matching.length === 0) {
       throw new HttpProblem(404, "UNKNOWN_ROUTE", `nothing is at ${path}; /openapi.json lists the routes`);
     }
-    const allow = matching.map(({ route }): Method => route.method).join(", ");
+    const allow = matching
+      .flatMap(({ route }) => (route.method === "GET" ? ["GET", "HEAD"] : [route.method]))
+      .join(", ");
     throw new HttpProblem(405, "WRONG_METHOD", `${path} supports ${allow}, not ${method}`, { allow });
   }
 }

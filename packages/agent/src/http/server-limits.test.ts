@@ -21,6 +21,8 @@ test("HTTP", async () => {
   await using _ = await HttpServer.listen(host(), { host: "127.0.0.1", port: 0, token: "" });
   const [options] = create.mock.calls[0] as unknown as [object];
   expect(options).toMatchObject({ maxHeaderSize: 65_536, headersTimeout: 10_000, requestTimeout: 30_000 });
+  // Node.js applies both time limits only in this interval.
+  expect(options).toMatchObject({ connectionsCheckingInterval: 1000 });
   expect(create.mock.results[0]!.value).toMatchObject({ timeout: 60_000, maxConnections: 1536 + 128 });
 });
 

@@ -61,6 +61,18 @@ describe("access", () => {
     for (const headers of accepted) expect(await statusFor(headers, guarded), JSON.stringify(headers)).toBe(200);
   });
 
+  test.each([
+    ["pool.example", "https://pool.example:8443", "same-origin", 200],
+    ["[::1]", "https://[::1]:8443", "same-origin", 200],
+    ["pool.example", "https://pool.example:8443", "same-site", 403],
+    ["pool.example", "https://pool.example:8443", undefined, 403],
+    ["pool.example:7374", "https://pool.example:8443", "same-origin", 403],
+    ["pool.example", "https://other.example:8443", "same-origin", 403],
+    ["pool.example", "null", "same-origin", 403],
+  ])("behind a proxy: Host %s, Origin %s, Sec-Fetch-Site %s", async (host, origin, site, status) => {
+    expect(await statusFor({ host, origin, ...(site && { "sec-fetch-site": site }) }, guarded)).toBe(status);
+  });
+
   test("refuses a foreign name for a loopback address (DNS rebinding)", async () => {
     for (const host of ["rebound.example", "127.0.0.1.example:80", "localhost.example"]) {
       expect(await statusFor({ host }), host).toBe(421);
@@ -194,7 +206,7 @@ test("an invalid path, and metrics with Serf's names", async () => {
         .on("error", reject)
         .end();
     });
-  expect(await answer("//[")).toMatch(/^400 application\/json .*"the request has no valid path"/);
+  expect(await answer("*")).toMatch(/^400 application\/json .*"the request has no valid path"/);
   expect(await answer("/metrics")).toMatch(/^200 text\/plain; version=0\.0\.4.*\nup\{serf="false"\} 1\n$/s);
   expect(await answer("/metrics?serf-names=true")).toContain('up{serf="true"} 1');
 });

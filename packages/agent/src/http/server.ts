@@ -5,17 +5,20 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import type { RpcHost } from "../rpc/host.ts";
+import { isNotModified } from "./conditions.ts";
 import { EventFeed } from "./event-feed.ts";
 import { EventStream } from "./event-stream.ts";
 import { answerFile } from "./file-answer.ts";
 import { checkAccess } from "./guard.ts";
 import { closeIdleConnections } from "./idle-connections.ts";
 import { answerPage, isPagePath } from "./page.ts";
+import { checkChange } from "./preconditions.ts";
 import { HttpProblem, type ProblemBody, problemOf } from "./problem.ts";
 import { readBody, readQuery } from "./request.ts";
 import { DEFAULT_STREAMS, type Route, type RouteRequest } from "./route.ts";
 import { type FoundRoute, Router } from "./router.ts";
 import { ROUTES } from "./routes/index.ts";
+import { targetOf } from "./target.ts";
 
 export interface HttpServerOptions {
   readonly host: string;
@@ -45,12 +48,14 @@ const MAX_HEADER_BYTES = 64 * 1024;
 /** Time for a client to send its headers, and its whole request: ms. */
 const HEADERS_TIMEOUT_MS = 10_000;
 const REQUEST_TIMEOUT_MS = 30_000;
+/** Interval in which Node.js checks these two limits, 30 s by default: ms. */
+const TIMEOUT_CHECK_MS = 1000;
 /**
  * A connection on which nothing moves for this time is closed: ms. For a client that does not read, Node.js notices it only after
  * twice that time.
  */
 const IDLE_TIMEOUT_MS = 60_000;
-/** Time for a route to answer: ms. */
+/** Time for a route to answer, or to begin its stream or download: ms. */
 const ANSWER_TIMEOUT_MS = 50_000;
 /** Time that the requests of one turn of the event loop may take before other tasks get a turn: ms. */
 const TURN_MS = 5;
@@ -93,6 +98,7 @@ export class HttpServer implements AsyncDisposable {
       maxHeaderSize: MAX_HEADER_BYTES,
       headersTimeout: HEADERS_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
+      connectionsCheckingInterval: TIMEOUT_CHECK_MS,
       noDelay: true,
     });
     const { maxConnections = MAX_CONNECTIONS } = options;
@@ -133,15 +139,16 @@ export class HttpServer implements AsyncDisposable {
     if (this.#closing) gone.abort();
     await this.#waitForTurn();
     try {
-      const { pathname, searchParams } = urlOf(request);
-      if (isPagePath(pathname)) {
-        checkAccess(request.headers, { isPublic: true, isChange: false }, this.#token);
-        if (await answerPage(request, response)) return;
+      const { host, path, search } = targetOf(request);
+      const headers = { ...request.headers, host };
+      if (isPagePath(path)) {
+        checkAccess(headers, { isPublic: true, isChange: false }, this.#token);
+        if (await answerPage(request, response, path)) return;
       }
-      const found = this.#router.find(request.method ?? "GET", pathname);
+      const found = this.#router.find(request.method ?? "GET", path);
       const { isPublic = false, asksMembers = false, method } = found.route;
-      checkAccess(request.headers, { isPublic, isChange: asksMembers || method !== "GET" }, this.#token);
-      await this.#run(found, searchParams, request, response, gone);
+      checkAccess(headers, { isPublic, isChange: asksMembers || method !== "GET" }, this.#token);
+      await this.#run(found, search, request, response, gone);
     } catch (error) {
       this.#fail(error, request, response);
     } finally {
@@ -174,23 +181,25 @@ export class HttpServer implements AsyncDisposable {
       lastEventId: typeof lastEventId === "string" ? lastEventId : undefined,
       after: (task: () => void) => void (response.closed ? task() : response.once("close", task)),
     } as unknown as RouteRequest<never, never>;
-    if (route.stream !== undefined) {
-      // The headers are the whole answer to HEAD.
-      if (request.method === "HEAD") response.writeHead(200, { "content-type": "text/event-stream" }).end();
-      else await this.#stream(route, call, response);
-      return;
-    }
-    if (route.content !== undefined) {
-      await answerFile(request, response, await route.content(call));
-      return;
-    }
+    const { content } = route;
+    if (content !== undefined) return answerFile(request, response, await inTime(() => content(call), gone));
+    const isRead = route.method === "GET";
+    if (!isRead) await checkChange(request, route, call);
+    // An error such as 404 takes precedence over the preconditions.
     const answer = await inTime(async () => route.run?.(call), gone);
-    if (route.answer !== undefined) this.#send(response, 200, "application/json", `${JSON.stringify(answer)}\n`);
+    if (isRead && isNotModified(request, {})) response.writeHead(304, { "cache-control": "no-store" }).end();
+    else if (route.stream !== undefined) await this.#stream(route, call, response, gone);
+    else if (route.answer !== undefined) this.#send(response, 200, "application/json", `${JSON.stringify(answer)}\n`);
     else if (route.textType !== undefined) this.#send(response, 200, route.textType, String(answer));
     else response.writeHead(204).end();
   }
 
-  async #stream(route: Route, call: RouteRequest<never, never>, response: ServerResponse): Promise<void> {
+  async #stream(
+    route: Route,
+    call: RouteRequest<never, never>,
+    response: ServerResponse,
+    gone: AbortController,
+  ): Promise<void> {
     const { maxStreams = DEFAULT_STREAMS } = route;
     const open = this.#streams.get(route) ?? 0;
     if (open >= maxStreams) {
@@ -200,7 +209,8 @@ export class HttpServer implements AsyncDisposable {
     this.#streams.set(route, open + 1);
     const stream = new EventStream(response, call.signal);
     try {
-      await route.stream?.(call, stream);
+      const run = async () => route.stream?.(call, stream);
+      await inTime(run, gone, () => stream.started);
       stream.open();
     } catch (error) {
       if (!stream.started) throw error;
@@ -272,26 +282,18 @@ export class HttpServer implements AsyncDisposable {
   }
 }
 
-/** Rejects and aborts `gone` when the time for an answer is over. */
-async function inTime(run: () => Promise<unknown>, gone: AbortController): Promise<unknown> {
+/** Rejects and aborts `gone` when the time for an answer is over, unless the answer has begun. */
+async function inTime<T>(run: () => Promise<T>, gone: AbortController, hasBegun = () => false): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
+      if (hasBegun()) return;
       const problem = `not done within ${ANSWER_TIMEOUT_MS / 1000} s; it may still be done`;
       reject(new HttpProblem(504, "TIMED_OUT", problem));
       gone.abort();
     }, ANSWER_TIMEOUT_MS);
   });
   return Promise.race([run(), late]).finally(() => clearTimeout(timer));
-}
-
-function urlOf({ url = "/" }: IncomingMessage): URL {
-  // Also accepts the absolute form that clients send to proxies.
-  try {
-    return new URL(url, "http://agent");
-  } catch {
-    throw new HttpProblem(400, "BAD_REQUEST", "the request has no valid path");
-  }
 }
 
 const bodyOf = ({ code, message, reasons }: HttpProblem): ProblemBody => ({

@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
+import { problemOf } from "../http/problem.ts";
 import { Pages } from "./pages.ts";
 
 export class LabServer implements Disposable {
@@ -20,7 +21,7 @@ export class LabServer implements Disposable {
       const fail = (status: number) => response.writeHead(status).end();
       pages.answer(request, response).then(
         (isAnswered) => isAnswered || fail(404),
-        () => fail(500),
+        (error) => fail(problemOf(error)?.status ?? 500),
       );
     });
     server.listen(port, "127.0.0.1");

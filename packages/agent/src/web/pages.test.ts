@@ -30,6 +30,11 @@ test("browsers keep files whose names change with their content, and ask again f
       /^default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; worker-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'$/,
     );
     expect([sent.get("x-content-type-options"), sent.get("referrer-policy")]).toEqual(["nosniff", "no-referrer"]);
+    const etag = sent.get("etag")!;
+    const again = async () => (await fetch(url, { headers: { "if-none-match": `"x", W/${etag}` } })).status;
+    expect(await again()).toBe(304);
+    writeFileSync(join(folder, "lab.html"), "è");
+    expect(await again()).toBe(200);
     const refused = await fetch(url, { method: "POST" });
     expect([refused.status, refused.headers.get("allow")]).toEqual([405, "GET, HEAD"]);
   } finally {

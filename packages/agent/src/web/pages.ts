@@ -2,11 +2,13 @@
  * Serves the built pages for browsers: the files of one folder, which are listed when the server starts. A request can reach no
  * other file, whatever its path is.
  */
+import { createHash } from "node:crypto";
 import { existsSync, readdirSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
+import { isNotModified } from "../http/conditions.ts";
 
 const types: Readonly<Record<string, string>> = {
   ".css": "text/css; charset=utf-8",
@@ -46,9 +48,15 @@ export class Pages {
     );
   }
 
-  /** Answers a request, if it is for one of the pages' files. Returns whether it is. */
-  async answer(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
-    const [path = "/"] = (request.url ?? "/").split("?");
+  /**
+   * Answers a request, if it is for one of the pages' files. Returns whether it is.
+   * @throws HttpProblem 412
+   */
+  async answer(
+    request: IncomingMessage,
+    response: ServerResponse,
+    path = (request.url ?? "/").split("?")[0]!,
+  ): Promise<boolean> {
     const file = path === "/" ? this.#start : path.slice(1);
     if (!this.#files.has(file)) return false;
     if (request.method !== "GET" && request.method !== "HEAD") {
@@ -56,11 +64,20 @@ export class Pages {
       return true;
     }
     const body = await readFile(join(this.#folder, file));
+    const etag = `"${createHash("sha256").update(body).digest("base64url")}"`;
+    // The names of all other files change with their content.
+    const caching = {
+      ETag: etag,
+      "Cache-Control": file.startsWith("assets/") ? "max-age=31536000, immutable" : "no-cache",
+    };
+    if (isNotModified(request, { etag })) {
+      response.writeHead(304, caching).end();
+      return true;
+    }
     response.writeHead(200, {
+      ...caching,
       "Content-Type": types[extname(file)],
       "Content-Length": body.length,
-      // The names of all other files change with their content.
-      "Cache-Control": file.startsWith("assets/") ? "max-age=31536000, immutable" : "no-cache",
       "Content-Security-Policy": policy,
       "X-Content-Type-Options": "nosniff",
       "Referrer-Policy": "no-referrer",

@@ -23,7 +23,7 @@ type Input<R extends keyof Routes> =
   Record<never, never> extends Parts<R> ? [input?: RouteInput<R>] : [input: RouteInput<R>];
 export type RouteAnswer<R extends keyof Routes> = Routes[R] extends { readonly answer: infer A } ? A : undefined;
 export type RouteEvent<R extends keyof Routes> = Routes[R] extends { readonly events: infer E }
-  ? Exclude<E, { readonly event: "problem" }>
+  ? Exclude<E, { readonly event: "problem" | "position" }>
   : never;
 
 export interface Client {
@@ -139,7 +139,8 @@ async function* streamEvents(send: Send, route: string, input: AnyInput): AsyncG
         failures = 0;
         id = newId;
         if (event === "problem") throw new ApiError(0, JSON.parse(data));
-        if (event !== undefined) yield { event, data: JSON.parse(data), ...(id !== undefined && { id }) };
+        if (event !== undefined && event !== "position")
+          yield { event, data: JSON.parse(data), ...(id !== undefined && { id }) };
       }
       if (!isResumable || signal?.aborted) return;
     } catch (error) {

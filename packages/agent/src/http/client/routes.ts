@@ -250,6 +250,10 @@ export interface Routes {
       readonly id?: string;
       readonly data: Problem;
     } | {
+      readonly event: "position";
+      readonly id?: string;
+      readonly data: Record<never, never>;
+    } | {
       readonly event: "member-join" | "member-leave" | "member-failed" | "member-update" | "member-reap" | "member-suspect" | "member-refuted";
       readonly id?: string;
       readonly data: {
@@ -540,6 +544,10 @@ export interface Routes {
       readonly id?: string;
       readonly data: Problem;
     } | {
+      readonly event: "position";
+      readonly id?: string;
+      readonly data: Record<never, never>;
+    } | {
       readonly event: "set";
       readonly id?: string;
       readonly data: {
@@ -636,6 +644,10 @@ export interface Routes {
       readonly event: "problem";
       readonly id?: string;
       readonly data: Problem;
+    } | {
+      readonly event: "position";
+      readonly id?: string;
+      readonly data: Record<never, never>;
     } | {
       readonly event: "set";
       readonly id?: string;
@@ -767,6 +779,10 @@ export interface Routes {
       readonly event: "problem";
       readonly id?: string;
       readonly data: Problem;
+    } | {
+      readonly event: "position";
+      readonly id?: string;
+      readonly data: Record<never, never>;
     } | {
       readonly event: "message";
       readonly id?: string;

@@ -68,7 +68,8 @@ export const EVENT_ROUTES: readonly Route[] = [
     maxStreams: 768,
     async stream({ events, query: { type, after }, lastEventId, signal }, stream) {
       let { last, gap } = startOf(events, lastEventId ?? after);
-      stream.position = () => events.idOf(last);
+      // No event has the id 0, so a client that is cut off before `missed` gets that event when it connects again.
+      stream.position = () => (gap === undefined ? events.idOf(last) : "0");
       stream.open();
       while (!signal.aborted) {
         const missed = (events.after(last)?.number ?? last + 1) - last - 1;
