@@ -26,7 +26,7 @@ const launch = () =>
   chromium.launch({
     executablePath: executablePath!,
     // The browser itself must not reach other hosts either.
-    args: ["--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
+    args: ["--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"],
   });
 afterAll(async () => (await browser)?.close());
 

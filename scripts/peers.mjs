@@ -96,13 +96,52 @@ export function missing(peers) {
     lines.push("pages in a browser: install chromium (apt-get install chromium), or set HEARSAY_CHROMIUM");
   if (missingPrograms().length > 0)
     lines.push(`services, containers and the examples for a sidecar: apt-get install ${missingPrograms().join(" ")}`);
-  return [...lines, ...missingShells()];
+  return [...lines, ...missingHttpPeers(), ...missingShells()];
 }
 
 /** Debian packages of missing programs: for the tests of `deploy/`, and for examples in other languages. */
 function missingPrograms() {
   const programs = { "systemd-analyze": "systemd", tini: "tini", python3: "python3", go: "golang-go", curl: "curl" };
   return Object.entries(programs).flatMap(([program, name]) => (which(program) ? [] : [name]));
+}
+
+/** The generator of a Python client is installed from PyPI into this virtual environment. */
+const pythonEnv = join(unpacked, "python");
+const generator = "openapi-python-client==0.29.1";
+
+/** Paths of the programs that the tests of the HTTP API run. `python` has the generator and the libraries of its clients. */
+export function findHttpPeers() {
+  const hasGenerator = executable(join(pythonEnv, "bin/openapi-python-client"));
+  return {
+    nginx: which("openssl") && (which("nginx") || executable(join(unpacked, "usr/sbin/nginx"))),
+    python: hasGenerator && join(pythonEnv, "bin/python"),
+  };
+}
+
+/** Installs them if possible. nginx is unpacked like serf, so that no service starts. */
+export async function bringHttpPeers() {
+  const withApt = async (/** @type {() => Promise<boolean>} */ bring, /** @type {string} */ needed) => {
+    if ((await bring()) || process.getuid?.() !== 0 || !which("apt-get")) return;
+    await apt(["update", "-qq"]);
+    if (await apt(["install", "-y", "-qq", "--no-install-recommends", needed])) await bring();
+  };
+  const nginx = async () => findHttpPeers().nginx !== undefined || ((await unpack("nginx")) && !!which("openssl"));
+  const python = async () =>
+    findHttpPeers().python !== undefined ||
+    ((await run("python3", ["-m", "venv", "--clear", pythonEnv], { env })).code === 0 &&
+      (await run(join(pythonEnv, "bin/pip"), ["install", "--quiet", generator], { env })).code === 0);
+  await withApt(nginx, "openssl");
+  await withApt(python, "python3-venv");
+}
+
+function missingHttpPeers() {
+  const { nginx, python } = findHttpPeers();
+  return [
+    ...(nginx ? [] : ["the agent behind a proxy: apt-get install nginx openssl"]),
+    ...(python
+      ? []
+      : [`a generated client: python3 -m venv ${pythonEnv} && ${pythonEnv}/bin/pip install ${generator}`]),
+  ];
 }
 
 /** The same for the unit tests, which need only the shells. */

@@ -13,7 +13,7 @@ import { join, relative } from "node:path";
 import { root, run, runMain } from "./bootstrap.mjs";
 import { build } from "./build.mjs";
 import { endLeftovers, markedEnvironment } from "./leftovers.mjs";
-import { bringPeers, findPeers, missing, missingShells, toolPath } from "./peers.mjs";
+import { bringHttpPeers, bringPeers, findPeers, missing, missingShells, toolPath } from "./peers.mjs";
 
 const args = process.argv.slice(2);
 const whole = args.length === 0;
@@ -85,6 +85,7 @@ function selection() {
 async function peerEnvironment() {
   if (whole && !inCi) return {};
   const peers = await (whole ? bringPeers() : findPeers());
+  if (whole) await bringHttpPeers();
   return {
     HEARSAY_SERF: peers.serf ?? "",
     HEARSAY_PROMETHEUS: peers.prometheus ?? "",

@@ -13,7 +13,7 @@ export function isPagePath(path: string): boolean {
 }
 
 /** Returns whether the file exists and was sent. */
-export async function answerPage(request: IncomingMessage, response: ServerResponse, path?: string): Promise<boolean> {
+export async function answerPage(request: IncomingMessage, response: ServerResponse, path: string): Promise<boolean> {
   pages ??= import("../web/pages.ts").then((module) => new module.Pages("dashboard.html"));
   return (await pages).answer(request, response, path);
 }
