@@ -176,6 +176,7 @@ export class FakeNode extends FakeStateNode implements HearsayNode {
   }
   /** Whether the node leaves the pool. */
   leaving = false;
+  async ready(): Promise<void> {}
   health(): Health {
     return judge({ ...countedFacts(this.stats()), isLeaving: this.leaving });
   }

@@ -1,6 +1,6 @@
 /**
- * Clock notice: informs a member that this node refuses its shared writes, because the member's clock is ahead. The member
- * cannot notice it otherwise, since its own copy has the writes.
+ * Clock notice: informs a member that this node refuses its shared writes, because the member's clock is ahead, or that
+ * their times to live have ended on arrival, because it is behind. The member cannot notice it otherwise, since its own copy has the writes.
  *
  *     0xea   wall clock of the sender: ms since 1970, float64, big-endian
  */

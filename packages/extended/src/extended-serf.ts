@@ -56,13 +56,14 @@ import type {
   PhiInspection,
   ReplicatedState,
 } from "@hearsay/state";
-import { Capability, capabilitiesOf, fits, withCapabilities } from "./capabilities.ts";
+import { Capability, capabilitiesOf, fits, revisionOf, withCapabilities } from "./capabilities.ts";
 import type { SeenPeers } from "./capable-peers.ts";
 import type { FailureDetector } from "./crash/crash-detector.ts";
 import type { CutActions, CutDetector } from "./cut/cut-detector.ts";
 import { deviceMessageType, envelopeType, Sealer } from "./envelope.ts";
 import { ExtensionStreams } from "./extension-streams.ts";
 import { Extensions } from "./extensions.ts";
+import type { JoinProgress } from "./first-sync.ts";
 import { FlapDamping } from "./flap-damping.ts";
 import type { Handoff } from "./handoff.ts";
 import { usesPhiFromStart } from "./heartbeats.ts";
@@ -173,6 +174,7 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
         treeActions: this.#usesTree ? this.#treeActions(options.config) : undefined,
         cutActions: this.#usesCuts ? this.#cutActions(options.config) : undefined,
         claims: this.#claims,
+        revisionOf: (name) => revisionOf(this.serf.member(name)?.tags ?? {}),
         zone: this.#zone,
         names: options.names,
       });
@@ -460,6 +462,16 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
   /** See `SignedClaims.releaseName`. Undefined without signed claims. */
   releaseName(name: string, now: number): ReleaseOutcome | undefined {
     return this.#request(now, () => this.#claims?.releaseName(name));
+  }
+
+  /** Fetches the shared keys and counters of the pool that this node joins (`first-sync.ts`). The event `first-sync` follows. */
+  awaitData(progress: () => JoinProgress, now: number): void {
+    this.#request(now, () => this.#extensions?.firstSync.begin(progress, now));
+  }
+
+  /** Whether the wait of `awaitData` continues. */
+  get isAwaitingData(): boolean {
+    return this.#extensions?.firstSync.isWaiting ?? false;
   }
 
   /** Number of dropped extension messages by reason, in addition to `swim.counters`. */
@@ -752,6 +764,7 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
     extensions.drain();
     if (this.#hasLeft) return;
     if (this.#isStarted) this.#claims?.review();
+    if (this.#isStarted) extensions.firstSync.review(this.#now);
     if (extensions.tree?.flush(this.#now)) {
       // Serf may have sent waiting user events, which this node receives, too.
       for (let event = this.serf.pollEvent(); event; event = this.serf.pollEvent()) this.#onSerfEvent(event);

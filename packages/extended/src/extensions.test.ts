@@ -355,6 +355,17 @@ describe("the capability tag", () => {
   });
 });
 
+it("a member whose shared key expires before it arrives is told how far its clock is behind", () => {
+  const [a, b] = [new Side("a"), new Side("b")];
+  a.know(b);
+  b.know(a);
+  a.it.state.setWallClock(b.it.state.wallAt(0) - 40_000, 0);
+  a.it.state.setShared("leader", value, 0, 30_000);
+  run([a, b], 5000);
+  expect(b.it.drops()).toMatchObject({ "state: clock-behind": 1 });
+  expect(a.events).toContainEqual({ type: "clock-slow", name: "b", behindMs: expect.closeTo(40_000, -3) });
+});
+
 describe("a clock that is 10 minutes ahead", () => {
   const write = (fast: Side) => {
     fast.it.state.setWallClock(1_790_000_600_000, 0);

@@ -12,6 +12,7 @@ import {
   CounterTable,
   channelMessageType,
   counterMessageType,
+  expiryTransitMs,
   HeartbeatWatch,
   ReplicatedState,
   type StateStreamRequest,
@@ -26,6 +27,7 @@ import { type CutActions, CutDetector } from "./cut/cut-detector.ts";
 import { cutMessageType } from "./cut/messages.ts";
 import { EndingCounters } from "./ending-counters.ts";
 import { fileMessageType, openEnvelope, Sealer, streamPushType } from "./envelope.ts";
+import { FirstSync, readinessMessageType } from "./first-sync.ts";
 import { Handoff } from "./handoff.ts";
 import { heartbeatDefaults, phiOf, usesPhiFromStart } from "./heartbeats.ts";
 import { DataProofs } from "./identity/data-proofs.ts";
@@ -55,6 +57,8 @@ export interface ExtensionContext {
   /** Signed claims. Undefined turns them off. */
   readonly claims?: SignedClaims | undefined;
   readonly zone: OwnZone;
+  /** The revision of the protocol that a member speaks. */
+  revisionOf?(name: string): number;
   /** See `SerfOptions.names`. */
   readonly names?: NameTable | undefined;
 }
@@ -75,6 +79,7 @@ export class Extensions {
   /** Drives the replicated state, and evaluates the heartbeats in it. */
   readonly heartbeats: HeartbeatWatch;
   readonly peers: CapablePeers;
+  readonly firstSync: FirstSync;
   /** Largest message for `send`: bytes. */
   readonly maxBodyBytes: number;
   readonly #hasLevels: boolean;
@@ -139,6 +144,13 @@ export class Extensions {
     };
     const counterRng = rng.fork("extension-counters");
     this.#counterSync = new CounterSync(this.counters, counterRng, 0, counterSettings, this.#proofs, context.zone);
+    this.firstSync = new FirstSync({
+      ...{ state: this.state, counters: this.#counterSync, peers: this.peers, rng: rng.fork("extension-first-sync") },
+      revisionOf: (member) => context.revisionOf?.(member) ?? 0,
+      hasUnproven: () => context.claims?.hasChallenges ?? false,
+      send: ({ endpoint }, message) => this.send(endpoint, message),
+      onEnd: (isComplete) => context.onEvent({ type: "first-sync", isComplete }),
+    });
     this.#aggregatePeers = new ZonedPeers(context.zone, (peer) => peer);
     this.aggregates = new Aggregates(
       {
@@ -305,7 +317,11 @@ export class Extensions {
     else if (body[0] === aggregateMessageType) this.aggregates.handlePacket(peer.name, body, now);
     else if (body[0] === clockNoticeType) this.#onClockNotice(peer, body, now);
     else if (body[0] === channelMessageType) this.channels.handlePacket(peer.name, body, now);
-    else if (body[0] === crashMessageType && this.crashes) {
+    else if (body[0] === readinessMessageType) {
+      // A member that leaves gives out no data.
+      if (!this.#handoff && !this.firstSync.handleMessage(peer, body, now))
+        this.#context.onDrop("extension-malformed", from);
+    } else if (body[0] === crashMessageType && this.crashes) {
       if (!this.crashes.handleMessage(body, now)) this.#context.onDrop("extension-malformed", from);
     } else if (body[0] === cutMessageType && this.cuts) {
       if (!this.cuts.handleMessage(peer, body, now)) this.#context.onDrop("extension-malformed", from);
@@ -449,6 +465,7 @@ export class Extensions {
       this.#hasCounters ? this.#counterSync.nextDeadline() : Number.POSITIVE_INFINITY,
       this.aggregates.nextDeadline(),
       this.#handoff?.nextDeadline() ?? Number.POSITIVE_INFINITY,
+      this.firstSync.nextDeadline(),
       this.crashes?.nextDeadline() ?? Number.POSITIVE_INFINITY,
       this.cuts?.nextDeadline() ?? Number.POSITIVE_INFINITY,
       this.channels.nextDeadline(),
@@ -467,6 +484,7 @@ export class Extensions {
       this.#hasCounters ? this.#counterSync.latestDeadline(slackMs) : Number.POSITIVE_INFINITY,
       this.aggregates.nextDeadline() + slackMs,
       this.#handoff?.nextDeadline() ?? Number.POSITIVE_INFINITY,
+      this.firstSync.nextDeadline(),
       this.crashes?.nextDeadline() ?? Number.POSITIVE_INFINITY,
       this.cuts?.nextDeadline() ?? Number.POSITIVE_INFINITY,
       this.channels.nextDeadline(),
@@ -479,7 +497,7 @@ export class Extensions {
   drain(): void {
     for (let event = this.channels.pollEvent(); event; event = this.channels.pollEvent()) this.#context.onEvent(event);
     for (let event = this.heartbeats.pollEvent(); event; event = this.heartbeats.pollEvent()) {
-      if (event.type === "clock-ahead") this.#notify(event.writer, event.wallMs);
+      if (event.type === "clock-ahead" || event.type === "clock-behind") this.#notify(event.writer, event.wallMs);
       if (event.type !== "heartbeat") this.#context.onEvent(event);
     }
   }
@@ -525,7 +543,7 @@ export class Extensions {
     // Otherwise the clock has been corrected meanwhile.
     if (aheadMs > this.state.config.maxDriftMs) {
       this.#context.onEvent({ type: "clock-refused", name, endpoint, aheadMs });
-    }
+    } else if (aheadMs < -expiryTransitMs) this.#context.onEvent({ type: "clock-slow", name, behindMs: -aheadMs });
   }
 
   /** Number of drops by machine and reason, without zeros. */
@@ -568,7 +586,8 @@ export class Extensions {
     }
     const peer = this.peers.find(envelope.sender);
     if (peer !== undefined) return { peer, body: envelope.body };
-    this.#context.onDrop("extension-stranger", from);
+    // A new member asks before gossip has made it known, and asks again.
+    if (envelope.body[0] !== readinessMessageType) this.#context.onDrop("extension-stranger", from);
     return undefined;
   }
 }

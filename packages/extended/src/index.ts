@@ -9,6 +9,7 @@ export {
 export { SeenPeers } from "./capable-peers.ts";
 export { deviceMessageType } from "./envelope.ts";
 export { ExtendedSerf } from "./extended-serf.ts";
+export { firstSyncLimitMs, type JoinProgress } from "./first-sync.ts";
 export { type DampingSettings, dampingDefaults, dampingSettings } from "./flap-damping.ts";
 export { usesPhiFromStart } from "./heartbeats.ts";
 export { identityTag, publicKeyOf } from "./identity/identity-tag.ts";

@@ -98,6 +98,10 @@ export type ExtendedEvent =
   | { readonly type: "events-unsent" }
   /** A member refuses this node's shared writes, because this node's clock is ahead of its own. */
   | { readonly type: "clock-refused"; readonly name: string; readonly endpoint: Endpoint; readonly aheadMs: number }
+  /** Shared keys of this node have expired at a member before they arrived, because this node's clock is behind its own. */
+  | { readonly type: "clock-slow"; readonly name: string; readonly behindMs: number }
+  /** The wait of `ExtendedSerf.awaitData` is over. Not complete: its time limit has passed. */
+  | { readonly type: "first-sync"; readonly isComplete: boolean }
   /** A member requests a part of a file. To be answered with `ExtendedSerf.answerFile`, not before the listener has returned. */
   | { readonly type: "file-request"; readonly id: number; readonly from: string; readonly body: Uint8Array }
   /** The reply to `ExtendedSerf.requestFile`. Undefined: the member has not replied. */

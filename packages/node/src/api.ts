@@ -184,7 +184,7 @@ export interface JoinResult {
 }
 
 export interface HealthReason {
-  /** A fixed word: `failed`, `leaving`, `unhealthy`, `joining`, `isolated`, `minority` or `queue`. Agents have more. */
+  /** A fixed word: `failed`, `leaving`, `unhealthy`, `joining`, `syncing`, `isolated`, `minority` or `queue`. Agents have more. */
   readonly code: string;
   /** `not-live`: only a restart helps. `not-ready`: send no requests. `warning`: look at it; requests may be sent. */
   readonly severity: "not-live" | "not-ready" | "warning";
@@ -308,6 +308,12 @@ export interface SerfNode extends TypedEmitter<NodeEventMap>, AsyncDisposable {
   stats(): NodeStats;
   /** Whether the node is live and ready, for the health checks of your program. Fast enough for every request. */
   health(): Health;
+  /**
+   * Resolves when `health().ready` is true: the node has joined its pool, and has the shared keys and counters of a ready member.
+   * It waits as long as no seed answers; a `signal` sets a limit.
+   * @throws NodeError LEFT, CLOSED, ABORTED
+   */
+  ready(options?: CallOptions): Promise<void>;
   /** The node's metrics, with the names that `docs/metrics.md` lists. `metricsText` writes them for Prometheus. */
   metrics(options?: MetricsOptions): readonly MetricFamily[];
   /**

@@ -45,6 +45,7 @@ const optionNames = {
   "counter.delete": [],
   aggregate: ["roundMs", "epochRounds", "least", "greatest", "scope"],
   saveState: [],
+  ready: [],
   publishFile: ["name", "version", "scope"],
   fetchFile: ["version", "pin"],
   files: [],

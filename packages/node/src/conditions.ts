@@ -3,7 +3,7 @@
  * events. Logs a warning with the remedy for each.
  */
 import { type Endpoint, formatEndpoint, type SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/extended";
+import { type ExtendedEvent, firstSyncLimitMs } from "@hearsay/extended";
 import type { Logger } from "./api.ts";
 import { ConditionLog } from "./condition-log.ts";
 import { DropLog, type DropReport } from "./drop-log.ts";
@@ -88,6 +88,25 @@ export class Conditions {
         this.#drops.add("state: clock-refused", formatEndpoint(endpoint), this.#options.now());
         break;
       }
+      case "clock-slow": {
+        const { name, behindMs } = event;
+        this.#log.warn(
+          "clock-behind",
+          name,
+          { member: name, behindMs },
+          `shared keys that this node writes with a ttl expire before ${name} sees them: this node's clock is ${duration(behindMs)} behind its clock; set both clocks (NTP)`,
+        );
+        break;
+      }
+      case "first-sync":
+        if (event.isComplete) break;
+        this.#log.warn(
+          "not-synced",
+          "",
+          {},
+          `stopped waiting for the data of the pool: no ready member has sent all shared keys and counters within ${duration(firstSyncLimitMs)}; check UDP and TCP to the other members before you restart one of them`,
+        );
+        break;
       case "evidence": {
         const { name, evidence } = event;
         if (evidence.type === "stalled") this.#onPause(evidence.lateMs, evidence.at);

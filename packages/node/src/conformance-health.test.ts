@@ -43,6 +43,20 @@ describe.each(variants)("$where", (variant) => {
     expect(b.health()).toMatchObject({ live: true, ready: false, reasons: [{ code: "leaving" }] });
   });
 
+  here("ready() resolves when a new member has the data, with seeds and after a join", async () => {
+    const a = await nodes.start("a");
+    await a.shared.set("kept", true);
+    await a.counter("hits").add(7);
+    const dataOf = async (node: typeof a) => {
+      await node.ready();
+      return [node.shared.get("kept"), node.counter("hits").value()];
+    };
+    expect(await dataOf(await nodes.start("b", { seeds: [at(a)] }))).toEqual([true, 7n]);
+    const c = await nodes.start("c");
+    await c.join([at(a)]);
+    expect(await dataOf(c)).toEqual([true, 7n]);
+  });
+
   here("a node that has reached only itself has not joined", async () => {
     const node = await nodes.start("a", { seeds: [await freeAddress()] });
     expect(await node.join([at(node)])).toMatchObject({ contacted: 1 });

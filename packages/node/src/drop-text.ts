@@ -118,6 +118,10 @@ const stateTexts: Readonly<Record<Exclude<StateDropReason, DropReason>, DropText
     cause: "a member's map, or the shared one, has more bytes than this node keeps; delete some keys",
   },
   "clock-drift": { cause: "a shared key was written by a clock that is ahead of this node's; compare the clocks" },
+  "clock-behind": {
+    cause:
+      "a shared key had expired when it arrived, because its writer's clock is behind this node's; compare the clocks",
+  },
   leftover: normal("this shared key was deleted while the sender was away"),
   "rates-unexpected": normal("this exchange is over: the answer came late, or twice"),
   "beat-unknown": normal("this heartbeat is of a process that has just started, or has been replaced"),

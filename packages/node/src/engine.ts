@@ -12,7 +12,7 @@ import {
   type Swim,
   type SwimEvent,
 } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/extended";
+import type { ExtendedEvent, JoinProgress } from "@hearsay/extended";
 import { allowedBy } from "./address-ranges.ts";
 import { AddressWatch } from "./address-watch.ts";
 import type { JoinResult, Logger, Replay } from "./api.ts";
@@ -144,6 +144,16 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
   get joinProblem(): string | undefined {
     const isNew = !this.#wasMember && this.#options.swim.aliveCount <= 1;
     return isNew && this.#seeds.length > 0 ? this.#joinProblem : undefined;
+  }
+
+  /** Whether this node has seeds, or members of an earlier run, to join. */
+  get expectsPool(): boolean {
+    return this.#seeds.length > 0 || (this.#rejoiner?.hasMembers ?? false);
+  }
+
+  get joinProgress(): JoinProgress {
+    if (this.joinProblem !== undefined) return "unjoined";
+    return this.#rejoiner?.isFirstRound && this.#options.swim.aliveCount <= 1 ? "searching" : "settled";
   }
 
   /** See `AddressWatch`. */

@@ -49,6 +49,8 @@ const conditions: readonly object[] = [
   { type: "stream-only", member: member("web-1"), relays: 1 },
   { type: "clock-ahead", writer: "web-1", aheadMs: 119_960, wallMs: 0 },
   { type: "clock-refused", name: "web-1", endpoint: member("web-1").endpoint, aheadMs: 120_000 },
+  { type: "clock-slow", name: "web-1", behindMs: 40_000 },
+  { type: "first-sync", isComplete: false },
   evidence({ type: "ping-unanswered", seqNo: 1, elapsedMs: 1, sendError: "no route to host" }),
   evidence({ type: "ping-unanswered", seqNo: 1, elapsedMs: 1 }),
   { type: "member-join", member: member("web-1") },

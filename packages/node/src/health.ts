@@ -22,6 +22,8 @@ export interface HealthFacts {
   readonly failure?: string | undefined;
   /** Why no seed has let the node into its pool yet. Undefined: it has joined, is the first member, or has no seeds. */
   readonly joinProblem?: string | undefined;
+  /** The node waits for the shared keys and counters of its pool. */
+  readonly isSyncing?: boolean;
 }
 
 /** The facts that a node counts. */
@@ -37,7 +39,12 @@ export function countedFacts(stats: NodeStats): Pick<HealthFacts, "others" | "qu
 const LONG_QUEUE = 128;
 
 export function judge(facts: HealthFacts): Health {
-  return verdict([...blockingReasons(facts), ...memberReasons(facts), ...queueReasons(facts)]);
+  const blocking = blockingReasons(facts);
+  return verdict([
+    ...(blocking.length > 0 ? blocking : syncReasons(facts)),
+    ...memberReasons(facts),
+    ...queueReasons(facts),
+  ]);
 }
 
 /** The verdict for callers that need other members: an isolated agent is not ready. */
@@ -64,6 +71,11 @@ function blockingReasons({ failure, isLeaving, isUnhealthy, joinProblem }: Healt
   }
   if (joinProblem === undefined) return [];
   return [{ code: "joining", severity: "not-ready", message: `the node has not joined its pool yet: ${joinProblem}` }];
+}
+
+function syncReasons({ isSyncing }: HealthFacts): HealthReason[] {
+  const message = "the node waits for the shared keys and counters of its pool";
+  return isSyncing ? [{ code: "syncing", severity: "not-ready", message }] : [];
 }
 
 function memberReasons({ others: { alive, failed } }: HealthFacts): HealthReason[] {

@@ -126,7 +126,11 @@ export class LocalPort implements NodePort {
       leave: (now) => machine.leave(now),
       setAddress: (addr, now) => machine.setAddress(addr, now),
       onEvent: this.#onEvent,
-      onSeedsTried: () => listener.onChanged?.(settings.name),
+      onSeedsTried: () => {
+        // A node that has found only itself has no data to wait for.
+        if (this.isSyncing && !this.#engine.closed) this.#awaitData();
+        listener.onChanged?.(settings.name);
+      },
       onDrained: () => {
         // While events are held back, they must not be recorded as seen: the start may be aborted or the process may end before
         // a listener has received them.
@@ -231,6 +235,10 @@ export class LocalPort implements NodePort {
     return this.#engine.joinProblem;
   }
 
+  get isSyncing(): boolean {
+    return this.#machine.isAwaitingData;
+  }
+
   get membersVersion(): number {
     return this.#machine.serf.membersVersion + this.#traitChanges;
   }
@@ -286,8 +294,16 @@ export class LocalPort implements NodePort {
     return this.#settings.coordinates ? this.#machine.serf.coordinateOf(name) : undefined;
   }
 
-  join(targets: readonly string[], replay: Replay, signal: AbortSignal | undefined): Promise<JoinResult> {
-    return this.#engine.join(targets, signal, replay);
+  async join(targets: readonly string[], replay: Replay, signal: AbortSignal | undefined): Promise<JoinResult> {
+    const wasAlone = this.#machine.swim.aliveCount <= 1;
+    const result = await this.#engine.join(targets, signal, replay);
+    if (wasAlone && result.contacted > 0 && !this.#engine.closed) this.#awaitData();
+    return result;
+  }
+
+  #awaitData(): void {
+    this.#engine.run((now) => this.#machine.awaitData(() => this.#engine.joinProgress, now));
+    this.#listener.onChanged?.(this.#settings.name);
   }
 
   forceLeave(name: string, prune: boolean, signal: AbortSignal | undefined): Promise<void> {
@@ -406,6 +422,7 @@ export class LocalPort implements NodePort {
     await store?.begin(this.#machine, this.#engine.driver.now());
     await this.#levels?.restore();
     const started = this.#engine.start(signal);
+    if (this.#engine.expectsPool && !this.#engine.closed) this.#awaitData();
     this.#levels?.start();
     await started;
     // An internal error may have closed the node meanwhile. The parts that follow would remain open.
@@ -476,6 +493,9 @@ export class LocalPort implements NodePort {
         break;
       case "evidence":
         this.#listener.onChanged?.(event.name);
+        break;
+      case "first-sync":
+        this.#listener.onChanged?.(this.#settings.name);
         break;
       case "conflict": {
         const held = formatEndpoint(event.held.endpoint);
@@ -551,6 +571,8 @@ export class LocalPort implements NodePort {
       case "levels-reply":
       case "clock-ahead":
       case "clock-refused":
+      case "clock-behind":
+      case "clock-slow":
       case "claim-unproven":
         break;
       default:

@@ -54,6 +54,8 @@ export interface NodePort extends NodeCalls, ChannelPort, FilePort {
   readonly membersVersion: number;
   /** Why no seed has let this node into its pool yet. Undefined: it has joined, is the first member, or has no seeds. */
   readonly joinProblem: string | undefined;
+  /** Whether this node waits for the shared keys and counters of its pool. */
+  readonly isSyncing: boolean;
   /** Timers of this thread. */
   readonly scheduler: Scheduler;
   /** The present time. */

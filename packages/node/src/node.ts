@@ -41,7 +41,15 @@ import type { FetchOptions, PoolFile, PublishOptions, RemoveOptions } from "./co
 import { checkFetch, checkPublish, checkRemove } from "./content/file-checks.ts";
 import { debugLogger } from "./debug-logger.ts";
 import { publishEvent, traced } from "./diagnostics.ts";
-import { abortable, type NodeError, optionError, throwIfAborted, unlessAborted } from "./errors.ts";
+import {
+  abortable,
+  closedError,
+  leftError,
+  type NodeError,
+  optionError,
+  throwIfAborted,
+  unlessAborted,
+} from "./errors.ts";
 import { summarize } from "./explain.ts";
 import { countedFacts, judge } from "./health.ts";
 import type { NodeIdentity } from "./identity/identity-api.ts";
@@ -57,6 +65,7 @@ import type { MakePort, NodeListener, NodePort, PlainEvent, PortContext, PortEve
 import { requireSupportedNode } from "./node-version.ts";
 import { Observable } from "./observable.ts";
 import { checkTags, type NodeSettings, nodeSettings } from "./options.ts";
+import { pause } from "./pause.ts";
 import type { Platform } from "./platform.ts";
 import { poolKeys } from "./pool-keys.ts";
 import { warnOfTakenName } from "./process-warning.ts";
@@ -106,6 +115,9 @@ async function startNode(options: NodeOptions, open: OpenPort): Promise<HearsayN
   return PublicNode.start(settings, await open(settings, context), context);
 }
 
+/** Interval at which `ready` reads the health, which has many sources and no event: ms. */
+const READY_POLL_MS = 20;
+
 class PublicNode extends Observable<NodeEventMap, MemberEvent> implements HearsayNode, Reconfigurable {
   readonly name: string;
   readonly keys: PoolKeys;
@@ -122,6 +134,8 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   #selector: MemberSelector<Member> | undefined;
   #leaving: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
+  /** Aborted when the node closes. */
+  readonly #ended = new AbortController();
   #isUnhealthy = false;
   #isStarted = false;
   /** The internal error with which the node has stopped. */
@@ -226,7 +240,20 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
       isUnhealthy: this.#isUnhealthy,
       failure: this.#failure?.message,
       joinProblem: this.#port.joinProblem,
+      isSyncing: this.#port.isSyncing,
     });
+  }
+
+  async ready(options?: CallOptions): Promise<void> {
+    const { signal } = callOptions("ready", options);
+    const stop = signal ? AbortSignal.any([signal, this.#ended.signal]) : this.#ended.signal;
+    for (;;) {
+      throwIfAborted(signal, "waiting for readiness");
+      if (this.#leaving) throw leftError();
+      if (this.#closing) throw closedError();
+      if (this.health().ready) return;
+      await pause(this.#port.scheduler.time, READY_POLL_MS, stop);
+    }
   }
 
   metrics(options?: MetricsOptions): readonly MetricFamily[] {
@@ -419,6 +446,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
 
   async #close(): Promise<void> {
     this.#signal?.removeEventListener("abort", this.#onAbort);
+    this.#ended.abort();
     const closed = this.#port.close();
     this.#stateApi.end();
     this.#channels.end();

@@ -58,6 +58,7 @@ export class Rejoiner {
   /** Whether no other member was alive at the last check. */
   #isAlone = true;
   #stopped = false;
+  #isFirstRound = true;
   /** Whether a warning has been logged that no member answers. */
   #hasWarned = false;
 
@@ -71,6 +72,11 @@ export class Rejoiner {
     );
     this.#timer = scheduler.add(() => void this.#round());
     this.#tourTimer = scheduler.add(() => void this.#visitNext());
+  }
+
+  /** Whether the first round has not ended yet. */
+  get isFirstRound(): boolean {
+    return this.#isFirstRound;
   }
 
   /** Begins the first round at once, in the background. */
@@ -119,6 +125,7 @@ export class Rejoiner {
       // After a close or leave the error is expected. Any other error is logged, and the next round follows.
       if (!this.#stopped) logger?.warn({ err: error }, `snapshot: ${String(error)}`);
     }
+    this.#isFirstRound = false;
     if (this.#stopped) return;
     plan.done(scheduler.time.now(), aliveCount());
     this.#timer.set(plan.deadline);

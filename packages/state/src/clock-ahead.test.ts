@@ -1,4 +1,4 @@
-/** A member whose clock is ahead: its shared writes are refused, and the others report it. */
+/** A member whose clock is wrong: its writes are refused or expire at once, and the others report it. */
 import { expect, test } from "vitest";
 import { bytes, Net } from "./testing/net.ts";
 
@@ -38,4 +38,54 @@ test("is not reported within the allowed drift", () => {
   net.run(10_000);
   expect(net.nodes[0]!.getShared("key")).toBeDefined();
   expect(reports(net, 0)).toEqual([]);
+});
+
+const yearsMs = 3 * 365 * 86_400_000;
+
+test.each([[[1]], [[0, 1]], [[0, 1, 2]]])(
+  "members %j that start years ahead exchange keys after the correction",
+  (wrong) => {
+    const net = new Net({ nodes: 3 });
+    for (const i of wrong) {
+      net.wallOffsets[i] = yearsMs;
+      net.boot(i, net.nodes[i]!.wallAt(net.now) + yearsMs);
+    }
+    net.introduceAll();
+    for (const node of net.nodes) node.set("early", bytes("x"), net.now);
+    net.run(10_000);
+    for (const i of wrong) {
+      net.setWall(i, 0);
+      net.run(5000);
+    }
+    for (const node of net.nodes) node.set("late", bytes("x"), net.now);
+    net.run(30_000);
+    for (const node of net.nodes) {
+      for (const { name } of net.nodes) expect(node.entries(name).map(({ key }) => key)).toEqual(["early", "late"]);
+    }
+  },
+);
+
+test("a clock that is not set does not lower the generation", () => {
+  const net = new Net({ nodes: 1 });
+  const generation = net.nodes[0]!.wallAt(net.now) + yearsMs;
+  net.wallOffsets[0] = yearsMs;
+  net.boot(0, generation).setWallClock(1000, net.now);
+  expect(net.nodes[0]!.generation).toBe(generation);
+});
+
+test.each([
+  [-40_000, true],
+  [-400 * 86_400_000, true],
+  [-20_000, false],
+  [0, false],
+])("a key with a ttl of 30 s from a clock that is off by %i ms: counted and reported: %s", (offsetMs, isDropped) => {
+  const net = new Net({ nodes: 2 });
+  net.setWall(1, offsetMs);
+  net.nodes[1]!.setShared("leader", bytes("x"), net.now, 30_000);
+  net.run(5000);
+  expect(net.nodes[0]!.getShared("leader") === undefined).toBe(isDropped);
+  net.run(50_000);
+  expect(net.nodes[0]!.counters.drops.has("clock-behind")).toBe(isDropped);
+  const events = net.events[0]!.filter((event) => event.type === "clock-behind");
+  expect(events).toMatchObject(isDropped ? [{ writer: "node-1" }] : []);
 });

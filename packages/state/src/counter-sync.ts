@@ -24,6 +24,7 @@ import {
   type IdVersion,
   idVersionBytes,
 } from "./counter-codec.ts";
+import { CounterFetch } from "./counter-fetch.ts";
 import type { GenerationDelta, SignedDelta } from "./counter-generation.ts";
 import { CounterHandoff } from "./counter-handoff.ts";
 import { bucketCount } from "./counter-limits.ts";
@@ -110,6 +111,8 @@ export class CounterSync {
   /** While this node leaves: the peer that must hold all of its counts. */
   #handoff: CounterHandoff | undefined;
   #isLeaving = false;
+  /** While this node starts: the peer whose counts it must hold. */
+  #fetch: CounterFetch | undefined;
   /** The peer that probably has more changes for this node. */
   #catchUp: { readonly peer: string; left: number; full: boolean } | undefined;
 
@@ -165,6 +168,21 @@ export class CounterSync {
     if (this.#handoff !== undefined && !this.isHandedOff) this.#send(this.#handoff.peer, this.#handoff.question());
   }
 
+  /** Starts to fetch every count that this peer holds. Undefined ends that. See `askFetch`. */
+  fetchFrom(peer: string | undefined): void {
+    this.#fetch = peer === undefined ? undefined : new CounterFetch(peer, this.table);
+  }
+
+  /** Whether this node holds every count of the peer given to `fetchFrom`. */
+  isFetched(): boolean {
+    return this.#fetch?.review() ?? false;
+  }
+
+  /** Asks the peer given to `fetchFrom` for the counts that are still missing. Repeat until `isFetched`. */
+  askFetch(): void {
+    if (this.#fetch !== undefined && !this.isFetched()) this.#send(this.#fetch.peer, this.#fetch.question());
+  }
+
   nextDeadline(): number {
     return Math.min(this.#nextRoundAt, this.#catchUpAt());
   }
@@ -202,6 +220,7 @@ export class CounterSync {
   handlePacket(from: string, bytes: Uint8Array): boolean {
     const message = decodeCounterMessage(bytes);
     if (message !== undefined && from === this.#handoff?.peer) this.#handoff.take(message);
+    if (message !== undefined && from === this.#fetch?.peer) this.#fetch.take(message);
     if (this.#isLeaving && (message?.type === "summary" || message?.type === "buckets")) return false;
     if (message?.type === "summary") this.#onSummary(from, message.checksum);
     else if (message?.type === "buckets") this.#onBuckets(from, message.checksums);

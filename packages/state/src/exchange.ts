@@ -96,11 +96,15 @@ export class Exchange {
     return builder.finish({ mode, initiator: true, rumour: false, gc: this.#shared.gc, roots: this.#roots(), rates });
   }
 
-  /** Encodes a complete digest of these tree nodes, of any size, for a stream. */
-  list(places: readonly Place[]): Uint8Array {
+  /**
+   * Encodes a complete digest of these tree nodes, of any size, for a stream.
+   * @param needsAnswer adds wrong roots, so that the peer also answers if nothing differs
+   */
+  list(places: readonly Place[], needsAnswer = false): Uint8Array {
     const builder = new MessageBuilder(this.#config.maxStreamBytes);
     for (const place of places) this.#digest(builder, place, 1);
-    return builder.finish({ mode: "push-pull", initiator: true, rumour: false, gc: this.#shared.gc, roots: undefined });
+    const roots = needsAnswer ? ([~this.#maps.tree.root >>> 0, this.#keys.root] as const) : undefined;
+    return builder.finish({ mode: "push-pull", initiator: true, rumour: false, gc: this.#shared.gc, roots });
   }
 
   /** Number of items under these tree nodes. */
@@ -211,6 +215,7 @@ export class Exchange {
     for (const line of theirs.values()) {
       if (line.owner === this.#maps.own.owner) this.#maps.refute(line);
       if (!this.#maps.isListed(line.owner)) continue;
+      this.#maps.dropIfAhead(line);
       const map = this.#maps.find(line.owner)!;
       const from = map.neededFrom(line);
       if (from !== undefined && map.generation > 0) {

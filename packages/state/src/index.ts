@@ -40,6 +40,7 @@ export { type HeartbeatOutcome, type PhiChange, PhiDetector, type PhiInspection 
 export { type PhiSettings, phiDefaults } from "./phi-config.ts";
 export { deviationsForPhi, type PhiModel, phiOfExponential, phiOfNormal } from "./phi-tail.ts";
 export { ReplicatedState } from "./replicated-state.ts";
+export { expiryTransitMs } from "./shared-map.ts";
 export { type Buckets, Sketch } from "./sketch.ts";
 export type {
   NodeKey,

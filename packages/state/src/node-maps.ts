@@ -27,6 +27,21 @@ export type OnNodeChange = (
  */
 const refuteIntervalMs = 5000;
 
+/**
+ * How far a generation may be ahead of this node's clock: ms, one year. Cassandra has the same limit, also measured
+ * from the clock and not from the previous generation (CASSANDRA-10969). Below this limit the owner can always
+ * supersede a forged generation with a higher one.
+ */
+const maxLeadMs = 365 * 24 * 3600 * 1000;
+/**
+ * Clocks that show an earlier time are considered not set; then this time limits the generations of other nodes. 2026
+ * in wall-clock ms.
+ */
+const earliestWallMs = 1_767_225_600_000;
+
+/** The highest generation that is credible at this wall-clock time. */
+export const latestGenerationAt = (wallMs: number): number => Math.max(wallMs, earliestWallMs) + maxLeadMs;
+
 export class NodeMaps {
   readonly tree = new HashTree();
   /** Undefined until heartbeats are used. */
@@ -131,6 +146,27 @@ export class NodeMaps {
   /** Higher generations are refused, since the owner could not supersede a forged one that is close to the maximum. */
   isCredible(generation: number): boolean {
     return generation <= this.#latestGeneration;
+  }
+
+  /**
+   * Replaces this node's generation if it comes from a clock that was so far ahead that peers refuse it. If an earlier run had a
+   * higher one than the new one, `refute` follows. Returns whether the generation has changed.
+   */
+  onWallClockSet(wallMs: number): boolean {
+    if (wallMs < earliestWallMs || this.own.generation <= latestGenerationAt(wallMs)) return false;
+    this.own.generation = wallMs;
+    if (this.tree.names(0).includes(this.own.owner)) this.#list(this.own);
+    return true;
+  }
+
+  /** Drops a copy that was accepted while this node's clock was far ahead, when a peer has a credible generation of its owner. */
+  dropIfAhead({ owner, generation }: OwnerLine): void {
+    if (owner === this.own.owner || !this.isCredible(generation) || this.isCredible(this.find(owner)!.generation))
+      return;
+    const diedAt = this.#diedAt.get(owner);
+    this.forget(owner);
+    this.admit(owner);
+    if (diedAt !== undefined) this.markDead(owner, diedAt);
   }
 
   /** Whether the owner's map takes part in exchanges. */

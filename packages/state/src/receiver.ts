@@ -11,24 +11,12 @@ import type { HashTree } from "./hash-tree.ts";
 import type { HeartbeatOutcome, Heartbeats } from "./heartbeats.ts";
 import { noStamp } from "./hlc.ts";
 import { type StateMessage, Tree } from "./messages.ts";
-import type { NodeMaps } from "./node-maps.ts";
+import { latestGenerationAt, type NodeMaps } from "./node-maps.ts";
 import type { Rounds } from "./rounds.ts";
 import type { Rumours } from "./rumours.ts";
 import type { SharedMap } from "./shared-map.ts";
 import type { StateCounters, StateDecoder, StateDropReason } from "./types.ts";
 import type { WriteRate } from "./write-rate.ts";
-
-/**
- * How far a generation may be ahead of this node's clock: ms, one year. Cassandra has the same limit, also measured
- * from the clock and not from the previous generation (CASSANDRA-10969). Below this limit the owner can always
- * supersede a forged generation with a higher one.
- */
-const maxLeadMs = 365 * 24 * 3600 * 1000;
-/**
- * Clocks that show an earlier time are considered not set; then this time limits the generations of other nodes. 2026
- * in wall-clock ms.
- */
-const earliestWallMs = 1_767_225_600_000;
 
 export interface ReceiverParts {
   readonly config: StateConfig;
@@ -48,6 +36,8 @@ export interface ReceiverParts {
   readonly onDrop: (reason: StateDropReason) => void;
   /** A change of this owner's map lacks a valid proof. */
   readonly onUnproven: (owner: string, now: number) => void;
+  /** A shared write of this member has expired before its arrival. */
+  readonly onExpired: (writer: string, now: number) => void;
 }
 
 export class Receiver {
@@ -86,7 +76,7 @@ export class Receiver {
 
   #applyUpdates({ deltas, writes, gc, rumour }: StateMessage, wallMs: number, now: number): void {
     const { config, maps, shared, rumours, onDrop, onUnproven } = this.#parts;
-    maps.beforeMessage(now, Math.max(wallMs, earliestWallMs) + maxLeadMs);
+    maps.beforeMessage(now, latestGenerationAt(wallMs));
     const canSpread = rumour && config.gossipNodes > 0;
     for (const delta of deltas) {
       const map = maps.find(delta.owner);
@@ -98,6 +88,7 @@ export class Receiver {
       else if (outcome !== "applied" && outcome !== "stale" && outcome !== "own") onDrop(outcome);
     }
     for (const write of writes) {
+      if (shared.hasExpiredUnseen(write, wallMs)) this.#parts.onExpired(write.writer, now);
       const outcome = shared.apply(write, gc, wallMs);
       if (outcome === "applied" && canSpread) rumours.addKey(write.key);
       else if (outcome !== "applied" && outcome !== "stale") onDrop(outcome);

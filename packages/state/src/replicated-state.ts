@@ -52,6 +52,9 @@ const aheadReportMs = 60_000;
 /** Shortest interval between two exchanges with an owner whose map arrives without a proof: ms. */
 const ownerRequestMs = 1000;
 
+/** Maximum number of streams of one `fetchFrom`. */
+const maxFetchStreams = 16;
+
 export interface StatePacket {
   readonly to: Endpoint;
   readonly bytes: Uint8Array;
@@ -93,6 +96,7 @@ export class ReplicatedState {
   #wallOffsetMs = 0;
   #isLocal = false;
   #aheadReports: RateLimiter | undefined;
+  #expiredReports: RateLimiter | undefined;
   readonly #ownerRequests = new RateLimiter(ownerRequestMs);
   /** While this node leaves: the peer that must hold all of its keys. */
   #handoff: { readonly to: Endpoint; readonly check: StateHandoff } | undefined;
@@ -168,6 +172,7 @@ export class ReplicatedState {
       rate: this.#rate,
       onDrop: (reason) => this.#drop(reason),
       onUnproven: (owner, now) => this.#askOwner(owner, now),
+      onExpired: (writer, now) => this.#onExpired(writer, now),
     });
   }
 
@@ -197,7 +202,7 @@ export class ReplicatedState {
 
   /**
    * Sets the wall clock: at the start, and whenever it was adjusted. If the clock was so far ahead that other nodes
-   * refused this node's shared writes, these keys are written again.
+   * refused this node's shared writes, these keys are written again. If they refused its generation, it begins a current one.
    */
   setWallClock(wallMs: number, now: number): void {
     this.#wallOffsetMs = wallMs - now;
@@ -205,6 +210,7 @@ export class ReplicatedState {
     const again = this.#shared.onWallClockSet(this.wallAt(now), this.name);
     this.#isLocal = false;
     for (const key of again) this.#spreadKey(key, now);
+    if (this.#maps.onWallClockSet(this.wallAt(now))) this.#resume(now);
   }
 
   /** Adds a member that understands these messages, or updates its status or address. */
@@ -400,6 +406,23 @@ export class ReplicatedState {
   /** Asks the peer given to `handOff` about the data that it has not confirmed yet. Repeat until `isHandedOff`. */
   askHandoff(): void {
     if (this.#handoff !== undefined && !this.isHandedOff) this.#send(this.#handoff.to, this.#handoff.check.question());
+  }
+
+  /**
+   * Fetches all keys that a peer holds and this node lacks, on as many streams as their size needs.
+   * @param onEnd called once, with false if the peer has not answered
+   */
+  fetchFrom(to: Endpoint, onEnd: (isComplete: boolean) => void): void {
+    const { maxStreamBytes, maxValueBytes } = this.config;
+    // An answer that has left out a key is full, except for less than the size of that key.
+    const fullBytes = Math.max(maxStreamBytes / 2 - maxValueBytes, 1024);
+    const fetch = (streamsLeft: number) =>
+      this.#streams.fetch(to, (answerBytes) => {
+        if (answerBytes === undefined || answerBytes < fullBytes) onEnd(answerBytes !== undefined);
+        else if (streamsLeft > 0) fetch(streamsLeft - 1);
+        else onEnd(false);
+      });
+    fetch(maxFetchStreams - 1);
   }
 
   /**
@@ -612,8 +635,9 @@ export class ReplicatedState {
   /** @param asked the stream that this node opened, if the message is the answer on it */
   #answerOnStream(peer: Endpoint, bytes: Uint8Array, now: number, asked?: OpenStream): Uint8Array | undefined {
     const message = this.#receiver.receive(bytes, this.wallAt(now), now);
+    asked?.onEnd?.(message && bytes.length);
     if (message === undefined) return undefined;
-    if (asked !== undefined) this.#streams.onAnswer(asked, message, now);
+    if (asked !== undefined && !asked.onEnd) this.#streams.onAnswer(asked, message, now);
     this.counters.streams++;
     const everything = Number.POSITIVE_INFINITY;
     const { maxStreamBytes } = this.config;
@@ -655,6 +679,13 @@ export class ReplicatedState {
     this.#aheadReports ??= new RateLimiter(aheadReportMs);
     if (writer === this.name || this.#aheadReports.take(writer, this.#collector.lastMessageAt) === 0) return;
     this.#events.push({ type: "clock-ahead", writer, aheadMs, wallMs: this.wallAt(this.#collector.lastMessageAt) });
+  }
+
+  #onExpired(writer: string, now: number): void {
+    this.#drop("clock-behind");
+    this.#expiredReports ??= new RateLimiter(aheadReportMs);
+    if (writer === this.name || this.#expiredReports.take(writer, now) === 0) return;
+    this.#events.push({ type: "clock-behind", writer, wallMs: this.wallAt(now) });
   }
 
   #drop(reason: StateDropReason): void {

@@ -45,6 +45,9 @@ const holdMs = 60_000;
 /** Maximum delay of an expiry: ms. Keys that expire within this time of each other are expired together. */
 const searchIntervalMs = 50;
 
+/** A key that arrives later than this after its end has not just expired on its way: ms. */
+export const expiryTransitMs = 500;
+
 export type OnShared = (entry: SharedEntry, before: Uint8Array | null) => void;
 
 /** Called when a write of this member is refused because its stamp is `aheadMs` ahead of this node's clock. */
@@ -145,6 +148,13 @@ export class SharedMap {
     this.clock.witness(write);
     this.#put(dead && write.value !== null ? { ...write, value: null } : write, dead, wallMs);
     return "applied";
+  }
+
+  /** Whether a new write, which its sender holds as valid, has expired by this node's clock: the two clocks differ. */
+  hasExpiredUnseen(write: SharedWrite, wallMs: number): boolean {
+    if (write.value === null || !isOver(write, wallMs - expiryTransitMs)) return false;
+    const known = this.#entries.get(write.key);
+    return known === undefined || compareWrites(write, known) > 0;
   }
 
   /** Turns a leftover key into a tombstone under its own stamp. */

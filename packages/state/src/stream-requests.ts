@@ -6,7 +6,7 @@ import { type Endpoint, Fifo } from "@hearsay/core";
 import { Backlog } from "./backlog.ts";
 import type { StateConfig } from "./config.ts";
 import type { Exchange } from "./exchange.ts";
-import { type StateMessage, updatesIn } from "./messages.ts";
+import { type StateMessage, Tree, updatesIn } from "./messages.ts";
 import type { OverflowedDeltas, Place } from "./packing.ts";
 import { PeerBackoff } from "./peer-backoff.ts";
 import type { StateStreamRequest } from "./types.ts";
@@ -32,7 +32,11 @@ export interface OpenStream {
   readonly until: number;
   /** Opened for a lasting difference that no exchange has examined completely. */
   readonly isForBacklog: boolean;
+  /** For a stream of `fetch`: called at its end, with the size of the answer in bytes, or with undefined if there is none. */
+  readonly onEnd?: (answerBytes: number | undefined) => void;
 }
+
+const wholeTrees: readonly Place[] = [Tree.keys, Tree.owners].map((tree) => ({ tree, node: 0 }));
 
 export class StreamRequests {
   readonly #config: StateConfig;
@@ -41,6 +45,8 @@ export class StreamRequests {
   readonly #backoff = new PeerBackoff();
   readonly #backlog: Backlog;
   #open: OpenStream | undefined;
+  /** The streams of `fetch`, by id. */
+  readonly #fetches = new Map<number, OpenStream>();
   #lastId = 0;
   #reunionUntil = Number.NEGATIVE_INFINITY;
 
@@ -73,17 +79,27 @@ export class StreamRequests {
     this.#requests.push({ id, to, timeoutMs: streamTimeoutMs });
   }
 
+  /** Requests a stream that compares all keys, in addition to the one of `consider`. */
+  fetch(to: Endpoint, onEnd: (answerBytes: number | undefined) => void): void {
+    const id = ++this.#lastId;
+    this.#fetches.set(id, { id, to, places: wholeTrees, until: Number.POSITIVE_INFINITY, isForBacklog: false, onEnd });
+    this.#requests.push({ id, to, timeoutMs: this.#config.streamTimeoutMs });
+  }
+
   poll(): StateStreamRequest | undefined {
     return this.#requests.shift();
   }
 
   /** The first message on the stream. Undefined if the stream is no longer needed. */
   payload(id: number): Uint8Array | undefined {
+    if (this.#fetches.has(id)) return this.#exchange.list(wholeTrees, true);
     return this.#open?.id === id ? this.#exchange.list(this.#open.places) : undefined;
   }
 
   /** Ends the stream because its answer has arrived. Returns undefined if it is not open. */
   take(id: number): OpenStream | undefined {
+    const fetched = this.#fetches.get(id);
+    if (this.#fetches.delete(id)) return fetched;
     const stream = this.#open;
     if (stream?.id !== id) return undefined;
     this.#open = undefined;
@@ -93,7 +109,8 @@ export class StreamRequests {
   /** The stream has ended without an answer. */
   onEnd(id: number): void {
     const stream = this.take(id);
-    if (stream) this.#backoff.note(stream.to, true);
+    if (stream?.onEnd) stream.onEnd(undefined);
+    else if (stream) this.#backoff.note(stream.to, true);
   }
 
   /** Records whether a stream was productive, after the updates in its answer have been applied. */

@@ -57,6 +57,8 @@ export type StateDropReason =
   | "too-many-bytes"
   /** The stamp is more than `maxDriftMs` ahead of this node's clock: one of the two clocks is wrong. */
   | "clock-drift"
+  /** The time to live of a shared key had ended before its arrival: the writer's clock is behind this node's. */
+  | "clock-behind"
   /** The shared key was deleted longer ago than the grace period. */
   | "leftover"
   /** An answer contains write rates, but this node did not open that exchange, or has already used its answer. */
@@ -102,6 +104,8 @@ export type StateEvent =
    * for each writer. `wallMs`: this node's clock.
    */
   | { readonly type: "clock-ahead"; readonly writer: string; readonly aheadMs: number; readonly wallMs: number }
+  /** A shared key of this writer had expired before its arrival. Reported like "clock-ahead". */
+  | { readonly type: "clock-behind"; readonly writer: string; readonly wallMs: number }
   /** The event queue was full and `lost` events were dropped: read the maps again. */
   | { readonly type: "state-overflow"; readonly lost: number };
 

@@ -14,6 +14,7 @@ const RECENT_MS = 180_000;
 const OWN_CONDITIONS: ReadonlySet<string> = new Set([
   ...["accused", "udp-blocked", "send-failed", "socket", "address-gone", "address-loopback"],
   ...["clock-ahead", "clock-refused", "snapshot", "state-file", "clients-full", "clients-failed"],
+  ...["clock-behind", "not-synced"],
 ]);
 
 export class RecentConditions {

@@ -188,6 +188,11 @@ export class SignedClaims implements ClaimGuard {
     return this.#drops;
   }
 
+  /** Whether members have been asked for a proof and have not answered yet. */
+  get hasChallenges(): boolean {
+    return this.#challenges.nextDeadline() !== Number.POSITIVE_INFINITY;
+  }
+
   /** Time of the present input: monotonic ms. */
   get now(): number {
     return this.#now;

@@ -37,6 +37,7 @@ const calls: Readonly<Record<string, Call>> = {
   "shared.delete": (node, options) => node.shared.delete("k", options),
   "counter.add": (node, options) => node.counter("n").add(1, options),
   "counter.delete": (node, options) => node.counter("n").delete(options),
+  ready: (node, options) => node.ready(options),
   saveState: (node, options) => node.saveState(options),
   "channel.publish": (node, options) => node.channel("c").publish(1, options),
   zones: (node, options) => node.zones(options),

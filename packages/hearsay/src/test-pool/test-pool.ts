@@ -36,7 +36,7 @@ const unusable: Readonly<Record<UnusableOption, true>> = {
 };
 
 /**
- * Starts a pool in memory, whose members all know each other. Holds no socket, timer or thread.
+ * Starts a pool in memory, whose members all know each other and are ready. Holds no socket, timer or thread.
  * @throws NodeError BAD_OPTION, and the errors of `createNode`
  */
 export async function createTestPool(options: number | TestPoolOptions): Promise<TestPool> {
@@ -80,7 +80,8 @@ class MemoryPool implements TestPool {
     });
     await this.until(Promise.all(joins));
     const isComplete = () => this.nodes.every((node, i) => node.alive().length === this.#zoneMates(i).length - 1);
-    if (!(await this.#time.advance(START_MS, isComplete)))
+    const isReady = () => isComplete() && this.nodes.every((node) => node.health().ready);
+    if (!(await this.#time.advance(START_MS, isReady)))
       throw new NodeError("TIMED_OUT", "the nodes do not find each other; give all the same label, keys and profile");
   }
 

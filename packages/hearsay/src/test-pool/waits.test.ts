@@ -121,7 +121,7 @@ test("a new node starts although its seeds do not answer, and joins when they do
   expect(added.health()).toMatchObject({ ready: false, reasons: [{ code: "joining" }] });
   pool.heal();
   await pool.until(() => added.alive().length === 3);
-  expect(added.health().ready).toBe(true);
+  await pool.until(added.ready(), "5s");
   await pool.close();
 });
 

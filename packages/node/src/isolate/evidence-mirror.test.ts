@@ -37,6 +37,7 @@ test("has the same content as the log, however the batches are divided", () => {
       coordinate: () => undefined,
       stats: () => ({ drops: {} }) as NodeStats,
       joinProblem: undefined,
+      isSyncing: false,
     });
     for (const [name, evidence] of batch.evidence) mirror.set(name, evidence);
   };

@@ -17,6 +17,7 @@ const source = {
   coordinate: (name: string) => (name === "gone" ? undefined : { vec: [1], error: 1, adjustment: 0, height: 0 }),
   stats: () => ({ drops: { "crc-mismatch": 2 } }) as unknown as NodeStats,
   joinProblem: undefined,
+  isSyncing: false,
 };
 
 test("the latest state of each name, once, however often it changed", () => {

@@ -12,7 +12,7 @@ import type { Batch, LogLine, WideBatches } from "./protocol.ts";
 import type { StateBatch } from "./state-protocol.ts";
 
 /** The source of the present data when a batch is created. */
-export type MirrorSource = Pick<NodePort, "member" | "evidence" | "coordinate" | "stats" | "joinProblem">;
+export type MirrorSource = Pick<NodePort, "member" | "evidence" | "coordinate" | "stats" | "joinProblem" | "isSyncing">;
 
 const MAX_LINES = 256;
 
@@ -116,6 +116,7 @@ export class Mirror {
       wide,
       drops: source.stats().drops,
       joinProblem: source.joinProblem,
+      isSyncing: source.isSyncing,
     };
     this.#changed.clear();
     this.#coordinates.clear();

@@ -75,6 +75,7 @@ export interface Batch {
   readonly wide: WideBatches;
   readonly drops: Readonly<Record<string, number>>;
   readonly joinProblem: string | undefined;
+  readonly isSyncing: boolean;
 }
 
 export type ToMain =

@@ -81,7 +81,7 @@ async function setUp(options: NodeOptions = {}) {
           droppedEvents: 0,
           droppedOthers: 0,
         },
-        ...{ lines: [], state: undefined, wide: {}, drops: {}, joinProblem: undefined, ...parts },
+        ...{ lines: [], state: undefined, wide: {}, drops: {}, joinProblem: undefined, isSyncing: false, ...parts },
       },
     });
   const calls = () => worker.sent.filter((message) => message.type === "call");

@@ -70,6 +70,7 @@ export class WorkerPort implements NodePort {
   readonly removeFile = this.#remote("removeFile");
   readonly maxMessageBytes: number;
   joinProblem: string | undefined;
+  isSyncing = false;
   readonly state: MirroredState | undefined;
   readonly #name: string;
   readonly #listener: NodeListener;
@@ -381,6 +382,7 @@ export class WorkerPort implements NodePort {
     });
     this.#drops = batch.drops;
     this.joinProblem = batch.joinProblem;
+    this.isSyncing = batch.isSyncing;
     for (const line of batch.lines) this.#logger?.[line.level](line.fields, line.message);
     if (batch.droppedEvents > 0) this.#listener.onLost?.(batch.droppedEvents);
     if (batch.droppedOthers > 0) {

@@ -125,6 +125,9 @@ export class WideCalls implements SharedPort {
       const { writer, aheadMs } = event;
       const text = `refused shared keys from ${writer}: its clock is ${Math.round(aheadMs / 1000)} s ahead of this node's`;
       logger?.warn({ member: writer }, text);
+    } else if (event.type === "clock-behind") {
+      const text = `shared keys from ${event.writer} expire before they arrive: its clock is behind this node's`;
+      logger?.warn({ member: event.writer }, text);
     }
   }
 

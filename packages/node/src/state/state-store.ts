@@ -35,6 +35,7 @@ interface SavedData {
 export class StateStore {
   /** Generation of the run that saved the file. Each later run of this node has a higher one. */
   readonly lastGeneration: number;
+  #highestGeneration = 0;
   readonly #path: string;
   readonly #intervalMs: number;
   readonly #logger: Logger | undefined;
@@ -251,8 +252,15 @@ export class StateStore {
    */
   #requireOwnership(): void {
     const writer = writerOfStateFile(this.#path) ?? 0;
-    if (writer > this.#machine!.state.inspect().generation)
+    if (writer > this.#generation())
       throw new Error("a node that started later has taken it over; give each node its own");
+  }
+
+  /** The number of this run in the file. It never decreases, although the generation does when a fast clock is corrected. */
+  #generation(): number {
+    const { generation } = this.#machine!.state;
+    this.#highestGeneration = Math.max(this.#highestGeneration, this.lastGeneration + 1, generation);
+    return this.#highestGeneration;
   }
 
   async #write(): Promise<void> {
@@ -263,7 +271,7 @@ export class StateStore {
     }
     const { state, counters } = this.#machine!;
     const checksum = this.#checksum();
-    const { generation } = state.inspect();
+    const generation = this.#generation();
     const lives = counters.deltas();
     // The time never decreases, so that saved keys do not seem to come from the future after the next start.
     this.#savedMs = Math.max(Date.now(), this.#savedMs);

@@ -1,0 +1,128 @@
+/** A node that joins a pool is ready when it has the shared keys and counters of that pool. */
+import type { HearsayNode } from "@hearsay/node";
+import { expect, test } from "vitest";
+import type { TestNodeOptions, TestPool } from "./api.ts";
+import { createTestPool } from "./test-pool.ts";
+
+function logged() {
+  const warnings: string[] = [];
+  const warn = (fields: object, message: string) => {
+    if ("condition" in fields && fields.condition === "not-synced") warnings.push(message);
+  };
+  return { warnings, logger: { trace() {}, debug() {}, info() {}, warn, error: warn } };
+}
+
+/** Resolves at the first moment at which the node is ready, to the virtual time until then: ms. */
+async function untilReady(pool: TestPool, node: HearsayNode): Promise<number> {
+  const from = pool.now();
+  await pool.until(() => node.health().ready);
+  return pool.now() - from;
+}
+
+const codes = (node: HearsayNode) => node.health().reasons.map(({ code }) => code);
+
+test.each<[string, TestNodeOptions, number, number]>([
+  ["one key and counter", {}, 1, 10],
+  ["many keys and counters", {}, 300, 100],
+  ["more keys than fit one stream", { state: { maxStreamBytes: 100_000 } }, 20, 30_000],
+  ["signed claims", { signedClaims: "enforce" }, 50, 10],
+])("members that join together have all data when they are ready: %s", async (_, options, count, size) => {
+  const { warnings, logger } = logged();
+  await using pool = await createTestPool({ nodes: [options, options, options] });
+  const names = Array.from({ length: count }, (_, i) => `name ${i}`);
+  for (const name of names) await pool.nodes[0]!.shared.set(name, "x".repeat(size));
+  for (const node of pool.nodes) for (const name of names) await node.counter(name).add(1);
+  const hasAll = (node: HearsayNode) =>
+    names.every((name) => node.shared.get(name) !== undefined && node.counter(name).value() === 3n);
+  await pool.advance("20s");
+  expect(pool.nodes.map(hasAll)).toEqual([true, true, true]);
+  const waiting = new Set<HearsayNode>();
+  const verdicts: boolean[] = [];
+  const judge = () => {
+    for (const node of waiting) if (node.health().ready && waiting.delete(node)) verdicts.push(hasAll(node));
+    return waiting.size === 0;
+  };
+  for (let i = 0; i < 3; i++) {
+    waiting.add(await pool.add({ ...options, logger }));
+    judge();
+  }
+  await pool.until(judge);
+  expect([verdicts, warnings]).toEqual([[true, true, true], []]);
+});
+
+test("a member gets ready while the others keep writing and counting", async () => {
+  const { warnings, logger } = logged();
+  await using pool = await createTestPool(3);
+  const writers = [...pool.nodes];
+  const write = () => {
+    for (const node of writers) void node.counter("hits").add(1);
+    for (const node of writers) void node.shared.set("hot", pool.now());
+  };
+  write();
+  await pool.advance("5s");
+  const node = await pool.add({ logger });
+  while (!node.health().ready) {
+    write();
+    await pool.advance(2);
+  }
+  expect(node.counter("hits").value()).toBeGreaterThanOrEqual(3);
+  expect([node.shared.get("hot") !== undefined, warnings]).toEqual([true, []]);
+});
+
+test("a rolling restart that waits for ready() loses nothing, and the others stay ready", async () => {
+  await using pool = await createTestPool(3);
+  await pool.nodes[0]!.shared.set("kept", true);
+  await pool.nodes[0]!.counter("hits").add(7);
+  await pool.advance("5s");
+  for (let step = 0; step < 30; step++) {
+    const node = await pool.restart(step % 3);
+    expect(pool.nodes.filter((one) => one !== node).map((one) => one.health().ready)).toEqual([true, true]);
+    await pool.until(node.ready());
+    expect([node.shared.get("kept"), node.counter("hits").value()]).toEqual([true, 7n]);
+  }
+});
+
+test("members that all start together get ready without a warning", async () => {
+  const { warnings, logger } = logged();
+  await using pool = await createTestPool({ nodes: new Array<TestNodeOptions>(20).fill({ logger }) });
+  expect([pool.nodes.flatMap(codes), warnings]).toEqual([[], []]);
+});
+
+test("a member is ready at once if no other member has replicated state", async () => {
+  await using pool = await createTestPool({ nodes: [{ state: false }, { state: false }] });
+  expect((await pool.add()).health().ready).toBe(true);
+  expect((await pool.add({ state: false })).health().ready).toBe(true);
+});
+
+test("without an answer a member is ready after 10 s, with a warning", async () => {
+  const { warnings, logger } = logged();
+  await using pool = await createTestPool(2);
+  const node = await pool.add({ logger });
+  pool.partition([0, 1], [2]);
+  expect(codes(node)).toEqual(["syncing"]);
+  expect(await untilReady(pool, node)).toBeCloseTo(10_000, -3);
+  expect(warnings).toEqual([expect.stringContaining("no ready member has sent all shared keys and counters")]);
+});
+
+test("the data of a member that is not ready is not enough while other members do not answer", async () => {
+  await using pool = await createTestPool(3);
+  pool.partition([0], [1, 2]);
+  await pool.nodes[0]!.shared.set("kept", true);
+  const b = await pool.restart(1);
+  const c = await pool.restart(2);
+  await pool.advance("2s");
+  expect([codes(b), codes(c)].map((list) => list[0])).toEqual(["syncing", "syncing"]);
+  pool.heal();
+  await untilReady(pool, c);
+  expect(c.shared.get("kept")).toBe(true);
+});
+
+test("ready() ends with its signal, and with its node", async () => {
+  await using pool = await createTestPool(1);
+  const node = await pool.add();
+  const stop = new AbortController();
+  const calls = Promise.allSettled([node.ready({ signal: stop.signal }), node.ready()]);
+  stop.abort();
+  await node.close();
+  expect(await calls).toMatchObject([{ reason: { code: "ABORTED" } }, { reason: { code: "CLOSED" } }]);
+});
