@@ -351,6 +351,8 @@ export class LocalPort implements NodePort {
   async reconfigure({ seeds, signedClaims, files }: NodeSettings): Promise<void> {
     this.#engine.requireOpen();
     this.#engine.setSeeds(seeds);
+    // A node without seeds has no data to wait for.
+    if (this.isSyncing) this.#awaitData();
     this.#files.setPublishers(files.publishers);
     if (signedClaims) {
       this.#engine.run((now) => this.#machine.setTrust(signedClaims.trust, now));

@@ -1,5 +1,6 @@
 /** Zones whose members sign their claims: the bridges prove themselves to those of other zones, too. */
 import type { HearsayNode } from "@hearsay/node";
+import { reconfigure } from "@hearsay/node/reconfigure";
 import { expect, test } from "vitest";
 import type { TestNodeOptions } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
@@ -35,4 +36,19 @@ test("bridges prove themselves, also when they return, and those without a signa
   pool.partition([index]);
   await pool.advance("20s");
   expect(await bridges()).toContain(replacement);
+});
+
+test("new lists of keys apply in the pool of the bridges, too", async () => {
+  const [own, other] = [
+    ...zoneOf("eu", 1, { signedClaims: "enforce" }),
+    ...zoneOf("us", 1, { signedClaims: "enforce" }),
+  ];
+  await using pool = await createTestPool({ nodes: [own!, other!] });
+  const [eu, us] = pool.nodes as [HearsayNode, HearsayNode];
+  const bridges = async () => (await eu.zones()).bridges.map(({ name }) => name);
+  await pool.advance("15s");
+  expect(await bridges()).toEqual(["eu-0", "us-0"]);
+  await reconfigure(eu, { ...own, revokedKeys: [(await us.identity.show()).publicKey] });
+  await pool.advance("15s");
+  expect(await bridges()).toEqual(["eu-0"]);
 });

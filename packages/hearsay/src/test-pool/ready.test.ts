@@ -84,8 +84,12 @@ test("a rolling restart that waits for ready() loses nothing, and the others sta
 
 test("members that all start together get ready without a warning", async () => {
   const { warnings, logger } = logged();
-  await using pool = await createTestPool({ nodes: new Array<TestNodeOptions>(20).fill({ logger }) });
-  expect([pool.nodes.flatMap(codes), warnings]).toEqual([[], []]);
+  await using pool = await createTestPool({ nodes: new Array<TestNodeOptions>(8).fill({ logger }) });
+  expect(pool.nodes.flatMap(codes)).toEqual([]);
+  for (const index of pool.nodes.keys()) pool.crash(index);
+  for (const index of pool.nodes.keys()) await pool.restart(index);
+  await pool.until(() => pool.nodes.every((node) => node.health().ready));
+  expect(warnings).toEqual([]);
 });
 
 test("a member is ready at once if no other member has replicated state", async () => {

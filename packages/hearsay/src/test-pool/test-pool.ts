@@ -6,6 +6,7 @@ import { createDeviceOn } from "@hearsay/node/device";
 import { NodeError, optionError } from "@hearsay/node/errors";
 import { createNodeOn } from "@hearsay/node/node";
 import { type Platform, seededPlatform } from "@hearsay/node/platform";
+import { reconfigure } from "@hearsay/node/reconfigure";
 import { Scheduler } from "@hearsay/node/scheduler";
 import { addressOf, endpointOf, World } from "@hearsay/sim";
 import { parseDuration } from "@hearsay/sim/scenario/syntax";
@@ -74,6 +75,7 @@ class MemoryPool implements TestPool {
     await import("@hearsay/node/rollout/parts");
     for (const options of nodes) this.#enter(options);
     for (const index of nodes.keys()) await this.#boot(index, true);
+    for (const index of nodes.keys()) if (this.#zoneMates(index)[0] === index) await this.#beFirst(index);
     const joins = this.nodes.flatMap((node, i) => {
       const [first] = this.#zoneMates(i);
       return first === i ? [] : node.join([targetOf(first!)]);
@@ -166,6 +168,12 @@ class MemoryPool implements TestPool {
       throw optionError(`nodes[${index}].name`, name, "is the name of another node");
     this.#options.push({ ...options, name });
     return index;
+  }
+
+  /** Makes a node the first member of its pool, which is ready at once. Otherwise all would wait a second for a ready member. */
+  async #beFirst(index: number): Promise<void> {
+    const options = { ...this.#options[index], ...this.#levelsFor(index) };
+    for (const seeds of [[], this.#seedsFor(index)]) await reconfigure(this.nodes[index]!, { ...options, seeds });
   }
 
   async #boot(index: number, lazySeeds: boolean): Promise<HearsayNode> {
