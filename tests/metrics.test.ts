@@ -7,9 +7,10 @@ import { createTestPool } from "../packages/hearsay/src/testing.ts";
 import type { MetricSpec } from "../packages/node/src/metrics/metric-table.ts";
 import { nodeMetricSpecs } from "../packages/node/src/metrics/node-metrics.ts";
 import { serfMetricSpecs } from "../packages/node/src/metrics/serf-names.ts";
+import { rolloutMetricSpecs } from "../packages/node/src/rollout/metrics.ts";
 
 const file = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
-const specs: readonly MetricSpec<never>[] = [...nodeMetricSpecs(), ...agentMetricSpecs];
+const specs: readonly MetricSpec<never>[] = [...nodeMetricSpecs(), ...rolloutMetricSpecs, ...agentMetricSpecs];
 
 /** The values of all samples by name, and by the value of their label if they have one. */
 function valuesOf(families: readonly MetricFamily[]): Readonly<Record<string, number>> {
@@ -105,7 +106,10 @@ test("docs/metrics.md has a row for each metric", () => {
     .split("\n")
     .filter((line) => /^\| `(hearsay|process)_/.test(line))
     .map((line) => line.split("|").map((cell) => cell.trim().replaceAll("`", "")));
-  const inCode = specs.map(({ name, type, label = "", help }) => [name, type, label, help.replaceAll("`", "")]);
+  const inCode = specs.map((spec) => {
+    const labels = "labels" in spec ? spec.labels.join(", ") : (spec.label ?? "");
+    return [spec.name, spec.type, labels, spec.help.replaceAll("`", "")];
+  });
   expect(rows.map((cells) => cells.slice(1, 5)).sort()).toEqual(inCode.sort());
   for (const { name } of serfMetricSpecs()) expect(file("docs/metrics.md")).toContain(`\`${name}\``);
 });

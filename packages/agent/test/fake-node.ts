@@ -89,7 +89,25 @@ export class FakeNode extends FakeStateNode implements HearsayNode {
   /** Result of `rollouts.status`. */
   rolloutStatus: RolloutStatus | undefined;
   readonly rollouts: Rollouts = {
-    start: (name, version, { signal: _, ...options } = {}) => this.record("rollouts.start", name, version, options),
+    start: async (name, version, { signal: _, ...options } = {}) => {
+      await this.record("rollouts.start", name, version, options);
+      if (this.rolloutStatus?.name === name && this.rolloutStatus.version === version) return;
+      this.rolloutStatus = {
+        ...{
+          name,
+          version,
+          phase: "running",
+          time: new Date(0),
+          stages: [1],
+          stage: 0,
+          healthy: 1,
+          forMs: 0,
+          atLeast: 1,
+        },
+        ...{ members: { healthy: 0, unhealthy: 0, pending: 0, failed: 0 }, versions: [], problems: [] },
+      };
+    },
+    key: async () => ({ publicKey: "k".repeat(43), isKept: false }),
     status: async (name) => (this.rolloutStatus?.name === name ? this.rolloutStatus : undefined),
     names: async () => (this.rolloutStatus ? [this.rolloutStatus.name] : []),
     pause: (name) => this.record("rollouts.pause", name),

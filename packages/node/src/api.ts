@@ -544,6 +544,11 @@ export interface NodeOptions extends PoolOptions, StateNodeOptions, IdentityOpti
    * Default false.
    */
   readonly devices?: boolean;
+  /**
+   * Public keys of the operators (`node.rollouts.key()`) whose roll-outs, pauses, stops and rollbacks this node obeys, and passes on to its
+   * devices. Default: those of any member.
+   */
+  readonly rolloutOperators?: readonly string[];
 }
 
 /** A member of a raw memberlist pool. A snapshot: the object does not change later, and `meta` is a copy. */

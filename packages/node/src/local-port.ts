@@ -20,6 +20,7 @@ import { ScopedChannelCalls } from "./channels/scoped-calls.ts";
 import { Conditions } from "./conditions.ts";
 import type { PoolFile } from "./content/file-api.ts";
 import { FileCalls } from "./content/file-calls.ts";
+import type { FileSignature } from "./content/file-port.ts";
 import { DeviceCalls } from "./devices/device-calls.ts";
 import { Engine } from "./engine.ts";
 import { closedError, leftError, levelsError, NodeError } from "./errors.ts";
@@ -203,6 +204,7 @@ export class LocalPort implements NodePort {
     this.#files = new FileCalls({
       ...{ machine, commands: this.#engine, platform, settings: settings.files, state: this.state, logger },
       signer: parts.signer,
+      isIdentityKept: settings.signedClaims?.file !== undefined,
       bridges: () => this.#levels?.bridges,
       onProgress: (file) => this.#emit("file-progress", file),
     });
@@ -211,6 +213,8 @@ export class LocalPort implements NodePort {
         ? new DeviceCalls({
             ...{ machine, commands: this.#engine, platform, files: this.#files, state: this.state, logger },
             hasJoined: () => this.joinProblem === undefined,
+            operators: settings.rolloutOperators,
+            stateFile: settings.state?.file,
           })
         : undefined;
   }
@@ -348,12 +352,13 @@ export class LocalPort implements NodePort {
     this.#identity.forget(name);
   }
 
-  async reconfigure({ seeds, signedClaims, files }: NodeSettings): Promise<void> {
+  async reconfigure({ seeds, signedClaims, files, rolloutOperators }: NodeSettings): Promise<void> {
     this.#engine.requireOpen();
     this.#engine.setSeeds(seeds);
     // A node without seeds has no data to wait for.
     if (this.isSyncing) this.#awaitData();
     this.#files.setPublishers(files.publishers);
+    this.#devices?.setOperators(rolloutOperators);
     if (signedClaims) {
       this.#engine.run((now) => this.#machine.setTrust(signedClaims.trust, now));
       this.#levels?.setTrust(signedClaims);
@@ -399,6 +404,10 @@ export class LocalPort implements NodePort {
 
   listFiles(): Promise<PoolFile[]> {
     return this.#files.listFiles();
+  }
+
+  signAsPublisher(bytes: Uint8Array, isNeeded: boolean): Promise<FileSignature | undefined> {
+    return this.#files.signAsPublisher(bytes, isNeeded);
   }
 
   removeFile(name: string, version: string | undefined, everywhere: boolean): Promise<void> {

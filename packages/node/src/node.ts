@@ -71,6 +71,7 @@ import { poolKeys } from "./pool-keys.ts";
 import { warnOfTakenName } from "./process-warning.ts";
 import { quietLogger } from "./quiet-logger.ts";
 import { type Reconfigurable, reconfigureMethod } from "./reconfigure.ts";
+import { clockQuery } from "./rollout/clock-check.ts";
 import { RolloutsImplementation } from "./rollout/index.ts";
 import type { DeviceOverview, RolloutOptions, RolloutPart, Rollouts } from "./rollout/rollout-api.ts";
 import type { Coordinate, PoolKeys, QueryCall, QueryOptions } from "./serf-api.ts";
@@ -146,6 +147,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     const node = new PublicNode(settings, makePort, context);
     try {
       await node.#port.start(signal);
+      await node.#rollouts.start();
       throwIfAborted(signal, "starting");
     } catch (error) {
       await node.#end();
@@ -156,8 +158,9 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     return node;
   }
 
-  private constructor({ name, levels, state }: NodeSettings, makePort: MakePort, { logger, signal }: PortContext) {
+  private constructor(settings: NodeSettings, makePort: MakePort, { logger, signal }: PortContext) {
     super();
+    const { name, levels } = settings;
     this.name = name;
     this.#place = levels && { zone: levels.zone, region: levels.region };
     this.#logger = logger;
@@ -165,7 +168,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     this.#port = makePort(this.#listener);
     this.#stateApi = new StateApiImplementation(this.#port.state);
     this.#channels = new ChannelsImplementation(this.#port.state && this.#port);
-    this.#rollouts = new RolloutsImplementation(this.#port, logger, state?.file);
+    this.#rollouts = new RolloutsImplementation(this.#port, logger, settings);
     this.identity = nodeIdentity(this.#port);
     this.keys = poolKeys(async (operation, key, scope, keySignal) => {
       requireScope(scope, this.#place);
@@ -260,7 +263,8 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     const { serfNames = false } = callOptions("metrics", options);
     checkFlag("serfNames", serfNames);
     const port = this.#port;
-    return nodeMetrics({ stats: port.stats(), measures: port.measures(), members: () => port.members() }, serfNames);
+    const numbers = { stats: port.stats(), measures: port.measures(), members: () => port.members() };
+    return [...nodeMetrics(numbers, serfNames), ...this.#rollouts.metrics()];
   }
 
   // Calls
@@ -315,7 +319,9 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   }
 
   [reconfigureMethod](options: NodeOptions): Promise<void> {
-    return this.#port.reconfigure(nodeSettings(options), undefined);
+    const settings = nodeSettings(options);
+    this.#rollouts.reconfigure(settings);
+    return this.#port.reconfigure(settings, undefined);
   }
 
   setHealthy(healthy: boolean): void {
@@ -450,8 +456,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     const closed = this.#port.close();
     this.#stateApi.end();
     this.#channels.end();
-    this.#rollouts.end();
-    await closed;
+    await Promise.all([this.#rollouts.end(), closed]);
     this.endEvents();
   }
 
@@ -508,6 +513,10 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
         const { lTime, id } = event.query;
         const respond = async (payload: Uint8Array | string) =>
           this.#port.respond(lTime, id, checkPayload(payload) ?? new Uint8Array(0), undefined);
+        if (event.query.name === clockQuery) {
+          respond(String(this.#port.date().getTime())).catch(() => {});
+          break;
+        }
         publishEvent(this.name, "query", [event.query]);
         this.emit("query", { ...event.query, respond });
         break;

@@ -20,6 +20,7 @@ import { type LevelsSettings, levelsSettings } from "./levels/levels-options.ts"
 import { identityInZone } from "./levels/zone-identity.ts";
 import { nearest } from "./nearest.ts";
 import { checkBoolean, checkNames, checkPath, checkSetting, inOptionWords } from "./option-checks.ts";
+import { checkOperators } from "./rollout/option-checks.ts";
 import { reservedTag, type StateSettings, stateOptionNames, stateSettings } from "./state/state-options.ts";
 
 export const DEFAULT_PORT = 7946;
@@ -69,6 +70,8 @@ export interface NodeSettings extends PoolSettings {
   readonly files: FileSettings;
   /** Whether the node answers devices. */
   readonly devices: boolean;
+  /** Undefined: any member may command roll-outs. */
+  readonly rolloutOperators: readonly string[] | undefined;
   /** Undefined: the pool is not joined to others. */
   readonly levels: LevelsSettings | undefined;
 }
@@ -95,6 +98,7 @@ const nodeOptionNames = [
   "flapDamping",
   "files",
   "devices",
+  "rolloutOperators",
   "levels",
   ...stateOptionNames,
   ...identityOptionNames,
@@ -165,6 +169,7 @@ export function nodeSettings(options: NodeOptions): NodeSettings {
     signedClaims: signedClaims && levels ? identityInZone(signedClaims, levels.zone) : signedClaims,
     files,
     devices: options.devices ?? false,
+    rolloutOperators: checkOperators(options.rolloutOperators),
     levels,
   };
 }

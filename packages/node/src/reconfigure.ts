@@ -8,7 +8,7 @@ export interface Reconfigurable {
 }
 
 /**
- * Applies `seeds`, `memberKeys`, `revokedKeys`, `unsignedMembers` and `files.publishers`. Resolves when they are in force.
+ * Applies `seeds`, `memberKeys`, `revokedKeys`, `unsignedMembers`, `rolloutOperators` and `files.publishers`. Resolves when they are in force.
  * @param options all options of the node; the other ones must be as at its start
  * @throws NodeError BAD_OPTION, synchronously and before any change
  */

@@ -15,6 +15,8 @@ export interface TimeSource {
   now(): number;
   /** Whole ms since 1970, by the system's clock. */
   wallNow(): number;
+  /** All members of the pool read this wall clock, as in a test pool, so no call has to compare clocks. */
+  readonly isCommon?: boolean;
   /**
    * Calls `wake` once, after at least `delayMs` (> 0, whole).
    * @param keepsProcess whether the process stays alive until then. Default false

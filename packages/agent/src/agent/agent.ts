@@ -180,13 +180,13 @@ export class Agent implements RpcHost, AsyncDisposable {
 
   /** Takes part in roll-outs. While an agent looks for its pool, it may have old records from its state file. */
   async #takePart(): Promise<void> {
-    const { rollouts } = this.#config;
+    const { rollouts, rolloutCheckTimeoutMs } = this.#config;
     const { signal } = this.#closing;
     if (Object.keys(rollouts).length === 0) return;
     try {
       while (this.#config.retryJoin.length > 0 && !this.#inCompany()) await sleep(1000, undefined, { signal });
       const { takePart } = await import("../handlers/rollout-handlers.ts");
-      takePart(this.node, rollouts, this.log, signal);
+      takePart(this.node, rollouts, this.log, signal, rolloutCheckTimeoutMs);
     } catch (error) {
       if (!signal.aborted) throw error;
     }

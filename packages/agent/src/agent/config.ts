@@ -140,6 +140,11 @@ export function configWarnings(config: AgentConfig, processId = process.pid): re
           "unencrypted messages are accepted: leave -encrypt-verify-incoming=false out as soon as all members have the key",
         ]
       : []),
+    ...(Object.keys(config.rollouts).length > 0 && config.rolloutOperators.length === 0
+      ? [
+          "any member of the pool, and any local account that reaches the RPC, can run the commands of -rollout with a version of its choice: list operators with -rollout-operator",
+        ]
+      : []),
     // The local syslog receives datagrams on a Unix socket, which Node.js cannot send.
     ...(enableSyslog
       ? [

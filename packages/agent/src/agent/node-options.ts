@@ -48,6 +48,7 @@ function settingOptions(values: AgentConfig): NodeOptions {
   const { config, files, levels } = groups;
   // An empty list admits any publisher, not none.
   if (values.filesPublishers.length === 0) delete files.publishers;
+  if (values.rolloutOperators.length === 0) delete options.rolloutOperators;
   return { ...options, config, files, ...(values.retryJoinWan.length > 0 ? { levels } : {}) } as NodeOptions;
 }
 
@@ -81,7 +82,7 @@ function bracketed(address: string): string {
 }
 
 /** The node's warnings about events that the agent logs itself (`logEvents`). */
-const loggedByAgent: ReadonlySet<unknown> = new Set(["member-failed", "isolated", "name-vote"]);
+const loggedByAgent: ReadonlySet<unknown> = new Set(["member-failed", "isolated", "name-vote", "rollout-unguarded"]);
 
 /** Drops the node's log lines for events, except those for dropped input and warnings that the agent does not log itself. */
 function withoutEvents(logger: Logger): Logger {

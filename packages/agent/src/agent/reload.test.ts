@@ -112,6 +112,17 @@ const effects: Readonly<Record<string, () => Promise<void>>> = {
     await reload({ filesPublishers: [SOME_KEY, await keyOf(b)] });
     expect(await names()).toEqual(["app"]);
   },
+  async rollout_operators() {
+    const { agent, reload, address } = await start();
+    const b = await member({ seeds: [address], signedClaims: "observe" });
+    await b.rollout("app", { version: "1", apply() {} });
+    await b.rollouts.start("app", "2");
+    await expect.poll(() => agent.node.rollouts.names()).toEqual(["app"]);
+    await reload({ rolloutOperators: [SOME_KEY] });
+    expect(await agent.node.rollouts.names()).toEqual([]);
+    await reload({ rolloutOperators: [SOME_KEY, await keyOf(b)] });
+    expect(await agent.node.rollouts.names()).toEqual(["app"]);
+  },
   async member_keys() {
     const { reload, statusOf, address } = await start({ signedClaims: "enforce", listedMembersOnly: true });
     const b = await member({ signedClaims: "enforce" });

@@ -39,6 +39,8 @@ const examples: Readonly<Record<string, readonly [value: unknown, changes: Parti
   snapshot_path: ["x", { snapshotPath: "x" }],
   rejoin_after_leave: [true, { rejoinAfterLeave: true }],
   event_handlers: [["x"], { eventHandlers: [expect.objectContaining({ command: "x" })] }],
+  rollout_operators: [["x"], { rolloutOperators: ["x"] }],
+  rollout_check_timeout: ["5s", { rolloutCheckTimeoutMs: 5000 }],
   rollouts: [{ app: "x" }, { rollouts: { app: "x" } }],
   log_level: ["debug", { logLevel: "DEBUG" }],
   log_format: ["json", { logFormat: "json" }],

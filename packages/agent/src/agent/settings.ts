@@ -144,6 +144,18 @@ export const agentSettings = {
       help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/rollouts.md. May be repeated.",
     },
   ),
+  rolloutOperators: list("rollout_operators", [], {
+    flag: ["rollout-operator", "KEY"],
+    option: "rolloutOperators",
+    reloads: true,
+    needs: ["state"],
+    help: "Obey only roll-outs that this public key has signed, see rollout key. May be repeated. Default: those of any member.",
+  }),
+  rolloutCheckTimeoutMs: duration("rollout_check_timeout", 60_000, {
+    flag: ["rollout-check-timeout", "DURATION"],
+    needs: ["rollouts"],
+    help: "Time limit for the commands of -rollout when they check a version or print it. Default 1m.",
+  }),
   userEventSizeLimit: size("user_event_size_limit", undefined, {
     option: "userEventSizeLimit",
     help: "Largest user event, encoded.",

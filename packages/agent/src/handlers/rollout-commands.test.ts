@@ -1,7 +1,7 @@
 /** What the command of `-rollout` gets, and what its answers mean. */
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
-import { NodeError } from "@hearsay/node";
+import { NodeError, type RolloutOptions } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
 import { withoutWaits } from "../../test/sleeps.ts";
@@ -14,11 +14,18 @@ afterEach(() => vi.useRealTimers());
 const { signal } = new AbortController();
 const print =
   'echo "$HEARSAY_ROLLOUT $HEARSAY_ROLLOUT_NAME $SERF_SELF_NAME $HEARSAY_VERSION<$HEARSAY_BEFORE $HEARSAY_FILE"';
+const versionOf = (options: RolloutOptions) => (options.version as () => Promise<string>)();
+
+test("standard error is no part of the version, but of an error", async () => {
+  const version = (command: string) => versionOf(commandOptions(() => "me", "app", command, signal));
+  expect(await version("echo 'it'\\''s a warning' >&2; echo 1; echo another > /dev/stderr")).toBe("1");
+  await expect(version("echo missing >&2; echo half; exit 2")).rejects.toThrow(/^exit status 2: missing half$/);
+});
 
 test("its variables; the version is what it prints", async () => {
   let name = "me";
-  const options = await commandOptions(() => name, "app", print, signal);
-  expect(options.version).toBe("version app me <");
+  const options = commandOptions(() => name, "app", print, signal);
+  expect(await versionOf(options)).toBe("version app me <");
   name = "renamed";
   const given = { before: "1", file: "/f", timeoutMs: 60_000, signal };
   expect(await options.apply("2", given as never)).toBe("apply app renamed 2<1 /f");
@@ -27,7 +34,8 @@ test("its variables; the version is what it prints", async () => {
 test("its time limits: a minute, and that of the roll-out for an installation", async () => {
   const run = vi.spyOn(await import("./run-script.ts"), "runScript");
   try {
-    const options = await commandOptions(() => "me", "app", "true", signal);
+    const options = commandOptions(() => "me", "app", "true", signal);
+    await versionOf(options);
     await options.apply("2", { before: "1", timeoutMs: 600_000, signal } as never);
     await options.isHealthy!();
     expect(run.mock.calls.map(([, { timeoutMs }]) => timeoutMs)).toEqual([60_000, 600_000, 60_000]);
@@ -38,8 +46,7 @@ test("its time limits: a minute, and that of the roll-out for an installation", 
 
 test("its exit status says whether the version works", async () => {
   const command = (check: string) => `[ $HEARSAY_ROLLOUT = check ] || exit 0; ${check}`;
-  const health = async (check: string) =>
-    (await commandOptions(() => "me", "app", command(check), signal)).isHealthy!();
+  const health = async (check: string) => commandOptions(() => "me", "app", command(check), signal).isHealthy!();
   expect(await health("echo fine")).toBe(true);
   await expect(health("exit 4")).rejects.toThrow(/^exit status 4$/);
   await expect(health("echo no; echo answer; exit 4")).rejects.toThrow(/^exit status 4: no answer$/);
@@ -66,9 +73,9 @@ test("other members try again every 30 s until the command prints a version", as
   const node = new FakeNode(fakeMember("me"));
   let version: string | undefined;
   let attempts = 0;
-  node.rollout = async (_name?: string, options?: { readonly version: string }): Promise<never> => {
+  node.rollout = async (_name?: string, options?: RolloutOptions): Promise<never> => {
     if (++attempts < 3) throw attempts === 1 ? new Error("not yet") : new NodeError("TIMED_OUT", "not yet");
-    version = options?.version;
+    version = await versionOf(options!);
     return undefined as never;
   };
   takePart(node, { app: "echo 1" }, log, signal);
@@ -82,6 +89,7 @@ test("the wait before the next attempt ends with the agent", async () => {
   syncBuiltinESMExports();
   try {
     const node = new FakeNode(fakeMember("me"));
+    node.rollout = () => Promise.reject(new Error("not yet"));
     takePart(node, { app: "exit 3" }, { error() {} } as never, signal);
     await expect.poll(() => wait.mock.calls).toEqual([[30_000, undefined, { signal }]]);
   } finally {

@@ -14,5 +14,7 @@ test("an agent takes part when it has found its pool, with the version that its 
   expect(await ok("state", "list", at)).toBe("");
   const second = await agent("-node=b", `-join=${first.gossip}`, "-rollout=app=echo no version; exit 3");
   await expect.poll(() => ok("state", "list", at, "-format=json")).toContain('"1.app"');
-  await expect.poll(() => second.out).toContain("-rollout app: exit status 3: no version; trying again in 30 s");
+  await expect
+    .poll(() => second.out)
+    .toContain("-rollout app: the installed version cannot be read: exit status 3: no version; trying again in 30 s");
 });

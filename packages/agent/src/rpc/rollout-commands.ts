@@ -5,9 +5,10 @@
  *     rollout-change   { Name, Change }             Change: pause, resume, stop or back
  *     rollout-status   { Name } -> { Json }         JSON text of the library's RolloutStatus; empty if there was no roll-out
  *     rollout-list     -> { Names }
+ *     rollout-key      -> { Json }                  JSON text of the result of the library's rollouts.key()
  *     device-overview  -> { Json }                  JSON text of the library's DeviceOverview
  */
-import type { CallOptions, DeviceOverview, RolloutStartOptions, RolloutStatus } from "@hearsay/node";
+import type { CallOptions, DeviceOverview, RolloutStartOptions, RolloutStatus, Rollouts } from "@hearsay/node";
 import type { Answer } from "./answer.ts";
 import type { Calls } from "./calls.ts";
 import type { Command, CommandContext } from "./command.ts";
@@ -58,6 +59,10 @@ export const ROLLOUT_COMMANDS: readonly (readonly [string, Command])[] = [
   ],
   ["rollout-list", command(async ({ host }) => ({ body: { Names: await host.node.rollouts.names() } }), false)],
   [
+    "rollout-key",
+    command(async ({ host }) => ({ body: { Json: JSON.stringify(await host.node.rollouts.key()) } }), false),
+  ],
+  [
     "device-overview",
     command(async ({ host }) => ({ body: { Json: JSON.stringify(await host.node.devices()) } }), false),
   ],
@@ -106,6 +111,12 @@ export class RolloutCalls {
       return { ...status, time: new Date(status.time) };
     };
     return this.#calls.read({ command: "rollout-status", body: { Name: name } }, decode, options);
+  }
+
+  /** See `Rollouts.key`. */
+  async key(options?: CallOptions): ReturnType<Rollouts["key"]> {
+    const decode = (bytes: Uint8Array) => JSON.parse(decodeText(bytes, "Json")) as Awaited<ReturnType<Rollouts["key"]>>;
+    return this.#calls.read({ command: "rollout-key" }, decode, options);
   }
 
   /** How many devices report to the gateways, with which versions. */

@@ -59,7 +59,7 @@ test("messages that are cut off or too long are refused", () => {
   for (let length = 0; length < reply.length; length++)
     expect(decodeGreetingReply(reply.subarray(0, length), 0), `${length}`).toBeUndefined();
   const long = encodeGreetingReply(
-    { isGateway: true, isHome: true, files: 1, orders: new Uint8Array(401), peers: [] },
+    { isGateway: true, isHome: true, files: 1, orders: new Uint8Array(16 * 1024 + 1), peers: [] },
     0,
   );
   expect(decodeGreetingReply(long, 0)).toBeUndefined();

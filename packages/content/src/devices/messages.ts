@@ -21,8 +21,10 @@ import { maxScheduleMs, msSinceWake, type Schedule } from "./schedule.ts";
 
 export const deviceMessageType = 0xf2;
 
-/** Largest report, and largest orders: bytes. */
+/** Largest report: bytes. Devices of revision 1 accept no larger orders either. */
 export const maxReportBytes = 400;
+/** Largest orders, which contain a signed plan if the device asks for it: bytes. */
+export const maxOrderBytes = 16 * 1024;
 /** Peers in one message. */
 export const maxPeersExchanged = 12;
 /** Largest size of all manifests in one reply: bytes. */
@@ -141,7 +143,7 @@ export function decodeGreetingReply(bytes: Uint8Array, now: number): GreetingRep
     isHome: (flags & 1) !== 0,
     isGateway: (flags & 2) !== 0,
     files: input.u32(),
-    orders: input.block(maxReportBytes),
+    orders: input.block(maxOrderBytes),
     peers: input.peers(now),
   };
   return input.isSound ? reply : undefined;

@@ -3,12 +3,13 @@
  * home to, and the gate of a roll-out adds up those of all gateways.
  */
 
+import { type Findings, readFindings } from "./findings.ts";
 import type { StageCount } from "./gate.ts";
 import { isVersion, type Marks, type Plan } from "./plan.ts";
 
 /** Numbers about the devices of one gateway, for the roll-outs of one name. */
 export interface DeviceCount {
-  /** Devices that report. A device does until it has missed three wake-ups. */
+  /** Devices that report. A device counts as reachable until it has missed three check-ins. */
   readonly devices: number;
   /** Devices that have stopped to report. */
   readonly away: number;
@@ -16,6 +17,8 @@ export interface DeviceCount {
   readonly versions: readonly VersionCount[];
   /** Some unhealthy devices with their reasons. */
   readonly problems: readonly DeviceProblem[];
+  /** Undefined without a roll-out, and from gateways of revision 1. */
+  readonly findings?: Findings;
   /** The latest roll-out, as far as the gateway knows it. */
   readonly rollout?: RolloutCount;
   /** The lowest positions of the devices that report, in order; see `shareOf`. */
@@ -28,6 +31,8 @@ export interface RolloutCount {
   readonly stage: StageCount;
   /** Devices of the stage that were healthy on the new version, and have stopped to report. `stage.away` contains them. */
   readonly silent: number;
+  /** The gateway knows of the rollback. */
+  readonly isBack?: boolean;
 }
 
 export interface VersionCount {
@@ -118,9 +123,10 @@ export function readGatewayCount(value: unknown): GatewayCount | undefined {
 
 function readDeviceCount(value: unknown): DeviceCount | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  const { devices, away, versions, problems, rollout, positions } = value as Partial<
+  const { devices, away, versions, problems, rollout, positions, findings } = value as Partial<
     Record<keyof DeviceCount, unknown>
   >;
+  const found = readFindings(findings);
   if (!isCount(devices) || !isCount(away)) return undefined;
   return {
     devices,
@@ -129,6 +135,7 @@ function readDeviceCount(value: unknown): DeviceCount | undefined {
     problems: listOf(problems, maxProblems, isDeviceProblem),
     positions: listOf(positions, maxPositions, (one) => typeof one === "number" && one >= 0 && one <= 1),
     ...(isStage(rollout) ? { rollout } : {}),
+    ...(found ? { findings: found } : {}),
   };
 }
 

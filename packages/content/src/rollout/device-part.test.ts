@@ -84,7 +84,15 @@ test("an unhealthy device says why, in 200 characters, and nothing once it is he
 });
 
 test("orders are read as they were written, each flag for itself", () => {
-  for (const changes of [{}, { isRunning: false }, { isNew: false }, { isFile: true }, { timeoutMs: 0 }])
+  for (const changes of [
+    {},
+    { isRunning: false },
+    { isNew: false },
+    { isFile: true },
+    { timeoutMs: 0 },
+    { requiresFile: true },
+    { proof: null },
+  ])
     expect(decodeDeviceOrder(encodeDeviceOrder({ ...order, ...changes }))).toEqual({ ...order, ...changes });
   const { version: _, ...any } = order;
   expect(decodeDeviceOrder(encodeDeviceOrder(any))).toEqual(any);
@@ -92,7 +100,7 @@ test("orders are read as they were written, each flag for itself", () => {
   for (const wrong of [{}, [1, 1, "2", 1, 0, 5], ["x", 1, 2, 1, 0, 5], ["x", 1, "2", 1, 0], ["x", 1, "2", 1, 0, -5]])
     expect(decodeDeviceOrder(bytes(wrong)), JSON.stringify(wrong)).toBeUndefined();
   const long = (length: number) => decodeDeviceOrder(bytes(["x".repeat(length), 1, "2", 1, 0, 5]));
-  expect([long(384)?.version, long(385)]).toEqual(["2", undefined]);
+  expect([long(16 * 1024 - 16)?.version, long(16 * 1024 - 15)]).toEqual(["2", undefined]);
 });
 
 test("reports of devices are checked", () => {

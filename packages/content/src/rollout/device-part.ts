@@ -4,7 +4,9 @@
  */
 
 import type { DeviceOrder } from "./device-messages.ts";
-import { type Report, targetOf } from "./member.ts";
+import { type Report, targetOf, wantedVersion } from "./member.ts";
+import { applyTimeoutOf } from "./plan.ts";
+import type { SignedRollout } from "./signed.ts";
 
 export interface DeviceState {
   readonly report: Report;
@@ -12,6 +14,10 @@ export interface DeviceState {
   readonly failures: number;
   /** Wake-ups until the next attempt. */
   readonly waits: number;
+  /** `apply` has failed, so the device may be between two versions, whichever it names. */
+  readonly isTorn?: true;
+  /** Time awake that the device has spent on the file of a version: ms. */
+  readonly fetching?: { readonly version: string; readonly ms: number };
 }
 
 /** Longest pause between two attempts: wake-ups. */
@@ -28,6 +34,7 @@ export function restoredState(version: string, saved: DeviceState | undefined): 
   if (!saved) return fresh;
   const { report } = saved;
   const { target } = report;
+  if (saved.isTorn) return { ...saved, report: { ...report, version } };
   // The version has restarted the device.
   if (version === target && version !== report.version) return confirmed(afterInstalling(saved));
   // The program ended while it installed the target, and still has the version before.
@@ -51,16 +58,59 @@ function confirmed(state: DeviceState): DeviceState {
   return { ...state, report };
 }
 
+/** Whether the last installation has failed. The reason for `unhealthy` is known then. */
+export function hasFailed({ report, isTorn }: DeviceState): boolean {
+  return report.target !== undefined && (isTorn === true || report.target !== report.version);
+}
+
+/**
+ * The state after the device has read its version.
+ * @param wanted the version of the roll-out, if the device should have it
+ */
+export function afterReading(state: DeviceState, version: string, wanted: string | undefined): DeviceState {
+  const { report } = state;
+  if (version === report.version) return state;
+  if (hasFailed(state)) return { ...state, report: { ...report, version } };
+  // Changed by hand.
+  if (wanted !== report.version) return restoredState(version, undefined);
+  return afterFailure(
+    { ...state, report: { ...report, version, target: wanted } },
+    `the device has ${version} instead`,
+  );
+}
+
+/** The state when no roll-out asks for the version that has failed. */
+export function withoutTarget(state: DeviceState): DeviceState {
+  return { ...confirmed(state), failures: 0, waits: 0 };
+}
+
 /** To be called once for each wake-up. */
 export function afterWakeUp(state: DeviceState): DeviceState {
   return state.waits > 0 ? { ...state, waits: state.waits - 1 } : state;
 }
 
 /** The version to install now. Undefined: none. */
-export function versionToInstall({ report, waits }: DeviceState, order: DeviceOrder): string | undefined {
+export function versionToInstall({ report, waits, isTorn }: DeviceState, order: DeviceOrder): string | undefined {
   const { version } = order;
-  if (version === undefined || (version === report.version && version === targetOf(report))) return undefined;
+  if (version === undefined || (version === report.version && version === targetOf(report) && !isTorn))
+    return undefined;
   return version !== report.target || waits === 0 ? version : undefined;
+}
+
+/**
+ * The order with the terms of the signed roll-out in place of the gateway's. Undefined: that roll-out does not ask this device for the
+ * version. The position of the device is not checked, because stage marks are unsigned.
+ */
+export function provenOrder(order: DeviceOrder, signed: SignedRollout, report: Report): DeviceOrder | undefined {
+  const { plan, marks } = signed;
+  if (order.version !== wantedVersion(plan, marks, 0, report)) {
+    // A device outside the stage leaves a revoked version.
+    if (order.version !== wantedVersion(plan, marks, 1, report)) return undefined;
+  }
+  const isNew = order.version === plan.version;
+  const requiresFile = plan.requiresFiles === true;
+  const isFile = order.isFile || requiresFile || (isNew && plan.isFile === true);
+  return { ...order, id: plan.id, isNew, isFile, requiresFile, timeoutMs: applyTimeoutOf(plan) };
 }
 
 /** The state that the device announces before it installs a version. */
@@ -82,9 +132,9 @@ export function afterInstalling({ report, failures }: DeviceState): DeviceState 
   return { report: { ...rest, version: targetOf(report), health: "applying" }, failures, waits: 0 };
 }
 
-export function afterFailure({ report, failures }: DeviceState, problem: string): DeviceState {
+export function afterFailure({ report, failures }: DeviceState, problem: string, isTorn = false): DeviceState {
   const waits = Math.min(2 ** failures, longestWait);
-  return { report: unhealthy(report, problem), failures: failures + 1, waits };
+  return { report: unhealthy(report, problem), failures: failures + 1, waits, ...(isTorn ? { isTorn } : {}) };
 }
 
 /** @param problem undefined: the device is healthy */

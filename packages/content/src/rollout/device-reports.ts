@@ -11,6 +11,7 @@ import {
   type VersionCount,
 } from "./device-count.ts";
 import type { DeviceReport } from "./device-messages.ts";
+import { findingsOf } from "./findings.ts";
 import { countStage, type Participant, type Report, targetOf } from "./member.ts";
 import { type Marks, type Plan, phaseOf } from "./plan.ts";
 import { shareOf } from "./share.ts";
@@ -181,7 +182,13 @@ function countOf(participants: readonly Participant[], known: KnownRollout | und
   // They decide about the next stage only.
   const positions = phaseOf(marks) === "running" ? lowestPositions(id, present) : [];
   const counted = { ...stage, lost: stage.lost - silent, away: stage.away + silent };
-  return { ...count, rollout: { id, cutoff, stage: counted, silent }, positions };
+  const findings = findingsOf(plan, marks, participants);
+  return {
+    ...count,
+    rollout: { id, cutoff, stage: counted, silent, ...(phaseOf(marks) === "back" && { isBack: true }) },
+    positions,
+    findings,
+  };
 }
 
 export function mostFrequent(versions: Iterable<VersionCount>): VersionCount[] {

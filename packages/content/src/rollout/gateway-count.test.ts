@@ -48,6 +48,10 @@ test("versions, problems, positions and the stage of one roll-out", () => {
           { device: b, problem: "2: no network" },
           { device: e, problem: "2: unhealthy" },
         ],
+        findings: {
+          ...{ count: 4, moving: 2 },
+          first: expect.arrayContaining([{ name: b, state: "unhealthy", text: "2: no network" }]),
+        },
         rollout: {
           ...{ id: "x", cutoff: 0.5, silent: 0 },
           stage: { healthy: 1, unhealthy: 2, pending: 2, lost: 0, away: 0, others: 1, othersAway: 0 },

@@ -23,16 +23,23 @@ export {
   afterCheck,
   afterFailure,
   afterInstalling,
+  afterReading,
   afterWakeUp,
   type DeviceState,
+  hasFailed,
+  provenOrder,
   restoredState,
   versionToInstall,
   whileInstalling,
+  withoutTarget,
 } from "./device-part.ts";
 export { DeviceReports, type KnownRollout, mostFrequent } from "./device-reports.ts";
+export { type Finding, type Findings, findingsOf, joinFindings, readFindings } from "./findings.ts";
 export { GateWatch, judge, type StageCount, type Verdict } from "./gate.ts";
 export {
   countStage,
+  fallbackOf,
+  keyPrefix,
   neededVersions,
   type Participant,
   type Report,
@@ -50,6 +57,18 @@ export {
   phaseOf,
   type RolloutPhase,
   readPlan,
+  type Signature,
+  versionProblem,
 } from "./plan.ts";
 export { shareOf } from "./share.ts";
+export {
+  byOperator,
+  bytesToSign,
+  type Command,
+  type Operators,
+  obeyedRollout,
+  readCommands,
+  readSignedRollout,
+  type SignedRollout,
+} from "./signed.ts";
 export { cutoffOf, cutoffOver } from "./stage.ts";

@@ -6,7 +6,7 @@ import { shareOf } from "./share.ts";
 
 /** What a member reports about itself to all others. */
 export interface Report {
-  /** The version that it has: the last one that was applied without an error. */
+  /** The installed version. If the program cannot read it: the last one that was applied without an error. */
   readonly version: string;
   /** The version that it applies, or has tried to apply last. Undefined: `version`. */
   readonly target?: string;
@@ -17,7 +17,18 @@ export interface Report {
   readonly before?: string;
   /** The reason for `unhealthy`, for people. */
   readonly problem?: string;
+  /** The member waits for the file of its target. */
+  readonly isFetching?: true;
+  /** The member has rolled back without the published file of its version. */
+  readonly lacksFile?: true;
+  /** The member refuses shared keys, because their stamps are too far ahead of its clock. */
+  readonly isClockBehind?: true;
+  /** The operators whom the member obeys, by `keyPrefix`. Undefined: any member. */
+  readonly operators?: readonly string[];
 }
+
+/** The start of a public key: enough to tell an operator why a member refuses a plan. */
+export const keyPrefix = (key: string): string => key.slice(0, 8);
 
 /** A member that takes part, as another node sees it. */
 export interface Participant {
@@ -29,7 +40,8 @@ export interface Participant {
 /** Reads what a peer reports. Undefined: it is invalid. */
 export function readReport(value: unknown): Report | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  const { version, target, health, rollout, before, problem } = value as Partial<Record<keyof Report, unknown>>;
+  const given = value as Partial<Record<keyof Report, unknown>>;
+  const { version, target, health, rollout, before, problem, isFetching, lacksFile, isClockBehind, operators } = given;
   if (!isVersion(version) || (health !== "healthy" && health !== "unhealthy" && health !== "applying"))
     return undefined;
   return {
@@ -39,6 +51,10 @@ export function readReport(value: unknown): Report | undefined {
     ...(typeof rollout === "string" ? { rollout } : {}),
     ...(isVersion(before) ? { before } : {}),
     ...(typeof problem === "string" ? { problem } : {}),
+    ...(isFetching === true ? { isFetching } : {}),
+    ...(lacksFile === true ? { lacksFile } : {}),
+    ...(isClockBehind === true ? { isClockBehind } : {}),
+    ...(Array.isArray(operators) ? { operators: operators.filter((one) => typeof one === "string") } : {}),
   };
 }
 
@@ -55,12 +71,20 @@ export function wantedVersion(plan: Plan, marks: Marks, position: number, own: R
   const phase = phaseOf(marks);
   if (phase === "stopped") return undefined;
   const target = targetOf(own);
-  // A process that has started with the version does not remember the one before. That one may have been taken back itself.
-  const before = own.before !== undefined && !plan.revoked?.includes(own.before) ? own.before : plan.from;
+  const before = fallbackOf(plan, own.before);
   if (phase === "back") {
     if (own.rollout === plan.id || target === plan.version) return before;
   } else if (phase !== "paused" && position < marks.cutoff) return plan.version;
   return plan.revoked?.includes(target) ? before : undefined;
+}
+
+/**
+ * The version to which a member rolls back. Undefined: there is none.
+ * @param before the version that it had. A process that has started with the new version does not remember that one.
+ */
+export function fallbackOf({ version, from, revoked, unproven }: Plan, before: string | undefined): string | undefined {
+  const isBad = before === undefined || before === version || revoked?.includes(before) || unproven?.includes(before);
+  return isBad ? from : before;
 }
 
 /** The versions that this member or others may still apply: the new one, and those to which members go back. */

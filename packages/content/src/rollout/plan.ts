@@ -24,13 +24,27 @@ export interface Plan {
   readonly from?: string;
   /** Versions of earlier roll-outs that were taken back. Members that were away meanwhile may still have them. */
   readonly revoked?: readonly string[];
+  /** Versions of earlier roll-outs that were stopped before their last stage had passed. Members keep them, but never roll back to them. */
+  readonly unproven?: readonly string[];
+  /** No member applies a version without its file. Members of revision 1 ignore this. */
+  readonly requiresFiles?: true;
   /** The version is a published file with the name of the roll-out. Members fetch it before they apply the version. */
   readonly isFile?: true;
-  /** Time in which a member has to apply a version: ms. Members of earlier versions ignore it. */
+  /** Time in which a member has to fetch and apply a version: ms. Members of earlier versions ignore it. */
   readonly applyTimeoutMs?: number;
   /** Share of the members in each stage, in rising order. The last one is 1, or the roll-out ends before all have the version. */
   readonly stages: readonly number[];
   readonly gate: Gate;
+  readonly signed?: Signature;
+}
+
+/** An operator's Ed25519 signature of a plan or a command; see `signed.ts`. */
+export interface Signature {
+  /** Both as base64url. */
+  readonly key: string;
+  readonly signature: string;
+  /** Orders the plans of a name, and the commands of a plan: wall-clock ms, or one more than the last number. */
+  readonly issued: number;
 }
 
 /** The marks of a roll-out. Each of them has its own key, and is never removed while the plan is in force. */
@@ -75,17 +89,37 @@ export function applyTimeoutOf({ applyTimeoutMs }: Pick<Plan, "applyTimeoutMs">)
 export function readPlan(value: unknown): Plan | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const given = value as Partial<Record<keyof Plan, unknown>>;
-  const { id, version, from, revoked, isFile, applyTimeoutMs, stages, gate } = given;
+  const { id, version, from, revoked, unproven, isFile, requiresFiles, applyTimeoutMs, stages, gate } = given;
   if (typeof id !== "string" || !/^[\w-]{1,32}$/.test(id) || !isVersion(version)) return undefined;
   if (from !== undefined && !isVersion(from)) return undefined;
   if (!isStages(stages) || !isGate(gate)) return undefined;
+  const signed = readSignature(given.signed);
+  const { healthy, forMs, atLeast, aggregate } = gate;
+  const limit = aggregate && { aggregate: { name: aggregate.name, most: aggregate.most } };
   return {
-    ...{ id, version, stages, gate },
+    ...{ id, version, stages, gate: { healthy, forMs, atLeast, ...limit } },
     ...(from === undefined ? {} : { from }),
     ...(Array.isArray(revoked) ? { revoked: revoked.filter(isVersion).slice(0, maxRevoked) } : {}),
+    ...(Array.isArray(unproven) ? { unproven: unproven.filter(isVersion).slice(0, maxRevoked) } : {}),
+    ...(signed ? { signed } : {}),
+    ...(requiresFiles === true ? { requiresFiles } : {}),
     ...(isFile === true ? { isFile } : {}),
     ...(isCount(applyTimeoutMs) && applyTimeoutMs <= maxTimeoutMs ? { applyTimeoutMs } : {}),
   };
+}
+
+export function readSignature(value: unknown): Signature | undefined {
+  const { key, signature, issued } = Object(value) as Partial<Record<keyof Signature, unknown>>;
+  if (typeof key !== "string" || key.length !== 43 || typeof signature !== "string" || signature.length !== 86)
+    return undefined;
+  return isCount(issued) ? { key, signature, issued } : undefined;
+}
+
+/** Why no member applies this version: commands use it in paths and arguments. Undefined: the version is harmless. */
+export function versionProblem(version: string): string | undefined {
+  if (/\p{Cc}/u.test(version)) return "has a control character";
+  if (/^[-/]/.test(version)) return `begins with "${version[0]}"`;
+  return version.split(/[/\\]/).includes("..") ? 'has the path segment ".."' : undefined;
 }
 
 export function isVersion(value: unknown): value is string {

@@ -32,6 +32,7 @@ interface Waiter {
 }
 
 export class VirtualTime implements TimeSource {
+  readonly isCommon = true;
   readonly #world: Steps;
   readonly #onPassed: ((ms: number) => unknown) | undefined;
   readonly #waiters = new Set<Waiter>();

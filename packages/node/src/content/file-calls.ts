@@ -13,7 +13,7 @@ import { filePrefix } from "../state/reserved-keys.ts";
 import type { StateCalls } from "../state-calls.ts";
 import type { PoolFile } from "./file-api.ts";
 import type { FileSettings } from "./file-options.ts";
-import type { FilePort } from "./file-port.ts";
+import type { FilePort, FileSignature } from "./file-port.ts";
 import type { FileService } from "./file-service.ts";
 import { isScratch } from "./leftovers.ts";
 import { type FilePool, keyFile, MemberNetwork } from "./member-network.ts";
@@ -30,6 +30,8 @@ export interface FileCallsOptions {
   readonly state: StateCalls | undefined;
   /** The key pair of signed claims. Undefined: the folder of files has a key pair of its own. */
   readonly signer: Signer | undefined;
+  /** That key pair is in a file. */
+  readonly isIdentityKept?: boolean;
   readonly logger: Logger | undefined;
   /** The pool of the bridges. Undefined while this node is no bridge. */
   bridges(): FilePool | undefined;
@@ -94,6 +96,14 @@ export class FileCalls implements FilePort {
     signal: AbortSignal | undefined,
   ): Promise<PoolFile> {
     return (await this.serve()).fetch(name, version, pin, signal);
+  }
+
+  async signAsPublisher(bytes: Uint8Array, isNeeded: boolean): Promise<FileSignature | undefined> {
+    const { signer: identity, settings, isIdentityKept } = this.#options;
+    if (!identity && !isNeeded && settings.folder === undefined && !this.#opening) return undefined;
+    const signer = identity ?? (await this.#open()).publications.signer;
+    const isKept = identity ? isIdentityKept === true : settings.folder !== undefined;
+    return { key: signer.publicKey, signature: Buffer.from(signer.sign(bytes)).toString("base64url"), isKept };
   }
 
   async listFiles(): Promise<PoolFile[]> {

@@ -51,4 +51,4 @@ export function fileSettings(options: unknown = {}): FileSettings {
   };
 }
 
-const isPublicKey = (key: unknown): key is string => typeof key === "string" && /^[A-Za-z0-9_-]{43}$/.test(key);
+export const isPublicKey = (key: unknown): key is string => typeof key === "string" && /^[A-Za-z0-9_-]{43}$/.test(key);

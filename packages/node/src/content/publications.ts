@@ -28,7 +28,7 @@ const repeatMs = 5000;
 export class Publications {
   readonly #network: FileNetwork;
   #publishers: readonly string[] | undefined;
-  readonly #signer: Signer;
+  readonly signer: Signer;
   /** Valid manifests by their kind and their bytes. Undefined: invalid. */
   #checked = new Map<string, Manifest | undefined>();
   /** The latest valid publications and withdrawals that are no longer in the pool, by their keys. */
@@ -39,7 +39,7 @@ export class Publications {
   constructor(network: FileNetwork, publishers: readonly string[] | undefined, signer: Signer) {
     this.#network = network;
     this.#publishers = publishers;
-    this.#signer = signer;
+    this.signer = signer;
   }
 
   /** Replaces the list of publishers. Each publication is judged again. */
@@ -107,14 +107,14 @@ export class Publications {
         "FILE_EXISTS",
         `${name} ${version} was published with another content; choose another version`,
       );
-    const isOwn = Buffer.from(known.publicKey).toString("base64url") === this.#signer.publicKey;
+    const isOwn = Buffer.from(known.publicKey).toString("base64url") === this.signer.publicKey;
     if (!isOwn && all.every((one) => one === known || one.publishedAt < known.publishedAt)) return known;
     this.#requireListed("publication", "publish");
     return this.sign(content);
   }
 
   #requireListed(what: string, remedy: string): void {
-    if (this.#publishers?.includes(this.#signer.publicKey) !== false) return;
+    if (this.#publishers?.includes(this.signer.publicKey) !== false) return;
     const problem = `this node's key is not in files.publishers, so other members would ignore the ${what}`;
     throw new NodeError("NOT_PUBLISHER", `${problem}; ${remedy} the file on the member that has published it`);
   }
@@ -176,9 +176,9 @@ export class Publications {
   }
 
   #signed(manifest: Omit<Manifest, "publisher" | "publicKey" | "signature">, bytesOf: typeof signedBytes): Manifest {
-    const publicKey = new Uint8Array(Buffer.from(this.#signer.publicKey, "base64url"));
+    const publicKey = new Uint8Array(Buffer.from(this.signer.publicKey, "base64url"));
     const unsigned = { ...manifest, publisher: this.#network.name, publicKey };
-    return { ...unsigned, signature: this.#signer.sign(bytesOf(unsigned)) };
+    return { ...unsigned, signature: this.signer.sign(bytesOf(unsigned)) };
   }
 
   /** The manifest in a shared key. Undefined if it is invalid, or signed by a key that this node does not accept. */
@@ -195,10 +195,10 @@ export class Publications {
     if (manifest === undefined) return undefined;
     const publicKey = Buffer.from(manifest.publicKey).toString("base64url");
     // Without `publishers`, the end of the key withdraws a file. This node's own withdrawals still matter to `sign`.
-    const isAccepted = this.#publishers?.includes(publicKey) ?? (!isEnd || publicKey === this.#signer.publicKey);
+    const isAccepted = this.#publishers?.includes(publicKey) ?? (!isEnd || publicKey === this.signer.publicKey);
     if (!isAccepted) return undefined;
     const bytes = isEnd ? withdrawalBytes(manifest) : signedBytes(manifest);
-    return this.#signer.verify(bytes, manifest.signature, publicKey) ? manifest : undefined;
+    return this.signer.verify(bytes, manifest.signature, publicKey) ? manifest : undefined;
   }
 }
 

@@ -38,6 +38,11 @@ export interface DeviceOptions
    * time awake, and `apply` goes on while the device sleeps.
    */
   readonly rollouts?: Readonly<Record<string, Omit<RolloutOptions, "signal">>>;
+  /**
+   * Public keys of the operators whose roll-outs this device obeys. `files.folder` keeps the newest signed plan. Default: the device obeys
+   * its gateways.
+   */
+  readonly rolloutOperators?: readonly string[];
   /** Aborted, the device closes at once. */
   readonly signal?: AbortSignal;
 }

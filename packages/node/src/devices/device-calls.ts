@@ -6,14 +6,20 @@ export class DeviceCalls {
   /** Loaded before the first request, because devices wait only some seconds for an answer. */
   readonly #code = import("./gateway.ts");
   #gateway: Promise<DeviceGateway> | undefined;
+  #operators: readonly string[] | undefined;
   #isClosed = false;
 
   constructor(context: GatewayContext) {
     this.#context = context;
+    this.#operators = context.operators;
+  }
+
+  setOperators(operators: readonly string[] | undefined): void {
+    this.#operators = operators;
   }
 
   onRequest(event: DeviceRequestEvent): void {
-    this.#gateway ??= this.#code.then(({ DeviceGateway }) => new DeviceGateway(this.#context));
+    this.#gateway ??= this.#code.then(({ DeviceGateway }) => DeviceGateway.open(this.#context, () => this.#operators));
     void this.#gateway.then((gateway) => this.#isClosed || gateway.onRequest(event));
   }
 

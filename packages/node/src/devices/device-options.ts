@@ -5,7 +5,7 @@ import { fileSettings } from "../content/file-options.ts";
 import { optionError } from "../errors.ts";
 import { checkNames, checkSetting } from "../option-checks.ts";
 import { type PoolSettings, poolSettings } from "../options.ts";
-import { isRolloutName } from "../rollout/name.ts";
+import { checkOperators, checkProgram, isRolloutName } from "../rollout/option-checks.ts";
 import type { RolloutOptions } from "../rollout/rollout-api.ts";
 import type { DeviceOptions, DevicePower } from "./device-api.ts";
 
@@ -18,6 +18,7 @@ export interface DeviceSettings extends PoolSettings {
   readonly periodMs: number;
   readonly power: DevicePower;
   readonly rollouts: NonNullable<DeviceOptions["rollouts"]>;
+  readonly rolloutOperators: readonly string[] | undefined;
 }
 
 const weekMs = 7 * 86_400_000;
@@ -26,7 +27,15 @@ const maxRequests = 2;
 
 /** @throws NodeError BAD_OPTION, BAD_KEY */
 export function deviceSettings(options: DeviceOptions): DeviceSettings {
-  const { files, awakeMs = 60_000, periodMs = 600_000, power = "mains", rollouts = {}, ...others } = options;
+  const {
+    files,
+    awakeMs = 60_000,
+    periodMs = 600_000,
+    power = "mains",
+    rollouts = {},
+    rolloutOperators,
+    ...others
+  } = options;
   const pool = poolSettings({ bind: "0.0.0.0:0", ...others }, [], "createDevice");
   if (pool.seeds.length === 0) throw optionError("seeds", options.seeds, "names no gateway; want one address at least");
   return {
@@ -37,6 +46,7 @@ export function deviceSettings(options: DeviceOptions): DeviceSettings {
     periodMs: Number(checkSetting("periodMs", periodMs, [0, weekMs, true])),
     power: checkPower(power),
     rollouts: checkRollouts(rollouts),
+    rolloutOperators: checkOperators(rolloutOperators),
   };
 }
 
@@ -51,16 +61,16 @@ function checkRollouts(rollouts: unknown): DeviceSettings["rollouts"] {
     const option = `rollouts.${name}`;
     if (!isRolloutName(name))
       throw optionError("rollouts", name, 'is no name of a roll-out; want 1 to 64 letters, digits, ".", "_" and "-"');
-    const { version, apply, isHealthy } = checkNames(option, given, [
+    const part = checkNames(option, given, [
       "version",
       "apply",
       "isHealthy",
+      "checkTimeoutMs",
     ]) as Partial<RolloutOptions>;
-    if (typeof version !== "string" || !isDeviceVersion(version))
+    const { version } = part;
+    if (typeof version !== "function" && (typeof version !== "string" || !isDeviceVersion(version)))
       throw optionError(`${option}.version`, version, `is no text of 1 to ${maxDeviceVersionBytes} bytes`);
-    if (typeof apply !== "function") throw optionError(`${option}.apply`, apply, "is no function");
-    if (isHealthy !== undefined && typeof isHealthy !== "function")
-      throw optionError(`${option}.isHealthy`, isHealthy, "is no function");
+    checkProgram(part, `${option}.`);
   }
   return rollouts as DeviceSettings["rollouts"];
 }

@@ -10,7 +10,7 @@ import { afterEach, expect, test } from "vitest";
 import { Scheduler } from "../scheduler.ts";
 import { filePrefix } from "../state/reserved-keys.ts";
 import { turns } from "../testing/fake-machine.ts";
-import { FakeRecords } from "../testing/fake-records.ts";
+import { FakeRecords, plainDevice } from "../testing/fake-records.ts";
 import { recordingLogger } from "../testing/recording-logger.ts";
 import { DeviceGateway } from "./gateway.ts";
 import { homeGateway } from "./home-gateway.ts";
@@ -51,16 +51,19 @@ function stand(others: readonly string[]) {
     },
     run: <T>(command: (now: number) => T) => command(time.now()),
   };
-  const gateway = new DeviceGateway({
-    ...{ machine, commands, logger, state: pool.port("me"), hasJoined: () => state.hasJoined },
-    platform: { scheduler: new Scheduler(time), newRng: () => ({ uint32: () => 7 }) },
-    files: {
-      serve: async () => {
-        if (state.failure) throw state.failure;
-        return service;
+  const gateway = new DeviceGateway(
+    {
+      ...{ machine, commands, logger, state: pool.port("me"), hasJoined: () => state.hasJoined },
+      platform: { scheduler: new Scheduler(time), newRng: () => ({ uint32: () => 7 }) },
+      files: {
+        serve: async () => {
+          if (state.failure) throw state.failure;
+          return service;
+        },
       },
-    },
-  } as never);
+    } as never,
+    plainDevice(time).guard,
+  );
   open.push(gateway);
   let id = 0;
   const send = async (name: string, port: number, request: DeviceRequest, address = "10.9.0.1") => {

@@ -14,6 +14,7 @@ import { ConditionLog } from "../condition-log.ts";
 import type { FileCalls } from "../content/file-calls.ts";
 import type { Platform } from "../platform.ts";
 import { GatewayRollouts } from "../rollout/devices/gateway-rollouts.ts";
+import { Guard, type GuardContext, guardedRecords } from "../rollout/guard.ts";
 import { recordsOf } from "../rollout/records.ts";
 import type { CommandRunner } from "../serf-calls.ts";
 import { filePrefix } from "../state/reserved-keys.ts";
@@ -34,6 +35,9 @@ export interface GatewayContext {
   readonly logger: Logger | undefined;
   /** False while this node has not found its pool. */
   readonly hasJoined: () => boolean;
+  /** `rolloutOperators` at the start. */
+  readonly operators?: readonly string[] | undefined;
+  readonly stateFile?: string | undefined;
 }
 
 /** Other gateways, and devices that are awake, in a reply to a greeting. */
@@ -52,7 +56,14 @@ export class DeviceGateway {
   #uploads: DeviceUploads | undefined;
   #checksum = { value: 0, at: Number.NEGATIVE_INFINITY };
 
-  constructor(context: GatewayContext) {
+  static async open(context: GatewayContext, operators: GuardContext["operators"]): Promise<DeviceGateway> {
+    const { stateFile, logger } = context;
+    // With `isolate`, the node's own guard is in another thread.
+    const path = stateFile && `${stateFile}.signed-device-rollouts`;
+    return new DeviceGateway(context, await new Guard({ operators, path, logger }).load());
+  }
+
+  constructor(context: GatewayContext, guard: Guard) {
     this.#context = context;
     this.#rng = new Rng(context.platform.newRng().uint32());
     this.#table = new DeviceTable(this.#rng);
@@ -60,7 +71,10 @@ export class DeviceGateway {
     this.#conditions = new ConditionLog(logger, () => this.#now);
     this.#duty = new GatewayRollouts({
       ...{ self: machine.name, scheduler: platform.scheduler, logger, hasJoined, homeOf: homeGateway },
-      records: recordsOf(state, () => machine.serf.members()),
+      records: guardedRecords(
+        recordsOf(state, () => machine.serf.members()),
+        guard,
+      ),
       meanOf: (aggregate) => state.reading(aggregate)?.mean,
       gateways: () => this.#gateways(),
     });

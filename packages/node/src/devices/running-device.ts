@@ -1,5 +1,6 @@
 /** A running device: checks the calls of the program, and owns the parts that do the work. */
 import { randomBytes } from "node:crypto";
+import { join } from "node:path";
 import { PeerBook } from "@hearsay/content";
 import { emptyBytes, Rng } from "@hearsay/core";
 import type { Logger } from "../api.ts";
@@ -11,6 +12,8 @@ import { FileService } from "../content/file-service.ts";
 import { abortable, closedError, throwIfAborted } from "../errors.ts";
 import { DeviceRollouts } from "../rollout/devices/device-rollouts.ts";
 import { stateFiles } from "../rollout/devices/state-files.ts";
+import { Guard } from "../rollout/guard.ts";
+import { warnOfAnyOperator } from "../rollout/option-checks.ts";
 import { SafeEmitter } from "../safe-emitter.ts";
 import type { ConnectionParts } from "./connection.ts";
 import type { Device, DeviceEventMap, DevicePower, DeviceStats } from "./device-api.ts";
@@ -47,10 +50,12 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
   #cycle!: SleepCycle;
   #duty: DeviceDuty | undefined;
   #wakeUps = 0;
+  /** The sum of the times awake that have ended, and the start of the present one: ms. */
+  #awake: { readonly ms: number; readonly since?: number } = { ms: 0 };
   #savedAt = Number.NEGATIVE_INFINITY;
   #closing: Promise<void> | undefined;
 
-  /** @throws NodeError FILE_STORAGE, ABORTED */
+  /** @throws NodeError FILE_STORAGE, ROLLOUT, ABORTED */
   static async start(settings: DeviceSettings, parts: DeviceParts): Promise<RunningDevice> {
     const { platform, logger, signal } = parts;
     const { time } = platform.scheduler;
@@ -68,10 +73,15 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
     const device = new RunningDevice(name, saved?.port ?? 0, hardware, settings, parts);
     await device.#openFiles();
     try {
+      const { rolloutOperators: operators, files } = settings;
+      const path = folder && join(folder, "signed-rollouts.state");
+      const guard = await new Guard({ operators: () => operators, path, logger }).load();
+      if (!operators) for (const rollout of Object.keys(settings.rollouts)) warnOfAnyOperator(logger, rollout);
       device.#duty = await DeviceRollouts.open(settings.rollouts, {
-        ...{ periodMs: settings.periodMs, time, logger, files: stateFiles(folder) },
+        ...{ periodMs: settings.periodMs, time, logger, files: stateFiles(folder), guard },
+        awakeMs: () => device.#awakeMs,
         fetch: async (rollout, version, aborted) => {
-          return (await device.fetchFile(rollout, { version, signal: aborted })).path!;
+          return guard.pathOf(await device.fetchFile(rollout, { version, signal: aborted }), files.publishers);
         },
       });
       throwIfAborted(signal, "starting");
@@ -128,9 +138,11 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
       requests: new DeviceRequests(this.#context, this.#greetings, this.#files),
       onAwake: () => {
         this.#wakeUps++;
+        this.#awake = { ms: this.#awakeMs, since: this.#context.time.now() };
         this.emit("awake");
       },
       onAsleep: async () => {
+        this.#awake = { ms: this.#awakeMs };
         if (this.#context.time.now() - this.#savedAt > saveMs) await this.#save();
         this.emit("asleep");
       },
@@ -210,6 +222,11 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
   }
 
   readonly #onAbort = (): void => void this.close();
+
+  get #awakeMs(): number {
+    const { ms, since } = this.#awake;
+    return since === undefined ? ms : ms + this.#context.time.now() - since;
+  }
 
   get #isClosed(): boolean {
     return this.#lifetime.signal.aborted;

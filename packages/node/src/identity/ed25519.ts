@@ -52,15 +52,17 @@ export function createSigner({ publicKey, privateKey }: KeyPair, start: number):
     publicKey,
     start,
     sign: (bytes) => sign(null, bytes, key),
-    verify(bytes, signature, peerKey) {
-      try {
-        return verify(null, bytes, createPublicKey({ key: { ...ED25519, x: peerKey }, format: "jwk" }), signature);
-      } catch {
-        // Not every text of the right length is a key.
-        return false;
-      }
-    },
+    verify: verifySignature,
     hash: (bytes) => createHash("sha256").update(bytes).digest(),
     randomBytes: (length) => randomBytes(length),
   };
+}
+
+export function verifySignature(bytes: Uint8Array, signature: Uint8Array, publicKey: string): boolean {
+  try {
+    return verify(null, bytes, createPublicKey({ key: { ...ED25519, x: publicKey }, format: "jwk" }), signature);
+  } catch {
+    // Not every text of the right length is a key.
+    return false;
+  }
 }

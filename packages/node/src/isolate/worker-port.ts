@@ -66,6 +66,7 @@ export class WorkerPort implements NodePort {
   readonly unsubscribe = this.#remote("unsubscribe");
   readonly publishFile = this.#remote("publishFile");
   readonly fetchFile = this.#remote("fetchFile");
+  readonly signAsPublisher = this.#remote("signAsPublisher");
   readonly listFiles = this.#remote("listFiles");
   readonly removeFile = this.#remote("removeFile");
   readonly maxMessageBytes: number;

@@ -14,6 +14,7 @@ export const eventCountNames = [
   "confirmations",
   "userEvents",
   "queries",
+  "clockRefusals",
 ] as const;
 
 export type EventCountName = (typeof eventCountNames)[number];
@@ -27,6 +28,7 @@ const countOf: Readonly<Partial<Record<ExtendedEvent["type"], EventCountName>>> 
   "member-refuted": "suspicionsRefuted",
   "user-event": "userEvents",
   query: "queries",
+  "clock-ahead": "clockRefusals",
 };
 
 export class EventCounts {

@@ -26,6 +26,13 @@ export type MetricSpec<Source> = Common &
         readonly read: (source: Source) => ByLabel;
       }
     | {
+        readonly type: "gauge";
+        readonly label?: undefined;
+        /** Names of several labels. */
+        readonly labels: readonly string[];
+        readonly read: (source: Source) => readonly Omit<MetricSample, "name">[];
+      }
+    | {
         readonly type: "histogram";
         readonly label?: undefined;
         /** Upper limits of the buckets: ms. The metric has seconds. */
@@ -46,6 +53,7 @@ const noLabels = {};
 function samplesOf<Source>(spec: MetricSpec<Source>, source: Source): readonly MetricSample[] {
   const { name } = spec;
   if (spec.type === "histogram") return bucketSamples(name, spec.limits, spec.read(source));
+  if ("labels" in spec) return spec.read(source).map((sample) => ({ name, ...sample }));
   if (spec.label === undefined) {
     const value = spec.read(source);
     return value === undefined ? [] : [{ name, labels: noLabels, value }];

@@ -5,12 +5,23 @@ import type { Logger } from "../api.ts";
 import { callOptions } from "../call-options.ts";
 import type { CallOptions } from "../cancellation.ts";
 import { NodeError, optionError, show, throwIfAborted } from "../errors.ts";
+import type { MetricFamily } from "../metrics/metric-api.ts";
+import { readMetrics } from "../metrics/metric-table.ts";
 import type { NodePort } from "../node-port.ts";
+import type { NodeSettings } from "../options.ts";
 import { rolloutPrefix } from "../state/reserved-keys.ts";
 import type { StatePort } from "../state/state-port.ts";
-import { isRolloutName } from "./name.ts";
+import { requireRightClock } from "./clock-check.ts";
+import type { Guard } from "./guard.ts";
+import { MAX_MEASURED, rolloutMetricSpecs } from "./metrics.ts";
+import type { OperatorContext } from "./operator.ts";
+import { checkProgram, isRolloutName, warnOfAnyOperator } from "./option-checks.ts";
 import type { RolloutParticipant } from "./participant.ts";
+import type { Records } from "./records.ts";
 import type { DeviceOverview, RolloutApi, RolloutOptions, RolloutPart, Rollouts } from "./rollout-api.ts";
+
+/** The loaded code, with the records as this node obeys them. */
+type Loaded = typeof import("./parts.ts") & { readonly records: Records; readonly guard: Guard };
 
 export class RolloutsImplementation implements RolloutApi {
   readonly rollouts: Rollouts;
@@ -18,24 +29,42 @@ export class RolloutsImplementation implements RolloutApi {
   readonly #logger: Logger | undefined;
   readonly #stateFile: string | undefined;
   readonly #participants = new Map<string, RolloutParticipant>();
+  #settings: NodeSettings;
+  #loading: Promise<Loaded> | undefined;
+  #loaded: Loaded | undefined;
 
-  constructor(port: NodePort, logger: Logger | undefined, stateFile: string | undefined) {
+  constructor(port: NodePort, logger: Logger | undefined, settings: NodeSettings) {
     this.#port = port;
     this.#logger = logger;
+    this.#settings = settings;
+    const stateFile = settings.state?.file;
     // The process may change its working directory.
     this.#stateFile = stateFile && resolve(stateFile);
     this.rollouts = this.#operations();
   }
 
+  /** Loads the code if the pool has roll-outs or the node has operators: for the metrics, and to keep what operators sign. */
+  async start(): Promise<void> {
+    const { state } = this.#port;
+    if (!state) return;
+    let isUsed = this.#settings.rolloutOperators !== undefined;
+    for (const { key } of state.sharedEntries()) isUsed ||= key.startsWith(rolloutPrefix);
+    if (isUsed) (await this.#load()).records.names();
+  }
+
+  reconfigure(settings: NodeSettings): void {
+    this.#settings = settings;
+    this.start().catch(() => {});
+    for (const participant of this.#participants.values()) participant.changed("");
+  }
+
   async rollout(name: string, options: RolloutOptions): Promise<RolloutPart> {
     const checked = checkName(name);
-    const { version, apply, isHealthy, signal } = callOptions("rollout", options);
-    checkVersion(version);
-    if (typeof apply !== "function") throw optionError("apply", apply, "is no function");
-    if (isHealthy !== undefined && typeof isHealthy !== "function")
-      throw optionError("isHealthy", isHealthy, "is no function");
-    throwIfAborted(signal, "rollout");
-    const { RolloutParticipant, records } = await this.#load();
+    const given = callOptions("rollout", options);
+    if (typeof given.version !== "function") checkVersion(given.version);
+    checkProgram(given);
+    throwIfAborted(given.signal, "rollout");
+    const { RolloutParticipant, records, guard } = await this.#load();
     if (this.#participants.has(checked))
       throw new NodeError("ALREADY_OPEN", `this node takes part in the roll-outs of ${checked} already`);
     const participant = new RolloutParticipant(checked, options, {
@@ -46,10 +75,9 @@ export class RolloutsImplementation implements RolloutApi {
       stateFile: this.#stateFile,
       meanOf: (aggregate) => this.#state.reading(aggregate)?.mean,
       hasJoined: () => this.#port.joinProblem === undefined,
-      fetch: async (wanted, isFile, aborted) => {
-        if (!isFile && !records.hasFile(checked, wanted)) return undefined;
-        return (await this.#port.fetchFile(checked, wanted, false, aborted)).path;
-      },
+      clockRefusals: () => this.#port.measures().clockRefusals,
+      fetch: async (wanted, aborted) =>
+        guard.pathOf(await this.#port.fetchFile(checked, wanted, false, aborted), this.#settings.files.publishers),
       onClose: () => this.#participants.delete(checked),
     });
     this.#participants.set(checked, participant);
@@ -57,9 +85,21 @@ export class RolloutsImplementation implements RolloutApi {
       await participant.start();
     } catch (error) {
       participant.close();
+      throwIfAborted(given.signal, "rollout");
+      this.#state.requireOpen();
       throw error;
     }
+    if (guard.operators === undefined) warnOfAnyOperator(this.#logger, checked);
     return participant;
+  }
+
+  metrics(): readonly MetricFamily[] {
+    const { records, statusOf } = this.#loaded ?? {};
+    const names = records?.names().slice(0, MAX_MEASURED) ?? [];
+    return readMetrics(
+      rolloutMetricSpecs,
+      names.flatMap((name) => statusOf!(records!, name) ?? []),
+    );
   }
 
   async devices(options?: CallOptions): Promise<DeviceOverview> {
@@ -70,13 +110,18 @@ export class RolloutsImplementation implements RolloutApi {
 
   /** Called for each change of a shared key. */
   sharedChanged({ key }: { readonly key: string }): void {
-    if (this.#participants.size === 0 || !key.startsWith(rolloutPrefix)) return;
-    this.#participants.get(key.slice(rolloutPrefix.length).split("/")[0]!)?.changed(key);
+    if (!key.startsWith(rolloutPrefix)) return;
+    const name = key.slice(rolloutPrefix.length).split("/")[0]!;
+    this.#participants.get(name)?.changed(key);
+    // At once if possible, so that the guard has seen each signed key before a member deletes it.
+    if (this.#loaded?.guard.operators) this.#loaded.records.rollout(name);
+    else if (!this.#loading) this.#load().catch(() => {});
   }
 
-  /** Called when the node has stopped. */
-  end(): void {
+  /** Called when the node has stopped. Resolves when the signed roll-outs are saved. */
+  async end(): Promise<void> {
     for (const participant of [...this.#participants.values()]) participant.close();
+    await this.#loaded?.guard.saved();
   }
 
   get #state(): StatePort {
@@ -85,11 +130,37 @@ export class RolloutsImplementation implements RolloutApi {
     throw new NodeError("UNSUPPORTED", "roll-outs need replicated state: this node was started without it");
   }
 
-  async #load() {
+  async #load(): Promise<Loaded> {
     const state = this.#state;
     state.requireOpen();
-    const parts = await import("./parts.ts");
-    return { ...parts, records: parts.recordsOf(state, () => this.#port.members()) };
+    this.#loading ??= import("./parts.ts").then(async (parts) => {
+      const path = this.#stateFile && `${this.#stateFile}.signed-rollouts`;
+      const operators = () => this.#settings.rolloutOperators;
+      const guard = await new parts.Guard({ operators, path, logger: this.#logger }).load();
+      const records = parts.guardedRecords(
+        parts.recordsOf(state, () => this.#port.members()),
+        guard,
+      );
+      this.#loaded = { ...parts, records, guard };
+      return this.#loaded;
+    });
+    return this.#loading;
+  }
+
+  #operator(records: Records, signal: AbortSignal | undefined): OperatorContext {
+    return {
+      records,
+      logger: this.#logger,
+      checkClock: () => requireRightClock(this.#port, this.#state.name, signal),
+      sign: async (bytes) => {
+        const signed = await this.#port.signAsPublisher(bytes, false, signal).catch((error: unknown) => {
+          if (!(error instanceof NodeError) || error.code !== "FILE_STORAGE") throw error;
+          // Pools without operators need no signature.
+          this.#logger?.warn({ err: error }, `the change of the roll-out is not signed: ${error.message}`);
+        });
+        return signed ? { key: signed.key, signature: signed.signature } : undefined;
+      },
+    };
   }
 
   #operations(): Rollouts {
@@ -98,7 +169,7 @@ export class RolloutsImplementation implements RolloutApi {
       const checked = checkName(name);
       throwIfAborted(signal, `rollouts.${kind}`);
       const { changeRollout, records } = await this.#load();
-      await changeRollout(records, checked, kind, signal);
+      await changeRollout(this.#operator(records, signal), checked, kind, signal);
     };
     return {
       start: async (name, version, options) => {
@@ -107,7 +178,14 @@ export class RolloutsImplementation implements RolloutApi {
         checkVersion(version);
         throwIfAborted(given.signal, "rollouts.start");
         const { startRollout, records } = await this.#load();
-        await startRollout(records, checked, version, given);
+        await startRollout(this.#operator(records, given.signal), checked, version, given);
+      },
+      key: async (options) => {
+        const { signal } = callOptions("rollouts.key", options);
+        throwIfAborted(signal, "rollouts.key");
+        this.#state.requireOpen();
+        const { key, isKept } = (await this.#port.signAsPublisher(new Uint8Array(0), true, signal))!;
+        return { publicKey: key, isKept };
       },
       status: async (name, options) => {
         const { signal } = callOptions("rollouts.status", options);

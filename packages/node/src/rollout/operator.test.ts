@@ -1,10 +1,11 @@
 /** Tests how a roll-out is started, changed and shown, with members that report what the test says. */
 import type { DeviceCount, GatewayCount, Report } from "@hearsay/content";
 import { expect, test } from "vitest";
-import { FakeRecords } from "../testing/fake-records.ts";
+import { FakeRecords, operatorOf } from "../testing/fake-records.ts";
 import { errorText, plainText } from "../testing/plain-text.ts";
-import { changeRollout, deviceOverview, startRollout, statusOf } from "./operator.ts";
+import { changeRollout, startRollout } from "./operator.ts";
 import type { RolloutStartOptions } from "./rollout-api.ts";
+import { deviceOverview, statusOf } from "./status.ts";
 
 async function poolOf(reports: Readonly<Record<string, Report>>) {
   const pool = new FakeRecords();
@@ -13,11 +14,11 @@ async function poolOf(reports: Readonly<Record<string, Report>>) {
   const start = async (version: string, options: object = {}) => {
     pool.time.advance(1);
     try {
-      await startRollout(records, "app", version, options as RolloutStartOptions);
+      await startRollout(operatorOf(records), "app", version, options as RolloutStartOptions);
     } catch (error) {
       return errorText(error);
     }
-    const { id, time, ...plan } = records.plan("app")!;
+    const { id, ...plan } = records.rollout("app")!.plan;
     return plainText(plan);
   };
   return { pool, records, start };
@@ -112,16 +113,16 @@ test("the version to go back to is the most frequent other one, and versions tha
   expect(await plan("3")).toBe(
     "ROLLOUT | the roll-out of app is running with version 2; stop it or take it back first",
   );
-  await changeRollout(records, "app", "pause", undefined);
+  await changeRollout(operatorOf(records), "app", "pause", undefined);
   expect(await plan("3")).toContain("is paused with version 2");
-  await changeRollout(records, "app", "back", undefined);
+  await changeRollout(operatorOf(records), "app", "back", undefined);
   expect(await plan("3")).toBe("from 1, revoked 2");
-  await changeRollout(records, "app", "back", undefined);
+  await changeRollout(operatorOf(records), "app", "back", undefined);
   expect(await plan("4")).toBe("from 1, revoked 2,3");
-  await changeRollout(records, "app", "back", undefined);
+  await changeRollout(operatorOf(records), "app", "back", undefined);
   // A version may be tried a second time.
   expect(await plan("2")).toBe("from 1, revoked 3,4");
-  await changeRollout(records, "app", "stop", undefined);
+  await changeRollout(operatorOf(records), "app", "stop", undefined);
   expect(await plan("5")).toBe("from 1, revoked 3,4");
 });
 
@@ -135,7 +136,7 @@ test("a published file is part of the plan, and marks of older roll-outs are rem
   const marks = () => [...pool.shared.keys()].filter((key) => /app\/.*\//.test(key)).length;
   for (const version of ["2", "3", "4"]) {
     await start(version);
-    await changeRollout(records, "app", "stop", undefined);
+    await changeRollout(operatorOf(records), "app", "stop", undefined);
     if (version === "3") expect(marks()).toBe(2);
   }
   expect(marks()).toBe(2);
@@ -153,12 +154,12 @@ test("each phase allows some changes", async () => {
     for (const change of ["pause", "resume", "stop", "back"] as const) {
       const { records, start } = await poolOf({ a: healthy("1") });
       await start("2");
-      if (phase === "complete") await records.mark("app", records.plan("app")!, "complete", true);
-      for (const step of steps) await changeRollout(records, "app", step, undefined);
+      if (phase === "complete") await records.mark("app", records.rollout("app")!.plan, "complete", true);
+      for (const step of steps) await changeRollout(operatorOf(records), "app", step, undefined);
       expect(statusOf(records, "app")!.phase).toBe(phase);
       let result = "";
       try {
-        await changeRollout(records, "app", change, undefined);
+        await changeRollout(operatorOf(records), "app", change, undefined);
         const { phase: after, reason } = statusOf(records, "app")!;
         result = `${after}${reason === undefined ? "" : `, ${reason}`}`;
       } catch (error) {
@@ -168,7 +169,9 @@ test("each phase allows some changes", async () => {
     }
   }
   const { records } = await poolOf({});
-  await expect(changeRollout(records, "app", "stop", undefined)).rejects.toThrow("the roll-out of app does not exist");
+  await expect(changeRollout(operatorOf(records), "app", "stop", undefined)).rejects.toThrow(
+    "the roll-out of app does not exist",
+  );
   expect(statusOf(records, "app")).toBeUndefined();
   expect(lines.join("\n")).toMatchInlineSnapshot(`
     "running, pause: paused
@@ -220,10 +223,10 @@ test("the status of members and devices", async () => {
   });
   await start("2", { stages: [1] });
   pool.join("e", "failed");
-  const plan = records.plan("app")!;
+  const plan = records.rollout("app")!.plan;
   await records.mark("app", plan, "stage-0", 1);
   const { time, ...status } = statusOf(records, "app")!;
-  expect(time).toEqual(plan.time);
+  expect(time).toEqual(new Date(pool.time.wallNow()));
   expect(status).toMatchObject({
     ...{ name: "app", version: "2", from: "1", phase: "running", stage: 1, stages: [1], healthy: 0.99, atLeast: 1 },
     members: { healthy: 1, unhealthy: 1, pending: 2, failed: 1 },

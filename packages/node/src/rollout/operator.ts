@@ -1,37 +1,52 @@
-/** Starts, changes and shows roll-outs, for `node.rollouts`. */
+/** Starts and changes roll-outs, for `node.rollouts`. */
 
 import {
   applyTimeoutOf,
-  countDevices,
-  countStage,
-  type DeviceCount,
+  byOperator,
+  bytesToSign,
+  type Command,
   type Gate,
   isStages,
-  type Marks,
   maxRevoked,
-  mostFrequent,
-  type Participant,
   type Plan,
   phaseOf,
-  targetOf,
-  type VersionCount,
+  type Signature,
+  type SignedRollout,
+  versionProblem,
 } from "@hearsay/content";
+import type { Logger } from "../api.ts";
 import { NodeError, optionError } from "../errors.ts";
 import { checkSetting } from "../option-checks.ts";
 import { checkAggregateName } from "../state/state-checks.ts";
 import type { Records } from "./records.ts";
-import type { DeviceOverview, RolloutPhase, RolloutStartOptions, RolloutStatus } from "./rollout-api.ts";
+import type { RolloutPhase, RolloutStartOptions } from "./rollout-api.ts";
+import { allFindings, allVersions, listed, missingFiles, refusingMembers, warningsOf } from "./status.ts";
 
 const DEFAULT_STAGES: readonly number[] = [0.01, 0.1, 1];
-const MAX_PROBLEMS = 100;
+/** An unchecked signature orders the next one only if its number is at most this far ahead: ms. Any member can write one. */
+const MAX_LEAD_MS = 86_400_000;
+
+export interface OperatorContext {
+  readonly records: Records;
+  readonly logger: Logger | undefined;
+  /** Rejects if the pool would refuse this node's writes because of its clock. */
+  readonly checkClock: () => Promise<void>;
+  /** Signs with the key that signs files. Undefined: this node has no key that a member could list. */
+  readonly sign: (bytes: Uint8Array) => Promise<Omit<Signature, "issued"> | undefined>;
+}
 
 export async function startRollout(
-  records: Records,
+  context: OperatorContext,
   name: string,
   version: string,
   options: RolloutStartOptions,
 ): Promise<void> {
   const { stages = DEFAULT_STAGES, healthy = 0.99, forMs = 300_000, atLeast = 1, aggregate, signal } = options;
+  const { records, logger } = context;
+  const { requireFiles = false } = options;
+  const problem = versionProblem(version);
+  if (problem !== undefined) throw optionError("version", version, `${problem}; want a text such as 1.5`);
+  if (typeof requireFiles !== "boolean") throw optionError("requireFiles", requireFiles, "is neither true nor false");
   if (!isStages(stages)) throw optionError("stages", stages, "is no list of up to 20 rising shares above 0, at most 1");
   const gate = {
     healthy: Number(checkSetting("healthy", healthy, [0.01, 1])),
@@ -40,26 +55,94 @@ export async function startRollout(
     ...(aggregate === undefined ? {} : { aggregate: checkLimit(aggregate) }),
   };
   const applyTimeoutMs = Number(checkSetting("applyTimeoutMs", applyTimeoutOf(options), [1, 2 ** 31 - 1, true]));
-  const earlier = records.plan(name);
-  const phase = earlier && phaseOf(records.marks(name, earlier));
-  if (phase === "running" || phase === "paused")
-    throw refused(name, `is ${phase} with version ${earlier!.version}; stop it or take it back first`);
-  const members = versionsOf(records.participants(name)).map((one) => ({ ...one, devices: one.members }));
-  const versions = sumOf([...members, ...versionsOfDevices(countsOf(records, name))]).map((one) => one.version);
+  await context.checkClock();
+  const earlier = endedRollout(records, name);
+  const versions = allVersions(records, name);
   if (versions.length === 0) throw refused(name, "has no member that takes part, and no device");
-  // Members may still be going back from the version of the last roll-out.
-  const bad = phase === "back" ? earlier!.version : undefined;
-  const from = [...versions, bad && earlier!.from].find((one) => one !== undefined && one !== version && one !== bad);
-  const revoked = [...(earlier?.revoked ?? []), ...(bad === undefined ? [] : [bad])]
-    .filter((one) => one !== version && one !== from)
-    .slice(-maxRevoked);
-  const file = records.hasFile(name, version) ? { isFile: true as const } : {};
-  const before = from === undefined ? {} : { from };
-  const terms = { stages: [...stages], gate, applyTimeoutMs };
-  const plan: Plan = { id: records.newId(), version, ...before, ...terms, revoked, ...file };
+  const unsigned: Plan = {
+    ...{
+      id: records.newId(),
+      version,
+      ...waysBack(version, versions, earlier),
+      stages: [...stages],
+      gate,
+      applyTimeoutMs,
+    },
+    ...(records.hasFile(name, version) ? { isFile: true } : {}),
+    ...(requireFiles ? { requiresFiles: true } : {}),
+  };
+  const missing = requireFiles ? missingFiles(records, name, unsigned) : [];
+  if (missing.length > 0) throw refused(name, `requires files, but ${missing.join(", and ")}`);
+  const signed = await sign(context, name, unsigned, "plan", [earlier?.plan.signed]);
+  // Another call may have started a roll-out meanwhile.
+  endedRollout(records, name);
+  const plan = signed ? { ...unsigned, signed } : unsigned;
   await records.writePlan(name, plan, signal);
   // The marks of the last roll-out stay: a node may learn of their deletion before it learns of the new plan.
-  await records.forget(name, earlier ? [plan.id, earlier.id] : [plan.id]);
+  await records.forget(name, earlier ? [plan.id, earlier.plan.id] : [plan.id]);
+  for (const warning of warningsOf(records, name, plan))
+    logger?.warn({ rollout: name, version }, `roll-out of ${name} ${version}: ${warning}`);
+}
+
+/** The last roll-out of a name. Throws if it has not ended. */
+function endedRollout(records: Records, name: string): SignedRollout | undefined {
+  const earlier = records.rollout(name);
+  const phase = earlier && phaseOf(earlier.marks);
+  if (phase !== "running" && phase !== "paused") return earlier;
+  throw refused(name, `is ${phase} with version ${earlier!.plan.version}; stop it or take it back first`);
+}
+
+/**
+ * The version to roll back to, and those that are no way back.
+ * @param versions of the members and devices, the most frequent first
+ */
+function waysBack(
+  version: string,
+  versions: readonly string[],
+  earlier: SignedRollout | undefined,
+): Pick<Plan, "from" | "revoked" | "unproven"> {
+  const phase = earlier && phaseOf(earlier.marks);
+  const extended = (list: readonly string[] = [], isBad: boolean) =>
+    [...list, ...(isBad ? [earlier!.plan.version] : [])].filter((one) => one !== version).slice(-maxRevoked);
+  const revoked = extended(earlier?.plan.revoked, phase === "back");
+  const unproven = extended(earlier?.plan.unproven, phase === "stopped" && !earlier!.marks.isComplete);
+  const bad = [...revoked, ...unproven];
+  // All members may still have the bad version of the last roll-out.
+  const last = earlier && bad.includes(earlier.plan.version) ? earlier.plan.from : undefined;
+  const from = [...versions, last].find((one) => one !== undefined && one !== version && !bad.includes(one));
+  return { ...(from === undefined ? {} : { from }), revoked, ...(unproven.length > 0 ? { unproven } : {}) };
+}
+
+/**
+ * Signs a plan or a command. Throws if this node or most members would ignore it.
+ * @param earlier the signatures that the new one has to follow
+ */
+async function sign(
+  context: OperatorContext,
+  name: string,
+  plan: Plan,
+  subject: Command | "plan",
+  earlier: readonly (Signature | undefined)[],
+): Promise<Signature | undefined> {
+  const { records, logger } = context;
+  const operators = records.operators();
+  const now = records.now();
+  const numbers = earlier.flatMap((one) =>
+    one && (operators || one.issued < now + MAX_LEAD_MS) ? one.issued + 1 : [],
+  );
+  const issued = Math.max(now, ...numbers);
+  const signed = await context.sign(bytesToSign(name, plan, subject, issued));
+  const key = signed?.key ?? "";
+  const cure = "use an operator's agent, or list the key that `hearsay rollout key` prints";
+  if (operators && !operators.includes(key))
+    throw refused(name, `obeys only listed operators, and this node is none; ${cure}`);
+  const members = records.participants(name).filter(({ isReachable }) => isReachable);
+  const refusing = refusingMembers(records, name, key);
+  const text = `has members that do not list this node as an operator: ${listed(refusing)}`;
+  // Any member can forge reports, so they do not stop a node that lists itself.
+  if (!operators && 2 * refusing.length > members.length) throw refused(name, `${text}; ${cure}`);
+  if (refusing.length > 0 && subject !== "plan") logger?.warn({ rollout: name }, `the roll-out of ${name} ${text}`);
+  return signed && { ...signed, issued };
 }
 
 function checkLimit(aggregate: NonNullable<Gate["aggregate"]>): NonNullable<Gate["aggregate"]> {
@@ -72,23 +155,36 @@ function checkLimit(aggregate: NonNullable<Gate["aggregate"]>): NonNullable<Gate
 const changes = {
   pause: { mark: "paused", value: true, in: ["running"] },
   resume: { mark: "paused", value: false, in: ["paused"] },
-  stop: { mark: "stopped", value: "by an operator", in: ["running", "paused", "complete"] },
-  back: { mark: "back", value: "by an operator", in: ["running", "paused", "complete", "stopped"] },
-} as const satisfies Record<string, { mark: string; value: boolean | string; in: readonly RolloutPhase[] }>;
+  stop: { mark: "stopped", value: byOperator, in: ["running", "paused", "complete"] },
+  back: { mark: "back", value: byOperator, in: ["running", "paused", "complete", "stopped"] },
+} as const satisfies Record<Command, { mark: string; value: boolean | string; in: readonly RolloutPhase[] }>;
 
 export async function changeRollout(
-  records: Records,
+  context: OperatorContext,
   name: string,
-  change: keyof typeof changes,
+  change: Command,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const plan = records.plan(name);
-  if (!plan) throw refused(name, "does not exist");
-  const phase = phaseOf(records.marks(name, plan));
+  const { records } = context;
+  await context.checkClock();
+  const rollout = records.rollout(name);
+  if (!rollout) throw refused(name, "does not exist");
+  const { plan, marks, commands } = rollout;
+  const phase = phaseOf(marks);
   const { mark, value, in: allowed } = changes[change];
-  if (!(allowed as readonly RolloutPhase[]).includes(phase)) throw refused(name, phaseTexts[phase]);
+  // Members with operators ignore an unsigned pause, stop or rollback, so the signed one must still be possible.
+  const isUnsigned = plan.signed !== undefined && phase === results[change] && !commands[change];
+  const isRepeated = isUnsigned && records.participants(name).some(({ report }) => report.operators);
+  if (!(allowed as readonly RolloutPhase[]).includes(phase) && !isRepeated) throw refused(name, phaseTexts[phase]);
+  const signed = await sign(context, name, plan, change, [commands.pause, commands.resume]);
+  if (value === byOperator) await records.noteCauses(name, plan, allFindings(records, name, plan, marks));
+  if (signed) await records.mark(name, plan, `signed-${change}`, signed, signal);
+  // Members without operators read only this key.
   await records.mark(name, plan, mark, value, signal);
+  await records.saved();
 }
+
+const results: Partial<Record<Command, RolloutPhase>> = { pause: "paused", stop: "stopped", back: "back" };
 
 const phaseTexts: Readonly<Record<RolloutPhase, string>> = {
   running: "is running",
@@ -97,112 +193,6 @@ const phaseTexts: Readonly<Record<RolloutPhase, string>> = {
   stopped: "was stopped",
   back: "was taken back",
 };
-
-export function statusOf(records: Records, name: string): RolloutStatus | undefined {
-  const plan = records.plan(name);
-  if (!plan) return undefined;
-  const marks = records.marks(name, plan);
-  const participants = records.participants(name);
-  const { healthy, unhealthy, pending, lost, away } = countStage(plan, marks.cutoff, participants);
-  const { version, from, time, stages, gate } = plan;
-  return {
-    name,
-    version,
-    ...(from === undefined ? {} : { from }),
-    phase: phaseOf(marks),
-    ...reasonOf(marks),
-    time,
-    stages,
-    stage: marks.stage + 1,
-    ...gate,
-    applyTimeoutMs: applyTimeoutOf(plan),
-    members: { healthy, unhealthy, pending, failed: lost + away },
-    versions: versionsOf(participants),
-    problems: problemsOf(participants),
-    ...devicesOf(name, plan, marks, records),
-  };
-}
-
-export function deviceOverview(records: Records): DeviceOverview {
-  const gateways = records.gateways().filter(({ isReachable }) => isReachable);
-  const names = new Set(gateways.flatMap(({ count }) => Object.keys(count.rollouts)));
-  const rollouts = [...names].sort().map((name) => {
-    const counts = countsOf(records, name);
-    return { name, versions: versionsOfDevices(counts), problems: problemsOfDevices(counts) };
-  });
-  return {
-    gateways: gateways.length,
-    devices: gateways.reduce((sum, { count }) => sum + count.devices, 0),
-    away: gateways.reduce((sum, { count }) => sum + count.away, 0),
-    rollouts,
-  };
-}
-
-function countsOf(records: Records, name: string): readonly DeviceCount[] {
-  return records.gateways().flatMap(({ isReachable, count }) => (isReachable && count.rollouts[name]) || []);
-}
-
-function devicesOf(name: string, plan: Plan, marks: Marks, records: Records): Pick<RolloutStatus, "devices"> {
-  const counts = countsOf(records, name);
-  if (counts.length === 0) return {};
-  const total = { healthy: 0, unhealthy: 0, pending: 0, lost: 0 };
-  // For some seconds after a stage has begun, no gateway has counted it yet.
-  const { healthy, unhealthy, pending, lost } = countDevices(plan, marks, counts) ?? total;
-  const away = counts.reduce((sum, one) => sum + one.away, 0);
-  const problems = problemsOfDevices(counts);
-  const isLearning = records.gateways().some((one) => one.isReachable && one.count.isLearning);
-  return {
-    devices: {
-      healthy,
-      unhealthy,
-      pending,
-      failed: lost,
-      away,
-      versions: versionsOfDevices(counts),
-      problems,
-      isLearning,
-    },
-  };
-}
-
-const problemsOfDevices = (counts: readonly DeviceCount[]) =>
-  counts.flatMap(({ problems }) => problems).slice(0, MAX_PROBLEMS);
-
-const versionsOfDevices = (counts: readonly DeviceCount[]) => sumOf(counts.flatMap(({ versions }) => versions));
-
-/** Adds up the counts of each version, and puts the most frequent one first. */
-function sumOf(counts: readonly VersionCount[]): VersionCount[] {
-  const versions = new Map<string, VersionCount>();
-  for (const { version, devices, healthy } of counts) {
-    const before = versions.get(version) ?? { devices: 0, healthy: 0 };
-    versions.set(version, { version, devices: before.devices + devices, healthy: before.healthy + healthy });
-  }
-  return mostFrequent(versions.values());
-}
-
-function reasonOf({ takenBack, stopped }: Marks): { reason?: string } {
-  const reason = takenBack ?? stopped;
-  return reason === undefined ? {} : { reason };
-}
-
-function versionsOf(participants: readonly Participant[]): RolloutStatus["versions"] {
-  const versions = new Map<string, { version: string; members: number; healthy: number }>();
-  for (const { isReachable, report } of participants) {
-    const { version } = report;
-    const entry = versions.get(version) ?? { version, members: 0, healthy: 0 };
-    versions.set(version, entry);
-    entry.members++;
-    if (isReachable && report.health === "healthy") entry.healthy++;
-  }
-  return [...versions.values()].sort((a, b) => b.members - a.members || (a.version < b.version ? -1 : 1));
-}
-
-function problemsOf(participants: readonly Participant[]): RolloutStatus["problems"] {
-  return participants
-    .filter(({ isReachable, report }) => isReachable && report.health === "unhealthy")
-    .slice(0, MAX_PROBLEMS)
-    .map(({ name, report }) => ({ member: name, problem: `${targetOf(report)}: ${report.problem ?? "unhealthy"}` }));
-}
 
 function refused(name: string, problem: string): NodeError {
   return new NodeError("ROLLOUT", `the roll-out of ${name} ${problem}`);

@@ -5,6 +5,8 @@
 
 import {
   applyTimeoutOf,
+  isVersion,
+  keyPrefix,
   type Marks,
   type Plan,
   phaseOf,
@@ -16,9 +18,11 @@ import {
 import { pause } from "../pause.ts";
 import type { Scheduler, TimerHandle } from "../scheduler.ts";
 import { Attempts } from "./attempts.ts";
+import { limited, missingFile, otherVersion, Program, requireHarmless, textOf, timeLeft } from "./program.ts";
 import { isDecision } from "./records.ts";
 import type { RolloutOptions, RolloutPart } from "./rollout-api.ts";
 import { type JudgeContext, StageJudge } from "./stage-judge.ts";
+import { allFindings } from "./status.ts";
 
 /** Time without a change of the records before a version is applied: ms. The marks of a roll-out may arrive after its plan. */
 const SETTLE_MS = 2000;
@@ -31,7 +35,10 @@ const LEARN_MS = 5000;
 const SPREAD_MS = 2;
 /** Time from the report of an attempt to the attempt: ms. It must have spread if the new version ends the process. */
 const ANNOUNCE_MS = 1000;
-const HEALTH_TIMEOUT_MS = 10_000;
+/** Time between two checks while no roll-out runs: ms. */
+const IDLE_LOOK_MS = 30_000;
+/** How long a refused shared key is reported: ms. A refusal that goes on is counted once a minute. */
+const CLOCK_NOTE_MS = 150_000;
 /** Time from a failed `apply` to the next attempt: ms. It doubles up to the longest. */
 const FIRST_RETRY_MS = 60_000;
 const LONGEST_RETRY_MS = 3_600_000;
@@ -45,8 +52,10 @@ export interface ParticipantContext extends JudgeContext {
   readonly stateFile: string | undefined;
   /** False while this node has not found its pool. */
   readonly hasJoined: () => boolean;
-  /** Fetches the file of a version. Resolves to its path, or to undefined if the version is no file. */
-  readonly fetch: (version: string, isFile: boolean, signal: AbortSignal) => Promise<string | undefined>;
+  /** Fetches the file of a version. Resolves to its path. */
+  readonly fetch: (version: string, signal: AbortSignal) => Promise<string>;
+  /** How often this node has refused shared keys because their stamps were ahead of its clock. */
+  readonly clockRefusals: () => number;
   /** Called when the part has ended. */
   readonly onClose: () => void;
 }
@@ -55,12 +64,15 @@ export interface ParticipantContext extends JudgeContext {
 interface Application {
   readonly version: string;
   readonly abort: AbortController;
+  /** The program has been asked to change. */
+  isCalled: boolean;
 }
 
 export class RolloutParticipant implements RolloutPart {
   readonly name: string;
   readonly #options: RolloutOptions;
   readonly #context: ParticipantContext;
+  readonly #program: Program;
   readonly #timer: TimerHandle;
   #report: Report;
   /** The report as the other members have it. */
@@ -80,10 +92,12 @@ export class RolloutParticipant implements RolloutPart {
   #retryMs = FIRST_RETRY_MS;
   /** Id of the last roll-out for which this process has looked for attempts of an earlier process. */
   #recalled: string | undefined;
-  /** When the open question to `isHealthy` was asked. */
-  #askedAt: number | undefined;
+  /** Ends the running check. */
+  #checking: AbortController | undefined;
+  #clock = { refusals: 0, until: Number.NEGATIVE_INFINITY };
   /** The last line that was logged about the roll-out itself. */
   #progress: string | undefined;
+  #isStarted = false;
   #isClosed = false;
 
   constructor(name: string, options: RolloutOptions, context: ParticipantContext) {
@@ -92,7 +106,8 @@ export class RolloutParticipant implements RolloutPart {
     this.#context = context;
     this.#judge = new StageJudge(name, context);
     this.#attempts = new Attempts(name, context);
-    this.#report = { version: options.version, health: options.isHealthy ? "applying" : "healthy" };
+    this.#program = new Program(options, context.scheduler.time, isVersion);
+    this.#report = { version: "", health: options.isHealthy ? "applying" : "healthy" };
     this.#readyAt = this.#now + LEARN_MS;
     this.#settledAt = this.#readyAt;
     this.#timer = context.scheduler.add(() => this.#look());
@@ -103,18 +118,22 @@ export class RolloutParticipant implements RolloutPart {
     return this.#report.version;
   }
 
-  /** Reports the present version. Rejects as `NodeState.set`. */
+  /** Reports the present version. Rejects as `NodeState.set`, and if the version cannot be read. */
   async start(): Promise<void> {
+    this.#checking = new AbortController();
+    this.#report = { ...this.#report, version: await this.#program.firstVersion(this.name, this.#checking.signal) };
+    this.#checking = undefined;
     await this.#attempts.load();
     // Otherwise the report would follow its removal.
     if (this.#isClosed) return;
-    await this.#context.records.report(this.name, this.#report);
+    await this.#context.records.report(this.name, this.#fullReport);
+    this.#isStarted = true;
     this.#timer.set(this.#now);
   }
 
   /** Called when a record of this name has changed. */
   changed(key: string): void {
-    if (!isDecision(key)) return;
+    if (!isDecision(key) || !this.#isStarted) return;
     const spreadMs = SPREAD_MS * this.#judge.participants * shareOf(this.name, this.#context.self);
     this.#settledAt = Math.max(this.#now + SETTLE_MS + spreadMs, this.#readyAt);
     this.#timer.set(this.#now);
@@ -125,6 +144,7 @@ export class RolloutParticipant implements RolloutPart {
     this.#isClosed = true;
     this.#timer.close();
     this.#applying?.abort.abort();
+    this.#checking?.abort();
     // The program may not react to the abort.
     this.#clearLimit();
     this.#options.signal?.removeEventListener("abort", this.#onAbort);
@@ -141,6 +161,21 @@ export class RolloutParticipant implements RolloutPart {
     return this.#context.scheduler.time.now();
   }
 
+  get #fullReport(): Report {
+    const operators = this.#context.records.operators()?.map(keyPrefix);
+    return {
+      ...this.#report,
+      ...(operators && { operators }),
+      ...(this.#now < this.#clock.until && { isClockBehind: true }),
+    };
+  }
+
+  /** Whether the last `apply` has failed. The reason for `unhealthy` is known then. */
+  get #hasFailed(): boolean {
+    const { version, target } = this.#report;
+    return target !== undefined && (this.#isChanging || target !== version);
+  }
+
   readonly #onAbort = (): void => this.close();
 
   #look(): void {
@@ -152,18 +187,18 @@ export class RolloutParticipant implements RolloutPart {
       this.#timer.set(now + SHORTEST_LOOK_MS);
       return;
     }
-    const plan = this.#context.records.plan(this.name);
-    if (!plan) {
-      this.#askHealth(now);
-      return;
-    }
-    const marks = this.#context.records.marks(this.name, plan);
-    this.#logProgress(plan, marks);
-    const isDue = this.#follow(plan, marks, now);
+    const refusals = this.#context.clockRefusals();
+    if (refusals > this.#clock.refusals) this.#clock = { refusals, until: now + CLOCK_NOTE_MS };
+    const { plan, marks } = this.#context.records.rollout(this.name) ?? {};
+    if (plan && marks) this.#logProgress(plan, marks);
+    const isDue = plan && marks && this.#follow(plan, marks, now);
+    void this.#check();
+    this.#timer.set(now + IDLE_LOOK_MS);
+    if (!plan || !marks) return;
     const isRunning = phaseOf(marks) === "running";
     if (!isRunning) this.#judge.reset();
     else if (now >= this.#readyAt) this.#judge.look(plan, marks, now);
-    const isUnhealthy = this.#report.health !== "healthy" && this.#options.isHealthy !== undefined;
+    const isUnhealthy = this.#report.health !== "healthy" && this.#program.hasCheck;
     if (!isRunning && !isDue && !isUnhealthy) return;
     const pause = Math.min(Math.max(plan.gate.forMs / 10, SHORTEST_LOOK_MS, this.#judge.participants), LONGEST_LOOK_MS);
     this.#timer.set(isDue && now < this.#settledAt ? this.#settledAt : now + pause);
@@ -185,10 +220,13 @@ export class RolloutParticipant implements RolloutPart {
     if (this.#recalled !== plan.id && now >= this.#readyAt) this.#recall(plan);
     const own = this.#report;
     const wanted = wantedVersion(plan, marks, shareOf(plan.id, this.#context.self), own);
-    if (wanted === undefined || (wanted === own.version && wanted === targetOf(own))) {
-      if (!this.#applying) this.#askHealth(now);
+    const isReached = wanted === own.version && wanted === targetOf(own);
+    if (wanted === undefined || (isReached && (this.#applying || !this.#isChanging))) {
       // Paused or stopped before the program was asked to change.
-      else if (!this.#isChanging) this.#applying.abort.abort();
+      if (this.#applying?.isCalled === false && !isReached) this.#applying.abort.abort();
+      // No roll-out asks for the version that has failed, so the checks of the installed one count again.
+      const isOver = !this.#applying && this.#hasFailed && phaseOf(marks) !== "paused";
+      if (isOver && this.#program.hasCheck) this.#report = without(own, "target");
       return false;
     }
     // Only the end of a roll-out cannot be changed by records that are still to come.
@@ -197,6 +235,10 @@ export class RolloutParticipant implements RolloutPart {
     if (this.#applying) {
       if (wanted !== this.#applying.version) this.#applying.abort.abort();
     } else if (isTime && (wanted !== own.target || now >= this.#retryAt)) {
+      // A judge of revision 1 keeps no causes.
+      const { records } = this.#context;
+      if (isBack && own.health === "unhealthy" && targetOf(own) === plan.version && !records.causes(this.name, plan))
+        void records.noteCauses(this.name, plan, allFindings(records, this.name, plan, marks));
       void this.#apply(wanted, plan);
     }
     return true;
@@ -229,7 +271,10 @@ export class RolloutParticipant implements RolloutPart {
   async #apply(version: string, plan: Plan): Promise<void> {
     const own = this.#report;
     const abort = new AbortController();
-    this.#applying = { version, abort };
+    const application = { version, abort, isCalled: false };
+    this.#applying = application;
+    this.#checking?.abort();
+    this.#checking = undefined;
     const origin = own.rollout === plan.id ? own.before : undefined;
     const before = origin ?? (version === plan.version ? own.version : version);
     // A member that tries a version again stays unhealthy until it has succeeded.
@@ -238,20 +283,18 @@ export class RolloutParticipant implements RolloutPart {
     this.#report = { version: own.version, target: version, ...state, rollout: plan.id, before };
     await this.#publish();
     try {
-      if (version !== own.version || this.#isChanging) await this.#install(version, plan, abort.signal);
-      const { problem: _, ...rest } = this.#report;
-      this.#report = { ...rest, version, health: this.#options.isHealthy ? "applying" : "healthy" };
+      if (version !== own.version || this.#isChanging) await this.#install(application, plan);
+      this.#report = { ...without(this.#report, "problem"), health: this.#program.hasCheck ? "applying" : "healthy" };
       this.#retryMs = FIRST_RETRY_MS;
     } catch (error) {
-      if (abort.signal.aborted && !this.#isChanging) {
+      if (abort.signal.aborted && !application.isCalled) {
         // `apply` was not called.
         void this.#remember(plan, 0);
         this.#report = own;
       } else this.#onFailure(version, error);
     }
     this.#applying = undefined;
-    // Otherwise the next report follows as soon as the program has answered `isHealthy`.
-    if (this.#report.health !== "applying") void this.#publish();
+    void this.#publish();
     this.#timer.set(this.#now);
   }
 
@@ -277,27 +320,74 @@ export class RolloutParticipant implements RolloutPart {
     this.#retryMs = Math.min(2 * this.#retryMs, LONGEST_RETRY_MS);
   }
 
-  async #install(version: string, plan: Plan, signal: AbortSignal): Promise<void> {
+  /** Leaves the installed version in the report. Rejects if that is not the wanted one. */
+  async #install(application: Application, plan: Plan): Promise<void> {
+    const { version } = application;
+    const { signal } = application.abort;
     const before = this.version;
+    requireHarmless(version);
     const text = `roll-out of ${this.name}: applying ${version} in place of ${before}`;
     this.#context.logger?.info({ rollout: this.name, version, before }, text);
-    const isNew = version === plan.version;
-    const file = await this.#context.fetch(version, isNew && plan.isFile === true, signal);
+    const { timeoutMs, ...file } = await this.#fetch(version, plan, signal);
     const last = this.#attempts.last(plan);
+    await this.#context.records.saved();
     await this.#remember(plan, last?.version === version ? last.failures + 1 : 1);
     const { time } = this.#context.scheduler;
-    if (isNew) await pause(time, ANNOUNCE_MS, signal);
+    if (version === plan.version) await pause(time, ANNOUNCE_MS, signal);
     signal.throwIfAborted();
+    application.isCalled = true;
     this.#isChanging = true;
-    const timeoutMs = applyTimeoutOf(plan);
     this.#limit = time.setTimer(() => this.#onTimeout(version, timeoutMs), timeoutMs);
     try {
-      await this.#options.apply(version, { before, signal, timeoutMs, ...(file === undefined ? {} : { file }) });
-    } finally {
+      await this.#options.apply(version, { before, signal, timeoutMs, ...file });
+    } catch (error) {
       this.#clearLimit();
+      // A command can fail after it has switched the version.
+      await this.#readVersion(before).catch(() => {});
+      throw error;
     }
+    this.#clearLimit();
     this.#isChanging = false;
+    await this.#readVersion(version);
+    if (this.version !== version) throw new Error(otherVersion(this.version));
     await this.#remember(plan, 0);
+  }
+
+  /** Resolves to the file of a version if it has one, and to the time that is left for `apply`. */
+  async #fetch(version: string, plan: Plan, signal: AbortSignal): Promise<{ file?: string; timeoutMs: number }> {
+    const { records, fetch, scheduler, logger } = this.#context;
+    const timeoutMs = applyTimeoutOf(plan);
+    const isNew = version === plan.version;
+    if (!plan.requiresFiles && !(isNew && plan.isFile) && !records.hasFile(this.name, version)) return { timeoutMs };
+    const startedAt = this.#now;
+    this.#report = { ...this.#report, isFetching: true };
+    void this.#publish();
+    try {
+      const file = await limited(scheduler.time, timeoutMs, missingFile(timeoutMs), signal, (end) =>
+        fetch(version, end),
+      );
+      return { file, timeoutMs: timeLeft(timeoutMs, this.#now - startedAt) };
+    } catch (error) {
+      if (isNew || plan.requiresFiles || signal.aborted) throw error;
+      const text = `roll-out of ${this.name}: applying ${version} without its file: ${textOf(error)}`;
+      logger?.warn({ err: error, rollout: this.name, version }, text);
+      this.#report = { ...this.#report, lacksFile: true };
+      return { timeoutMs };
+    } finally {
+      this.#report = without(this.#report, "isFetching");
+      if (!signal.aborted) void this.#publish();
+    }
+  }
+
+  async #readVersion(assumed: string): Promise<void> {
+    if (this.#isClosed) return;
+    this.#checking = new AbortController();
+    try {
+      const version = await this.#program.version(assumed, this.#checking.signal);
+      this.#report = { ...this.#report, version };
+    } finally {
+      this.#checking = undefined;
+    }
   }
 
   #clearLimit(): void {
@@ -305,45 +395,68 @@ export class RolloutParticipant implements RolloutPart {
     this.#limit = undefined;
   }
 
-  /** Asks the program for its health, unless it has not answered the last question. */
-  #askHealth(now: number): void {
-    const { isHealthy } = this.#options;
-    const { version, target = version } = this.#report;
-    // After a failed `apply` the reason for `unhealthy` is known.
-    if (!isHealthy || target !== version) return;
-    if (this.#askedAt !== undefined) {
-      if (now - this.#askedAt < HEALTH_TIMEOUT_MS) return;
-      this.#fail("isHealthy does not answer");
-      void this.#publish();
-      return;
+  /** Asks the program for its version and its health, unless it has not answered the last question. */
+  async #check(): Promise<void> {
+    if (this.#checking || this.#applying) return;
+    this.#checking = new AbortController();
+    const { signal } = this.#checking;
+    try {
+      const version = await this.#program.version(this.version, signal);
+      if (!signal.aborted && version !== this.version) this.#onOtherVersion(version);
+      if (!this.#hasFailed) {
+        await this.#program.check(signal);
+        if (!signal.aborted && !this.#hasFailed)
+          this.#report = { ...without(this.#report, "problem"), health: "healthy" };
+      }
+    } catch (error) {
+      if (!signal.aborted && !this.#hasFailed) this.#fail(error);
     }
-    this.#askedAt = now;
-    const done = (problem: unknown) => {
-      this.#askedAt = undefined;
-      // The version may have been replaced meanwhile.
-      if (this.#applying || version !== this.version) return;
-      if (problem === undefined) {
-        const { problem: _, ...rest } = this.#report;
-        this.#report = { ...rest, health: "healthy" };
-      } else this.#fail(problem);
-      void this.#publish();
-    };
-    const answer = new Promise<boolean>((resolve) => resolve(isHealthy.call(this.#options)));
-    answer.then((healthy) => done(healthy ? undefined : "isHealthy returned false"), done);
+    // An installation has begun, or the part has ended.
+    if (signal.aborted) return;
+    this.#checking = undefined;
+    await this.#publish();
+  }
+
+  /** The version has changed without a call of `apply`: by hand, by a watchdog, or by the command of an earlier process. */
+  #onOtherVersion(version: string): void {
+    const own = this.#report;
+    const { plan, marks } = this.#context.records.rollout(this.name) ?? {};
+    const fresh = { version, health: own.health === "healthy" ? "applying" : own.health } as const;
+    if (this.#hasFailed) {
+      this.#report = { ...own, version };
+      if (plan && !this.#hasFailed) void this.#remember(plan, 0);
+    } else if (
+      plan &&
+      marks &&
+      wantedVersion(plan, marks, shareOf(plan.id, this.#context.self), fresh) === own.version
+    ) {
+      this.#report = { ...own, version, target: own.version };
+      this.#onFailure(own.version, new Error(`the installed version has changed to ${version}`));
+    } else {
+      this.#report = fresh;
+      this.#isChanging = false;
+    }
+    void this.#publish();
+    this.#timer.set(this.#now);
   }
 
   #fail(problem: unknown): void {
-    const text = problem instanceof Error ? problem.message : String(problem);
-    this.#report = { ...this.#report, health: "unhealthy", problem: text.slice(0, MAX_PROBLEM_LENGTH) };
+    this.#report = { ...this.#report, health: "unhealthy", problem: textOf(problem).slice(0, MAX_PROBLEM_LENGTH) };
   }
 
   /** Reports a change to the other members. After an error, such as a full map, the next change tries again. */
   async #publish(): Promise<void> {
-    const text = JSON.stringify(this.#report);
+    const report = this.#fullReport;
+    const text = JSON.stringify(report);
     if (text === this.#published || this.#isClosed) return;
     this.#published = text;
-    await this.#context.records.report(this.name, this.#report).catch(() => {
+    await this.#context.records.report(this.name, report).catch(() => {
       this.#published = "";
     });
   }
+}
+
+function without(report: Report, field: "target" | "problem" | "isFetching"): Report {
+  const { [field]: _, ...rest } = report;
+  return rest;
 }

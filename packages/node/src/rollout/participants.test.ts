@@ -10,10 +10,11 @@ import { afterAll, describe, expect, test } from "vitest";
 import { Scheduler } from "../scheduler.ts";
 import { rolloutPrefix } from "../state/reserved-keys.ts";
 import { turns } from "../testing/fake-machine.ts";
-import { FakeRecords } from "../testing/fake-records.ts";
-import { changeRollout, startRollout, statusOf } from "./operator.ts";
+import { FakeRecords, operatorOf } from "../testing/fake-records.ts";
+import { changeRollout, startRollout } from "./operator.ts";
 import { RolloutParticipant } from "./participant.ts";
 import type { RolloutOptions, RolloutStartOptions } from "./rollout-api.ts";
+import { statusOf } from "./status.ts";
 
 interface Behaviour {
   readonly version?: string;
@@ -68,7 +69,8 @@ class Story {
       meanOf: () => mean?.(this.pool.time.now() - this.#startedAt),
       scheduler: this.#scheduler,
       hasJoined: () => this.pool.time.now() - this.#startedAt >= joinsAt,
-      fetch: async (wanted, isFile) => (isFile ? `/files/${wanted}` : undefined),
+      fetch: async (wanted) => `/files/${wanted}`,
+      clockRefusals: () => 0,
       onClose: () => this.#parts.delete(name),
     });
     this.#parts.set(name, part);
@@ -85,11 +87,15 @@ class Story {
 
   async start(version: string, options: RolloutStartOptions = {}): Promise<void> {
     this.note(`start of ${version}`);
-    await startRollout(this.pool.join("operator"), "app", version, { forMs: 10_000, stages: [0.4, 1], ...options });
+    await startRollout(operatorOf(this.pool.join("operator")), "app", version, {
+      forMs: 10_000,
+      stages: [0.4, 1],
+      ...options,
+    });
   }
 
   async change(change: "pause" | "resume" | "stop" | "back"): Promise<void> {
-    await changeRollout(this.pool.join("operator"), "app", change, undefined);
+    await changeRollout(operatorOf(this.pool.join("operator")), "app", change, undefined);
   }
 
   async run(seconds: number): Promise<void> {
@@ -163,7 +169,7 @@ async function silent(): Promise<string> {
   await story.add("a", { isHealthy: () => new Promise(() => {}) });
   await story.run(6);
   await story.start("2", { stages: [1], forMs: 60_000 });
-  await story.run(20);
+  await story.run(70);
   return story.end();
 }
 
@@ -239,7 +245,7 @@ test("a part that is closed reports nothing more, and a signal closes it", async
   const records = story.pool.join("a");
   const context = {
     ...{ self: "a", records, logger: undefined, stateFile: undefined, meanOf: () => undefined, hasJoined: () => true },
-    ...{ scheduler: new Scheduler(story.pool.time), fetch: async () => undefined },
+    ...{ scheduler: new Scheduler(story.pool.time), fetch: async () => "", clockRefusals: () => 0 },
   };
   let closed = 0;
   const options = { version: "1", apply() {}, signal: abort.signal };
@@ -272,7 +278,7 @@ describe("in a pool that is too large for the attempts of all members", () => {
     const others = Array.from({ length: 1000 }, (_, i) => `member-${i}`);
     for (const name of others) await story.pool.join(name).report("app", { version: "1", health: "healthy" });
     await story.start("2", { stages: [1], forMs: 3_600_000 });
-    const plan = story.pool.join("operator").plan("app")!;
+    const plan = story.pool.join("operator").rollout("app")!.plan;
     const last = others.find((name) => shareOf(plan.id, name) > 0.9)!;
     let ends = 0;
     const run = () => story.add(last, { ...behaviour, apply: () => new Promise(() => ends++) });

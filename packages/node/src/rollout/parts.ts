@@ -1,5 +1,7 @@
-/** The code of roll-outs, loaded as one when a program first uses it. */
+/** The code of roll-outs, loaded as one when a node first needs it. */
 
-export { changeRollout, deviceOverview, startRollout, statusOf } from "./operator.ts";
+export { Guard, guardedRecords } from "./guard.ts";
+export { changeRollout, startRollout } from "./operator.ts";
 export { RolloutParticipant } from "./participant.ts";
 export { recordsOf } from "./records.ts";
+export { deviceOverview, statusOf } from "./status.ts";

@@ -5,8 +5,10 @@ import type { Member } from "../api.ts";
 import { rolloutPrefix } from "../state/reserved-keys.ts";
 import type { StatePort } from "../state/state-port.ts";
 import { encodeValue } from "../state/value-codec.ts";
-import { changeRollout, startRollout, statusOf } from "./operator.ts";
+import { operatorOf } from "../testing/fake-records.ts";
+import { changeRollout, startRollout } from "./operator.ts";
 import { recordsOf } from "./records.ts";
+import { statusOf } from "./status.ts";
 
 const members = ["a", "b", "c"].map((name) => ({ name, status: "alive" }) as Member);
 
@@ -61,7 +63,9 @@ test("names that no roll-out can have are left out", async () => {
   const records = recordsWith({ app: plan, "": plan, "a b": plan, "app/x/stopped": "by an operator", "c\0d": plan });
   expect(records.names()).toEqual(["app"]);
   expect(statusOf(records, "app")).toMatchObject({ phase: "stopped", reason: "by an operator", versions: [] });
-  await expect(changeRollout(records, "app", "pause", undefined)).rejects.toThrow("the roll-out of app was stopped");
+  await expect(changeRollout(operatorOf(records), "app", "pause", undefined)).rejects.toThrow(
+    "the roll-out of app was stopped",
+  );
 });
 
 test("a version that members are still leaving is not the one to go back to", async () => {
@@ -71,8 +75,8 @@ test("a version that members are still leaving is not the one to go back to", as
     [bad, bad, bad],
   ]) {
     const records = recordsWith({ app: { ...plan, from: "1" }, "app/x/back": "2 of 3 are unhealthy" }, reports);
-    await startRollout(records, "app", "3", {});
-    expect(records.plan("app")).toMatchObject({ version: "3", from: "1", revoked: ["2"] });
+    await startRollout(operatorOf(records), "app", "3", {});
+    expect(records.rollout("app")?.plan).toMatchObject({ version: "3", from: "1", revoked: ["2"] });
   }
 });
 

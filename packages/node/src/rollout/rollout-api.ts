@@ -4,11 +4,14 @@ import type { CallOptions } from "../cancellation.ts";
 
 /** How this process takes part in the roll-outs of a name. */
 export interface RolloutOptions extends CallOptions {
-  /** The version that this process has now: 1 to 255 characters. */
-  readonly version: string;
+  /**
+   * The installed version: 1 to 255 characters. A function is called at the start, after each `apply` and with each check, so that the
+   * status shows what is installed. With a text, the version of the last successful `apply` counts as installed.
+   */
+  readonly version: string | (() => string | Promise<string>);
   /**
    * Puts another version into effect: a new one, or after a failed roll-out an earlier one. An exception counts as unhealthy; the
-   * node then tries again after a minute, and later after longer times. Calls never overlap.
+   * node then tries again after a minute, with exponential backoff. Calls never overlap.
    * @param context `before`: the version that this process had. `file`: path of the version's file, if a file with the name of the
    * roll-out was published with this version. `signal` fires when the version is no longer wanted, when the node closes, and after
    * `timeoutMs`. The member then counts as unhealthy until the call has ended.
@@ -24,15 +27,21 @@ export interface RolloutOptions extends CallOptions {
   ): unknown;
   /**
    * Whether the present version works. Called every few seconds while a roll-out runs, at least ten times within the time of its
-   * gate. An exception, or no answer within ten seconds, counts as false. Default: healthy as soon as `apply` has succeeded.
+   * gate, and every 30 s otherwise. An exception, or no answer within `checkTimeoutMs`, counts as false. Default: healthy as soon as
+   * `apply` has succeeded.
    */
   isHealthy?(): boolean | Promise<boolean>;
+  /**
+   * Time limit for `isHealthy` and `version`: ms. Default 60,000. Lower values find a hanging program sooner, at the cost of rolling back
+   * a good version whose check is slow.
+   */
+  readonly checkTimeoutMs?: number;
 }
 
 /** This process's part in the roll-outs of a name. */
 export interface RolloutPart extends Disposable {
   readonly name: string;
-  /** The version that this process has: the last one that was applied without an error. */
+  /** The installed version, as the other members see it. */
   readonly version: string;
   /** Ends the part: this process is no longer counted, and gets no further versions. */
   close(): void;
@@ -56,10 +65,33 @@ export interface RolloutStartOptions extends CallOptions {
    */
   readonly aggregate?: { readonly name: string; readonly most: number };
   /**
-   * How long `apply` may take on each member: ms. After that the member counts as unhealthy, and an agent ends its command. Default
+   * How long fetching the file and `apply` may take together on each member: ms. After that the member counts as unhealthy, and an agent ends its command. Default
    * 1,800,000, half an hour.
    */
   readonly applyTimeoutMs?: number;
+  /**
+   * Refuse to start unless files are published for the new version and for each version that members would roll back to. No member then
+   * calls `apply` without a file. Default false: a missing file is one of the `warnings` of the status.
+   */
+  readonly requireFiles?: boolean;
+}
+
+/** Members and devices that hold a roll-out up, or at which it has failed. */
+export interface RolloutFindings {
+  /** Number of all of them. */
+  readonly count: number;
+  /** At most 20, the most serious first. */
+  readonly first: readonly {
+    readonly name: string;
+    /**
+     * `unhealthy`: fetching, `apply` or the check has failed. `stuck`: it has exceeded the time limit without a report, or cannot roll
+     * back. `failed`: it does not answer. `pending`: it does not have its version yet. `warning`: it has rolled back without a file.
+     */
+    readonly state: "unhealthy" | "stuck" | "failed" | "pending" | "warning";
+    /** The reason, for people. */
+    readonly text: string;
+    readonly isDevice?: boolean;
+  }[];
 }
 
 /**
@@ -88,6 +120,15 @@ export interface RolloutStatus {
   readonly aggregate?: { readonly name: string; readonly most: number };
   /** How long `apply` may take on each member: ms. Agents of earlier versions do not report it. */
   readonly applyTimeoutMs?: number;
+  readonly requireFiles?: boolean;
+  /** The members and devices that need attention now. Agents of earlier versions report neither these nor `warnings`. */
+  readonly findings?: RolloutFindings;
+  /** The unhealthy, stuck and failed ones at the moment of the stop or rollback. */
+  readonly causes?: RolloutFindings;
+  /** After a rollback: reachable members and devices that are still on their way back. A gateway that has not counted again adds 1. */
+  readonly returning?: number;
+  /** Until the end: why the roll-out or its rollback may not work as planned, such as a version without a file. */
+  readonly warnings?: readonly string[];
   /** Members of the present stage, as the gate counts them. */
   readonly members: {
     /** Healthy on the new version. */
@@ -127,7 +168,8 @@ export interface RolloutDevices {
 
 /**
  * Starts and ends roll-outs. Any node can do so, also one that takes no part. Calls reject with NodeError ROLLOUT if the
- * roll-out does not exist or its phase does not allow the change, and with the codes of `NodeState`.
+ * roll-out does not exist, its phase does not allow the change, or the pool would refuse the change because of this node's clock or key.
+ * They also reject with the codes of `NodeState`.
  */
 export interface Rollouts {
   /**
@@ -146,13 +188,19 @@ export interface Rollouts {
   stop(name: string, options?: CallOptions): Promise<void>;
   /** Ends the roll-out for good. All members go back to the version that they had before it. */
   back(name: string, options?: CallOptions): Promise<void>;
+  /**
+   * The public key with which this node signs files, plans and commands: for `rolloutOperators` and `files.publishers`. `isKept`: the key
+   * outlasts the process, because the node has an identity file or `files.folder`.
+   * @throws NodeError FILE_STORAGE
+   */
+  key(options?: CallOptions): Promise<{ readonly publicKey: string; readonly isKept: boolean }>;
 }
 
 /** The devices of a pool, as its gateways have counted them last. */
 export interface DeviceOverview {
   /** Living members that count devices. */
   readonly gateways: number;
-  /** Devices that report. A device does until it has missed three wake-ups. */
+  /** Devices that report. A device counts as reachable until it has missed three check-ins. */
   readonly devices: number;
   /** Devices that have missed more. They are forgotten after ten. */
   readonly away: number;
@@ -169,7 +217,7 @@ export interface RolloutApi {
    * Takes part in the roll-outs of a name: applies new versions when it is this member's turn, reports its health to all
    * members, and helps to decide when the next stage begins.
    * @param name 1 to 64 letters, digits and `.`, `_`, `-`
-   * @throws NodeError BAD_KEY_NAME, BAD_OPTION, ALREADY_OPEN, UNSUPPORTED, LEFT, CLOSED, ABORTED
+   * @throws NodeError BAD_KEY_NAME, BAD_OPTION, ALREADY_OPEN, ROLLOUT (the version cannot be read), UNSUPPORTED, LEFT, CLOSED, ABORTED
    */
   rollout(name: string, options: RolloutOptions): Promise<RolloutPart>;
 }

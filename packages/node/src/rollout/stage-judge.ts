@@ -5,10 +5,12 @@
 
 import {
   addCounts,
+  applyTimeoutOf,
   countDevices,
   countStage,
   cutoffOver,
   type DeviceCount,
+  type Findings,
   GateWatch,
   judge,
   type Marks,
@@ -16,11 +18,13 @@ import {
   type Plan,
   type StageCount,
   shareOf,
+  targetOf,
   type Verdict,
 } from "@hearsay/content";
 import type { Logger } from "../api.ts";
 import { NodeError } from "../errors.ts";
 import type { Records } from "./records.ts";
+import { allFindings } from "./status.ts";
 
 /** Each judge waits this long for the one before it to write a mark: ms. */
 const TURN_MS = 2000;
@@ -28,6 +32,8 @@ const TURN_MS = 2000;
 const MISSED_WAKE_UPS = 3;
 /** Most judges that one waits for. Those before it may be unable to decide. */
 const MOST_TURNS = 10;
+/** Time after the limit of `apply` until a member that reports neither the version nor an error counts as unhealthy: ms. */
+const STUCK_MS = 60_000;
 
 export interface JudgeContext {
   readonly self: string;
@@ -42,6 +48,8 @@ export class StageJudge {
   readonly #context: JudgeContext;
   /** `since`: when the gate first demanded the present action. */
   #gate: { readonly stage: string; readonly watch: GateWatch; verdict: Verdict; since: number } | undefined;
+  /** Since when each member of the stage has been without the version. */
+  #waiting = new Map<string, number>();
   /** Number of members that take part, at the last look. */
   participants = 0;
 
@@ -53,13 +61,16 @@ export class StageJudge {
   /** Forgets how long the stage has been healthy. To be called while the roll-out does not run. */
   reset(): void {
     this.#gate = undefined;
+    this.#waiting.clear();
   }
 
   /** Looks at all reports of a running roll-out. */
   look(plan: Plan, marks: Marks, now: number): void {
     const stage = `${plan.id}/${marks.stage}`;
-    if (this.#gate?.stage !== stage)
+    if (this.#gate?.stage !== stage) {
       this.#gate = { stage, watch: new GateWatch(plan.gate), verdict: "wait", since: now };
+      this.#waiting.clear();
+    }
     const gate = this.#gate;
     const { records } = this.#context;
     const participants = records.participants(this.#name);
@@ -68,7 +79,10 @@ export class StageJudge {
     const devices = gateways.flatMap(({ count: { rollouts } }) => rollouts[this.#name] ?? []);
     const deviceStage = countDevices(plan, marks, devices);
     if (deviceStage === undefined || (devices.length > 0 && !records.reachesMost())) return;
-    const count = addCounts([countStage(plan, marks.cutoff, participants), deviceStage]);
+    const stuck = this.#stuck(plan, marks, participants, now);
+    const members = countStage(plan, marks.cutoff, participants);
+    const late = { pending: members.pending - stuck.size, unhealthy: members.unhealthy + stuck.size };
+    const count = addCounts([{ ...members, ...late }, deviceStage]);
     const { aggregate } = plan.gate;
     const mean = aggregate && this.#context.meanOf(aggregate.name);
     // Members with a value in the aggregate decide for the others.
@@ -95,11 +109,25 @@ export class StageJudge {
       : isExceeded
         ? `the mean of ${aggregate.name} was ${Number(mean).toPrecision(3)} in stage ${marks.stage + 1}`
         : `${failed} of ${failed + count.healthy + count.pending} ${subjects} in stage ${marks.stage + 1} are unhealthy`;
+    if (verdict === "fail")
+      void records.noteCauses(this.#name, plan, withStuck(allFindings(records, this.#name, plan, marks), stuck));
     this.#act(verdict, plan, marks, participants, devices, reason).catch((error: unknown) => {
       if (error instanceof NodeError && (error.code === "LEFT" || error.code === "CLOSED")) return;
       const fields = { err: error, rollout: this.#name };
       this.#context.logger?.warn(fields, `roll-out of ${this.#name}: the next step could not be written: ${error}`);
     });
+  }
+
+  /** The pending members of the stage whose time limit has passed: they miss the plan, or wait for its file without a limit. */
+  #stuck(plan: Plan, { cutoff }: Marks, participants: readonly Participant[], now: number): ReadonlySet<string> {
+    const waiting = participants.filter(({ name, isReachable, report }) => {
+      const isPending =
+        targetOf(report) !== plan.version || (report.health === "applying" && report.version !== plan.version);
+      return isReachable && isPending && shareOf(plan.id, name) < cutoff;
+    });
+    this.#waiting = new Map(waiting.map(({ name }) => [name, this.#waiting.get(name) ?? now]));
+    const limitMs = applyTimeoutOf(plan) + STUCK_MS;
+    return new Set([...this.#waiting].flatMap(([name, since]) => (now - since > limitMs ? name : [])));
   }
 
   /** Number of reachable judges that write the next mark before this one. */
@@ -126,6 +154,13 @@ export class StageJudge {
     const cutoff = cutoffOver(positions, devices, share, plan.gate, marks.cutoff);
     return records.mark(this.#name, plan, `stage-${stage}`, cutoff);
   }
+}
+
+function withStuck({ count, first }: Findings, stuck: ReadonlySet<string>): Findings {
+  return {
+    count,
+    first: first.map((one) => (!one.isDevice && stuck.has(one.name) ? { ...one, state: "stuck" } : one)),
+  };
 }
 
 /** The devices of a stage that the gateways know. */

@@ -9,6 +9,7 @@ import { type Records, recordsOf } from "../rollout/records.ts";
 import type { RolloutOptions } from "../rollout/rollout-api.ts";
 import { Scheduler } from "../scheduler.ts";
 import type { StatePort, StoredShared } from "../state/state-port.ts";
+import { plainDevice } from "./fake-records.ts";
 import { FakeTime } from "./fake-time.ts";
 import { recordingLogger } from "./recording-logger.ts";
 
@@ -97,6 +98,7 @@ export class FakeFleet {
     const rollouts: DeviceRollouts = await DeviceRollouts.open(options, {
       periodMs: this.#periodMs,
       time: this.time,
+      ...plainDevice(this.time),
       logger: undefined,
       files: {
         load: async () => device.saved,

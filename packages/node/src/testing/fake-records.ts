@@ -1,6 +1,8 @@
 /** Members of a pool that share the records of roll-outs at once, in virtual time and without a network. */
 
 import type { Member } from "../api.ts";
+import { Guard } from "../rollout/guard.ts";
+import type { OperatorContext } from "../rollout/operator.ts";
 import { type Records, recordsOf } from "../rollout/records.ts";
 import type { StatePort, StoredShared } from "../state/state-port.ts";
 import { FakeTime } from "./fake-time.ts";
@@ -47,3 +49,17 @@ export class FakeRecords {
     return port as StatePort;
   }
 }
+
+/** An operator with a right clock and no key. */
+export const operatorOf = (records: Records): OperatorContext => ({
+  records,
+  logger: undefined,
+  checkClock: async () => {},
+  sign: async () => undefined,
+});
+
+/** The parts of a device's context for a device without operators that never sleeps. */
+export const plainDevice = (time: FakeTime) => ({
+  guard: new Guard({ operators: () => undefined, path: undefined, logger: undefined }),
+  awakeMs: () => time.now(),
+});

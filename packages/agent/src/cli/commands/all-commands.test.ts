@@ -95,7 +95,7 @@ query -end-early -scope=all -format=json uptime
 reachability
 reachability -verbose
 rollout start app 1.5
-rollout start -stages=5%,100% -healthy=95% -for=10m -at-least=3 -most=errors=0.5 -apply-timeout=1h app 1.5
+rollout start -stages=5%,100% -healthy=95% -for=10m -at-least=3 -most=errors=0.5 -apply-timeout=1h -require-files app 1.5
 rollout status
 rollout status app
 rollout status -format=json app
@@ -103,6 +103,9 @@ rollout pause app
 rollout resume app
 rollout stop app
 rollout back app
+rollout rollback app
+rollout wait other
+rollout key
 rtt n2
 rtt n2 n3
 state set -ttl=90s k text

@@ -13,6 +13,7 @@ import { Signals } from "./signals.ts";
 export async function run({ flags, io }: Call): Promise<number> {
   const options = deviceOptions(flags, io.env);
   const commands = rolloutCommands(flags);
+  const checkTimeoutMs = duration(flags, "rollout-check-timeout");
   const level = readFlag(flags, "logLevel") ?? "INFO";
   const format = readFlag(flags, "logFormat") ?? "text";
   const log = new AgentLog({ level, format, write: io.out, unread: io.outUnread });
@@ -30,15 +31,8 @@ export async function run({ flags, io }: Call): Promise<number> {
     let { name = "" } = options;
     const rollouts: Record<string, RolloutOptions> = {};
     for (const [rollout, command] of commands) {
-      const part = await commandOptions(() => name, rollout, command, stop.signal).catch((error: Error) => {
-        throw new Error(`-rollout ${rollout}: the command does not print the installed version: ${error.message}`);
-      });
-      const { version, isHealthy } = part;
-      rollouts[rollout] = {
-        version,
-        ...(isHealthy ? { isHealthy } : {}),
-        apply: (...given) => noted(installing, part.apply(...given)),
-      };
+      const { signal: _, ...part } = commandOptions(() => name, rollout, command, stop.signal, checkTimeoutMs);
+      rollouts[rollout] = { ...part, apply: (...given) => noted(installing, part.apply(...given)) };
     }
     const { createDevice } = await import("@hearsay/node");
     await using device = await createDevice({ ...options, rollouts, logger, signal: stop.signal });
@@ -97,6 +91,7 @@ function deviceOptions(flags: Flags, env: Readonly<Record<string, string | undef
   if (power !== undefined && power !== "mains" && power !== "battery")
     throw new UsageError(`-power must be mains or battery, not ${power}`);
   const publishers = flags.texts("publisher");
+  const rolloutOperators = flags.texts("rollout-operator");
   const periodMs = duration(flags, "period") ?? 600_000;
   const given = duration(flags, "awake") ?? 60_000;
   // A device that is awake for its whole period never sleeps, and -once would not end.
@@ -109,6 +104,7 @@ function deviceOptions(flags: Flags, env: Readonly<Record<string, string | undef
     ...(bind === undefined ? {} : { bind: /:\d+$/.test(bind) ? bind : `${bind}:0` }),
     ...(label === undefined ? {} : { label }),
     ...(power === undefined ? {} : { power }),
+    ...(rolloutOperators.length === 0 ? {} : { rolloutOperators }),
     awakeMs,
     periodMs,
   };

@@ -79,7 +79,7 @@ test("status of one and of all", async () => {
 started     2026-01-02 10:00:00
 state       running, stage 1 of 2 (2.5 %)
 gate        99 % healthy for 5m
-time limit  30m to apply the version
+time limit  30m to fetch and apply the version
 this stage  1 healthy, 1 unhealthy, 0 pending, 0 failed
 
 VERSION  MEMBERS  HEALTHY
@@ -145,7 +145,8 @@ d-7  no radio
 
 test("the output in docs/rollouts.md", async () => {
   const page = readFileSync(new URL("../../../../../docs/rollouts.md", import.meta.url), "utf8");
-  const [, start, shown] = /^\$ hearsay (rollout start .*)\n\$ hearsay rollout status app\n(.*?)^```/ms.exec(page)!;
+  const [, start, started, shown] =
+    /^\$ hearsay (rollout start .*?)\n(.*?)\$ hearsay rollout status app\n(.*?)^```/ms.exec(page)!;
   await stand.ok(...start!.split(" "));
   const [, name, version, { stages, forMs }] = stand.node.calls[0] as [string, string, string, RolloutStatus];
   const members = { healthy: 1, unhealthy: 0, pending: 1, failed: 0 };
@@ -154,8 +155,58 @@ test("the output in docs/rollouts.md", async () => {
     { version, members: 1, healthy: 1 },
   ];
   const time = new Date(2026, 11, 24, 10, 0, 0);
-  stand.node.rolloutStatus = { ...status, name, version, stages, forMs, members, versions, time, problems: [] };
+  const findings = { count: 1, first: [{ name: "web-7", state: "pending", text: "applying 1.5" }] } as const;
+  stand.node.rolloutStatus = {
+    ...status,
+    name,
+    version,
+    stages,
+    forMs,
+    members,
+    versions,
+    time,
+    problems: [],
+    findings,
+  };
+  expect(await stand.ok(...start!.split(" "))).toBe(started);
   expect(await stand.ok("rollout", "status", "app")).toBe(shown);
+});
+
+test("start prints its warnings, and key says if the key is not kept", async () => {
+  stand.node.rolloutStatus = { ...status, warnings: ["no file \u001b[2J"] };
+  expect(await stand.run(["rollout", "start", "-require-files", "app", "1.5"])).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/^Warning: no file \\.*\[2J\n$/),
+  });
+  expect(stand.node.calls[0]).toEqual(["rollouts.start", "app", "1.5", { requireFiles: true }]);
+  const key = { code: 0, out: `${"k".repeat(43)}\n`, err: expect.stringContaining("give it -files-dir") };
+  expect(await stand.run(["rollout", "key"])).toMatchObject(key);
+});
+
+test("a rollback shows what is left, and its causes", async () => {
+  const first = [{ name: "d-7", isDevice: true, state: "unhealthy", text: "1.5: no radio" }] as const;
+  const findings = { count: 0, first: [] };
+  stand.node.rolloutStatus = { ...status, phase: "back", findings, causes: { count: 21, first } };
+  const shown = await stand.ok("rollout", "status", "app");
+  expect(shown).toContain("rollback    2 still on 1.5\n");
+  expect(shown).toMatch(
+    /\nAT THE ROLLBACK {2}STATE {6}REASON\nd-7 \(device\) +unhealthy {2}1.5: no radio\nand 20 more\n$/,
+  );
+});
+
+test.each<[Partial<RolloutStatus>, number]>([
+  [{ phase: "complete" }, 0],
+  [{ phase: "back", returning: 0 }, 3],
+  [{ phase: "back", returning: 1, applyTimeoutMs: 1 }, 3],
+  [{ phase: "stopped" }, 4],
+  [{ version: "1.6" }, 4],
+])("wait ends after the change %j with the exit code %i", async (change, code) => {
+  const steps = [status, { ...status, ...change }];
+  stand.node.rollouts.status = async () => (steps.length > 1 ? steps.shift() : steps[0]);
+  expect(await stand.run(["rollout", "wait", "app"])).toMatchObject({
+    code,
+    out: expect.stringMatching(/^\d\d:\d\d:\d\d {2}running, stage 1 of 2 \(2.5 %\); 2 of 80 have 1.5; 1 unhealthy\n/),
+  });
 });
 
 test.each([

@@ -1,12 +1,17 @@
-/** `hearsay rollout start`, `status`, `pause`, `resume`, `stop` and `back`. */
-import type { RolloutDevices, RolloutStartOptions, RolloutStatus } from "@hearsay/node";
+/** `hearsay rollout start`, `status`, `wait`, `pause`, `resume`, `stop`, `back` and `key`. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { RolloutDevices, RolloutFindings, RolloutStartOptions, RolloutStatus } from "@hearsay/node";
 import { formatDuration, parseDuration } from "../../agent/duration.ts";
 import type { RpcClient } from "../../rpc/client.ts";
 import type { RolloutChange } from "../../rpc/rollout-commands.ts";
 import { withHearsayAgent } from "../hearsay-agent.ts";
-import { json, parseFormat, table } from "../output.ts";
+import { json, parseFormat, printable, table } from "../output.ts";
 import { type Call, CommandError, UsageError } from "../spec.ts";
 import { clockText, dateText } from "../time-text.ts";
+
+/** Time between two looks of `wait`: ms. */
+const LOOK_MS = 1000;
+const EXIT_CODES = { complete: 0, back: 3, stopped: 4 } as const;
 
 const ask = <T>(call: Call, failing: string, use: (client: RpcClient) => Promise<T>): Promise<T> =>
   withHearsayAgent(call, failing, "has no roll-outs", use);
@@ -14,12 +19,63 @@ const ask = <T>(call: Call, failing: string, use: (client: RpcClient) => Promise
 export async function start(call: Call): Promise<number> {
   const [name, version] = call.args as [string, string];
   const options = startOptions(call);
-  await ask(call, "Error starting the roll-out", (client) => client.rollouts.start(name, version, options));
+  const started = await ask(call, "Error starting the roll-out", async ({ rollouts }) => {
+    await rollouts.start(name, version, options);
+    return rollouts.status(name);
+  });
+  if (started?.version !== version) throw new CommandError(`Another roll-out of ${name} has replaced this one`);
+  const { from = "none: no member or device has another version that is known to work", stages } = started;
+  const facts = [
+    ["started", `${name} ${version}`],
+    ["old version", from],
+    ["stages", stages.map(shareText).join(", ")],
+  ];
+  call.io.out(table([...facts, ...termsOf(started)]));
+  for (const warning of started.warnings ?? []) call.io.err(`Warning: ${printable(warning)}\n`);
+  return 0;
+}
+
+export function wait(call: Call): Promise<number> {
+  const name = call.args[0]!;
+  return ask(call, "Error following the roll-out", async ({ rollouts }) => {
+    const first = await rollouts.status(name);
+    if (!first) throw new CommandError(`There is no roll-out of ${name}`);
+    let [line, backAt] = ["", Number.POSITIVE_INFINITY];
+    for (let now: RolloutStatus | undefined = first; ; now = await rollouts.status(name)) {
+      if (now?.version !== first.version || now.from !== first.from) {
+        call.io.err(`Another roll-out of ${name} has replaced this one\n`);
+        return EXIT_CODES.stopped;
+      }
+      const { phase, applyTimeoutMs = 0 } = now;
+      const next = progressText(now);
+      if (next !== line) call.io.out(`${clockText(new Date()).slice(0, 8)}  ${printable(next)}\n`);
+      line = next;
+      if (phase === "back") backAt = Math.min(backAt, performance.now());
+      const isReturning = phase === "back" && (now.returning ?? 0) > 0;
+      const isLate = performance.now() - backAt > 2 * applyTimeoutMs;
+      if (phase !== "running" && phase !== "paused" && (!isReturning || isLate)) {
+        call.io.out(`\n${text(now)}`);
+        return EXIT_CODES[phase];
+      }
+      await sleep(LOOK_MS);
+    }
+  });
+}
+
+export async function key(call: Call): Promise<number> {
+  const { publicKey, isKept } = await withHearsayAgent(call, "Error reading the key", "signs no roll-outs", (client) =>
+    client.rollouts.key(),
+  );
+  call.io.out(`${publicKey}\n`);
+  if (!isKept)
+    call.io.err(
+      "Warning: the agent gets another key at its next start; give it -files-dir, or -identity-file if it signs claims\n",
+    );
   return 0;
 }
 
 export async function change(call: Call): Promise<number> {
-  const verb = call.command.name.split(" ")[1] as RolloutChange;
+  const verb = call.command.name.split(" ")[1]!.replace("rollback", "back") as RolloutChange;
   await ask(call, "Error", (client) => client.rollouts.change(call.args[0]!, verb));
   return 0;
 }
@@ -55,6 +111,7 @@ function startOptions({ flags }: Call): RolloutStartOptions {
     ...(atLeast === undefined ? {} : { atLeast: Number(atLeast) }),
     ...(most === undefined ? {} : { aggregate: readLimit(most) }),
     ...(applyTimeoutMs === undefined ? {} : { applyTimeoutMs }),
+    ...(flags.on("require-files") ? { requireFiles: true } : {}),
   };
 }
 
@@ -107,29 +164,71 @@ const versionTable = (versions: RolloutDevices["versions"]): string =>
 
 const summary = (status: RolloutStatus): string[] => [status.name, status.version, phaseText(status)];
 
+function termsOf(status: RolloutStatus): string[][] {
+  const { applyTimeoutMs, requireFiles } = status;
+  return [
+    ["gate", gateText(status)],
+    ...(applyTimeoutMs === undefined
+      ? []
+      : [["time limit", `${formatDuration(applyTimeoutMs)} to fetch and apply the version`]]),
+    ...(requireFiles ? [["files", "required"]] : []),
+  ];
+}
+
+/** Number of members and devices that have the version of the roll-out. */
+function havingVersion({ version, versions, devices }: RolloutStatus): number {
+  const isNew = (one: { version: string }) => one.version === version;
+  return (versions.find(isNew)?.members ?? 0) + (devices?.versions.find(isNew)?.devices ?? 0);
+}
+
+/** `running, stage 2 of 3 (10 %); 4 of 40 have 1.5; 1 unhealthy` */
+function progressText(status: RolloutStatus): string {
+  const { version, versions, members, devices } = status;
+  const counts = [...versions.map((one) => one.members), ...(devices?.versions ?? []).map((one) => one.devices)];
+  const parts = [
+    phaseText(status),
+    `${havingVersion(status)} of ${counts.reduce((sum, one) => sum + one, 0)} have ${version}`,
+  ];
+  for (const state of ["unhealthy", "failed"] as const) {
+    const count = members[state] + (devices?.[state] ?? 0);
+    if (count > 0) parts.push(`${count} ${state}`);
+  }
+  return parts.join("; ");
+}
+
+function findingsTable(title: string, { count, first }: RolloutFindings): string {
+  const rows = first.map(({ name, isDevice, state, text }) => [isDevice ? `${name} (device)` : name, state, text]);
+  return `${table([[title, "STATE", "REASON"], ...rows])}${count > first.length ? `and ${count - first.length} more\n` : ""}`;
+}
+
 function text(status: RolloutStatus): string {
-  const { name, version, from, time, members, versions, problems, applyTimeoutMs, devices } = status;
+  const { name, version, from, time, members, versions, problems, findings, causes, warnings = [], devices } = status;
   // Devices alone take the place of the members.
   const isForDevices = devices !== undefined && versions.length === 0;
   const facts = [
     ["roll-out", `${name} ${version}${from === undefined || from === version ? "" : `, before ${from}`}`],
     ["started", `${dateText(time)} ${clockText(time).slice(0, 8)}`],
     ["state", phaseText(status)],
-    ["gate", gateText(status)],
-    ...(applyTimeoutMs === undefined ? [] : [["time limit", `${formatDuration(applyTimeoutMs)} to apply the version`]]),
-    ["this stage", stageText(isForDevices ? devices : members)],
+    ...termsOf(status),
   ];
-  if (devices && !isForDevices) facts.push(["devices", stageText(devices)]);
+  // After a rollback, the members of the stage are not meant to have the version.
+  if (status.phase === "back") facts.push(["rollback", `${havingVersion(status)} still on ${version}`]);
+  else facts.push(["this stage", stageText(isForDevices ? devices : members)]);
+  if (devices && !isForDevices && status.phase !== "back") facts.push(["devices", stageText(devices)]);
+  facts.push(...warnings.map((warning) => ["warning", warning]));
   if (status.phase === "running" && devices?.isLearning)
     facts.push(["waiting", "until all devices have reported to their gateways, which have changed"]);
   const parts = [table(facts)];
   const counts = versions.map((one) => [one.version, String(one.members), String(one.healthy)]);
   if (!isForDevices) parts.push(table([["VERSION", "MEMBERS", "HEALTHY"], ...counts]));
   if (devices) parts.push(versionTable(devices.versions));
+  if (findings?.count) parts.push(findingsTable("NOW", findings));
+  if (causes?.count) parts.push(findingsTable(status.phase === "back" ? "AT THE ROLLBACK" : "AT THE STOP", causes));
+  // Agents of earlier versions have no findings.
   const all = [
     ...problems.map(({ member, problem }) => [member, problem]),
     ...(devices?.problems ?? []).map(({ device, problem }) => [device, problem]),
   ];
-  if (all.length > 0) parts.push(table(all));
+  if (!findings && all.length > 0) parts.push(table(all));
   return parts.join("\n");
 }

@@ -48,6 +48,17 @@ exit code is then 1 if no gateway has answered.`,
         repeatable: true,
         help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/rollouts.md. May be repeated.",
       },
+      {
+        name: "rollout-operator",
+        value: "KEY",
+        repeatable: true,
+        help: "Obey only roll-outs that this public key has signed, see rollout key. May be repeated. Default: those of any member.",
+      },
+      {
+        name: "rollout-check-timeout",
+        value: "DURATION",
+        help: "Time limit for the commands of -rollout when they check a version or print it. Default 1m.",
+      },
       { name: "once", help: "End after one wake-up. -period then says how often the command runs. Needs -folder." },
       {
         name: "publisher",

@@ -53,11 +53,27 @@ too many are unhealthy, all members go back to the version that they had. Member
         {
           name: "apply-timeout",
           value: "DURATION",
-          help: "How long a member may apply the version. Its command is then ended, and it counts as unhealthy. Default 30m.",
+          help: "How long a member may fetch and apply the version. Its command is then ended, and it counts as unhealthy. Default 30m.",
+        },
+        {
+          name: "require-files",
+          help: "Refuse to start unless the new version and the versions of a rollback are published files. No member then applies a version without its file.",
         },
         ...RPC_FLAGS,
       ],
       load: async () => ({ run: (await load()).start }),
+    },
+    {
+      name: "rollout wait",
+      args: "NAME",
+      minArgs: 1,
+      maxArgs: 1,
+      summary: "Follows a roll-out to its end",
+      about: `Prints a line for each step of a roll-out, and its status at the end. After a rollback it also waits for the
+members, at most for twice the time limit of the roll-out. The exit code is 0 if the roll-out is complete, 3
+if it was rolled back, and 4 if it was stopped or replaced by another one.`,
+      flags: RPC_FLAGS,
+      load: async () => ({ run: (await load()).wait }),
     },
     {
       name: "rollout status",
@@ -82,6 +98,21 @@ all roll-outs, a line each. The exit code is 1 if NAME has no roll-out.`,
       "Takes a roll-out back",
       "Ends a roll-out for good. All members go back to the version that they had before it.",
     ),
+    change(
+      "rollback",
+      "The same as back",
+      "Ends a roll-out for good. All members go back to the version that they had before it.",
+    ),
+    {
+      name: "rollout key",
+      minArgs: 0,
+      maxArgs: 0,
+      summary: "Prints the key with which the agent signs",
+      about: `Prints the public key with which the agent signs roll-outs and files: for -rollout-operator, -publisher and
+files_publishers. The key outlasts a restart if the agent has -files-dir, or -identity-file with signed claims.`,
+      flags: RPC_FLAGS,
+      load: async () => ({ run: (await load()).key }),
+    },
   ],
   {
     summary: "Rolls out versions in stages",

@@ -886,8 +886,38 @@ export interface Routes {
           readonly name: string;
           readonly most: number;
         };
-        /** How long a member may apply the version. */
+        /** How long a member may fetch and apply the version. */
         readonly applyTimeoutMs?: number;
+        /** The new version and the versions of a rollback must be published files. */
+        readonly requireFiles?: boolean;
+        /** Members and devices that need attention now. */
+        readonly findings?: {
+          /** Number of all of them. */
+          readonly count: number;
+          /** At most 20, the most serious first. */
+          readonly first: readonly {
+            readonly name: string;
+            readonly state: "unhealthy" | "stuck" | "failed" | "pending" | "warning";
+            readonly text: string;
+            readonly isDevice?: boolean;
+          }[];
+        };
+        /** Unhealthy, stuck and failed members and devices at the moment of the stop or rollback. */
+        readonly causes?: {
+          /** Number of all of them. */
+          readonly count: number;
+          /** At most 20, the most serious first. */
+          readonly first: readonly {
+            readonly name: string;
+            readonly state: "unhealthy" | "stuck" | "failed" | "pending" | "warning";
+            readonly text: string;
+            readonly isDevice?: boolean;
+          }[];
+        };
+        /** After a rollback: reachable members and devices that are still on their way back. */
+        readonly returning?: number;
+        /** Why the roll-out or its rollback may not work as planned. */
+        readonly warnings?: readonly string[];
         /** Members of the present stage. */
         readonly members: {
           readonly healthy: number;
@@ -958,8 +988,38 @@ export interface Routes {
         readonly name: string;
         readonly most: number;
       };
-      /** How long a member may apply the version. */
+      /** How long a member may fetch and apply the version. */
       readonly applyTimeoutMs?: number;
+      /** The new version and the versions of a rollback must be published files. */
+      readonly requireFiles?: boolean;
+      /** Members and devices that need attention now. */
+      readonly findings?: {
+        /** Number of all of them. */
+        readonly count: number;
+        /** At most 20, the most serious first. */
+        readonly first: readonly {
+          readonly name: string;
+          readonly state: "unhealthy" | "stuck" | "failed" | "pending" | "warning";
+          readonly text: string;
+          readonly isDevice?: boolean;
+        }[];
+      };
+      /** Unhealthy, stuck and failed members and devices at the moment of the stop or rollback. */
+      readonly causes?: {
+        /** Number of all of them. */
+        readonly count: number;
+        /** At most 20, the most serious first. */
+        readonly first: readonly {
+          readonly name: string;
+          readonly state: "unhealthy" | "stuck" | "failed" | "pending" | "warning";
+          readonly text: string;
+          readonly isDevice?: boolean;
+        }[];
+      };
+      /** After a rollback: reachable members and devices that are still on their way back. */
+      readonly returning?: number;
+      /** Why the roll-out or its rollback may not work as planned. */
+      readonly warnings?: readonly string[];
       /** Members of the present stage. */
       readonly members: {
         readonly healthy: number;
@@ -1018,8 +1078,10 @@ export interface Routes {
         readonly name: string;
         readonly most: number;
       };
-      /** How long a member may apply the version, before it counts as unhealthy and its command is ended. */
+      /** How long a member may fetch and apply the version, before it counts as unhealthy and its command is ended. */
       readonly applyTimeoutMs?: number;
+      /** The new version and the versions of a rollback must be published files. */
+      readonly requireFiles?: boolean;
     };
   };
   /** Pauses, resumes, stops or takes back a roll-out. */

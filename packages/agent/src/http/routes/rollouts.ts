@@ -10,6 +10,31 @@ const limitSchema = described(
   v.object({ name: v.string(), most: v.number() }),
 );
 
+const findingsSchema = (description: string) =>
+  v.optional(
+    described(
+      description,
+      v.object({
+        count: integer("Number of all of them."),
+        first: described(
+          "At most 20, the most serious first.",
+          v.array(
+            v.object({
+              name: v.string(),
+              state: v.picklist(["unhealthy", "stuck", "failed", "pending", "warning"]),
+              text: v.string(),
+              isDevice: v.optional(v.boolean()),
+            }),
+          ),
+        ),
+      }),
+    ),
+  );
+
+const requireFilesSchema = v.optional(
+  described("The new version and the versions of a rollback must be published files.", v.boolean()),
+);
+
 const rolloutSchema = v.object({
   name: v.string(),
   version: v.string(),
@@ -26,7 +51,12 @@ const rolloutSchema = v.object({
   forMs: integer("How long they must be healthy."),
   atLeast: integer("Fewest members of a stage."),
   aggregate: v.optional(limitSchema),
-  applyTimeoutMs: v.optional(integer("How long a member may apply the version.")),
+  applyTimeoutMs: v.optional(integer("How long a member may fetch and apply the version.")),
+  requireFiles: requireFilesSchema,
+  findings: findingsSchema("Members and devices that need attention now."),
+  causes: findingsSchema("Unhealthy, stuck and failed members and devices at the moment of the stop or rollback."),
+  returning: v.optional(integer("After a rollback: reachable members and devices that are still on their way back.")),
+  warnings: v.optional(described("Why the roll-out or its rollback may not work as planned.", v.array(v.string()))),
   members: described(
     "Members of the present stage.",
     v.object({ healthy: whole, unhealthy: whole, pending: whole, failed: whole }),
@@ -58,11 +88,19 @@ function rolloutJson({
   versions,
   problems,
   devices,
+  findings,
+  causes,
+  warnings,
   ...status
 }: RolloutStatus): v.InferInput<typeof rolloutSchema> {
   const lists = { stages: [...stages], versions: [...versions], problems: [...problems] };
   const counted = devices && { ...devices, versions: [...devices.versions], problems: [...devices.problems] };
-  return { ...status, ...lists, time: time.toISOString(), ...(counted ? { devices: counted } : {}) };
+  const notes = {
+    ...(findings && { findings: { ...findings, first: [...findings.first] } }),
+    ...(causes && { causes: { ...causes, first: [...causes.first] } }),
+    ...(warnings && { warnings: [...warnings] }),
+  };
+  return { ...status, ...lists, ...notes, time: time.toISOString(), ...(counted ? { devices: counted } : {}) };
 }
 
 export const ROLLOUT_ROUTES: readonly Route[] = [
@@ -99,8 +137,11 @@ export const ROLLOUT_ROUTES: readonly Route[] = [
       atLeast: v.optional(integer("Fewest members of a stage.")),
       aggregate: v.optional(limitSchema),
       applyTimeoutMs: v.optional(
-        integer("How long a member may apply the version, before it counts as unhealthy and its command is ended."),
+        integer(
+          "How long a member may fetch and apply the version, before it counts as unhealthy and its command is ended.",
+        ),
       ),
+      requireFiles: requireFilesSchema,
     }),
     async run({ host: { node }, params: { name = "" }, body: { version, ...options }, signal }) {
       const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));

@@ -5,6 +5,7 @@
 import { type DeviceState, decodeDeviceReport, encodeDeviceOrder } from "@hearsay/content";
 import { expect, test } from "vitest";
 import { turns } from "../../testing/fake-machine.ts";
+import { plainDevice } from "../../testing/fake-records.ts";
 import { FakeTime } from "../../testing/fake-time.ts";
 import { DeviceRollouts } from "./device-rollouts.ts";
 
@@ -51,6 +52,7 @@ class Story {
     this.#device = await DeviceRollouts.open({ app: part } as never, {
       periodMs: 60_000,
       time: this.#time,
+      ...plainDevice(this.#time),
       logger: { trace() {}, debug() {}, info: log("info"), warn: log("warn"), error: log("error") },
       files: {
         load: async () => this.#saved,

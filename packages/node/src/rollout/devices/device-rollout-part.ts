@@ -9,23 +9,33 @@ import {
   afterCheck,
   afterFailure,
   afterInstalling,
+  afterReading,
   afterWakeUp,
   type DeviceOrder,
   type DeviceState,
   decodeDeviceOrder,
   encodeDeviceReport,
+  hasFailed,
+  isDeviceVersion,
+  provenOrder,
+  type Report,
   restoredState,
+  versionProblem,
   versionToInstall,
   whileInstalling,
+  withoutTarget,
 } from "@hearsay/content";
 import type { Logger } from "../../api.ts";
 import type { OrdersContext } from "../../devices/duties.ts";
+import { pause } from "../../pause.ts";
 import type { TimeSource } from "../../scheduler.ts";
+import type { Guard } from "../guard.ts";
+import { LimitError, missingFile, otherVersion, Program, requireHarmless, textOf, timeLeft } from "../program.ts";
 import type { RolloutOptions } from "../rollout-api.ts";
 import type { StateFiles } from "./state-files.ts";
 
-/** Longest time of a check: ms. */
-const CHECK_LIMIT_MS = 10_000;
+/** Shortest time between two looks at the time limit of a fetch, which stands still while the device sleeps: ms. */
+const LIMIT_LOOK_MS = 1000;
 /** Checks until a version counts as unhealthy: after its installation, which may start a program, and later. */
 const FIRST_CHECKS = 10;
 const LATER_CHECKS = 3;
@@ -39,6 +49,9 @@ export interface DevicePartContext {
   readonly time: TimeSource;
   readonly logger: Logger | undefined;
   readonly files: StateFiles;
+  readonly guard: Guard;
+  /** The time that the device has been awake since its start: ms. */
+  readonly awakeMs: () => number;
   /** Fetches the file of a version, if need be over several wake-ups. Resolves to its path. */
   readonly fetch: (name: string, version: string, signal: AbortSignal) => Promise<string>;
 }
@@ -56,7 +69,12 @@ export class DeviceRolloutPart {
   readonly #name: string;
   readonly #options: PartOptions;
   readonly #context: DevicePartContext;
+  readonly #program: Program;
   #state: DeviceState;
+  /** Sent in place of the report while the gateway orders a version that no operator has signed. */
+  #refusal: Report | undefined;
+  /** Fires when the device is closed. */
+  #closed = new AbortController().signal;
   #saved = "";
   /** An order that is being carried out. It may take several wake-ups. */
   #work: Work | undefined;
@@ -64,23 +82,38 @@ export class DeviceRolloutPart {
   #isChanging = false;
   /** `apply` has exceeded its time limit, and has not ended yet. */
   #isLate = false;
-  #isClosed = false;
   /** Timer of the time limit of `apply`. */
   #limit: unknown;
   #exchange: OrdersContext["exchange"] = async () => undefined;
 
+  /** Rejects if the installed version cannot be read. */
+  static async open(name: string, options: PartOptions, context: DevicePartContext): Promise<DeviceRolloutPart> {
+    const program = new Program(options, context.time, isDeviceVersion);
+    const version = await program.firstVersion(name);
+    return new DeviceRolloutPart(name, options, context, program, version, await context.files.load(name));
+  }
+
   /** @param saved the state of the last run */
-  constructor(name: string, options: PartOptions, context: DevicePartContext, saved: DeviceState | undefined) {
+  private constructor(
+    name: string,
+    options: PartOptions,
+    context: DevicePartContext,
+    program: Program,
+    version: string,
+    saved: DeviceState | undefined,
+  ) {
+    this.#program = program;
     this.#name = name;
     this.#options = options;
     this.#context = context;
-    this.#state = restoredState(options.version, saved);
+    this.#state = restoredState(version, saved);
     // Flash memory wears out.
     if (saved) this.#saved = JSON.stringify(saved);
   }
 
-  encode(): Uint8Array {
-    return encodeDeviceReport({ name: this.#name, periodMs: this.#context.periodMs, report: this.#state.report });
+  encode(report = this.#refusal ?? this.#state.report): Uint8Array {
+    const { periodMs, guard } = this.#context;
+    return encodeDeviceReport({ name: this.#name, periodMs, report, wantsProof: guard.operators !== undefined });
   }
 
   /** See `DeviceRollouts.needs`. */
@@ -91,8 +124,10 @@ export class DeviceRolloutPart {
 
   /** Carries out the orders of this wake-up. Resolves when there is nothing more to do. */
   async follow(bytes: Uint8Array, { exchange, signal }: OrdersContext): Promise<void> {
-    const order = decodeDeviceOrder(bytes);
-    if (!order || signal.aborted) return;
+    const told = this.encode();
+    const order = signal.aborted ? undefined : this.#read(bytes);
+    if (!order) return;
+    this.#closed = signal;
     this.#exchange = exchange;
     this.#state = afterWakeUp(this.#state);
     // Orders of several wake-ups may wait here. The next one begins when no other has begun meanwhile.
@@ -106,13 +141,12 @@ export class DeviceRolloutPart {
     if (signal.aborted) return;
     const abort = new AbortController();
     const end = () => {
-      this.#isClosed = true;
       abort.abort();
       // The program may not react to the abort.
       this.#clearLimit();
     };
     signal.addEventListener("abort", end, { once: true });
-    const done = this.#carryOut(order, abort).finally(() => this.#save());
+    const done = this.#carryOut(order, told, abort).finally(() => this.#save());
     const work = { version: order.version, abort, done };
     this.#work = work;
     await work.done.finally(() => {
@@ -121,49 +155,105 @@ export class DeviceRolloutPart {
     });
   }
 
-  async #carryOut(first: DeviceOrder, abort: AbortController): Promise<void> {
+  /** The order as far as this device obeys it: without its version if no operator has signed that. Undefined: it is malformed. */
+  #read(bytes: Uint8Array): DeviceOrder | undefined {
+    const { guard, logger } = this.#context;
+    const order = decodeDeviceOrder(bytes);
+    if (!order || guard.operators === undefined) return order;
+    const { report } = this.#state;
+    const signed = guard.obey(this.#name, order.proof ?? undefined);
+    const { version, ...rest } = order;
+    const proven = version === undefined ? order : signed && provenOrder(order, signed, report);
+    const last = this.#refusal;
+    this.#refusal = undefined;
+    if (proven || version === undefined || version === report.version) return proven ?? rest;
+    const problem =
+      order.proof === undefined
+        ? "refused: the gateway runs an earlier version of Hearsay, which passes on no signatures; upgrade the gateways"
+        : "refused: none of the device's operators has signed the order";
+    if (last?.target !== version)
+      logger?.warn({ rollout: this.#name, version }, `roll-out of ${this.#name}: ${version} is ${problem}`);
+    const own = report.version;
+    this.#refusal = { version: own, target: version, health: "unhealthy", problem, rollout: order.id, before: own };
+    return rest;
+  }
+
+  /** @param reported the report that the gateway has */
+  async #carryOut(first: DeviceOrder, reported: Uint8Array, abort: AbortController): Promise<void> {
     let order: DeviceOrder | undefined = first;
+    let told = reported;
     for (let step = 0; order && step < MOST_STEPS && !abort.signal.aborted; step++) {
-      const version = versionToInstall(this.#state, order);
+      const known = this.#state.report.version;
+      const isRead = step > 0 || (await this.#readVersion(order));
+      // After a change of the version, the order is outdated.
+      const version = isRead && known === this.#state.report.version ? versionToInstall(this.#state, order) : undefined;
       if (version !== undefined) {
         if (!(await this.#install(version, order, abort))) return;
         await this.#check(FIRST_CHECKS);
-      } else if ((order.isRunning && order.version !== undefined) || this.#state.report.health !== "healthy") {
-        const before = this.encode();
-        await this.#check(LATER_CHECKS);
-        if (Buffer.compare(before, this.encode()) === 0) return;
-      } else return;
+      } else {
+        // No roll-out asks for the version that has failed, so the checks of the installed one count again.
+        const isOver = order.id !== "" && (!order.isRunning || order.id !== this.#state.report.rollout);
+        if (order.version === undefined && isOver && hasFailed(this.#state) && this.#program.hasCheck)
+          this.#state = withoutTarget(this.#state);
+        if (isRead && step === 0) await this.#check(LATER_CHECKS);
+        if (Buffer.compare(told, this.encode()) === 0) return;
+      }
       await this.#save();
-      order = await this.#ask(this.#state);
+      told = this.encode();
+      order = await this.#ask(told);
     }
   }
 
-  async #ask({ report }: DeviceState): Promise<DeviceOrder | undefined> {
-    const { periodMs } = this.#context;
-    const answer = await this.#exchange(encodeDeviceReport({ name: this.#name, periodMs, report }));
-    return answer && decodeDeviceOrder(answer);
+  async #ask(report: Uint8Array): Promise<DeviceOrder | undefined> {
+    const answer = await this.#exchange(report);
+    return answer && this.#read(answer);
   }
 
-  /** Returns whether the program was asked to change. */
+  /** Returns whether the program has named its version. */
+  async #readVersion(order: DeviceOrder): Promise<boolean> {
+    try {
+      const version = await this.#program.version(this.#state.report.version, this.#closed);
+      this.#state = afterReading(this.#state, version, order.isNew ? order.version : undefined);
+      return true;
+    } catch (error) {
+      if (!this.#closed.aborted && !hasFailed(this.#state)) this.#state = afterCheck(this.#state, textOf(error));
+      return false;
+    }
+  }
+
+  /** Returns whether the state has changed, so that the gateway has to learn of it. */
   async #install(version: string, order: DeviceOrder, abort: AbortController): Promise<boolean> {
     const { signal } = abort;
-    const { logger, fetch, time } = this.#context;
+    const { logger, guard } = this.#context;
     const before = this.#state.report.version;
-    const next = whileInstalling(this.#state, version, order);
+    const { isTorn } = this.#state;
+    let next = whileInstalling(this.#state, version, order);
+    // The installation that has failed never reached `apply`.
+    if (version === before && !isTorn) {
+      this.#state = afterInstalling(next);
+      return true;
+    }
     const fields = { rollout: this.#name, version, before };
+    let { timeoutMs } = order;
     let file: string | undefined;
     try {
+      requireHarmless(version);
       if (order.isFile) {
         logger?.info(fields, `roll-out of ${this.#name}: fetching ${version}`);
-        file = await fetch(this.#name, version, signal);
+        file = await this.#fetch(version, timeoutMs, signal);
+        timeoutMs = timeLeft(timeoutMs, this.#state.fetching?.ms ?? 0);
       }
     } catch (error) {
       if (signal.aborted) return false;
-      this.#state = next;
-      this.#fail(version, error);
-      return true;
+      if (order.isNew || order.requiresFile || versionProblem(version)) {
+        this.#state = next;
+        this.#fail(version, error, isTorn);
+        return true;
+      }
+      logger?.warn(fields, `roll-out of ${this.#name}: applying ${version} without its file: ${textOf(error)}`);
+      next = { ...next, report: { ...next.report, lacksFile: true } };
     }
-    const answer = await this.#ask(next);
+    const answer = await this.#ask(this.encode(next.report));
     if (answer?.version !== version || signal.aborted) {
       const reason = answer ? "it is no longer wanted" : "no gateway answers; trying again at the next wake-up";
       logger?.info(fields, `roll-out of ${this.#name}: ${version} is not applied: ${reason}`);
@@ -174,28 +264,62 @@ export class DeviceRolloutPart {
     this.#state = next;
     this.#isChanging = true;
     // The version may restart the device.
-    await this.#save();
-    if (this.#isClosed) {
-      this.#state = earlier;
-      this.#isChanging = false;
-      return false;
+    await Promise.all([this.#save(), guard.saved()]);
+    if (this.#closed.aborted) this.#state = earlier;
+    else await this.#apply(version, { before, signal, timeoutMs, ...(file === undefined ? {} : { file }) }, abort);
+    this.#isChanging = false;
+    return this.#state !== earlier;
+  }
+
+  /** Fetches a file within a limit of time awake. The state has the time spent, because the process may end at each sleep. */
+  async #fetch(version: string, limitMs: number, signal: AbortSignal): Promise<string> {
+    const { awakeMs, fetch, time } = this.#context;
+    const { fetching } = this.#state;
+    const startMs = awakeMs() - (fetching?.version === version ? fetching.ms : 0);
+    const end = new AbortController();
+    const stop = () => end.abort();
+    signal.addEventListener("abort", stop, { once: true });
+    const watch = async () => {
+      do await pause(time, Math.max(Math.ceil(limitMs - (awakeMs() - startMs)), LIMIT_LOOK_MS), end.signal);
+      while (!end.signal.aborted && awakeMs() - startMs < limitMs);
+      throw new Error(`${missingFile(limitMs)} awake`);
+    };
+    try {
+      signal.throwIfAborted();
+      return await Promise.race([fetch(this.#name, version, end.signal), watch()]);
+    } finally {
+      stop();
+      signal.removeEventListener("abort", stop);
+      this.#state = { ...this.#state, fetching: { version, ms: Math.round(awakeMs() - startMs) } };
     }
-    const { timeoutMs } = order;
-    this.#limit = time.setTimer(() => {
+  }
+
+  async #apply(version: string, terms: Parameters<PartOptions["apply"]>[1], abort: AbortController): Promise<void> {
+    const { before, timeoutMs } = terms;
+    this.#limit = this.#context.time.setTimer(() => {
       this.#isLate = true;
-      this.#fail(version, `it has not ended after ${timeoutMs / 1000} s`);
+      this.#fail(version, `it has not ended after ${timeoutMs / 1000} s`, true);
       abort.abort();
     }, timeoutMs);
+    let failure: { readonly error: unknown; readonly isTorn: boolean } | undefined;
     try {
-      await this.#options.apply(version, { before, signal, timeoutMs, ...(file === undefined ? {} : { file }) });
-      this.#state = afterInstalling(this.#state);
+      await this.#options.apply(version, terms);
     } catch (error) {
-      if (!this.#isLate) this.#fail(version, error);
+      failure = { error, isTorn: true };
     }
     this.#clearLimit();
-    this.#isChanging = false;
+    // The command may go on without this process, or may have restarted the device. The next start reads the version.
+    if (failure && this.#closed.aborted) return;
+    const found = await this.#program.version(failure ? before : version, this.#closed).catch((error: unknown) => {
+      if (!this.#closed.aborted) failure ??= { error, isTorn: false };
+      return before;
+    });
+    if (!failure && found === version) this.#state = afterInstalling(this.#state);
+    else if (!this.#closed.aborted) {
+      this.#state = { ...this.#state, report: { ...this.#state.report, version: found } };
+      if (!this.#isLate) this.#fail(version, failure?.error ?? otherVersion(found), failure?.isTorn);
+    }
     this.#isLate = false;
-    return true;
   }
 
   #clearLimit(): void {
@@ -203,45 +327,35 @@ export class DeviceRolloutPart {
     this.#limit = undefined;
   }
 
-  #fail(version: string, error: unknown): void {
+  #fail(version: string, error: unknown, isTorn = false): void {
     const problem = textOf(error);
-    this.#state = afterFailure(this.#state, problem);
+    this.#state = afterFailure(this.#state, problem, isTorn);
     const fields = { err: error, rollout: this.#name, version };
     this.#context.logger?.warn(fields, `roll-out of ${this.#name}: applying ${version} has failed: ${problem}`);
   }
 
   /** Asks the program for its health, several times if need be. After a failed `apply` the reason for `unhealthy` is known. */
   async #check(times: number): Promise<void> {
-    const { isHealthy } = this.#options;
-    const { version, target = version } = this.#state.report;
-    if (target !== version) return;
+    const { version } = this.#state.report;
+    if (hasFailed(this.#state)) return;
     let problem: string | undefined;
-    for (let left = times; isHealthy && left > 0; left--) {
-      const ask = async () => ((await isHealthy.call(this.#options)) ? undefined : "isHealthy returned false");
-      problem = await this.#limited(ask, CHECK_LIMIT_MS, "isHealthy").catch(textOf);
-      if (problem === undefined) break;
-      if (left > 1) await this.#pause(CHECK_PAUSE_MS);
-      if (this.#isClosed) return;
+    for (let left = times; left > 0; left--) {
+      try {
+        await this.#program.check(this.#closed);
+        problem = undefined;
+        break;
+      } catch (error) {
+        problem = textOf(error);
+        if (error instanceof LimitError) break;
+      }
+      if (left > 1) await pause(this.#context.time, CHECK_PAUSE_MS, this.#closed);
+      if (this.#closed.aborted) return;
     }
     const { health } = this.#state.report;
     this.#state = afterCheck(this.#state, problem);
     if (health === this.#state.report.health) return;
     const text = `roll-out of ${this.#name}: ${version} is ${problem === undefined ? "healthy" : `unhealthy: ${problem}`}`;
     this.#context.logger?.[problem === undefined ? "info" : "warn"]({ rollout: this.#name, version }, text);
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#context.time.setTimer(resolve, ms));
-  }
-
-  /** Rejects when the program does not answer in time. */
-  async #limited<T>(call: () => Promise<T>, ms: number, name: string): Promise<T> {
-    const { time } = this.#context;
-    let timer: unknown;
-    const limit = new Promise<never>((_, reject) => {
-      timer = time.setTimer(() => reject(new Error(`${name} does not answer within ${ms / 1000} s`)), ms);
-    });
-    return await Promise.race([call(), limit]).finally(() => time.clearTimer(timer));
   }
 
   /** A full disk keeps no device from its roll-out. */
@@ -257,5 +371,3 @@ export class DeviceRolloutPart {
     }
   }
 }
-
-const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

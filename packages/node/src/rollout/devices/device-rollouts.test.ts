@@ -2,9 +2,11 @@
 import { decodeDeviceReport, encodeDeviceOrder } from "@hearsay/content";
 import { expect, test } from "vitest";
 import { type FakeDevice, FakeFleet } from "../../testing/fake-fleet.ts";
+import { operatorOf, plainDevice } from "../../testing/fake-records.ts";
 import { FakeTime } from "../../testing/fake-time.ts";
-import { changeRollout, startRollout, statusOf } from "../operator.ts";
+import { changeRollout, startRollout } from "../operator.ts";
 import type { RolloutStartOptions } from "../rollout-api.ts";
+import { statusOf } from "../status.ts";
 import { DeviceRollouts } from "./device-rollouts.ts";
 import { stateFiles } from "./state-files.ts";
 
@@ -29,7 +31,7 @@ async function startFleet(devices: number): Promise<FakeFleet> {
 }
 
 const begin = (fleet: FakeFleet, version: string, options: RolloutStartOptions = {}) =>
-  startRollout(fleet.records("a"), "app", version, { stages: [0.1, 0.5, 1], forMs: periodMs, ...options });
+  startRollout(operatorOf(fleet.records("a")), "app", version, { stages: [0.1, 0.5, 1], forMs: periodMs, ...options });
 const having = (fleet: FakeFleet, version: string) =>
   fleet.devices.filter(({ installed }) => installed === version).length;
 const status = (fleet: FakeFleet) => statusOf(fleet.records("b"), "app")!;
@@ -131,7 +133,7 @@ test("a device that does not return is no obstacle, unless it had the new versio
 test("pause, stop and back reach the devices", async () => {
   const fleet = await startFleet(10);
   const change = (kind: "pause" | "resume" | "stop" | "back") =>
-    changeRollout(fleet.records("c"), "app", kind, undefined);
+    changeRollout(operatorOf(fleet.records("c")), "app", kind, undefined);
   await begin(fleet, "2", { stages: [0.1, 1], forMs: 1000 });
   await fleet.until(() => having(fleet, "2") > 1);
   await change("pause");
@@ -189,7 +191,14 @@ test("orders of several wake-ups that meet install a version once", async () => 
   const isHealthy = () => new Promise<boolean>((resolve) => void (answer = resolve));
   const rollouts = await DeviceRollouts.open(
     { app: { version: "1", apply: (version) => applied.push(version), isHealthy } },
-    { periodMs, time: new FakeTime(), logger: undefined, files: stateFiles(undefined), fetch: async () => "" },
+    {
+      ...plainDevice(new FakeTime()),
+      periodMs,
+      time: new FakeTime(),
+      logger: undefined,
+      files: stateFiles(undefined),
+      fetch: async () => "",
+    },
   );
   const order = { id: "x", isRunning: true, isNew: true, isFile: false, timeoutMs: 1000 };
   const wanted = encodeDeviceOrder({ ...order, version: "2" });
@@ -208,7 +217,14 @@ test("orders of several wake-ups that meet install a version once", async () => 
 test("a large file, which takes many wake-ups, keeps no other roll-out waiting", async () => {
   const installed = new Promise<string>((resolve) => {
     const fetch = () => new Promise<string>(() => {});
-    const context = { periodMs, time: new FakeTime(), logger: undefined, files: stateFiles(undefined), fetch };
+    const context = {
+      ...plainDevice(new FakeTime()),
+      periodMs,
+      time: new FakeTime(),
+      logger: undefined,
+      files: stateFiles(undefined),
+      fetch,
+    };
     const options = { version: "1", apply: resolve };
     const order = { id: "x", version: "2", isRunning: true, isNew: true, timeoutMs: 1000 };
     const exchange = async (report: Uint8Array) =>

@@ -13,9 +13,7 @@ export class DeviceRollouts implements DeviceDuty {
     options: Readonly<Record<string, PartOptions>>,
     context: DevicePartContext,
   ): Promise<DeviceRollouts> {
-    const parts = Object.entries(options).map(async ([name, one]) => {
-      return new DeviceRolloutPart(name, one, context, await context.files.load(name));
-    });
+    const parts = Object.entries(options).map(([name, one]) => DeviceRolloutPart.open(name, one, context));
     return new DeviceRollouts(context.periodMs, await Promise.all(parts));
   }
 

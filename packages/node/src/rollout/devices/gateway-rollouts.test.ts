@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { Scheduler } from "../../scheduler.ts";
 import { filePrefix } from "../../state/reserved-keys.ts";
 import { turns } from "../../testing/fake-machine.ts";
-import { FakeRecords } from "../../testing/fake-records.ts";
+import { FakeRecords, operatorOf } from "../../testing/fake-records.ts";
 import { recordingLogger } from "../../testing/recording-logger.ts";
 import { changeRollout, startRollout } from "../operator.ts";
 import type { Records } from "../records.ts";
@@ -40,7 +40,7 @@ function stand() {
     // By then the gateway has published the number of its devices.
     time.advance(10_000);
     await turns();
-    await startRollout(own, "app", version, { stages: [1], ...options });
+    await startRollout(operatorOf(own), "app", version, { stages: [1], ...options });
   };
   return { counts, gateway, lines, orderFor, own, pool, records, report, start, state, time };
 }
@@ -50,9 +50,9 @@ test("a device gets the new version two seconds after the last change of the rol
   const none = { id: "", isRunning: false, isNew: false, isFile: false, timeoutMs: 0 };
   expect(orderFor("d1")).toEqual(none);
   await start("2", { applyTimeoutMs: 7000, atLeast: 1 });
-  const { id } = own.plan("app")!;
+  const { id } = own.rollout("app")!.plan;
   expect(orderFor("d1")).toEqual({ ...none, id, isRunning: true });
-  await own.mark("app", own.plan("app")!, "stage-0", 1);
+  await own.mark("app", own.rollout("app")!.plan, "stage-0", 1);
   const seen: (string | undefined)[] = [orderFor("d1").version];
   for (const ms of [1999, 1]) {
     time.advance(ms);
@@ -60,7 +60,7 @@ test("a device gets the new version two seconds after the last change of the rol
   }
   expect(seen).toEqual([undefined, undefined, "2"]);
   expect(orderFor("d1")).toEqual({ id, isRunning: true, version: "2", isNew: true, isFile: false, timeoutMs: 7000 });
-  pool.shared.set(`${filePrefix}app\0${own.plan("app")!.version}`, {
+  pool.shared.set(`${filePrefix}app\0${own.rollout("app")!.plan.version}`, {
     key: "",
     value: new Uint8Array(),
     writer: "gw",
@@ -77,10 +77,16 @@ test("a device that has the version, and one that must go back", async () => {
   const { orderFor, own, start } = stand();
   orderFor("d1");
   await start("2");
-  await own.mark("app", own.plan("app")!, "stage-0", 1);
+  await own.mark("app", own.rollout("app")!.plan, "stage-0", 1);
   orderFor("d1");
-  await changeRollout(own, "app", "back", undefined);
-  const installed: Report = { version: "2", target: "2", before: "1", rollout: own.plan("app")!.id, health: "healthy" };
+  await changeRollout(operatorOf(own), "app", "back", undefined);
+  const installed: Report = {
+    version: "2",
+    target: "2",
+    before: "1",
+    rollout: own.rollout("app")!.plan.id,
+    health: "healthy",
+  };
   // The end of a roll-out needs no time to settle.
   expect(orderFor("d1", installed)).toMatchObject({ version: "1", isNew: false, isRunning: false });
 });

@@ -16,11 +16,13 @@ import {
   type Plan,
   phaseOf,
   type Report,
+  type SignedRollout,
   shareOf,
+  versionProblem,
   wantedVersion,
 } from "@hearsay/content";
 import type { Scheduler, TimerHandle } from "../../scheduler.ts";
-import { isRolloutName } from "../name.ts";
+import { isRolloutName } from "../option-checks.ts";
 import { type JudgeContext, StageJudge } from "../stage-judge.ts";
 
 /** Time without a change of a roll-out before devices get its version: ms. The marks may arrive after the plan. */
@@ -71,7 +73,9 @@ export class GatewayRollouts {
     this.#reports.note(device, report, this.#now);
     if (!this.#isLooking) this.#timer.set(this.#now);
     this.#isLooking = true;
-    return encodeDeviceOrder(this.#orderFor(device, report.name, report.report));
+    const known = report.report && this.#context.hasJoined() ? this.#rollout(report.name) : undefined;
+    const order = this.#orderFor(device, report.name, report.report, known);
+    return encodeDeviceOrder(report.wantsProof ? { ...order, proof: known?.plan.signed ? known : null } : order);
   }
 
   onGuest(device: string): void {
@@ -87,20 +91,21 @@ export class GatewayRollouts {
     return this.#context.scheduler.time.now();
   }
 
-  #orderFor(device: string, name: string, report: Report | undefined): DeviceOrder {
+  #orderFor(device: string, name: string, report: Report | undefined, known: KnownRollout | undefined): DeviceOrder {
     const none = { id: "", isRunning: false, isNew: false, isFile: false, timeoutMs: 0 };
-    const known = report && this.#context.hasJoined() ? this.#rollout(name) : undefined;
     if (!known || !report) return none;
     const { plan, marks } = known;
     const order = { ...none, id: plan.id, isRunning: phaseOf(marks) === "running" };
     this.#noteBegin(name, plan, report);
     const version = wantedVersion(plan, marks, shareOf(plan.id, device), report);
-    if (version === undefined || !isDeviceVersion(version)) return order;
+    // Devices of revision 1 would apply any version.
+    if (version === undefined || !isDeviceVersion(version) || versionProblem(version)) return order;
     const isNew = version === plan.version;
     // Only the end of a roll-out cannot be changed by records that are still to come.
     if (isNew && this.#now - this.#settling.get(name)!.at < SETTLE_MS) return order;
-    const isFile = (isNew && plan.isFile === true) || this.#context.records.hasFile(name, version);
-    return { ...order, version, isNew, isFile, timeoutMs: applyTimeoutOf(plan) };
+    const requiresFile = plan.requiresFiles === true;
+    const isFile = requiresFile || (isNew && plan.isFile === true) || this.#context.records.hasFile(name, version);
+    return { ...order, version, isNew, isFile, requiresFile, timeoutMs: applyTimeoutOf(plan) };
   }
 
   /** Tells the pool of the first installation, because this gateway's memory ends with its process. */
@@ -111,10 +116,10 @@ export class GatewayRollouts {
     records.mark(name, plan, "begun", true).catch(() => {});
   }
 
-  #rollout(name: string): KnownRollout | undefined {
-    const plan = this.#context.records.plan(name);
-    if (!plan) return undefined;
-    const marks = this.#context.records.marks(name, plan);
+  #rollout(name: string): SignedRollout | undefined {
+    const rollout = this.#context.records.rollout(name);
+    if (!rollout) return undefined;
+    const { plan, marks } = rollout;
     const text = JSON.stringify([plan.id, marks]);
     const known = this.#settling.get(name);
     if (known?.text !== text) this.#settling.set(name, { text, at: this.#now });
@@ -122,7 +127,7 @@ export class GatewayRollouts {
       const problem = `devices do not get it, because it is longer than ${maxDeviceVersionBytes} bytes`;
       this.#context.logger?.warn({ rollout: name }, `roll-out of ${name} ${plan.version}: ${problem}`);
     }
-    return { plan, marks };
+    return rollout;
   }
 
   /** Looks at the roll-outs, and counts the devices if that is due. */

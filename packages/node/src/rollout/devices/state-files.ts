@@ -25,8 +25,11 @@ export function stateFiles(folder: string | undefined): StateFiles {
 }
 
 function readState(value: unknown): DeviceState | undefined {
-  const { report, failures, waits } = Object(value) as Partial<Record<keyof DeviceState, unknown>>;
+  const { report, failures, waits, isTorn, fetching } = Object(value) as Partial<Record<keyof DeviceState, unknown>>;
   const read = readReport(report);
   const isCount = (one: unknown): one is number => Number.isSafeInteger(one) && Number(one) >= 0;
-  return read && isCount(failures) && isCount(waits) ? { report: read, failures, waits } : undefined;
+  if (!read || !isCount(failures) || !isCount(waits)) return undefined;
+  const { version, ms } = Object(fetching) as { version?: unknown; ms?: unknown };
+  const spent = typeof version === "string" && isCount(ms) ? { fetching: { version, ms } } : {};
+  return { report: read, failures, waits, ...spent, ...(isTorn === true ? { isTorn } : {}) };
 }
