@@ -44,6 +44,7 @@ beforeEach(() => {
       apply: (claim) => void applied.push(claim.node),
       onProven() {},
       onUnproven() {},
+      suspect() {},
       onRevoked() {},
     },
   );

@@ -3,14 +3,25 @@
  * which is compared here.
  */
 import { readFileSync } from "node:fs";
-import { type Alive, type Dead, type MemberView, MessageType, type PushPullNode, type Suspect } from "@hearsay/core";
+import {
+  type Alive,
+  type Dead,
+  type Endpoint,
+  type IndirectPing,
+  type MemberView,
+  MessageType,
+  type PushPullNode,
+  type Suspect,
+} from "@hearsay/core";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
+import { alwaysAccepted } from "../packages/core/src/incarnations.ts";
 import { encodeReports } from "../packages/extended/src/crash/messages.ts";
 import { Sealer } from "../packages/extended/src/envelope.ts";
 import { encodeClaimMessage } from "../packages/extended/src/identity/messages.ts";
 import { encodeClaim, noNonce, signedBytes } from "../packages/extended/src/identity/signed-claim.ts";
-import { encodeLeave, encodeState } from "../packages/serf/src/encode.ts";
+import { encodeLeave, encodeQuery, encodeState } from "../packages/serf/src/encode.ts";
+import { encodeKeyRequest } from "../packages/serf/src/key-messages.ts";
 import { encodeCounterMessage } from "../packages/state/src/counter-codec.ts";
 import type { NodeWrite } from "../packages/state/src/messages.ts";
 import { forged } from "../packages/state/src/testing/forge.ts";
@@ -37,23 +48,35 @@ class Scene {
 
   /** The liar starts a process with the subject's name, and a key of its own. */
   #hasImpostor = false;
+  #isRelayLying = false;
+  #onStep = () => {};
 
-  constructor(mode: Mode) {
+  constructor(mode: Mode, size = 8) {
     const signed = identities({ mode: mode === "off" ? "observe" : mode });
     const impostor = identities({ mode: mode === "off" ? "observe" : mode, signer: signerOf("impostor", 1) });
     this.pool = new ExtendedPool({
       seed: 8,
-      size: 8,
+      size,
+      machine: (options, index) => {
+        const keys: Uint8Array[] = [];
+        const install = (added: Uint8Array) => void keys.push(added);
+        const isJudgedElsewhere = () => index === size - 1 && this.#isRelayLying;
+        return {
+          ...options,
+          isJudgedElsewhere,
+          keyring: { install, use() {}, remove() {}, keys: () => [new Uint8Array(16), ...keys] },
+        };
+      },
       extensions: (name) => {
         if (mode === "off") return {};
         return name === victimName && this.#hasImpostor ? impostor(name) : signed(name);
       },
     });
-    for (let i = 0; i < 8; i++) this.#add();
+    for (let i = 0; i < size; i++) this.#add();
     if (this.pool.world.runUntil(() => this.pool.agreed(), 20_000, 50) === undefined) throw new Error("never came up");
     this.pool.world.run(5000);
     this.victim = this.pool.nodes[1]!;
-    this.liar = this.pool.nodes[7]!;
+    this.liar = this.pool.nodes[size - 1]!;
     this.before = this.liar.machine.swim.member(victimName)!;
     this.listen();
   }
@@ -61,6 +84,7 @@ class Scene {
   listen(): void {
     this.seen.clear();
     this.pool.world.onEvent = (node, event) => {
+      if (event.type === "keyring-change") this.seen.add("keyring");
       if (node === this.liar || node.machine.name === victimName) return;
       if (event.type === "node-change" && event.owner === victimName)
         this.seen.add(event.after === null ? "deleted" : "written");
@@ -95,6 +119,53 @@ class Scene {
   /** Sends a message to every honest member but the subject, three times. */
   send(message: Alive | Dead | Suspect): void {
     this.#packet(this.liar.machine.codec.encode(message));
+  }
+
+  sendToSubject(message: Suspect): void {
+    const bytes = this.liar.machine.codec.encode(message);
+    this.pool.world.act(this.victim, (machine, now) => machine.handlePacket(this.liar.endpoint, bytes, now));
+    this.pool.world.run(1000);
+  }
+
+  /** The liar acknowledges every indirect ping without asking its target, and suspects no member. */
+  acknowledgeAll(): void {
+    this.#isRelayLying = true;
+    const { machine } = this.liar;
+    const { codec } = machine;
+    const handlePacket = machine.handlePacket.bind(machine);
+    const ignore = () => {};
+    const others = { onPing: ignore, onAck: ignore, onNack: ignore, onSuspect: ignore, onDead: ignore };
+    const acks: [Endpoint, number][] = [];
+    machine.handlePacket = (from, bytes, now) => {
+      const onIndirectPing = ({ seqNo }: IndirectPing) => void acks.push([{ ...from }, seqNo]);
+      codec.openPacket(bytes.slice(), { ...others, onAlive: ignore, onUser: ignore, onDrop: ignore, onIndirectPing });
+      handlePacket(from, bytes, now);
+    };
+    this.#onStep = () => {
+      for (const [to, seqNo] of acks.splice(0)) {
+        const node = this.honest.find(({ endpoint }) => endpoint.address === to.address)!;
+        const ack = codec.encode({ type: MessageType.ack, seqNo, payload: null });
+        this.pool.world.act(node, (asker, now) => asker.handlePacket(this.liar.endpoint, ack, now));
+      }
+    };
+  }
+
+  /** Notes whether an honest member still lists the subject as alive after this time. */
+  expectFailure(withinMs: number): void {
+    for (let ms = 0; ms < withinMs; ms += 50) {
+      this.pool.world.run(50);
+      this.#onStep();
+    }
+    const isKept = this.honest.some(({ machine }) => machine.serf.member(victimName)?.status === "alive");
+    this.listen();
+    if (isKept) this.seen.add("kept");
+  }
+
+  /** A process with the subject's name and a key of its own starts at the subject's address. */
+  replace(): void {
+    this.#hasImpostor = true;
+    this.pool.world.crash(this.victim);
+    this.pool.restart(this.victim, this.liar);
   }
 
   /** The same for messages of Serf and of the extensions. */
@@ -195,12 +266,16 @@ class Scene {
   }
 }
 
-const lastIncarnation = 0xfffe_ffff;
+const lastIncarnation = alwaysAccepted;
 
 /** The false claims, as they are named in SECURITY.md. */
 const claims: Readonly<Record<string, (scene: Scene) => void>> = {
   "A is suspect": (scene) =>
     scene.send({ type: MessageType.suspect, node: victimName, incarnation: scene.before.incarnation, from: "node-2" }),
+  "A is suspect, with an incarnation near the end of the range, to A": (scene) => {
+    scene.sendToSubject({ type: MessageType.suspect, node: victimName, incarnation: 0xfffe_ffff, from: "node-2" });
+    scene.send({ type: MessageType.suspect, node: victimName, incarnation: scene.before.incarnation, from: "node-2" });
+  },
   "A is dead": (scene) =>
     scene.send({ type: MessageType.dead, node: victimName, incarnation: scene.before.incarnation, from: "node-2" }),
   "A is dead, with the highest incarnation": (scene) =>
@@ -256,6 +331,22 @@ const claims: Readonly<Record<string, (scene: Scene) => void>> = {
     scene.end(false);
     scene.impersonate();
   },
+  "A answers pings, by another process at its address": (scene) => {
+    scene.replace();
+    scene.expectFailure(20_000);
+  },
+  "A answers pings, by a relay": (scene) => {
+    scene.acknowledgeAll();
+    scene.pool.world.crash(scene.victim, { host: true });
+    scene.expectFailure(20_000);
+  },
+  "A installs an encryption key": (scene) => {
+    const { addr, port } = scene.before;
+    const lTime = scene.liar.machine.serf.stats().queryTime;
+    const head = { lTime, id: 1, addr, port, sourceNode: victimName, filters: null, flags: 0, relayFactor: 0 };
+    const payload = encodeKeyRequest(new Uint8Array(16).fill(1));
+    scene.sendUser(encodeQuery({ ...head, timeoutNs: 1e9, name: "_serf_install-key", payload }));
+  },
 };
 
 /** False data in the subject's name. */
@@ -278,6 +369,8 @@ const words: Readonly<Record<string, string>> = {
   "member-update": "changed",
   "member-join": "alive",
   "member-reap": "removed",
+  kept: "kept alive",
+  keyring: "keyring changed",
   deleted: "key deleted",
   written: "key changed",
   counted: "count changed",
@@ -291,7 +384,8 @@ const seenBy = ({ seen }: Scene): string =>
 
 /** What the honest members believed within the next 30 s. */
 function outcome(claim: string, mode: Mode): string {
-  const scene = new Scene(mode);
+  // In a pool of five, each member is a relay for each indirect ping.
+  const scene = new Scene(mode, claim.endsWith("by a relay") ? 5 : 8);
   claims[claim]!(scene);
   scene.pool.world.run(30_000);
   return seenBy(scene);

@@ -55,15 +55,15 @@ describe("incarnations at the end of their range", () => {
     expect(solo.swim.local().incarnation).toBe(1);
   });
 
-  it("other members are protected in the same way, and small steps near the end still work", () => {
+  it("other members are protected in the same way, and can refute a claim at the limit", () => {
     const solo = new Solo();
     solo.meet(2);
     solo.receive({ type: 3, node: "n2", incarnation: 0xffff_fffe, from: "n3" });
     expect(solo.swim.member("n2")).toMatchObject({ state: "alive", incarnation: 1 });
-    solo.meet(2, { incarnation: 0xfffe_ffff });
-    solo.receive({ type: 3, node: "n2", incarnation: 0xfffe_ffff, from: "n3" });
-    solo.meet(2, { incarnation: 0xffff_0000 });
-    expect(solo.swim.member("n2")).toMatchObject({ state: "alive", incarnation: 0xffff_0000 });
+    solo.receive({ type: 3, node: "n2", incarnation: 2 ** 29, from: "n3" });
+    expect(solo.swim.member("n2")).toMatchObject({ state: "suspect" });
+    solo.meet(2, { incarnation: 2 ** 29 + 1 });
+    expect(solo.swim.member("n2")).toMatchObject({ state: "alive", incarnation: 2 ** 29 + 1 });
   });
 });
 

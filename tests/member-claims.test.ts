@@ -32,11 +32,12 @@ describe("an alive message is refused", () => {
     expect(outcome(aliveOf(3, { incarnation: 2 }), fill)).toEqual([2, {}]);
   });
 
-  it("with an incarnation that jumps near the end of the range, where steps of 16 are possible", () => {
-    const edge = 0xfffe_ffff;
-    const fill = (solo: Solo) => solo.meet(2, { incarnation: edge });
-    expect(outcome(aliveOf(2, { incarnation: edge + 16 }), fill)).toEqual([edge + 16, {}]);
-    expect(outcome(aliveOf(2, { incarnation: edge + 17 }), fill)).toEqual([edge, { "incarnation-wrap": 1 }]);
+  it("with an incarnation above a limit that rises by one each second", () => {
+    const limit = 2 ** 29 + 60;
+    const wait = (solo: Solo) => solo.advance(10_000);
+    expect(outcome(aliveOf(2, { incarnation: limit }))).toEqual([limit, {}]);
+    expect(outcome(aliveOf(2, { incarnation: limit + 10 }))).toEqual([undefined, { "incarnation-wrap": 1 }]);
+    expect(outcome(aliveOf(2, { incarnation: limit + 10 }), wait)).toEqual([limit + 10, {}]);
   });
 });
 

@@ -20,6 +20,10 @@ export interface ClaimGuard {
    * incarnation, and this node pings the member itself before it declares it dead.
    */
   isProtected(name: string): boolean;
+  /** Whether only proven alive messages about this name are accepted. No limit then applies to their incarnation. Default: no name. */
+  needsProof?(name: string): boolean;
+  /** An ack says that a member is alive, but may come from a relay alone, or from another process at its address. */
+  onDoubt?(member: Member): void;
   /** Whether suspect and dead messages by this member are believed. Default: all are. */
   believesSuspector?(name: string): boolean;
 }

@@ -11,39 +11,19 @@
  *   dead, left           forgotten   `gossipToTheDeadMs` later (`MemberList.endTurn`)
  *
  * Stricter than memberlist: an unknown member with incarnation 0 is refused, a claim cannot use up the range of incarnations
- * (the member could never refute again), and the number of members is limited.
+ * (`incarnations.ts`), and the number of members is limited.
  */
 
 import { emptyBytes, equalBytes } from "./bytes.ts";
 import type { Checks } from "./checks.ts";
 import { addressText, type Endpoint, sameAddress } from "./endpoint.ts";
 import { confirmationsWanted, suspicionMinMs } from "./formulas.ts";
+import { IncarnationLimits, nextIncarnation } from "./incarnations.ts";
 import { aliveOf, isDeadOrLeft, type Member, viewOf } from "./member.ts";
 import { type Alive, MemberState, MessageType } from "./messages.ts";
 import { type Shared, Urgency } from "./shared.ts";
 import { checksBeforeDeath, Suspicion } from "./suspicion.ts";
 import { TimerKind } from "./timers.ts";
-
-/** Highest incarnation that can still be refuted. */
-const lastIncarnation = 0xffff_fffe;
-/**
- * Above this value, a claim may exceed the known incarnation by `stepsAtEdge` at most. Refutations alone never lead this far.
- */
-const incarnationEdge = 0xffff_ffff - 0x1_0000;
-const stepsAtEdge = 16;
-
-/** This node's next incarnation. It stays at the highest value once that is reached. */
-export function nextIncarnation(incarnation: number): number {
-  return Math.min(lastIncarnation, incarnation + 1);
-}
-
-/**
- * Whether a claim's incarnation is possible. After a jump to the end of the range, the member would have no higher incarnation
- * to refute with.
- */
-function isPlausible(incarnation: number, known: number): boolean {
-  return incarnation <= incarnationEdge || (incarnation <= known + stepsAtEdge && incarnation <= lastIncarnation);
-}
 
 /** Shortest time between two reports of the same conflict: ms. */
 const conflictReportMs = 10_000;
@@ -78,6 +58,7 @@ export interface ClaimListener {
 }
 
 export class Claims {
+  readonly limits: IncarnationLimits;
   readonly #s: Shared;
   readonly #checks: Checks;
   readonly #listener: ClaimListener;
@@ -93,6 +74,7 @@ export class Claims {
     this.#s = shared;
     this.#checks = checks;
     this.#listener = listener;
+    this.limits = new IncarnationLimits(shared);
   }
 
   suspicionOf(name: string): Suspicion | undefined {
@@ -126,7 +108,10 @@ export class Claims {
     }
     const port = claim.port === 0 ? (s.options.bindPort ?? s.options.port) : claim.port;
     const known = s.members.get(node);
-    if (!isPlausible(incarnation, known?.incarnation ?? 0)) {
+    const isPossible = self
+      ? own || this.limits.allowsOwn(incarnation)
+      : this.limits.allowsAlive(incarnation, known?.incarnation ?? 0) || s.options.guard?.needsProof?.(node);
+    if (!isPossible) {
       s.drop("incarnation-wrap", from);
       return "ignored";
     }
@@ -298,6 +283,9 @@ export class Claims {
         suspicion.checksLeft--;
         suspicion.hold(s.now + s.config.probeTimeoutMs);
         this.#checks.ping(name);
+      } else {
+        // A process that has taken over the member's address answers pings, too.
+        s.options.guard?.onDoubt?.(member);
       }
       this.#suspicions.set(name, next);
       s.timers.set(TimerKind.suspicion, name, next.deadline);
@@ -414,7 +402,9 @@ export class Claims {
   #subjectOf(incarnation: number, node: string, from: Endpoint | undefined): Member | undefined {
     const member = this.#s.members.get(node);
     if (!member || incarnation < member.incarnation) return undefined;
-    if (isPlausible(incarnation, member.incarnation)) return member;
+    const isOwn = node === this.#s.name;
+    if (isOwn ? this.limits.allowsOwn(incarnation) : this.limits.allowsAccusation(incarnation, member.incarnation))
+      return member;
     this.#s.drop("incarnation-wrap", from);
     return undefined;
   }

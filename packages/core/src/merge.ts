@@ -91,7 +91,8 @@ export class Merger {
 
   #apply(node: PushPullNode, from: Endpoint, moved: boolean): string {
     const s = this.#s;
-    if (node.name === s.name) this.#listener.onOwnEntry(node, from);
+    if (node.name === s.name && this.#claims.limits.isWithin(node.incarnation, 0))
+      this.#listener.onOwnEntry(node, from);
     switch (node.state) {
       case MemberState.alive:
         return this.#claims.applyAlive(

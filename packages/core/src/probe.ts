@@ -145,6 +145,8 @@ export class Prober {
         probe.name,
         own ? { type: "ack", ...base } : { type: "indirect-ack", via: this.#relayAt(from), ...base },
       );
+      // A relay can send an ack without asking the member, also with the member's address as its source.
+      if (probe.streamAckMs === undefined) s.options.guard?.onDoubt?.(s.members.get(probe.name)!);
     }
     this.#succeed(probe);
     return true;

@@ -71,6 +71,8 @@ export interface SwimOptions {
   readonly zone?: Zone | undefined;
   /** Decides which claims about other members are believed. Default: all. */
   readonly guard?: ClaimGuard | undefined;
+  /** The wall clock, for the limit of incarnations: ms since 1970. Default: the machine's time, which simulated nodes share. */
+  readonly wallNow?: () => number;
   /** Whether this node communicates with an IP address, and accepts members there. Default: all addresses. */
   readonly isAllowed?: ((address: string) => boolean) | undefined;
   /** Checks the node list of a join. A text refuses the join and is reported. */

@@ -7,7 +7,7 @@
  */
 import { Backlog } from "./backlog.ts";
 import { Checks } from "./checks.ts";
-import { Claims, nextIncarnation } from "./claims.ts";
+import { Claims } from "./claims.ts";
 import type { Codec, Transmit } from "./codec.ts";
 import type { DropReason } from "./drop-reason.ts";
 import { addressText, type Endpoint } from "./endpoint.ts";
@@ -15,6 +15,7 @@ import type { MemberView, SwimEvent } from "./events.ts";
 import type { Evidence } from "./evidence.ts";
 import { Exchanges } from "./exchanges.ts";
 import { Gossip } from "./gossip.ts";
+import { nextIncarnation } from "./incarnations.ts";
 import type { Machine, StreamFailure, StreamReply, StreamRequest } from "./machine.ts";
 import { isDeadOrLeft, type Member, viewOf } from "./member.ts";
 import type { MemberStore } from "./member-store.ts";

@@ -75,6 +75,7 @@ import {
   SignedClaims,
 } from "./identity/signed-claims.ts";
 import type { TrustSettings } from "./identity/trust.ts";
+import { SignedKeyRequests } from "./identity/signed-key-requests.ts";
 import { OwnZone } from "./own-zone.ts";
 import type { TreeActions } from "./tree/broadcast-tree.ts";
 import { Outsiders } from "./tree/outsiders.ts";
@@ -96,6 +97,8 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
   /** Read-only for callers: commands go through this class. */
   readonly serf: Serf;
   readonly codec: Codec;
+  /** Undefined without signed claims. */
+  readonly keyGuard: SignedKeyRequests | undefined;
   readonly #extensions: Extensions | undefined;
   readonly #streams: ExtensionStreams;
   readonly #damping: FlapDamping | undefined;
@@ -151,8 +154,11 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
     this.#zoneRng = options.rng.fork("zone-finder");
     this.#outsiders = new Outsiders(this.#zone, options.rng.fork("outsiders"));
     this.#claims = extensions?.identity && this.#signedClaims(extensions.identity, options);
+    this.keyGuard =
+      this.#claims && new SignedKeyRequests(this.#claims, extensions!.identity!.mode, (name) => this.#living(name));
     this.serf = new Serf({
       ...options,
+      keyGuard: this.keyGuard,
       guard: this.#claims ?? (this.#usesCuts ? this.#cutGuard() : undefined),
       zone: this.#zone,
       tags: extensions ? this.#withCapabilities(tags) : tags,
@@ -867,6 +873,7 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
       member: (other) => this.serf.swim.member(other),
       send: (to, message) => this.#extensions?.send(to, message),
       apply: (claim) => this.serf.applyProven(claim, this.#now),
+      suspect: (member) => void this.serf.reportObserved(member.name, member.incarnation, false, this.#now),
       onProven: (other) => this.#events.push({ type: "claim-proven", name: other }),
       onRevoked: (key, names, excluded) => {
         for (const { name: other, incarnation } of excluded) this.swim.noteRevoked(other, incarnation, this.#now);

@@ -173,6 +173,7 @@ export class Extensions {
           return found?.alive === true && found.can.includes(Capability.channels);
         },
         zone: context.zone,
+        wallAt: (now) => this.state.wallAt(now),
         zoneOf: (peer) => {
           const forwards = peer === name || this.peers.find(peer)?.can.includes(Capability.zones);
           return forwards ? context.zone.of(peer) : undefined;

@@ -83,6 +83,10 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
   "serf-filter-limit": {
     cause: "the tag filters of this query are too costly, so this node does not answer; use simpler patterns",
   },
+  "serf-key-unsigned": {
+    cause:
+      "this key query is not signed by a living member; if a member that has just joined sent it, repeat the operation",
+  },
   "serf-internal-query": newer("this internal query is unknown"),
   "serf-unasked": normal("it answers a query that is over: the answer came late"),
   "serf-surplus-response": normal("this member has answered the query before; with relays, answers arrive twice"),

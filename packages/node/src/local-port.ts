@@ -30,6 +30,7 @@ import { HeldEvents } from "./held-events.ts";
 import type { IdentityInfo } from "./identity/identity-api.ts";
 import { IdentityCalls } from "./identity/identity-calls.ts";
 import { readKeyringFile } from "./keyring-file.ts";
+import { KeyringLog } from "./keyring-log.ts";
 import type { ZoneOverview } from "./levels/levels-api.ts";
 import type { NodeLevels } from "./levels/node-levels.ts";
 import { memberFor } from "./member.ts";
@@ -65,6 +66,7 @@ export class LocalPort implements NodePort {
   readonly #identity: IdentityCalls;
   readonly #held: HeldEvents;
   readonly #conditions: Conditions;
+  readonly #keyringLog: KeyringLog;
   readonly #levels: NodeLevels | undefined;
   readonly #eventCounts: EventCounts;
   readonly #beacons: Beacons;
@@ -116,6 +118,7 @@ export class LocalPort implements NodePort {
     this.#machine = machine;
     this.#listener = listener;
     this.#logger = logger;
+    this.#keyringLog = new KeyringLog(machine, settings.signedClaims, (keyring?.size ?? 0) > 0, logger);
     this.port = binding.port;
     this.#engine = new Engine<ExtendedEvent>({
       settings,
@@ -486,6 +489,7 @@ export class LocalPort implements NodePort {
     logEvent(this.#logger, event);
     this.#eventCounts.onEvent(event);
     this.#conditions.onEvent(event);
+    this.#keyringLog.onEvent(event);
     this.#levels?.onLowerEvent(event);
     switch (event.type) {
       case "member-join":

@@ -131,6 +131,7 @@ class RawNode extends Observable<MemberlistEventMap, RawMemberEvent> implements 
       isAllowed: allowedBy(settings.cidrsAllowed),
       rng: platform.newRng(),
       seen: platform.seen,
+      wallNow: () => platform.scheduler.time.wallNow(),
       meta: options.meta?.slice() ?? emptyBytes,
       delegateVersions: options.delegateVersions ?? [0, 0, 0],
       maxUserQueue: MAX_WAITING_BROADCASTS,

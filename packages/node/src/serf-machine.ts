@@ -81,6 +81,7 @@ export function makeMachine(
     rng,
     names: platform.names(),
     seen: platform.seen,
+    wallNow: () => platform.scheduler.time.wallNow(),
     tags: settings.tags,
     protocol: settings.protocol,
     serfConfig: serfConfigFor(settings),

@@ -19,9 +19,11 @@ export { Pattern } from "./pattern.ts";
 export { type JoinOptions, Serf } from "./serf.ts";
 export { decodeTags, encodeTags, maxTagBytes, type Tags } from "./tags.ts";
 export type {
+  KeyGuard,
   KeyOperation,
   KeyOperationResult,
   KeyringPort,
+  KeyVerdict,
   QueryRequest,
   QueryTicket,
   RestoredClocks,

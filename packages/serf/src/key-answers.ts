@@ -1,6 +1,6 @@
 /**
- * Answers key queries: changes the keyring of this node, or lists it, and reports the result. Any node that can send encrypted
- * messages may do this. A node without encryption has no keyring and answers with an error.
+ * Answers key queries: changes the keyring of this node, or lists it, and reports the result. Without a `KeyGuard`, any node that can
+ * send encrypted messages may do this. A node without encryption has no keyring and answers with an error.
  */
 import { toBase64 } from "./base64.ts";
 import { encodeKeyResponse, type KeyResponse, readKeyRequest } from "./key-messages.ts";

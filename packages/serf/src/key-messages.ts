@@ -15,25 +15,34 @@ export interface KeyResponse {
 /** Limit of decoded keys, more than any keyring has; surplus entries are skipped. */
 const maxListedKeys = 1024;
 
-const requestFields = ["Key"] as const;
+/** Serf's agents and earlier versions skip the field `Signature`. */
+const requestFields = ["Key", "Signature"] as const;
 const responseFields = ["Result", "Message", "Keys", "PrimaryKey"] as const;
 
 /** @param key raw bytes; empty for `list` */
-export function encodeKeyRequest(key: Uint8Array): Uint8Array {
-  const writer = new Writer({ initialBytes: 64 }).byte(SerfType.keyRequest).map(1);
+export function encodeKeyRequest(key: Uint8Array, signature?: Uint8Array): Uint8Array {
+  const writer = new Writer({ initialBytes: 64 }).byte(SerfType.keyRequest).map(signature ? 2 : 1);
   writer.text("Key").bytes(key);
+  if (signature) writer.text("Signature").bytes(signature);
   return writer.finish();
 }
 
 /** The key, a view of the input; undefined if the payload is not a key request. */
 export function readKeyRequest(payload: Uint8Array | null): Uint8Array | undefined {
+  return readSignedKeyRequest(payload)?.key;
+}
+
+/** As `readKeyRequest`, with the signature if there is one. */
+export function readSignedKeyRequest(
+  payload: Uint8Array | null,
+): { key: Uint8Array; signature?: Uint8Array } | undefined {
   if (payload?.[0] !== SerfType.keyRequest) return undefined;
   const reader = new Reader(payload, 1);
-  let key: Uint8Array | null = null;
-  reader.struct(requestFields, () => {
-    key = reader.blobView();
+  const request: { key: Uint8Array; signature?: Uint8Array } = { key: new Uint8Array(0) };
+  reader.struct(requestFields, (field) => {
+    request[field === 0 ? "key" : "signature"] = reader.blobView() ?? new Uint8Array(0);
   });
-  return reader.ok ? (key ?? new Uint8Array(0)) : undefined;
+  return reader.ok ? request : undefined;
 }
 
 export function encodeKeyResponse(response: KeyResponse): Uint8Array {

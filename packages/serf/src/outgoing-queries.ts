@@ -12,7 +12,7 @@ import { KeyTally, keyQueryNames } from "./key-operation.ts";
 import { conflictQueryName, NameVote, voteIntervalMs } from "./name-vote.ts";
 import { PendingResponses, type QuerySink } from "./pending-responses.ts";
 import type { Queries } from "./queries.ts";
-import type { KeyOperation, QueryRequest, QueryTicket, SerfDropReason, SerfEvent } from "./types.ts";
+import type { KeyGuard, KeyOperation, QueryRequest, QueryTicket, SerfDropReason, SerfEvent } from "./types.ts";
 
 /** First Serf protocol version with queries. */
 const queryProtocol = 4;
@@ -28,10 +28,18 @@ export interface OutgoingQueriesParts {
   readonly rng: Rng;
   readonly swim: Pick<Swim, "addr" | "aliveCount" | "endpoint" | "members">;
   readonly queries: Queries;
+  readonly keyGuard?: KeyGuard | undefined;
   /** Largest message that a packet can carry: bytes. */
   readonly maxMessageBytes: () => number;
   readonly onEvent: (event: SerfEvent) => void;
   readonly onDrop: (reason: SerfDropReason) => void;
+}
+
+interface Asker extends QuerySink {
+  /** Called before the first response. */
+  onAsked?(ticket: QueryTicket): void;
+  /** The payload with a signature of the encoded query. */
+  signed?(message: Uint8Array): Uint8Array;
 }
 
 export class OutgoingQueries {
@@ -85,7 +93,9 @@ export class OutgoingQueries {
       this.#parts.onEvent({ type: "key-result", handle, result });
     });
     const request = { name: keyQueryNames[operation], payload: encodeKeyRequest(key ?? emptyBytes), endEarly: true };
+    const { keyGuard } = this.#parts;
     this.#ask(request, now, {
+      ...(keyGuard ? { signed: (message) => encodeKeyRequest(key ?? emptyBytes, keyGuard.sign(message)) } : {}),
       onResponse: (from, payload) => tally.onResponse(from, payload),
       onDone: () => tally.onDone(),
       onAsked: (ticket) => {
@@ -127,8 +137,8 @@ export class OutgoingQueries {
     this.#asked.handleTimeout(now);
   }
 
-  /** Broadcasts a query, and handles it on this node as every member does. `onAsked` is called before the first response. */
-  #ask(request: QueryRequest, now: number, sink: QuerySink & { onAsked?(ticket: QueryTicket): void }): QueryTicket {
+  /** Broadcasts a query, and handles it on this node as every member does. */
+  #ask(request: QueryRequest, now: number, sink: Asker): QueryTicket {
     const { protocol, queries, swim, config, gossipIntervalMs, rng, name } = this.#parts;
     if (protocol < queryProtocol) {
       throw new SerfError("unsupported", `Feature not supported: queries need Serf protocol ${queryProtocol} or later`);
@@ -141,7 +151,9 @@ export class OutgoingQueries {
     const id = rng.uint32() & 0x7fff_ffff;
     const stamp = { lTime, id, addr: swim.addr, port: swim.endpoint.port, sourceNode: name, timeoutMs };
     const limits = { limit: config.querySizeLimit, packetLimit: this.#parts.maxMessageBytes() };
-    const { query, message } = buildQuery(request, stamp, limits);
+    const plain = buildQuery(request, stamp, limits);
+    const payload = sink.signed?.(plain.message);
+    const { query, message } = payload ? buildQuery({ ...request, payload }, stamp, limits) : plain;
     const relayed = query.relayFactor > 0;
     const asked = { lTime, id, deadline: now + timeoutMs, alive, relayed, ...this.#expectation(request) };
     const ticket = this.#asked.add(asked, sink);

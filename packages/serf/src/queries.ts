@@ -3,20 +3,21 @@
  * its filters select this node. Queries of this node take the same way; they are created in `asking.ts` and
  * `outgoing-queries.ts`.
  */
-import { type Endpoint, formatEndpoint, TokenBucket } from "@hearsay/core";
+import { addressText, type Endpoint, emptyBytes, formatEndpoint, TokenBucket } from "@hearsay/core";
 import { Reader, readUtf8 } from "@hearsay/wire";
 import { AnswerableQueries } from "./answerable-queries.ts";
 import { maxQueryTimeoutMs } from "./asking.ts";
 import { readQuery } from "./decode.ts";
-import { encodeMemberRecord } from "./encode.ts";
+import { encodeMemberRecord, encodeQuery } from "./encode.ts";
 import { Filters } from "./filters.ts";
 import { answerKeyQuery, keyQueries } from "./key-answers.ts";
+import { encodeKeyRequest, readKeyRequest, readSignedKeyRequest } from "./key-messages.ts";
 import { LamportClock } from "./lamport.ts";
 import { type MemberRecordMessage, type Query, QueryFlag } from "./messages.ts";
 import { QueryBuffer } from "./query-buffer.ts";
 import type { Responses } from "./responses.ts";
 import type { Tags } from "./tags.ts";
-import type { KeyringPort, SerfDropReason, SerfQueryEvent } from "./types.ts";
+import type { KeyGuard, KeyOperation, KeyringChange, KeyringPort, SerfDropReason, SerfQueryEvent } from "./types.ts";
 
 export interface QueryListener {
   onQuery(event: SerfQueryEvent): void;
@@ -28,6 +29,8 @@ export interface QueryListener {
   record(name: string): MemberRecordMessage | null;
   /** The keyring that key queries change. */
   readonly keyring: KeyringPort | undefined;
+  readonly keyGuard?: KeyGuard | undefined;
+  onKeyringChange?(event: KeyringChange): void;
 }
 
 /** Prefix of Serf's internal queries, which are not delivered to the application. */
@@ -84,7 +87,7 @@ export class Queries {
 
   /**
    * Handles a gossiped query, type byte first. `message` is kept. Returns false if a later copy may be accepted, because there are
-   * too many queries now.
+   * too many queries now, or the sender of a key query is not a member here yet.
    * @param from the member that has passed the query on
    */
   handleMessage(message: Uint8Array, from: Endpoint | undefined, now: number): boolean {
@@ -108,6 +111,11 @@ export class Queries {
       this.#listener.onDrop("serf-query-limit");
       return false;
     }
+    const admitted = this.#admit(query);
+    if (admitted === undefined) {
+      this.#listener.onDrop("serf-key-unsigned");
+      return false;
+    }
     this.clock.witness(query.lTime, now);
     const outcome = this.buffer.add(query.lTime, query.id, this.clock.time);
     if (outcome !== "new") {
@@ -117,8 +125,23 @@ export class Queries {
     }
     // Also if the filters do not select this node: it may be on the way to the selected ones.
     if ((query.flags & QueryFlag.noBroadcast) === 0) this.#listener.passOn(message);
-    this.#consider(query, now);
+    this.#consider(admitted, now);
     return true;
+  }
+
+  /** The query as it is to be answered. Undefined for a key query that the guard refuses. */
+  #admit(query: Query): Query | undefined {
+    const { keyGuard } = this.#listener;
+    if (!keyGuard || !query.name.startsWith(internalPrefix) || !keyQueries.has(query.name.slice(internalPrefix.length)))
+      return query;
+    const { key = emptyBytes, signature } = readSignedKeyRequest(query.payload) ?? {};
+    const verdict = keyGuard.judge(
+      query.sourceNode,
+      encodeQuery({ ...query, payload: encodeKeyRequest(key) }),
+      signature,
+    );
+    if (verdict === "refused") return undefined;
+    return verdict === "unchecked" ? query : { ...query, addr: verdict.addr, port: verdict.port };
   }
 
   #consider(query: Query, now: number): void {
@@ -144,14 +167,25 @@ export class Queries {
     });
   }
 
+  #answerKeys(operation: KeyOperation, query: Query, now: number): void {
+    const fits = (bytes: number) => this.#responses.fits(query, bytes);
+    const { keyring } = this.#listener;
+    // The answer does not tell: a repeated operation changes nothing, and one whose file cannot be written does.
+    const before = String(keyring?.keys());
+    const answer = answerKeyQuery(operation, query.payload, keyring, fits, this.#responses.limit);
+    if (operation !== "list" && String(keyring?.keys()) !== before) {
+      const endpoint = { address: addressText(query.addr ?? emptyBytes), port: query.port };
+      const key = readKeyRequest(query.payload)!.slice();
+      this.#listener.onKeyringChange?.({ type: "keyring-change", operation, key, from: query.sourceNode, endpoint });
+    }
+    this.#responses.respond(query, answer, now);
+  }
+
   #answerInternal(query: Query, now: number): void {
     const word = query.name.slice(internalPrefix.length);
     const keyOperation = keyQueries.get(word);
     if (keyOperation) {
-      const fits = (bytes: number) => this.#responses.fits(query, bytes);
-      const { keyring } = this.#listener;
-      const answer = answerKeyQuery(keyOperation, query.payload, keyring, fits, this.#responses.limit);
-      this.#responses.respond(query, answer, now);
+      this.#answerKeys(keyOperation, query, now);
       return;
     }
     switch (word) {

@@ -43,6 +43,7 @@ import { Broadcasts, Queue } from "./broadcasts.ts";
 import { completeConfig, maxProtocol, protocolVersions } from "./config.ts";
 import { type Coordinate, freshCoordinate } from "./coordinate.ts";
 import { Coordinates } from "./coordinates.ts";
+import { encodeLeave } from "./encode.ts";
 import { SerfError } from "./errors.ts";
 import type { CrossingEvent, EventOrigin } from "./event-origin.ts";
 import { Intents } from "./intents.ts";
@@ -78,6 +79,9 @@ export interface JoinOptions {
   readonly ignoreOldEvents?: boolean;
 }
 
+/** A graceful leave with the default timeouts ends within this time: ms. */
+const longestLeaveMs = 15_000;
+
 export class Serf implements Machine<SerfEvent> {
   /** The failure detector. Read-only for callers: commands go through this class. */
   readonly swim: Swim;
@@ -112,6 +116,7 @@ export class Serf implements Machine<SerfEvent> {
       protocol = maxProtocol,
       serfConfig,
       keyring,
+      keyGuard,
       restored,
       coordinates = true,
       extensions = false,
@@ -191,6 +196,8 @@ export class Serf implements Machine<SerfEvent> {
       tags: () => this.#tags,
       record: (name) => this.#views.record(name),
       keyring,
+      keyGuard,
+      onKeyringChange: (event) => this.#events.push(event),
     });
     this.#outgoingQueries = new OutgoingQueries({
       name: options.name,
@@ -200,6 +207,7 @@ export class Serf implements Machine<SerfEvent> {
       rng: options.rng.fork("serf-queries"),
       swim: this.swim,
       queries: this.#queries,
+      keyGuard,
       maxMessageBytes,
       onEvent: (event) => this.#events.push(event),
       onDrop,
@@ -712,6 +720,7 @@ export class Serf implements Machine<SerfEvent> {
       case "ping-complete":
         this.#events.push(event);
         this.#onPong(event.member, event.rttMs, event.payload);
+        this.#repeatLeave(event.member);
         return;
       case "conflict":
         this.#events.push(event);
@@ -735,6 +744,18 @@ export class Serf implements Machine<SerfEvent> {
       this.#events.push({ type: "coordinate", name: this.name });
       this.#events.push({ type: "coordinate", name });
     }
+  }
+
+  /**
+   * Sends a member that stays in the status leaving the intent about it, so that it can refute a false one. A push/pull omits such
+   * members, and the member may have missed the gossip.
+   */
+  #repeatLeave(member: MemberView): void {
+    const id = this.#membership.members.find(member.name);
+    if (id < 0 || this.#membership.members.status(id) !== Status.leaving) return;
+    const { since, statusLTime: lTime } = this.#views.of(id, member);
+    if (this.#now - since > longestLeaveMs)
+      this.#send(member.endpoint, encodeLeave({ lTime, node: member.name, prune: false }));
   }
 
   // Outgoing messages

@@ -14,6 +14,8 @@ export interface SerfOptions extends Omit<SwimOptions, "meta" | "delegateVersion
   readonly serfConfig?: Partial<SerfConfig>;
   /** The keyring that key queries change. Without one this node answers them as a node without encryption. */
   readonly keyring?: KeyringPort;
+  /** Signs the key queries of this node, and judges those of others. Default: all are obeyed. */
+  readonly keyGuard?: KeyGuard | undefined;
   /**
    * The clocks and seen events from a snapshot. Queries up to the restored time are not delivered, nor are the user events in
    * `seenEvents`. Without `seenEvents`, no user event up to the restored time is delivered.
@@ -47,6 +49,26 @@ export interface KeyringPort {
   remove(key: Uint8Array): void;
   /** Primary first; empty without encryption. */
   keys(): readonly Uint8Array[];
+}
+
+/** `unchecked`: obeyed, and answered as the request says. An address: obeyed, and answered there only. */
+export type KeyVerdict = "refused" | "unchecked" | Pick<SerfMember, "addr" | "port">;
+
+/** Decides which members may change and list the keyring. `request` is the encoded request without its signature. */
+export interface KeyGuard {
+  sign(request: Uint8Array): Uint8Array;
+  judge(sender: string, request: Uint8Array, signature: Uint8Array | undefined): KeyVerdict;
+}
+
+/** A key query has changed the keyring of this node. */
+export interface KeyringChange {
+  readonly type: "keyring-change";
+  readonly operation: Exclude<KeyOperation, "list">;
+  /** Secret: not for logs. */
+  readonly key: Uint8Array;
+  /** Name of the sender, as the query has it, and the address for the response. */
+  readonly from: string;
+  readonly endpoint: Endpoint;
 }
 
 export interface RestoredClocks {
@@ -170,6 +192,7 @@ export type SerfEvent =
   | { readonly type: SerfMemberEventType; readonly member: SerfMember }
   | SerfUserEvent
   | SerfQueryEvent
+  | KeyringChange
   /** A member has acknowledged a query of this node. At most once for each member. */
   | { readonly type: "query-ack"; readonly handle: number; readonly from: string }
   | { readonly type: "query-response"; readonly handle: number; readonly from: string; readonly payload: Uint8Array }
@@ -236,6 +259,8 @@ export type SerfDropReason =
   | "serf-coordinate"
   /** The message is larger than any packet and came by a stream, or a user event exceeds 9216 bytes. */
   | "serf-too-long"
+  /** A key query lacks the signature of a living member. */
+  | "serf-key-unsigned"
   /** An unknown internal query of Serf's. */
   | "serf-internal-query"
   /** The message is not valid MessagePack, or a field has a wrong type or range. */

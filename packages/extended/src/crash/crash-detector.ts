@@ -223,10 +223,11 @@ export class CrashDetector {
     const { name, incarnation } = report;
     const subject: Subject | undefined = this.#context.detector.subject(name);
     if (!subject || name === this.#context.name || incarnation < subject.incarnation) return;
-    if ((this.#stopping.get(name) ?? -1) >= incarnation) return;
-    this.#stopping.set(name, incarnation);
+    // The incarnation of this node's list: a higher one in a forged report could not be refuted.
+    if ((this.#stopping.get(name) ?? -1) >= subject.incarnation) return;
+    this.#stopping.set(name, subject.incarnation);
     this.#refusals.drop(name);
-    this.#gossip.add(name, () => report, now);
+    if (incarnation === subject.incarnation) this.#gossip.add(name, () => report, now);
     this.#context.detector.onStopping(name);
   }
 

@@ -12,6 +12,8 @@ import type { ClaimAge } from "./signed-claim.ts";
 const repeatAfterMs = [250, 1000, 3000] as const;
 /** The member has not answered: ms after the first question. */
 const giveUpAfterMs = 5000;
+/** A timer that is later than this shows a pause of this process: ms. */
+const pausedMs = 1000;
 /**
  * Most names with an open challenge. A claim about another one is refused; later exchanges repeat it. The claims of one sender may
  * take as many places as are free: if it makes claims about invented names, half of the places are left for real ones.
@@ -30,7 +32,7 @@ interface Challenge {
   readonly to: Endpoint[];
   /** The claim to be proven. */
   wanted: Pick<ClaimAge, "kind" | "incarnation">;
-  readonly startedAt: number;
+  startedAt: number;
   asked: number;
   nextAt: number;
 }
@@ -122,6 +124,8 @@ export class Challenges {
     if (now < this.#nextAt) return;
     for (const [name, challenge] of this.#open) {
       if (now < challenge.nextAt) continue;
+      // An answer may be unread after a pause, so the questions begin anew.
+      if (now - challenge.nextAt > pausedMs) [challenge.startedAt, challenge.asked] = [now, 0];
       const { to, nonce, startedAt, source } = challenge;
       if (now >= startedAt + giveUpAfterMs) {
         this.drop(name);

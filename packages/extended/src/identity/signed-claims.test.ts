@@ -40,6 +40,7 @@ function claimsOf(settings: Partial<IdentitySettings> = {}, changes: Partial<Cla
     member: (name) => members.get(name),
     send: (_to, message) => void sent.push(decodeClaimMessage(message)!.type),
     apply() {},
+    suspect() {},
     onProven() {},
     onUnproven() {},
     onRevoked() {},

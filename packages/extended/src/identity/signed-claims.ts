@@ -5,6 +5,8 @@
  *     is newer than all earlier ones.
  *   - A member that is not alive here has to answer a challenge first. So the old claims of a member that has left or failed
  *     prove nothing, also to a node that has just started.
+ *   - Acks have no signature. A living member is challenged if only a relay answers for it, or if it answers pings but refutes no
+ *     suspicion. Without a proof it becomes suspect.
  *
  * As `ClaimGuard` this class judges the claims that arrive in memberlist's messages. In the mode `observe` it accepts all of them
  * and reports those without a proof. In the mode `enforce` it refuses these, and applies the signed ones instead.
@@ -109,6 +111,8 @@ export interface ClaimContext {
   send(to: Endpoint, message: Uint8Array): void;
   /** Changes the member list; see `Swim.applyProven`. */
   apply(claim: Alive | Dead): void;
+  /** Suspects a member, as after a failed probe of this node. */
+  suspect(member: MemberView): void;
   onProven(name: string): void;
   onUnproven(name: string, reason: UnprovenReason): void;
   /**
@@ -154,7 +158,7 @@ export class SignedClaims implements ClaimGuard {
     this.#challenges = new Challenges(
       () => settings.signer.randomBytes(nonceBytes),
       (to, name, nonce) => this.#send(to, { type: "challenge", nonce, name }),
-      (name) => this.#onUnproven(name, "no-answer"),
+      (name) => this.#onSilent(name),
     );
     this.#gossip = new RapidGossip<SignedClaim>(
       {
@@ -322,6 +326,15 @@ export class SignedClaims implements ClaimGuard {
     return this.#settings.mode === "enforce" && (name === this.#applying || this.#trust.keyOf(name) !== undefined);
   }
 
+  needsProof(name: string): boolean {
+    return this.#settings.mode === "enforce" && !this.#trust.isUnsigned(name);
+  }
+
+  onDoubt({ name, endpoint, incarnation }: Member): void {
+    if (this.isProtected(name) && this.#living(name))
+      this.#challenges.start(name, endpoint, { kind: "alive", incarnation }, 0, undefined, this.#now);
+  }
+
   // Input
 
   /**
@@ -440,6 +453,13 @@ export class SignedClaims implements ClaimGuard {
     this.#challenges.start(name, to, wanted, delayMs, this.source, this.#now);
   }
 
+  /** A challenge has ended without a proof. Acks do not end the suspicion that follows: only a signed refutation does. */
+  #onSilent(name: string): void {
+    this.#onUnproven(name, "no-answer");
+    const member = this.#living(name);
+    if (member && this.isProtected(name)) this.#context.suspect(member);
+  }
+
   #onChallenge(name: string, nonce: Uint8Array, from: Endpoint): void {
     if (name !== this.#context.name || !this.#context.isHealthy()) return;
     if (!this.#answers.takeFor(this.source, this.#now)) {
@@ -456,7 +476,9 @@ export class SignedClaims implements ClaimGuard {
     if (wanted === undefined || !this.#mayCheck()) return;
     const key = this.#signerOf(claim, nonce);
     if (key === undefined) return;
-    if (!this.#trust.admit(name, key, this.#ticketUntil(ticket, name, key))) {
+    // A ticket admits a member. Its end does not remove one.
+    const isMember = this.#trust.keyOf(name) === key && this.#living(name) !== undefined;
+    if (!this.#trust.admit(name, key, this.#ticketUntil(ticket, name, key)) && !isMember) {
       this.#onUnproven(name, this.#trust.isRevoked(key) ? "revoked" : "other-key");
       return;
     }

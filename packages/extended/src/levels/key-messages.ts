@@ -22,6 +22,8 @@ export interface ZoneKeyRequest {
   readonly key: Uint8Array;
   /** 0 for `list` and `begin`. */
   readonly token: number;
+  /** With signed claims: the sender's signature of the other fields and of the receiver's name. */
+  readonly signature?: Uint8Array | undefined;
 }
 
 /** Result of a key operation in one zone. */
@@ -68,7 +70,7 @@ const maxNamed = 100;
 const maxTextLength = 500;
 const u32 = 0xffff_ffff;
 
-const requestFields = ["Zone", "Operation", "Key", "Token"] as const;
+const requestFields = ["Zone", "Operation", "Key", "Token", "Signature"] as const;
 const replyFields = ["Type", "Reason", "Zones", "Result", "Token"] as const;
 const zoneFields = ["Zone", "Problem"] as const;
 const resultFields = [
@@ -76,23 +78,24 @@ const resultFields = [
   ...(["Messages", "Silent", "Keys", "PrimaryKeys"] as const),
 ] as const;
 
-export function encodeZoneKeyRequest({ zone, operation, key, token }: ZoneKeyRequest): Uint8Array {
-  const writer = start().array(requestFields.length);
-  return writer.text(zone).uint(operations.indexOf(operation)).bytes(key).uint(token).finish();
+export function encodeZoneKeyRequest({ zone, operation, key, token, signature }: ZoneKeyRequest): Uint8Array {
+  const writer = start().array(requestFields.length - (signature ? 0 : 1));
+  writer.text(zone).uint(operations.indexOf(operation)).bytes(key).uint(token);
+  return (signature ? writer.bytes(signature) : writer).finish();
 }
 
 /** Undefined if the message is malformed. */
 export function decodeZoneKeyRequest(message: Uint8Array): ZoneKeyRequest | undefined {
   const reader = new Reader(message, 2);
-  const request = {
-    ...{ zone: "", operation: "list" as ZoneKeyRequest["operation"] },
-    ...{ key: new Uint8Array(0) as Uint8Array, token: 0 },
+  const request: { -readonly [K in keyof ZoneKeyRequest]: ZoneKeyRequest[K] } = {
+    ...{ zone: "", operation: "list", key: new Uint8Array(0), token: 0 },
   };
   reader.struct(requestFields, (field) => {
     if (field === 0) request.zone = reader.text();
     else if (field === 1) request.operation = operations[reader.uint(operations.length - 1)]!;
     else if (field === 2) request.key = reader.blobCopy() ?? request.key;
-    else request.token = reader.uint(Number.MAX_SAFE_INTEGER);
+    else if (field === 3) request.token = reader.uint(Number.MAX_SAFE_INTEGER);
+    else request.signature = reader.blobCopy() ?? undefined;
   });
   return reader.ok && request.key.length <= maxKeyBytes ? request : undefined;
 }

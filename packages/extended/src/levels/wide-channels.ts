@@ -42,6 +42,7 @@ export class WideChannels implements LinkProtocol {
       living: () => this.#review().#mates,
       isAlive: (peer: string) => links.zone.has(peer) && this.#isAlive(peer),
       others: { bridges: () => this.#review().#bridges },
+      wallAt: (now: number) => lower.state.wallAt(now),
     };
     const { generation } = lower.state.inspect();
     this.#machine = new Channels(peers, rng.fork("wide-channels"), generation, links.maxBytes, lower.channelSettings);

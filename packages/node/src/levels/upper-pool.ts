@@ -19,6 +19,7 @@ import { Conditions } from "../conditions.ts";
 import { Engine } from "../engine.ts";
 import { NodeError } from "../errors.ts";
 import { logEvent } from "../event-log.ts";
+import { KeyringLog } from "../keyring-log.ts";
 import type { NodeSettings } from "../options.ts";
 import type { Platform } from "../platform.ts";
 import { makeMachine } from "../serf-machine.ts";
@@ -81,6 +82,7 @@ export class UpperPool {
       isAddressOutdated: () => this.#engine.isAddressOutdated,
       emit: () => {},
     });
+    const keyringLog = new KeyringLog(machine, settings.signedClaims, (keyring?.size ?? 0) > 0, logger);
     this.machine = machine;
     this.#binding = binding;
     this.#onFailure = onFailure;
@@ -96,6 +98,7 @@ export class UpperPool {
       onEvent: (event) => {
         logEvent(logger, event);
         conditions.onEvent(event);
+        keyringLog.onEvent(event);
         onEvent(event);
       },
       onDrained: () => conditions.onDrained(() => machine.extensionDrops()),

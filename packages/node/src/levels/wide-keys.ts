@@ -131,9 +131,8 @@ export class WideKeys {
     const isLinked = (upper()?.machine.swim.aliveCount ?? 0) > 1;
     const own = isLinked ? await this.#pass(request) : undefined;
     if (own) return own;
-    const message = encodeZoneKeyRequest(request);
     for (const name of levels.likelyBridges(Capability.wideKeys).slice(0, MAX_TRIES)) {
-      const reply = await this.#send(lower, name, message, REPLY_MS);
+      const reply = await this.#send(lower, name, request, REPLY_MS);
       requireOpen();
       if (reply) return reply;
     }
@@ -154,11 +153,10 @@ export class WideKeys {
       };
       return { type: "zones", zones: zones.map(({ zone, bridges }) => ({ zone, problem: problemOf(bridges) })) };
     }
-    const message = encodeZoneKeyRequest(request);
     const bridges = zones.find(({ zone }) => zone === request.zone)?.bridges ?? [];
     const begun = time.now();
     for (const name of bridges.filter((bridge) => able.has(bridge))) {
-      const reply = await this.#send(upper, name, message, REMOTE_REPLY_MS);
+      const reply = await this.#send(upper, name, request, REMOTE_REPLY_MS);
       if (reply) return reply;
       if (time.now() > begun + RETRY_WITHIN_MS) break;
     }
@@ -205,7 +203,10 @@ export class WideKeys {
     if (!request) levels.drops.malformed++;
     this.#requests++;
     let reply: ZoneKeyReply | undefined;
-    if (request && this.#requests <= MAX_REQUESTS)
+    const { keyGuard, name } = pool.machine;
+    if (request && keyGuard?.judge(from, signedPart(request, name), request.signature) === "refused")
+      reply = { type: "refusal", reason: `${name} obeys key requests only with the signature of a living member` };
+    else if (request && this.#requests <= MAX_REQUESTS)
       reply = await (pool === lower ? this.#pass(request) : this.#carryOut(request, from));
     this.#requests--;
     if (this.#isOpen(pool)) pool.run((now) => pool.machine.answerLevels(id, reply && encodeZoneKeyReply(reply), now));
@@ -216,7 +217,11 @@ export class WideKeys {
     return !this.#isClosed && (pool === this.#options.lower || pool === this.#options.upper());
   }
 
-  #send(pool: KeyPool, to: string, message: Uint8Array, timeoutMs: number): Promise<ZoneKeyReply | undefined> {
+  #send(pool: KeyPool, to: string, request: ZoneKeyRequest, timeoutMs: number): Promise<ZoneKeyReply | undefined> {
+    const message = encodeZoneKeyRequest({
+      ...request,
+      signature: pool.machine.keyGuard?.sign(signedPart(request, to)),
+    });
     return new Promise((resolve) => {
       if (!this.#isOpen(pool)) return resolve(undefined);
       pool.run((now) => {
@@ -240,4 +245,9 @@ export class WideKeys {
     this.#waiting.delete(waiting);
     waiting.resolve(reply);
   }
+}
+
+/** The bytes under the signature of a request. The receiver is among them, so that it cannot use the request at another bridge. */
+function signedPart(request: ZoneKeyRequest, receiver: string): Uint8Array {
+  return Buffer.concat([encodeZoneKeyRequest({ ...request, signature: undefined }), Buffer.from(receiver)]);
 }

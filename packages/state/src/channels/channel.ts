@@ -392,8 +392,9 @@ export class Channel {
 
   /** Handles a member's report of this node's messages that it holds. */
   #onOwnPosition(from: string, { generation, last }: Position, subscribed: boolean, now: number): void {
-    if (generation > this.#senders.own.generation) {
-      // An earlier process had a later clock. Subscribers would take this process's messages for old ones.
+    const { own } = this.#senders;
+    if (generation > own.generation || (generation === own.generation && last > own.last)) {
+      // An earlier process had a later clock, or records were forged. Subscribers would take this process's messages for old ones.
       this.#senders.obtain(this.#context.name).renumber(generation + 1);
       this.#publications.forgetAll();
       this.#touch(now);

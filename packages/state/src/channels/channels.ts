@@ -10,6 +10,8 @@ import {
   type ChannelMessage,
   decodeChannelMessage,
   encodeChannelMessage,
+  generationLimit,
+  highestGenerationIn,
   maxChannelNameBytes,
   type Position,
 } from "./messages.ts";
@@ -50,6 +52,8 @@ export interface ChannelPeers {
   zoneOf?(name: string): string | undefined;
   /** Set if the channels cover several zones. All names are `name.zone` then, and `living` are the members of this zone. */
   readonly others?: OtherZones;
+  /** The wall clock, for the limit of generations: ms since 1970. Default: the machine's time. */
+  wallAt?(now: number): number;
 }
 
 /** Most channels of a node that are in use. */
@@ -206,7 +210,7 @@ export class Channels {
   handlePacket(from: string, bytes: Uint8Array, now: number): void {
     this.#now = now;
     const message = decodeChannelMessage(bytes);
-    if (!message) {
+    if (!message || highestGenerationIn(message) > generationLimit(this.#peers.wallAt?.(now) ?? now)) {
       this.stats.malformed++;
       return;
     }

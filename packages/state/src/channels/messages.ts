@@ -282,3 +282,16 @@ function decodeRecord(reader: Reader): ChannelRecord | undefined {
   const age = fields === 4 ? { ageMs: reader.uint(maxIndex) } : {};
   return seq > 0 && bytes ? { seq, isEnd, bytes, ...age } : undefined;
 }
+
+/**
+ * Highest generation that a message may have now. The limit rises, so that a sender can supersede a forged generation at the limit.
+ * @param wallMs ms since 1970
+ */
+export function generationLimit(wallMs: number): number {
+  return maxGeneration / 2 + wallMs;
+}
+
+export function highestGenerationIn(message: ChannelMessage): number {
+  if (message.type === "data") return message.generation;
+  return message.type === "positions" ? message.positions.reduce((most, one) => Math.max(most, one.generation), 0) : 0;
+}

@@ -1,0 +1,57 @@
+/** Logs each change of the keyring, and in the mode `enforce` what signed key queries do not protect. No line contains a key. */
+
+import { createHash } from "node:crypto";
+import { formatEndpoint } from "@hearsay/core";
+import type { ExtendedEvent, ExtendedSerf } from "@hearsay/extended";
+import type { Logger } from "./api.ts";
+import type { SignedClaimSettings } from "./identity/identity-options.ts";
+
+const verbs = { install: "installed", use: "made primary", remove: "removed" } as const;
+
+export class KeyringLog {
+  readonly #machine: ExtendedSerf;
+  readonly #claims: SignedClaimSettings | undefined;
+  readonly #logger: Logger | undefined;
+  /** One warning about members that cannot sign is enough: a pool may have thousands. */
+  #hasWarned: boolean;
+
+  constructor(machine: ExtendedSerf, claims: SignedClaimSettings | undefined, hasKeys: boolean, logger?: Logger) {
+    this.#machine = machine;
+    this.#claims = claims;
+    this.#logger = logger;
+    this.#hasWarned = !hasKeys;
+  }
+
+  onEvent(event: ExtendedEvent): void {
+    if (event.type === "member-join" && !this.#hasWarned) this.#warnIfExempt(event.member.name);
+    if (event.type !== "keyring-change") return;
+    const { operation, from, endpoint } = event;
+    const fingerprint = createHash("sha256").update(event.key).digest("hex").slice(0, 16);
+    const address = formatEndpoint(endpoint);
+    this.#logger?.info(
+      { event: "keyring-change", operation, fingerprint, from, address },
+      `keyring: the key with the fingerprint ${fingerprint} was ${verbs[operation]} by ${JSON.stringify(from)} (${address})`,
+    );
+    if (operation !== "install" || this.#claims?.mode !== "enforce") return;
+    const { firstUse, authority } = this.#claims.trust;
+    this.#logger?.info({}, "keyring: a holder of the old key that can record the pool's traffic reads the new key");
+    if (firstUse && authority === undefined) {
+      const text =
+        "any holder of the old key can join under a new name and list the new key; set listedMembersOnly or authorityKey";
+      this.#logger?.warn({}, `keyring: ${text}`);
+    }
+    this.#machine.swim.members().some(({ name }) => this.#warnIfExempt(name));
+  }
+
+  #warnIfExempt(name: string): boolean {
+    const member = this.#machine.swim.member(name);
+    const isLiving = member?.state === "alive" || member?.state === "suspect";
+    if (!isLiving || name === this.#machine.name || !this.#machine.keyGuard?.isExempt(member)) return false;
+    this.#hasWarned = true;
+    this.#logger?.warn(
+      { member: name },
+      `keyring: ${name} cannot sign key queries; while the pool has such members (unsignedMembers, earlier versions), any holder of the encryption key can change the keys in their name`,
+    );
+    return true;
+  }
+}
