@@ -6,7 +6,6 @@ import { readFileSync } from "node:fs";
 import {
   type Alive,
   type Dead,
-  type Endpoint,
   type IndirectPing,
   type MemberView,
   MessageType,
@@ -49,7 +48,6 @@ class Scene {
   /** The liar starts a process with the subject's name, and a key of its own. */
   #hasImpostor = false;
   #isRelayLying = false;
-  #onStep = () => {};
 
   constructor(mode: Mode, size = 8) {
     const signed = identities({ mode: mode === "off" ? "observe" : mode });
@@ -135,27 +133,21 @@ class Scene {
     const handlePacket = machine.handlePacket.bind(machine);
     const ignore = () => {};
     const others = { onPing: ignore, onAck: ignore, onNack: ignore, onSuspect: ignore, onDead: ignore };
-    const acks: [Endpoint, number][] = [];
+    const { world } = this.pool;
     machine.handlePacket = (from, bytes, now) => {
-      const onIndirectPing = ({ seqNo }: IndirectPing) => void acks.push([{ ...from }, seqNo]);
+      const asker = world.find(from)!;
+      const onIndirectPing = ({ seqNo }: IndirectPing) => {
+        const ack = codec.encode({ type: MessageType.ack, seqNo, payload: null });
+        world.at(now + 1, () => world.act(asker, (other, at) => other.handlePacket(this.liar.endpoint, ack, at)));
+      };
       codec.openPacket(bytes.slice(), { ...others, onAlive: ignore, onUser: ignore, onDrop: ignore, onIndirectPing });
       handlePacket(from, bytes, now);
-    };
-    this.#onStep = () => {
-      for (const [to, seqNo] of acks.splice(0)) {
-        const node = this.honest.find(({ endpoint }) => endpoint.address === to.address)!;
-        const ack = codec.encode({ type: MessageType.ack, seqNo, payload: null });
-        this.pool.world.act(node, (asker, now) => asker.handlePacket(this.liar.endpoint, ack, now));
-      }
     };
   }
 
   /** Notes whether an honest member still lists the subject as alive after this time. */
   expectFailure(withinMs: number): void {
-    for (let ms = 0; ms < withinMs; ms += 50) {
-      this.pool.world.run(50);
-      this.#onStep();
-    }
+    this.pool.world.run(withinMs);
     const isKept = this.honest.some(({ machine }) => machine.serf.member(victimName)?.status === "alive");
     this.listen();
     if (isKept) this.seen.add("kept");

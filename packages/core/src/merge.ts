@@ -18,6 +18,8 @@ export interface MergeResult {
   readonly learned: number;
   /** A member is alive for one side and dead for the other. It will refute, so another exchange is worthwhile. */
   readonly disagreed: boolean;
+  /** The peer's entry about this node, if it has one. */
+  readonly own?: PushPullNode | undefined;
 }
 
 export interface MergeListener {
@@ -73,7 +75,7 @@ export class Merger {
     if (remote.userState.length > 0) {
       s.events.push({ type: "remote-state", payload: remote.userState, join, initiator, joinId });
     }
-    return { refused: undefined, learned, disagreed };
+    return { refused: undefined, learned, disagreed, own: remote.nodes.find(({ name }) => name === s.name) };
   }
 
   /** Whether an entry about another living member contains nothing new. This is true of nearly all entries. */

@@ -21,7 +21,7 @@ import { isDeadOrLeft, type Member, viewOf } from "./member.ts";
 import type { MemberStore } from "./member-store.ts";
 import { type MergeResult, Merger } from "./merge.ts";
 import { fitsPacket, MessageDispatcher, maxFitting } from "./message-dispatcher.ts";
-import { type Alive, type Dead, MemberState, MessageType, type StreamMessage } from "./messages.ts";
+import { type Alive, type Dead, MemberState, MessageType, type PushPullNode, type StreamMessage } from "./messages.ts";
 import { OwnAddress } from "./own-address.ts";
 import { Prober } from "./probe.ts";
 import { PushPuller } from "./push-pull.ts";
@@ -403,6 +403,15 @@ export class Swim implements Machine<SwimEvent> {
   syncSoon(now: number): void {
     this.#enter(now);
     this.#pushPuller.earlySyncSoon();
+  }
+
+  /**
+   * Asks a peer for its entry about this node, by a push/pull with an empty list.
+   * @param done gets the entry; null if the peer has none; undefined if the peer has not replied
+   */
+  askForOwnEntry(to: Endpoint, now: number, done: (own: PushPullNode | null | undefined) => void): void {
+    this.#enter(now);
+    this.#exchanges.pushPull(to, false, (error, result) => done(error ? undefined : (result?.own ?? null)), []);
   }
 
   /** Applies a claim whose proof the guard has received in another way (`claim-guard.ts`). */

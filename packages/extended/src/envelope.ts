@@ -55,6 +55,9 @@ export class Sealer {
   }
 }
 
+/** The type of the body, without reading the sender's name. The envelope is not checked. */
+export const bodyTypeOf = (bytes: Uint8Array): number | undefined => bytes[2 + (bytes[1] ?? 0)];
+
 /** Undefined if the message has no valid envelope. */
 export function openEnvelope(bytes: Uint8Array): Envelope | undefined {
   const length = bytes[1] ?? 0;

@@ -67,6 +67,7 @@ import type { JoinProgress } from "./first-sync.ts";
 import { FlapDamping } from "./flap-damping.ts";
 import type { Handoff } from "./handoff.ts";
 import { usesPhiFromStart } from "./heartbeats.ts";
+import { Acceptance, type RefusalCause } from "./identity/acceptance.ts";
 import type { RevocationOutcome } from "./identity/revocations.ts";
 import {
   type IdentitySettings,
@@ -74,8 +75,8 @@ import {
   type ReleaseOutcome,
   SignedClaims,
 } from "./identity/signed-claims.ts";
-import type { TrustSettings } from "./identity/trust.ts";
 import { SignedKeyRequests } from "./identity/signed-key-requests.ts";
+import type { TrustSettings } from "./identity/trust.ts";
 import { OwnZone } from "./own-zone.ts";
 import type { TreeActions } from "./tree/broadcast-tree.ts";
 import { Outsiders } from "./tree/outsiders.ts";
@@ -118,6 +119,7 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
   readonly #isEncrypted: boolean;
   #canBridge: boolean;
   readonly #claims: SignedClaims | undefined;
+  readonly #acceptance: Acceptance;
   readonly #zone: OwnZone;
   /** Undefined if this member does not learn its zone. */
   #zoneFinder: ZoneFinder | undefined;
@@ -167,6 +169,9 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
       ...(this.#accuses ? { isJudgedElsewhere: (name) => this.#isReceivingHeartbeats(name) } : {}),
       ...(this.#usesCuts ? { isJudgedElsewhere: (name) => this.#cuts.onProbeFailed(name, this.#now) } : {}),
     });
+    this.#acceptance = new Acceptance(this.swim, options.rng.fork("acceptance"), (cause) =>
+      this.#events.push({ type: "acceptance", cause }),
+    );
     if (extensions) {
       const { maxPacketBytes } = options.config;
       this.#extensions = new Extensions(extensions, {
@@ -175,6 +180,12 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
         maxMessageBytes: maxPacketBytes - options.codec.packetOverhead() - framingBytes,
         onDrop: (reason, from) => this.#drop(reason, from),
         onEvent: (event) => this.#events.push(event),
+        onRefusal: ({ reason, key, name }, by) => {
+          // The refusal may be meant for an earlier process at this address.
+          if (name !== this.name || key !== (this.#publicKey ?? "")) return;
+          this.#events.push({ type: "refused", by, reason });
+          this.#acceptance.onHint(reason, this.#now);
+        },
         onSilent: (name, phi, silentMs) => this.#onSilent(name, phi, silentMs),
         failureDetector: this.#findsCrashes ? this.#failureDetector(crashGraceMs, options.config) : undefined,
         treeActions: this.#usesTree ? this.#treeActions(options.config) : undefined,
@@ -448,6 +459,11 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
     return this.#hasAuthority ? this.#request(now, () => this.#claims?.revoke(revocation)) : undefined;
   }
 
+  /** Why no member accepts this node. Undefined: one does, or no member says otherwise. */
+  get refusal(): RefusalCause | undefined {
+    return this.#acceptance.cause;
+  }
+
   /** The keys that this node knows. Undefined without signed claims. */
   identity(): IdentityView | undefined {
     return this.#claims?.view();
@@ -510,6 +526,7 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
   }
 
   join(to: Endpoint, now: number, options: JoinOptions = {}): number {
+    this.#acceptance.onJoin(to);
     return this.#request(now, () => this.serf.join(to, now, options));
   }
 
@@ -605,6 +622,7 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
     this.#drain();
     if (this.#hasLeft) return;
     this.#releaseDamped();
+    this.#acceptance.handleTimeout(now);
     this.#learnZone();
     this.#extensions?.handleTimeout(now);
     this.#drain();
@@ -709,11 +727,11 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
   }
 
   nextDeadline(): number {
-    return Math.min(this.serf.nextDeadline(), this.#extensionDeadline, this.#releaseDeadline);
+    return Math.min(this.serf.nextDeadline(), this.#extensionDeadline, this.#ownDeadline);
   }
 
   latestDeadline(): number {
-    return Math.min(this.serf.latestDeadline(), this.#extensionsBy(slackMs), this.#releaseDeadline);
+    return Math.min(this.serf.latestDeadline(), this.#extensionsBy(slackMs), this.#ownDeadline);
   }
 
   /**
@@ -721,7 +739,7 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
    * when a packet arrives.
    */
   latestDeadlineAlone(): number {
-    return Math.min(this.serf.nextDeadline(), this.#extensionsBy(0), this.#releaseDeadline);
+    return Math.min(this.serf.nextDeadline(), this.#extensionsBy(0), this.#ownDeadline);
   }
 
   // Internal
@@ -739,9 +757,10 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
     return this.#extensions && !this.#hasLeft ? this.#extensions.latestDeadline(slackMs) : Number.POSITIVE_INFINITY;
   }
 
-  /** Time of the next `#releaseDamped`. */
-  get #releaseDeadline(): number {
-    return this.#damping && !this.#hasLeft ? this.#damping.nextDeadline() : Number.POSITIVE_INFINITY;
+  /** Time of the next `#releaseDamped`, or of the next round of `Acceptance`. */
+  get #ownDeadline(): number {
+    if (this.#hasLeft) return Number.POSITIVE_INFINITY;
+    return Math.min(this.#damping?.nextDeadline() ?? Number.POSITIVE_INFINITY, this.#acceptance.nextDeadline());
   }
 
   #setTime(now: number, source?: Endpoint): void {
@@ -798,6 +817,9 @@ export class ExtendedSerf implements Machine<ExtendedEvent> {
       }
       case "ping-complete":
         this.#zoneFinder?.onPing(event.member.name, event.rttMs);
+        break;
+      case "conflict":
+        if (event.own) this.#acceptance.onHint("name-taken", this.#now);
         break;
       case "accused":
         if (this.#usesCuts && event.dead) this.#cuts.onAccused(this.#now);

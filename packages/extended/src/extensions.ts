@@ -26,12 +26,12 @@ import { crashMessageType } from "./crash/messages.ts";
 import { type CutActions, CutDetector } from "./cut/cut-detector.ts";
 import { cutMessageType } from "./cut/messages.ts";
 import { EndingCounters } from "./ending-counters.ts";
-import { fileMessageType, openEnvelope, Sealer, streamPushType } from "./envelope.ts";
+import { bodyTypeOf, fileMessageType, openEnvelope, Sealer, streamPushType } from "./envelope.ts";
 import { FirstSync, readinessMessageType } from "./first-sync.ts";
 import { Handoff } from "./handoff.ts";
 import { heartbeatDefaults, phiOf, usesPhiFromStart } from "./heartbeats.ts";
 import { DataProofs } from "./identity/data-proofs.ts";
-import { claimMessageType } from "./identity/messages.ts";
+import { claimMessageType, decodeRefusal, type Refusal } from "./identity/messages.ts";
 import type { SignedClaims } from "./identity/signed-claims.ts";
 import { levelsMessageType } from "./levels/messages.ts";
 import type { OwnZone } from "./own-zone.ts";
@@ -46,6 +46,8 @@ export interface ExtensionContext {
   readonly maxMessageBytes: number;
   onDrop(reason: ExtensionDropReason, from: Endpoint | undefined): void;
   onEvent(event: ExtendedEvent): void;
+  /** A peer says that it refuses a process. `sender` is not authenticated. */
+  onRefusal?(refusal: Refusal, sender: string): void;
   /** Phi accrual has begun to suspect a member. */
   onSilent(name: string, phi: number, silentMs: number): void;
   /** The failure detector, for members whose process has ended. Undefined turns that off. */
@@ -308,7 +310,7 @@ export class Extensions {
   handleMessage(bytes: Uint8Array, from: Endpoint | undefined, now: number): void {
     this.traffic.packetsReceived++;
     this.traffic.bytesReceived += bytes.length;
-    if (this.#context.claims && this.#onClaims(this.#context.claims, bytes, from)) return;
+    if (this.#onClaims(bytes, from)) return;
     const opened = this.#open(bytes, from);
     if (opened === undefined) return;
     const { peer, body } = opened;
@@ -339,10 +341,15 @@ export class Extensions {
   }
 
   /** Handles a message with signed claims; returns false for others. Its sender may be new and unknown here. */
-  #onClaims(claims: SignedClaims, bytes: Uint8Array, from: Endpoint | undefined): boolean {
-    const opened = openEnvelope(bytes);
-    if (opened?.body[0] !== claimMessageType) return false;
-    if (!claims.handleMessage(opened.body, from, opened.sender)) this.#context.onDrop("extension-malformed", from);
+  #onClaims(bytes: Uint8Array, from: Endpoint | undefined): boolean {
+    const opened = bodyTypeOf(bytes) === claimMessageType ? openEnvelope(bytes) : undefined;
+    if (opened === undefined) return false;
+    const { claims } = this.#context;
+    // A node without signed claims is refused, too.
+    const refusal = decodeRefusal(opened.body);
+    if (refusal) this.#context.onRefusal?.(refusal, opened.sender);
+    else if (!claims) return false;
+    else if (!claims.handleMessage(opened.body, from, opened.sender)) this.#context.onDrop("extension-malformed", from);
     return true;
   }
 

@@ -12,6 +12,7 @@ export { ExtendedSerf } from "./extended-serf.ts";
 export { firstSyncLimitMs, type JoinProgress } from "./first-sync.ts";
 export { type DampingSettings, dampingDefaults, dampingSettings } from "./flap-damping.ts";
 export { usesPhiFromStart } from "./heartbeats.ts";
+export type { RefusalCause } from "./identity/acceptance.ts";
 export { identityTag, publicKeyOf } from "./identity/identity-tag.ts";
 export { issueRevocation, revocationBytes, revokedKey } from "./identity/revocation.ts";
 export { maxRevocations, type RevocationOutcome } from "./identity/revocations.ts";

@@ -12,6 +12,8 @@ import type {
 } from "@hearsay/state";
 import type { SeenPeers } from "./capable-peers.ts";
 import type { Damping, DampingSettings } from "./flap-damping.ts";
+import type { RefusalCause } from "./identity/acceptance.ts";
+import type { RefusalReason } from "./identity/messages.ts";
 import type { IdentitySettings, UnprovenReason } from "./identity/signed-claims.ts";
 
 export interface ExtendedOptions extends Omit<SerfOptions, "extensions"> {
@@ -123,6 +125,10 @@ export type ExtendedEvent =
   | { readonly type: "claim-proven"; readonly name: string }
   /** A claim about a member has no proof. In the mode `enforce` it was refused. Limited in rate. */
   | { readonly type: "claim-unproven"; readonly name: string; readonly reason: UnprovenReason }
+  /** A peer says that it refuses this node. `by` is not authenticated. */
+  | { readonly type: "refused"; readonly by: string; readonly reason: RefusalReason }
+  /** None of the members that were asked lists this node. Without a cause: that is no longer so. */
+  | { readonly type: "acceptance"; readonly cause: RefusalCause | undefined }
   /** The authority of the pool has revoked a key. `names` belonged to it. `isOwn`: it is the key of this node. */
   | { readonly type: "key-revoked"; readonly key: string; readonly names: readonly string[]; readonly isOwn: boolean }
   /** Phi accrual has begun to suspect a member. Reported with the detector "swim", too. */

@@ -184,7 +184,7 @@ export interface JoinResult {
 }
 
 export interface HealthReason {
-  /** A fixed word: `failed`, `leaving`, `unhealthy`, `joining`, `syncing`, `isolated`, `minority` or `queue`. Agents have more. */
+  /** A fixed word: `failed`, `leaving`, `unhealthy`, `joining`, `syncing`, `refused`, `ticket`, `isolated`, `minority` or `queue`. Agents have more. */
   readonly code: string;
   /** `not-live`: only a restart helps. `not-ready`: send no requests. `warning`: look at it; requests may be sent. */
   readonly severity: "not-live" | "not-ready" | "warning";

@@ -7,7 +7,9 @@ import { NodeError } from "./errors.ts";
 import { fileProblem } from "./files/file-problem.ts";
 import { isDiskTrouble } from "./files/replace-file.ts";
 import { requireWritableFolder } from "./files/writable-folder.ts";
+import { ticketWarning } from "./identity/admission-texts.ts";
 import { checkIdentity } from "./identity/identity-file.ts";
+import { ticketLeftMs } from "./identity/identity-options.ts";
 import { readKeyringFile } from "./keyring-file.ts";
 import { type NodeSettings, nodeSettings } from "./options.ts";
 import { checkFile } from "./snapshot/read-file.ts";
@@ -43,6 +45,10 @@ async function checkFiles(settings: NodeSettings, { logger }: NodeOptions): Prom
   const checks: readonly (() => unknown)[] = [
     () => checkTagLength(tags, state !== undefined, signedClaims !== undefined),
     () => signedClaims?.file && checkIdentity(signedClaims.file),
+    () => {
+      const warning = ticketWarning(ticketLeftMs(signedClaims, Date.now()));
+      if (warning) logger?.warn({}, warning);
+    },
     () => keyringFile && readKeyringFile(keyringFile),
     async () => {
       const warning = snapshotPath && (await checkFile(snapshotPath, settings));

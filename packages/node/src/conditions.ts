@@ -8,11 +8,15 @@ import type { Logger } from "./api.ts";
 import { ConditionLog } from "./condition-log.ts";
 import { DropLog, type DropReport } from "./drop-log.ts";
 import { addressConflict, addressConflictText } from "./event-log.ts";
+import { refusalTexts, ticketWarning } from "./identity/admission-texts.ts";
 
 /** Within this time after its start, suspicions of this node may concern an earlier process with its name: ms. */
 const NEW_MS = 60_000;
 /** A pause of this process explains a suspicion if it ended at most this long before: ms. */
 const PAUSE_EXPLAINS_MS = 60_000;
+
+/** The warning about the end of the ticket is repeated at this interval: ms. */
+const TICKET_REPEAT_MS = 3_600_000;
 
 export interface ConditionsOptions {
   /** The advertised address of this node. */
@@ -27,6 +31,8 @@ export interface ConditionsOptions {
   now(): number;
   /** Whether the host no longer has the advertised address and the node will replace it. */
   isAddressOutdated(): boolean;
+  /** Time until the end of the admission ticket: ms. Default: no ticket. */
+  ticketLeftMs?(): number;
   /** Emits the event `dropped`. */
   emit(report: DropReport): void;
 }
@@ -40,6 +46,8 @@ export class Conditions {
   #tcpOnlyMember: string | undefined;
   /** The longest recent pause of this process. */
   #pause: { readonly endedAt: number; readonly ms: number } | undefined;
+  /** When the ticket is checked next: monotonic ms. */
+  #ticketCheckAt = 0;
 
   constructor(options: ConditionsOptions) {
     this.#options = options;
@@ -53,7 +61,17 @@ export class Conditions {
    * @param drops number of dropped messages of the layers that emit no event for each
    */
   onDrained(drops: () => Readonly<Record<string, number>>): void {
-    this.#drops.compare(drops, this.#options.now());
+    const now = this.#options.now();
+    this.#drops.compare(drops, now);
+    if (now >= this.#ticketCheckAt) this.#checkTicket(now);
+  }
+
+  #checkTicket(now: number): void {
+    const leftMs = this.#options.ticketLeftMs?.() ?? Number.POSITIVE_INFINITY;
+    // Also just after the end.
+    this.#ticketCheckAt = now + Math.min(TICKET_REPEAT_MS, leftMs < 0 ? TICKET_REPEAT_MS : leftMs + 1);
+    const warning = ticketWarning(leftMs);
+    if (warning) this.#log.warn("ticket", leftMs < 0 ? "expired" : "", { leftMs }, warning);
   }
 
   onEvent(event: ExtendedEvent | SwimEvent): void {
@@ -141,6 +159,16 @@ export class Conditions {
           `${name} ${claimed}`,
           { event: "conflict", name, held, claimed },
           `name conflict: ${whose} ${JSON.stringify(name)}, held by ${held}, is claimed by ${claimed} too; give each node a name of its own`,
+        );
+        break;
+      }
+      case "refused": {
+        const { by, reason } = event;
+        this.#log.warn(
+          "refused",
+          reason,
+          { member: by, reason },
+          `${JSON.stringify(by)} refuses this node: ${refusalTexts[reason]}`,
         );
         break;
       }

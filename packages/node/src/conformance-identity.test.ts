@@ -38,6 +38,14 @@ describe.each(variants)("$where", (variant) => {
     await until(() => a.member("b")?.status === "left");
   });
 
+  here("a node that is not listed is not ready", async () => {
+    const a = await nodes.start("a", { signedClaims: "enforce", listedMembersOnly: true });
+    const b = await nodes.start("b", { signedClaims: "enforce", seeds: [at(a)] });
+    await until(() => b.health().reasons.some(({ code }) => code === "refused"));
+    expect(b.health().reasons.map(({ message }) => message)).toContainEqual(expect.stringContaining("not listed"));
+    expect([a.health().ready, b.health().ready]).toEqual([true, false]);
+  });
+
   here("a process without the key cannot take the name of a member", async () => {
     const a = await nodes.start("a", { signedClaims: "enforce" });
     const pretender = await nodes.start("b", { signedClaims: "enforce", seeds: [at(a)] });

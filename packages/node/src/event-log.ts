@@ -6,6 +6,7 @@
 import { formatEndpoint, type MemberView } from "@hearsay/core";
 import type { ExtendedEvent, UnprovenReason } from "@hearsay/extended";
 import type { Conflict, Logger } from "./api.ts";
+import { refusalTexts } from "./identity/admission-texts.ts";
 
 /** The argument of `conflict` for a member that advertises this node's address. */
 export function addressConflict({ name, endpoint }: Pick<MemberView, "name" | "endpoint">): Conflict {
@@ -23,6 +24,11 @@ const unprovenTexts: Readonly<Record<UnprovenReason, string>> = {
   "other-key":
     "a process with another key uses this name; if the member has lost its identity file, release the name with hearsay identity forget",
   revoked: "its key is revoked; stop that process, or give it a new identity file and a new ticket",
+  "not-listed": "its name is not listed, and listedMembersOnly is set; add its public key to memberKeys",
+  "no-ticket": "it has no admission ticket; issue one with hearsay identity issue, and set admissionTicket there",
+  "ticket-expired":
+    "its admission ticket has expired by this node's clock; issue a new one with hearsay identity issue",
+  "ticket-invalid": "its admission ticket is for another name or key, or from another authority; issue a new one",
   "no-answer": "it did not prove a claim about itself within 5 s; it is gone, cannot be reached, or the claim is false",
   denied: "it denies a claim about itself: another member has made a false one",
 };
@@ -94,6 +100,12 @@ export function logEvent(logger: Logger | undefined, event: ExtendedEvent): void
     case "claim-unproven": {
       const { name, reason } = event;
       logger.warn({ event: "claim-unproven", member: name, reason }, `${name}: ${unprovenTexts[reason]}`);
+      break;
+    }
+    case "acceptance": {
+      const { cause } = event;
+      if (cause) logger.error({ event: "acceptance", cause }, `no member accepts this node: ${refusalTexts[cause]}`);
+      else logger.info({ event: "acceptance" }, "this node is no longer refused");
       break;
     }
     case "key-revoked": {

@@ -30,7 +30,19 @@ const events: readonly object[] = [
   ...[true, false].map((keep) => ({ type: "name-vote", responses: 5, matching: 3, keep })),
   ...[true, false].map((hadPeer) => ({ type: "not-handed-off", hadPeer })),
   { type: "events-unsent" },
-  ...["no-key", "other-key", "revoked", "no-answer", "denied"].map((reason) => ({
+  { type: "acceptance", cause: "not-listed" },
+  { type: "acceptance", cause: undefined },
+  ...[
+    "no-key",
+    "other-key",
+    "revoked",
+    "not-listed",
+    "no-ticket",
+    "ticket-expired",
+    "ticket-invalid",
+    "no-answer",
+    "denied",
+  ].map((reason) => ({
     type: "claim-unproven",
     name: "web-1",
     reason,

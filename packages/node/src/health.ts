@@ -7,7 +7,9 @@
  * node that has lost all other members stays ready, unless the caller needs other members (`requireMembers`).
  */
 
+import type { RefusalCause } from "@hearsay/extended";
 import type { Health, HealthReason, NodeStats } from "./api.ts";
+import { refusalTexts, ticketWarning } from "./identity/admission-texts.ts";
 
 export interface HealthFacts {
   /** Number of members that are alive and that have failed, without the node's own. */
@@ -18,6 +20,10 @@ export interface HealthFacts {
   readonly isLeaving?: boolean;
   /** The program has called `setHealthy(false)`. */
   readonly isUnhealthy?: boolean;
+  /** Why no member accepts the node. */
+  readonly refusal?: RefusalCause | undefined;
+  /** Time until the end of the node's admission ticket: ms. */
+  readonly ticketLeftMs?: number;
   /** The error with which the node has stopped by itself. */
   readonly failure?: string | undefined;
   /** Why no seed has let the node into its pool yet. Undefined: it has joined, is the first member, or has no seeds. */
@@ -42,6 +48,7 @@ export function judge(facts: HealthFacts): Health {
   const blocking = blockingReasons(facts);
   return verdict([
     ...(blocking.length > 0 ? blocking : syncReasons(facts)),
+    ...admissionReasons(facts),
     ...memberReasons(facts),
     ...queueReasons(facts),
   ]);
@@ -76,6 +83,19 @@ function blockingReasons({ failure, isLeaving, isUnhealthy, joinProblem }: Healt
 function syncReasons({ isSyncing }: HealthFacts): HealthReason[] {
   const message = "the node waits for the shared keys and counters of its pool";
   return isSyncing ? [{ code: "syncing", severity: "not-ready", message }] : [];
+}
+
+function admissionReasons({ refusal, ticketLeftMs = Number.POSITIVE_INFINITY }: HealthFacts): HealthReason[] {
+  const reasons: HealthReason[] = [];
+  if (refusal)
+    reasons.push({
+      code: "refused",
+      severity: "not-ready",
+      message: `no member accepts this node: ${refusalTexts[refusal]}`,
+    });
+  const message = ticketWarning(ticketLeftMs);
+  if (message) reasons.push({ code: "ticket", severity: "warning", message });
+  return reasons;
 }
 
 function memberReasons({ others: { alive, failed } }: HealthFacts): HealthReason[] {

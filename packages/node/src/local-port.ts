@@ -29,6 +29,7 @@ import { hasCrashed } from "./explain.ts";
 import { HeldEvents } from "./held-events.ts";
 import type { IdentityInfo } from "./identity/identity-api.ts";
 import { IdentityCalls } from "./identity/identity-calls.ts";
+import { ticketLeftMs } from "./identity/identity-options.ts";
 import { readKeyringFile } from "./keyring-file.ts";
 import { KeyringLog } from "./keyring-log.ts";
 import type { ZoneOverview } from "./levels/levels-api.ts";
@@ -158,6 +159,7 @@ export class LocalPort implements NodePort {
       members: () => machine.serf.members(),
       now: () => this.#engine.driver.now(),
       isAddressOutdated: () => this.#engine.isAddressOutdated,
+      ticketLeftMs: () => this.#ticketLeftMs,
       emit: (report) => this.#emit("dropped", report),
     });
     this.#levels =
@@ -246,6 +248,14 @@ export class LocalPort implements NodePort {
     return this.#machine.isAwaitingData;
   }
 
+  get refusal(): NodePort["refusal"] {
+    return this.#machine.refusal;
+  }
+
+  get #ticketLeftMs(): number {
+    return ticketLeftMs(this.#settings.signedClaims, this.#clock.time.wallNow());
+  }
+
   get membersVersion(): number {
     return this.#machine.serf.membersVersion + this.#traitChanges;
   }
@@ -294,7 +304,7 @@ export class LocalPort implements NodePort {
     const { loopDelay } = this.#parts.platform.scheduler;
     const levels = this.#levels?.measures();
     const parts = { machine: this.#machine, events: this.#eventCounts, beacons: this.#beacons, loopDelay, levels };
-    return measuresOf(parts, this.#engine.driver.now());
+    return measuresOf({ ...parts, ticketLeftMs: this.#ticketLeftMs }, this.#engine.driver.now());
   }
 
   coordinate(name: string): Coordinate | undefined {
@@ -510,6 +520,8 @@ export class LocalPort implements NodePort {
         this.#listener.onChanged?.(event.name);
         break;
       case "first-sync":
+      case "refused":
+      case "acceptance":
         this.#listener.onChanged?.(this.#settings.name);
         break;
       case "conflict": {

@@ -4,7 +4,7 @@
  * results and events can be cloned.
  */
 
-import type { WideScope } from "@hearsay/extended";
+import type { RefusalCause, WideScope } from "@hearsay/extended";
 import type { KeyOperation, QueryRequest } from "@hearsay/serf";
 import type { JoinResult, Logger, Member, MemberEvent, NodeEventMap, NodeStats, Replay, WallEvidence } from "./api.ts";
 import type { ChannelPort, ReceivedMessage } from "./channels/channel-port.ts";
@@ -56,6 +56,8 @@ export interface NodePort extends NodeCalls, ChannelPort, FilePort {
   readonly joinProblem: string | undefined;
   /** Whether this node waits for the shared keys and counters of its pool. */
   readonly isSyncing: boolean;
+  /** Why no member accepts this node. */
+  readonly refusal?: RefusalCause | undefined;
   /** Timers of this thread. */
   readonly scheduler: Scheduler;
   /** The present time. */

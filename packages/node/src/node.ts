@@ -240,6 +240,8 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     return judge({
       ...countedFacts(this.stats()),
       isLeaving: this.#leaving !== undefined || this.#closing !== undefined,
+      refusal: this.#port.refusal,
+      ticketLeftMs: this.#port.measures().ticketLeftMs,
       isUnhealthy: this.#isUnhealthy,
       failure: this.#failure?.message,
       joinProblem: this.#port.joinProblem,

@@ -34,6 +34,9 @@ import { afterReload } from "./setting-effects.ts";
 import { statGroups } from "./stats.ts";
 import { readTagsFile, TAGS_TWICE, tagsAtStart, writeTagsFile } from "./tags-file.ts";
 
+/** With `enforce`, a member that has answered a join is listed when it has proven its key. It has this long: ms. */
+const PROOF_MS = 5000;
+
 export type CreateNode = (options: NodeOptions) => Promise<HearsayNode>;
 
 /**
@@ -388,13 +391,17 @@ export class Agent implements RpcHost, AsyncDisposable {
     try {
       for (let attempt = 0; ; attempt++) {
         const { contacted, failures } = await this.#exchange(retryJoin, this.configuredReplay);
+        const needsProof = contacted > 0 && this.#config.signedClaims === "enforce";
+        for (let ms = 0; needsProof && ms < PROOF_MS && !this.#inCompany(); ms += 50)
+          await sleep(50, undefined, { signal });
         if (signal.aborted) return;
         if (contacted > 0 && this.#inCompany()) {
           this.log.info({}, `Join completed. Synced with ${contacted} initial agents`);
           return;
         }
         const others = failures.length === 0 ? "" : `; ${oneLine(joinErrorText(failures))}`;
-        const problem = contacted > 0 ? `only this agent itself answered${others}` : others.slice(2);
+        const alone = `only this agent itself answered${needsProof ? ", or members that it refuses" : ""}`;
+        const problem = contacted > 0 ? `${alone}${others}` : others.slice(2);
         if (retryMaxAttempts > 0 && attempt >= retryMaxAttempts) {
           const text = `gave up joining after ${attempt + 1} tries: ${problem}`;
           if (isMember) this.log.warn({}, text);

@@ -34,6 +34,8 @@ interface Challenge {
   wanted: Pick<ClaimAge, "kind" | "incarnation">;
   startedAt: number;
   asked: number;
+  /** A process has answered, and was refused. */
+  isRefused?: boolean;
   nextAt: number;
 }
 
@@ -41,18 +43,18 @@ export class Challenges {
   readonly #open = new Map<string, Challenge>();
   readonly #newNonce: () => Uint8Array;
   readonly #ask: (to: Endpoint, name: string, nonce: Uint8Array) => void;
-  readonly #onSilent: (name: string) => void;
+  readonly #onSilent: (name: string, isRefused: boolean) => void;
   /** Number of open challenges by source. */
   readonly #bySource = new Map<string | undefined, number>();
   readonly #budget = new TokenBucket(perSecond, perSecond);
   /** No question is due earlier. */
   #nextAt = Number.POSITIVE_INFINITY;
 
-  /** @param onSilent a member has answered none of the questions */
+  /** @param onSilent no answer has proven the claim */
   constructor(
     newNonce: () => Uint8Array,
     ask: (to: Endpoint, name: string, nonce: Uint8Array) => void,
-    onSilent: (name: string) => void,
+    onSilent: (name: string, isRefused: boolean) => void,
   ) {
     this.#newNonce = newNonce;
     this.#ask = ask;
@@ -105,6 +107,12 @@ export class Challenges {
     if (wanted && (kind === "left" || (wanted.kind === "alive" && wanted.incarnation <= incarnation))) this.drop(name);
   }
 
+  /** A process has answered, and was refused. The challenge goes on. */
+  onRefused(name: string): void {
+    const known = this.#open.get(name);
+    if (known) known.isRefused = true;
+  }
+
   /** Ends a challenge. */
   drop(name: string): void {
     const known = this.#open.get(name);
@@ -129,7 +137,7 @@ export class Challenges {
       const { to, nonce, startedAt, source } = challenge;
       if (now >= startedAt + giveUpAfterMs) {
         this.drop(name);
-        this.#onSilent(name);
+        this.#onSilent(name, challenge.isRefused === true);
         continue;
       }
       for (const endpoint of to)

@@ -7,8 +7,10 @@
  *     0xed   4   revocation   revocation …          keys that the authority has withdrawn (`revocation.ts`)
  *     0xed   5   from, u32   until, u32   id, u32 … asks for the revocations with ids from … until, except these
  *     0xed   6   revocation   revocation …          as 4, for a member that lacks many: it does not pass them on
+ *     0xed   7   reason, u8   key, space, name      the sender refuses the process with this key (or none) and name, in UTF-8
  *
- * The ticket (`ticket.ts`) may be missing. Types 4 to 6 go only to members with the capability `revocations`.
+ * The ticket (`ticket.ts`) may be missing. Types 4 to 6 go only to members with the capability `revocations`. Type 7 goes only to
+ * processes of revision 2, also to those that do not sign.
  *
  * The claims prove themselves, so their senders need not be members yet.
  */
@@ -18,7 +20,32 @@ import { decodeSignedClaim, nonceBytes, type SignedClaim, signedLength } from ".
 
 export const claimMessageType = 0xed;
 
+/**
+ * Why a process is refused, in the order of the numbers on the wire. It has no key (`no-key`), not the one that its name belongs to
+ * (`other-key`) or a revoked one (`revoked`). Its name is not in the list of keys (`not-listed`). It has no ticket (`no-ticket`), an
+ * expired one (`ticket-expired`), or one for another name, key or authority (`ticket-invalid`).
+ */
+const refusalReasons = [
+  "no-key",
+  "other-key",
+  "revoked",
+  "not-listed",
+  "no-ticket",
+  "ticket-expired",
+  "ticket-invalid",
+] as const;
+export type RefusalReason = (typeof refusalReasons)[number];
+
+export interface Refusal {
+  readonly type: "refusal";
+  readonly reason: RefusalReason;
+  /** Empty for a process without a key. */
+  readonly key: string;
+  readonly name: string;
+}
+
 export type ClaimMessage =
+  | Refusal
   | { readonly type: "claims"; readonly claims: readonly SignedClaim[] }
   | { readonly type: "challenge"; readonly nonce: Uint8Array; readonly name: string }
   | {
@@ -50,6 +77,7 @@ const types = {
   revocations: 4,
   "revocation-request": 5,
   "old-revocations": 6,
+  refusal: 7,
 } as const;
 const headBytes = 2;
 
@@ -57,6 +85,12 @@ export function encodeClaimMessage(message: ClaimMessage): Uint8Array {
   switch (message.type) {
     case "claims":
       return join(types.claims, ...message.claims.flatMap(({ body, signature }) => [body, signature]));
+    case "refusal":
+      return join(
+        types.refusal,
+        Uint8Array.of(refusalReasons.indexOf(message.reason)),
+        encodeUtf8(`${message.key} ${message.name}`),
+      );
     case "challenge":
       return join(types.challenge, message.nonce, encodeUtf8(message.name));
     case "answer":
@@ -84,6 +118,7 @@ export function decodeClaimMessage(bytes: Uint8Array): ClaimMessage | undefined 
   if (bytes[1] === types.revocations) return decodeRevocations("revocations", bytes);
   if (bytes[1] === types["old-revocations"]) return decodeRevocations("old-revocations", bytes);
   if (bytes[1] === types["revocation-request"]) return decodeRequest(bytes);
+  if (bytes[1] === types.refusal) return decodeRefusal(bytes);
   const start = headBytes + nonceBytes;
   if (bytes.length <= start) return undefined;
   const nonce = bytes.slice(headBytes, start);
@@ -93,6 +128,16 @@ export function decodeClaimMessage(bytes: Uint8Array): ClaimMessage | undefined 
   }
   const claim = bytes[1] === types.answer ? decodeSignedClaim(bytes, start) : undefined;
   return claim && { type: "answer", nonce, claim, ticket: bytes.slice(start + signedLength(claim)) };
+}
+
+/** Undefined for other messages, and for malformed ones. */
+export function decodeRefusal(bytes: Uint8Array): Refusal | undefined {
+  const reason = bytes[1] === types.refusal ? refusalReasons[bytes[headBytes]!] : undefined;
+  const text = (reason && readUtf8(bytes, headBytes + 1, bytes.length)) ?? "";
+  const space = text.indexOf(" ");
+  return reason && space >= 0
+    ? { type: "refusal", reason, key: text.slice(0, space), name: text.slice(space + 1) }
+    : undefined;
 }
 
 function decodeRevocations(type: "revocations" | "old-revocations", bytes: Uint8Array): ClaimMessage | undefined {

@@ -22,16 +22,17 @@ import {
   type Member,
   type MemberView,
   MessageType,
+  RateLimiter,
   type Rng,
   type Zone,
 } from "@hearsay/core";
-import { type Tags, TokenBucket } from "@hearsay/serf";
-import { Capability } from "../capabilities.ts";
+import { decodeTags, type Tags, TokenBucket } from "@hearsay/serf";
+import { Capability, revisionOf } from "../capabilities.ts";
 import { upperName } from "../levels/names.ts";
 import { pickSome, RapidGossip } from "../rapid-gossip.ts";
 import { Challenges } from "./challenges.ts";
 import { publicKeyIn, publicKeyOf } from "./identity-tag.ts";
-import { type ClaimMessage, decodeClaimMessage, encodeClaimMessage } from "./messages.ts";
+import { type ClaimMessage, decodeClaimMessage, encodeClaimMessage, type RefusalReason } from "./messages.ts";
 import { isRevocation, revokedKey } from "./revocation.ts";
 import { type RevocationOutcome, Revocations } from "./revocations.ts";
 import {
@@ -46,7 +47,7 @@ import {
   statementBytes,
 } from "./signed-claim.ts";
 import type { Signer } from "./signer.ts";
-import { isAdmitted, validUntil } from "./ticket.ts";
+import { ticketProblem, validUntil } from "./ticket.ts";
 import { type KnownKey, Trust, type TrustSettings } from "./trust.ts";
 
 export interface IdentitySettings {
@@ -63,11 +64,8 @@ export interface IdentitySettings {
   readonly revocations?: readonly Uint8Array[];
 }
 
-/**
- * Why a claim has no proof: the member has no key (`no-key`), not the one that its name belongs to (`other-key`) or a revoked
- * one (`revoked`), it did not answer (`no-answer`), or it answered that the claim is not its own (`denied`).
- */
-export type UnprovenReason = "no-key" | "other-key" | "revoked" | "no-answer" | "denied";
+/** Why a claim has no proof: the member is refused, did not answer (`no-answer`), or says that the claim is not its own (`denied`). */
+export type UnprovenReason = RefusalReason | "no-answer" | "denied";
 
 /** The keys that a node knows: plain data. */
 export interface IdentityView {
@@ -128,6 +126,9 @@ const gossipMs = 500;
 /** Limits for work that any peer can cause: signatures checked, and signed answers, per second. */
 const checksPerSecond = 2000;
 const answersPerSecond = 2000;
+/** Limits for telling processes that they are refused: the time between two messages to one of them (ms), and all per second. */
+const refusalIntervalMs = 5000;
+const refusalsPerSecond = 32;
 
 export class SignedClaims implements ClaimGuard {
   readonly #settings: IdentitySettings;
@@ -140,6 +141,8 @@ export class SignedClaims implements ClaimGuard {
   readonly #latest = new Map<string, ClaimAge>();
   readonly #checks = new TokenBucket(checksPerSecond, checksPerSecond);
   readonly #answers = new TokenBucket(answersPerSecond, answersPerSecond);
+  readonly #told = new RateLimiter(refusalIntervalMs);
+  readonly #refusals = new TokenBucket(refusalsPerSecond, refusalsPerSecond);
   /** This node as it was when it last signed a claim for all members. */
   #signed: MemberView | undefined;
   /** The member whose proven claim is being applied. */
@@ -148,7 +151,18 @@ export class SignedClaims implements ClaimGuard {
   /** Sender of the packet or stream that is being handled. */
   #from: Endpoint | undefined;
   /** Number of claims without a proof, by reason; of invalid signatures; and of messages beyond the limits. */
-  readonly #drops = { "no-key": 0, "other-key": 0, revoked: 0, "no-answer": 0, denied: 0, invalid: 0, surplus: 0 };
+  readonly #drops = {
+    ...{
+      "no-key": 0,
+      "other-key": 0,
+      revoked: 0,
+      "not-listed": 0,
+      "no-ticket": 0,
+      "ticket-expired": 0,
+      "ticket-invalid": 0,
+    },
+    ...{ "no-answer": 0, denied: 0, invalid: 0, surplus: 0 },
+  };
 
   constructor(settings: IdentitySettings, context: ClaimContext) {
     this.#settings = settings;
@@ -158,7 +172,7 @@ export class SignedClaims implements ClaimGuard {
     this.#challenges = new Challenges(
       () => settings.signer.randomBytes(nonceBytes),
       (to, name, nonce) => this.#send(to, { type: "challenge", nonce, name }),
-      (name) => this.#onSilent(name),
+      (name, isRefused) => this.#onSilent(name, isRefused),
     );
     this.#gossip = new RapidGossip<SignedClaim>(
       {
@@ -283,7 +297,7 @@ export class SignedClaims implements ClaimGuard {
       this.#challenges.drop(name);
       if (!this.#living(name)) continue;
       const key = publicKeyIn(meta);
-      this.#onUnproven(name, key === undefined ? "no-key" : this.#trust.isRevoked(key) ? "revoked" : "other-key");
+      this.#onUnproven(name, key === undefined ? "no-key" : this.#trust.refusalOf(name, key, undefined));
       if (this.#settings.mode !== "enforce") continue;
       this.#apply({ type: MessageType.dead, incarnation, node: name, from: name });
       excluded.push(name);
@@ -441,8 +455,8 @@ export class SignedClaims implements ClaimGuard {
     wanted: Pick<ClaimAge, "kind" | "incarnation">,
   ): void {
     const key = publicKeyIn(meta);
-    if (key === undefined) this.#onUnproven(name, "no-key");
-    else if (this.#trust.isRevoked(key)) this.#onUnproven(name, "revoked");
+    if (key === undefined) this.#refuse(name, meta, to, "no-key");
+    else if (this.#trust.isRevoked(key)) this.#refuse(name, meta, to, "revoked");
     else this.#challenge(name, to, wanted, 0);
   }
 
@@ -454,8 +468,8 @@ export class SignedClaims implements ClaimGuard {
   }
 
   /** A challenge has ended without a proof. Acks do not end the suspicion that follows: only a signed refutation does. */
-  #onSilent(name: string): void {
-    this.#onUnproven(name, "no-answer");
+  #onSilent(name: string, isRefused: boolean): void {
+    if (!isRefused) this.#onUnproven(name, "no-answer");
     const member = this.#living(name);
     if (member && this.isProtected(name)) this.#context.suspect(member);
   }
@@ -476,10 +490,10 @@ export class SignedClaims implements ClaimGuard {
     if (wanted === undefined || !this.#mayCheck()) return;
     const key = this.#signerOf(claim, nonce);
     if (key === undefined) return;
-    // A ticket admits a member. Its end does not remove one.
-    const isMember = this.#trust.keyOf(name) === key && this.#living(name) !== undefined;
-    if (!this.#trust.admit(name, key, this.#ticketUntil(ticket, name, key)) && !isMember) {
-      this.#onUnproven(name, this.#trust.isRevoked(key) ? "revoked" : "other-key");
+    const refusal = this.#admit(name, key, ticket);
+    if (refusal) {
+      this.#challenges.onRefused(name);
+      this.#refuse(name, claim.meta, { address: addressText(claim.addr), port: claim.port }, refusal);
       return;
     }
     this.#challenges.drop(name);
@@ -566,15 +580,30 @@ export class SignedClaims implements ClaimGuard {
     return undefined;
   }
 
-  /** End of the validity of a ticket; 0 if it is not valid. */
-  #ticketUntil(ticket: Uint8Array, name: string, key: string): number {
+  /** Decides whether the process that has proven this key may use the name. Returns the reason if it may not. */
+  #admit(name: string, key: string, ticket: Uint8Array): RefusalReason | undefined {
     const { authority } = this.#trust;
-    if (authority === undefined) return 0;
     const { signer, zone } = this.#settings;
-    const wallMs = this.#context.wallNow();
     const names = zone === undefined ? [name] : [upperName(name, zone), name];
-    const isValid = names.some((granted) => isAdmitted(signer, ticket, authority, granted, key, wallMs));
-    return isValid ? validUntil(ticket) : 0;
+    const problem =
+      authority === undefined
+        ? undefined
+        : ticketProblem(signer, ticket, authority, names, key, this.#context.wallNow());
+    // A ticket admits a member. Its end does not remove one.
+    const isMember = this.#trust.keyOf(name) === key && this.#living(name) !== undefined;
+    const until = authority === undefined || problem ? 0 : validUntil(ticket);
+    return this.#trust.admit(name, key, until) || isMember ? undefined : this.#trust.refusalOf(name, key, problem);
+  }
+
+  /** Reports a refused process. In the mode `enforce` the process is told, at a limited rate. */
+  #refuse(name: string, meta: Uint8Array | null, to: Endpoint, reason: RefusalReason): void {
+    this.#onUnproven(name, reason);
+    if (this.#settings.mode !== "enforce" || revisionOf(decodeTags(meta ?? emptyBytes)) < 2) return;
+    if (
+      this.#told.take(`${formatEndpoint(to)} ${name}`, this.#now) > 0 &&
+      this.#refusals.takeFor(this.source, this.#now)
+    )
+      this.#send(to, { type: "refusal", reason, key: publicKeyIn(meta) ?? "", name });
   }
 
   #onAccepted({ kind, name, incarnation, addr, port, vsn, meta }: SignedClaim): void {

@@ -42,6 +42,20 @@ export function isAdmitted(
   return verifier.verify(grantOf(ticket.subarray(0, 6), name, key), ticket.subarray(6), authorityKey);
 }
 
+/** Why a ticket does not admit the key under any of these names at this time. Undefined: it does. */
+export function ticketProblem(
+  verifier: Pick<Signer, "verify">,
+  ticket: Uint8Array,
+  authorityKey: string,
+  names: readonly string[],
+  key: string,
+  wallMs: number,
+): "no-ticket" | "ticket-expired" | "ticket-invalid" | undefined {
+  if (ticket.length === 0) return "no-ticket";
+  if (!names.some((name) => isAdmitted(verifier, ticket, authorityKey, name, key, 0))) return "ticket-invalid";
+  return validUntil(ticket) < wallMs ? "ticket-expired" : undefined;
+}
+
 /** End of a ticket's validity: ms since 1970. */
 export function validUntil(ticket: Uint8Array): number {
   const view = new DataView(ticket.buffer, ticket.byteOffset, ticket.length);

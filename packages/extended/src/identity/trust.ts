@@ -8,6 +8,7 @@
  *
  * Keys that are not listed are forgotten when the member is removed from the member list.
  */
+import type { RefusalReason } from "./messages.ts";
 
 export interface TrustSettings {
   /** Public keys by member name. Default none. */
@@ -121,6 +122,16 @@ export class Trust {
         : until > 0 && (isSame || until > (learned?.until ?? 0));
     if (mayUse) this.#learned.set(name, { key, until });
     return mayUse;
+  }
+
+  /**
+   * Why `admit` has refused a key.
+   * @param ticketProblem why the ticket is not valid; undefined if it is, and without an authority
+   */
+  refusalOf(name: string, key: string, ticketProblem: RefusalReason | undefined): RefusalReason {
+    if (this.isRevoked(key)) return "revoked";
+    if (this.#listed.has(name)) return "other-key";
+    return ticketProblem ?? (this.#learned.has(name) ? "other-key" : "not-listed");
   }
 
   /** Binds a name to a key without a decision: this node's own name, and members that it starts with. */

@@ -1,6 +1,7 @@
 /** Changes of the encryption keys of all zones. */
 import type { HearsayNode } from "@hearsay/node";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { SignedKeyRequests } from "../../../extended/src/identity/signed-key-requests.ts";
 import type { TestNodeOptions, TestPool } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 
@@ -49,6 +50,15 @@ test("a member that is no bridge changes the keys of all zones, and repeats each
     ...{ ...complete, keys: { [nextName]: 7 }, primaryKeys: { [nextName]: 7 } },
     zones: [counts("eu", 3), counts("as", 2), counts("us", 2)],
   });
+});
+
+test("with enforce, bridges obey signed requests only", async () => {
+  const enforce = { signedClaims: "enforce" } as const;
+  const [pool, node] = await startZones([...nodesOf("eu", 3, enforce), ...nodesOf("us", 2, enforce)]);
+  expect(await pool.until(node.keys.install(next, all))).toMatchObject({ ok: true, nodes: 5 });
+  const sign = vi.spyOn(SignedKeyRequests.prototype, "sign").mockReturnValue(new Uint8Array(64));
+  onTestFinished(() => sign.mockRestore());
+  await expect(pool.until(node.keys.list(all))).rejects.toThrow("only with the signature of a living member");
 });
 
 test("nothing is changed while a zone cannot be reached, is not encrypted, or a member does not answer", async () => {

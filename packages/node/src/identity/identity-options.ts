@@ -1,6 +1,6 @@
 /** Checks the options for signed claims, and converts them to plain data that can be sent to a worker thread. */
 
-import { type TrustSettings, ticketBytes } from "@hearsay/extended";
+import { type TrustSettings, ticketBytes, validUntil } from "@hearsay/extended";
 import { optionError } from "../errors.ts";
 import { checkBoolean, checkPath } from "../option-checks.ts";
 import type { IdentityOptions } from "./identity-api.ts";
@@ -55,6 +55,11 @@ export function identitySettings(options: IdentityOptions, isExtended: boolean):
   if (mode === "off") return undefined;
   if (!isExtended) throw optionError("signedClaims", mode, "needs replicated state, and Serf protocol 3 or more");
   return { mode, file, ticket, trust };
+}
+
+/** Time until the end of the node's ticket: ms; Infinity without one. */
+export function ticketLeftMs(settings: SignedClaimSettings | undefined, wallMs: number): number {
+  return settings?.ticket ? validUntil(settings.ticket) - wallMs : Number.POSITIVE_INFINITY;
 }
 
 const isPublicKey = (key: unknown): key is string => typeof key === "string" && /^[A-Za-z0-9_-]{43}$/.test(key);

@@ -12,7 +12,10 @@ import type { Batch, LogLine, WideBatches } from "./protocol.ts";
 import type { StateBatch } from "./state-protocol.ts";
 
 /** The source of the present data when a batch is created. */
-export type MirrorSource = Pick<NodePort, "member" | "evidence" | "coordinate" | "stats" | "joinProblem" | "isSyncing">;
+export type MirrorSource = Pick<
+  NodePort,
+  "member" | "evidence" | "coordinate" | "stats" | "joinProblem" | "isSyncing" | "refusal"
+>;
 
 const MAX_LINES = 256;
 
@@ -117,6 +120,7 @@ export class Mirror {
       drops: source.stats().drops,
       joinProblem: source.joinProblem,
       isSyncing: source.isSyncing,
+      refusal: source.refusal,
     };
     this.#changed.clear();
     this.#coordinates.clear();

@@ -1,6 +1,6 @@
 /** The messages between the main thread and the worker. All data can be cloned. */
 
-import type { WideScope } from "@hearsay/extended";
+import type { RefusalCause, WideScope } from "@hearsay/extended";
 import type { Member, NodeStats, WallEvidence } from "../api.ts";
 import type { ChannelPort } from "../channels/channel-port.ts";
 import type { FilePort } from "../content/file-port.ts";
@@ -76,6 +76,7 @@ export interface Batch {
   readonly drops: Readonly<Record<string, number>>;
   readonly joinProblem: string | undefined;
   readonly isSyncing: boolean;
+  readonly refusal?: RefusalCause | undefined;
 }
 
 export type ToMain =

@@ -72,6 +72,7 @@ export class WorkerPort implements NodePort {
   readonly maxMessageBytes: number;
   joinProblem: string | undefined;
   isSyncing = false;
+  refusal: NodePort["refusal"];
   readonly state: MirroredState | undefined;
   readonly #name: string;
   readonly #listener: NodeListener;
@@ -384,6 +385,7 @@ export class WorkerPort implements NodePort {
     this.#drops = batch.drops;
     this.joinProblem = batch.joinProblem;
     this.isSyncing = batch.isSyncing;
+    this.refusal = batch.refusal;
     for (const line of batch.lines) this.#logger?.[line.level](line.fields, line.message);
     if (batch.droppedEvents > 0) this.#listener.onLost?.(batch.droppedEvents);
     if (batch.droppedOthers > 0) {

@@ -43,6 +43,8 @@ const measureNames = [
   "queryQueueAgeMs",
   /** Members that were asked to acknowledge a beacon. */
   "beaconReceivers",
+  /** Time until the end of the admission ticket: ms; Infinity without one. */
+  "ticketLeftMs",
   /** Zones that can be reached, this one included. 0 without `levels`, as all of these. */
   "zones",
   "lostZones",
@@ -118,6 +120,7 @@ export interface MeasuredParts {
   readonly beacons: Pick<Beacons, "receivers" | "delay">;
   readonly loopDelay: HistogramValues;
   readonly levels: LevelsMeasures | undefined;
+  readonly ticketLeftMs: number;
 }
 
 export function poolMeasuresOf(swim: Swim, events: EventCounts, loopDelay: HistogramValues, now: number): PoolMeasures {
@@ -133,7 +136,10 @@ export function poolMeasuresOf(swim: Swim, events: EventCounts, loopDelay: Histo
   };
 }
 
-export function measuresOf({ machine, events, beacons, loopDelay, levels }: MeasuredParts, now: number): NodeMeasures {
+export function measuresOf(
+  { machine, events, beacons, loopDelay, levels, ticketLeftMs }: MeasuredParts,
+  now: number,
+): NodeMeasures {
   const { serf, swim } = machine;
   const ages = serf.queueAgesMs(now);
   const recentlyLeft = swim.leftCount;
@@ -146,6 +152,7 @@ export function measuresOf({ machine, events, beacons, loopDelay, levels }: Meas
     eventQueueAgeMs: ages.eventQueue,
     queryQueueAgeMs: ages.queryQueue,
     beaconReceivers: beacons.receivers,
+    ticketLeftMs,
     ...(levels ?? noLevels),
     writeDelay: events.writeDelay,
     beaconDelay: beacons.delay,

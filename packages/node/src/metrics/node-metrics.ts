@@ -190,6 +190,12 @@ function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
       read: ({ stats: { alive, failed, left } }) => ({ alive, failed, left }),
     },
     {
+      name: "hearsay_ticket_remaining_seconds",
+      type: "gauge",
+      help: "Time until the admission ticket of this node expires; negative afterwards. Missing without a ticket.",
+      read: ({ measures: { ticketLeftMs } }) => (Number.isFinite(ticketLeftMs) ? ticketLeftMs / 1000 : undefined),
+    },
+    {
       name: "hearsay_member_events_total",
       type: "counter",
       label: "event",
