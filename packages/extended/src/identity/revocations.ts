@@ -17,7 +17,7 @@ import { revocationBytes, revocationId, revokedKey } from "./revocation.ts";
 export const maxRevocations = 1024;
 /** Mean time between two requests: ms. */
 const intervalMs = 60_000;
-/** Time from the first member to the second request, in case that this member did not know this node yet: ms. */
+/** Time from a request to a new member to the next request, in case that this member did not list this node yet: ms. */
 const firstMs = 1000;
 /** Number of members that ask a member which has joined or returned. */
 const askers = 3;
@@ -96,8 +96,10 @@ export class Revocations {
   /** A member that takes revocations has joined or returned. */
   onPeer(name: string, now: number): void {
     const { rng } = this.#context;
-    if (this.#nextRequestAt === Number.POSITIVE_INFINITY) this.#nextRequestAt = now + rng.jitter(firstMs, 0.5);
-    if (rng.below(this.#context.peers().length) < askers) this.#request(name);
+    const isAsker = rng.below(this.#context.peers().length) < askers;
+    if (isAsker || this.#nextRequestAt === Number.POSITIVE_INFINITY)
+      this.#nextRequestAt = Math.min(this.#nextRequestAt, now + rng.jitter(firstMs, 0.5));
+    if (isAsker) this.#request(name);
   }
 
   /** Sends a member the revocations that it lacks. */
