@@ -21,7 +21,7 @@ it.skipIf(!hasSerf)("members of this version, of 860c2624 and a listed Serf agen
     today,
     await pool.hearsay({ ...options, name: "old", join: today, checkout: await released(secondRelease) }),
     await pool.serf({ name: "serf", join: today, encrypt: keyOf(0), flags: [patient] }),
-    await pool.hearsay({ ...options, name: "other", join: today }),
+    await pool.hearsay({ ...options, name: "other", flags: [...options.flags, `-retry-join=${today.gossip}`] }),
   ];
   await untilAllSee(agents, all(agents));
   for (const [i, agent] of agents.slice(0, 3).entries()) {
@@ -32,5 +32,9 @@ it.skipIf(!hasSerf)("members of this version, of 860c2624 and a listed Serf agen
     expect(list.match(/\S{44}\s+\[.*\]/g)?.map((line) => line.replace(/\s+/, " "))).toEqual([`${keyOf(i + 1)} [4/4]`]);
   }
   await untilAllSee(agents, all(agents));
+  expect(today.output).toMatch(/keyring: \S+ cannot sign key queries/);
+  expect(today.output.match(/(?<=was installed by ")\w+/g)).toEqual(["today", "old", "serf"]);
+  // The join has waited for the proof of the member that has answered.
+  expect(agents[3]!.output).not.toContain("Join failed");
   for (const agent of agents) expect(agent.events().filter(({ type }) => type !== "member-join")).toEqual([]);
 });

@@ -20,6 +20,8 @@ test("the agent's log has the node's warnings about events, except those that th
   expect(logged({ type: "key-revoked", key: "k", names: ["b"], isOwn: true })).toBe(1);
   expect(logged({ type: "not-handed-off", hadPeer: true })).toBe(1);
   expect(logged({ type: "events-unsent" })).toBe(1);
+  expect(logged({ type: "acceptance", cause: "revoked" })).toBe(1);
+  expect(logged({ type: "acceptance", cause: undefined })).toBe(1);
   expect(logged({ type: "isolated" })).toBe(0);
   expect(logged({ type: "name-vote", responses: 3, matching: 1, keep: false })).toBe(0);
   expect(logged({ type: "member-stopping", name: "a" })).toBe(0);

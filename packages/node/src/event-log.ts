@@ -105,7 +105,7 @@ export function logEvent(logger: Logger | undefined, event: ExtendedEvent): void
     case "acceptance": {
       const { cause } = event;
       if (cause) logger.error({ event: "acceptance", cause }, `no member accepts this node: ${refusalTexts[cause]}`);
-      else logger.info({ event: "acceptance" }, "this node is no longer refused");
+      else logger.info({}, "this node is no longer refused");
       break;
     }
     case "key-revoked": {

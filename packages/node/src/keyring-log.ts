@@ -29,7 +29,7 @@ export class KeyringLog {
     const fingerprint = createHash("sha256").update(event.key).digest("hex").slice(0, 16);
     const address = formatEndpoint(endpoint);
     this.#logger?.info(
-      { event: "keyring-change", operation, fingerprint, from, address },
+      { operation, fingerprint, from, address },
       `keyring: the key with the fingerprint ${fingerprint} was ${verbs[operation]} by ${JSON.stringify(from)} (${address})`,
     );
     if (operation !== "install" || this.#claims?.mode !== "enforce") return;
