@@ -51,6 +51,7 @@ test("a ticket warns from a week before its end, and again at its end", async ()
     return { node, metric, warnings: () => lines.filter((line) => line.includes("ticket")).join("\n") };
   };
   const [early, late] = [await start(7 * day + 60_000), await start(60_000)];
+  await pool.until(early.node.ready());
   expect([reasonsOf(early.node), early.warnings()]).toEqual(["", ""]);
   expect(late.warnings()).toMatch(/expires within an hour/);
   await pool.advance("90s");
