@@ -89,3 +89,27 @@ it.each(["off", "enforce"])("with %s, the second process with a name is refused,
     pool.world.run(1000);
   }
 });
+
+it("a running pool moves to an authority and renews its tickets, as the manual says, without a refusal", () => {
+  let step: (name: string) => Partial<IdentitySettings> = () => ({});
+  const pool = new ExtendedPool({ seed: 5, size: 3, extensions: identities((name) => step(name)) });
+  for (let i = 0; i < 3; i++) pool.add();
+  for (const node of pool.nodes.slice(1)) pool.join(node, pool.nodes[0]!);
+  pool.world.run(5000);
+  const events: string[] = [];
+  pool.world.onEvent = (_, { type }) => void (/unproven|refused|acceptance|failed/.test(type) && events.push(type));
+  const steps: (typeof step)[] = [
+    (name) => ({ ticket: ticketOf(name, 2 ** 46) }),
+    (name) => ({ ticket: ticketOf(name, 2 ** 46), trust: withAuthority }),
+    (name) => ({ ticket: ticketOf(name), trust: withAuthority }),
+  ];
+  for (step of steps) {
+    for (const node of pool.nodes) {
+      pool.world.stop(node);
+      pool.restart(node, pool.nodes[(node.index + 1) % 3]!);
+      pool.world.run(10_000);
+      expect(pool.agreed()).toBe(true);
+    }
+  }
+  expect(events).toEqual([]);
+});
