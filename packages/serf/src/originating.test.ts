@@ -406,6 +406,7 @@ describe("keys", () => {
     expect(readKeyRequest(query.payload)).toEqual(key(2));
     respond(solo, query, "n2", done);
     expect(told(solo)).toEqual([
+      expect.objectContaining({ type: "keyring-change", operation: "install", key: key(2), from: solo.serf.name }),
       {
         type: "key-result",
         handle,
@@ -511,7 +512,10 @@ describe("keys", () => {
     ]);
     expect(answers[3]!.keys).toHaveLength(2);
     expect(keyring.keys()).toEqual([key(2), key(1)]);
-    expect(told(solo)).toEqual([]);
+    // The primary key cannot be removed, so that query has changed nothing.
+    expect(told(solo)).toMatchObject(
+      ["install", "use"].map((operation) => ({ type: "keyring-change", operation, from: "n2" })),
+    );
   });
 });
 
