@@ -28,6 +28,8 @@ const groups = [
   { name: "client", test: /agent\/dist\/(rpc\/client|cli\/rpc-connection)\.js$/ },
   { name: "agent", test: /agent\/dist\/cli\/commands\/agent\.js$/ },
   { name: "content", test: /content\/dist\/\w+/ },
+  // The library needs these checks, too. Without a group they would be part of the HTTP server.
+  { name: "true-content", test: /node\/dist\/content\/true-content\.js$/ },
   { name: "http", test: /agent\/dist\/http\/start\.js$/ },
 ];
 
