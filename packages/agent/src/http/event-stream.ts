@@ -44,12 +44,15 @@ export class EventStream {
   }
 
   /**
-   * A comment, or an id without an event. The npm package `eventsource` ignores an id without data, so clients that ask as an
-   * `EventSource` does get the event `position`. An `EventSource` passes on only the events that have a listener.
+   * A comment, or an id without an event. The npm package `eventsource` ignores an id without data, so an `EventSource` gets
+   * the event `position`: it passes on only the events that have a listener. Other clients pass on every event, and many send the
+   * same `Accept`. `Pragma` comes from the cache mode `no-store` of an `EventSource` (Fetch standard, HTTP-network-or-cache fetch).
+   * The `fetch` of Bun and Deno omits that header.
    */
   #idleLine(): string {
     if (this.position === undefined) return ":\n\n";
-    const isEventSource = /text\/event-stream/i.test(this.#response.req.headers.accept ?? "");
+    const { accept, pragma, "user-agent": client = "" } = this.#response.req.headers;
+    const isEventSource = accept === "text/event-stream" && (pragma === "no-cache" || /^(Bun|Deno)\//.test(client));
     return isEventSource ? eventText("position", "{}", this.position()) : `id: ${this.position()}\n\n`;
   }
 

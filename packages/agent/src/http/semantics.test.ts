@@ -142,16 +142,22 @@ test("a stream must begin within 50 s, and then has no time limit", async () => 
 });
 
 test("only a client that asks as an EventSource gets its position as an event", async () => {
-  const first = async (path: string, accept: string) => {
-    const reader = (await send("GET", path, { accept })).body!.pipeThrough(new TextDecoderStream()).getReader();
+  const accept = "text/event-stream";
+  const first = async (path: string, headers = {}) => {
+    const reader = (await send("GET", path, headers)).body!.pipeThrough(new TextDecoderStream()).getReader();
     const { value } = await reader.read();
     await reader.cancel();
     return value;
   };
   for (const path of ["/v1/events", "/v1/channels/a", "/v1/state-changes", "/v1/shared-changes"]) {
-    expect(await first(path, "text/event-stream")).toMatch(/^id: \S+\nevent: position\ndata: \{\}\n\n/);
-    expect(await first(path, "*/*")).toMatch(/^id: \S+\n\n/);
+    for (const sign of [{ pragma: "no-cache" }, { "user-agent": "Bun/1.5.0" }, { "user-agent": "Deno/2.9.6" }]) {
+      expect(await first(path, { accept, ...sign })).toMatch(/^id: \S+\nevent: position\ndata: \{\}\n\n/);
+    }
+    // These clients give every event to a program that expects only those of its `type`.
+    for (const headers of [{}, { accept }, { accept, "cache-control": "no-store" }, { pragma: "no-cache" }]) {
+      expect(await first(path, headers), JSON.stringify(headers)).toMatch(/^id: \S+\n\n/);
+    }
   }
   // A client that is cut off after the first line must still get `missed`.
-  expect(await first("/v1/events?after=other-1", "*/*")).toMatch(/^id: 0\n\n/);
+  expect(await first("/v1/events?after=other-1")).toMatch(/^id: 0\n\n/);
 });
