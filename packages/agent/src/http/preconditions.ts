@@ -8,24 +8,29 @@ import { HttpProblem, problemOf } from "./problem.ts";
 import type { Route, RouteRequest } from "./route.ts";
 import { ROUTES } from "./routes/index.ts";
 
-/** @throws HttpProblem 412 */
-export async function checkChange(request: IncomingMessage, { path }: Route, call: RouteRequest<never, never>) {
+/** @throws HttpProblem 412, or 404 for the deletion of a resource that does not exist */
+export async function checkChange(request: IncomingMessage, { method, path }: Route, call: RouteRequest<never, never>) {
   const { "if-match": match, "if-none-match": noneMatch } = request.headers;
   if (match === undefined && noneMatch === undefined) return;
   const reading = ROUTES.find((route) => route.method === "GET" && route.path === path);
-  if (reading !== undefined && (await isFound(reading, call))) isNotModified(request, {});
+  const absence = reading && (await absenceOf(reading, call));
+  if (reading !== undefined && absence === undefined) isNotModified(request, {});
   else if (match !== undefined) {
+    // The error that the request would get without its preconditions takes precedence (section 13.2.1).
+    if (absence !== undefined && method === "DELETE") throw absence;
     throw new HttpProblem(412, "PRECONDITION_FAILED", "If-Match needs a resource that exists, and nothing is here");
   }
 }
 
-async function isFound({ path, run }: Route, call: RouteRequest<never, never>): Promise<boolean> {
+/** The error 404 of a route that reads the resource. Undefined if the resource exists. */
+async function absenceOf({ path, run }: Route, call: RouteRequest<never, never>): Promise<HttpProblem | undefined> {
   try {
     // A path without a name in it always exists.
     if (path.includes("{")) await run?.(call);
-    return true;
+    return undefined;
   } catch (error) {
-    if (problemOf(error)?.status === 404) return false;
+    const problem = problemOf(error);
+    if (problem?.status === 404) return problem;
     throw error;
   }
 }

@@ -103,6 +103,18 @@ describe("preconditions", () => {
     }
   });
 
+  test.each(["shared", "state", "aggregates"])(
+    "DELETE of a missing name in %s is 404, as without them",
+    async (kind) => {
+      const route = `DELETE /v1/${kind}/missing`;
+      const plain = await agent.ask(route);
+      expect(plain.status).toBe(404);
+      for (const headers of [{ "if-match": "*" }, { "if-match": '"1"' }, { "if-none-match": "*" }]) {
+        expect(await agent.ask(route, { headers })).toEqual(plain);
+      }
+    },
+  );
+
   test("no route acts on a false condition", async () => {
     const headers = { "if-match": '"1"' };
     agent.node.calls.length = 0;
