@@ -107,7 +107,8 @@ function missingPrograms() {
 
 /** The generator of a Python client is installed from PyPI into this virtual environment. */
 const pythonEnv = join(unpacked, "python");
-const generator = "openapi-python-client==0.29.1";
+/** Arguments of `pip install`. With `--no-deps`, a library that the file does not pin is missing, and the test fails. */
+const generator = ["--no-deps", "-r", join(root, "interop/generated-client-requirements.txt")];
 
 /** Paths of the programs that the tests of the HTTP API run. `python` has the generator and the libraries of its clients. */
 export function findHttpPeers() {
@@ -129,7 +130,7 @@ export async function bringHttpPeers() {
   const python = async () =>
     findHttpPeers().python !== undefined ||
     ((await run("python3", ["-m", "venv", "--clear", pythonEnv], { env })).code === 0 &&
-      (await run(join(pythonEnv, "bin/pip"), ["install", "--quiet", generator], { env })).code === 0);
+      (await run(join(pythonEnv, "bin/pip"), ["install", "--quiet", ...generator], { env })).code === 0);
   await withApt(nginx, "openssl");
   await withApt(python, "python3-venv");
 }
@@ -140,7 +141,7 @@ function missingHttpPeers() {
     ...(nginx ? [] : ["the agent behind a proxy: apt-get install nginx openssl"]),
     ...(python
       ? []
-      : [`a generated client: python3 -m venv ${pythonEnv} && ${pythonEnv}/bin/pip install ${generator}`]),
+      : [`a generated client: python3 -m venv ${pythonEnv} && ${pythonEnv}/bin/pip install ${generator.join(" ")}`]),
   ];
 }
 
