@@ -111,6 +111,10 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
       found.set(name, (found.get(name) ?? new Set()).add(instance));
     }
     for (const { name, type } of [...nodeMetricSpecs(), ...agentMetricSpecs]) {
+      if (name === "hearsay_ticket_remaining_seconds") {
+        expect(found.has(name), "these agents have no ticket").toBe(false);
+        continue;
+      }
       const series = type === "histogram" ? `${name}_count` : name;
       // Only agents that have dropped a message have this one.
       const least = name === "hearsay_dropped_messages_total" ? 1 : agents.length;

@@ -148,10 +148,14 @@ const otherTexts: Readonly<Record<string, DropText>> = {
   },
   "channels: malformed": newer("this message of a channel cannot be read"),
   "channels: unsent": normal("too much waits to be sent; the next comparison brings it"),
-  // The log has a line of its own for each of the first five, see `event-log.ts`.
+  // The log has a line of its own for each of the first nine, see `event-log.ts`.
   "claims: no-key": normal("a claim about a member without a key"),
   "claims: other-key": normal("a process uses a member's name with another key"),
   "claims: revoked": normal("a process uses a revoked key"),
+  "claims: not-listed": normal("a process uses a name that is not listed"),
+  "claims: no-ticket": normal("a process has no admission ticket"),
+  "claims: ticket-expired": normal("a process has an expired admission ticket"),
+  "claims: ticket-invalid": normal("a process has a ticket for another name or key, or from another authority"),
   "claims: no-answer": normal("a member did not prove a claim about itself"),
   "claims: denied": normal("a member denies a claim about itself"),
   "claims: invalid": { cause: "the signature of a claim is wrong; was it forged?" },
