@@ -1,5 +1,6 @@
 /** Members and devices with a list of operators, against a member that can write, replay and delete all shared keys. */
 import { describe, expect, test } from "vitest";
+import { reconfigure } from "../packages/node/src/reconfigure.ts";
 import { decodeValue } from "../packages/node/src/state/value-codec.ts";
 import { Fleet, kinds, reported } from "./rollout-fleet.ts";
 
@@ -171,4 +172,15 @@ test("a node that lists operators and is none refuses to command", async () => {
   const member = fleet.pool.nodes[2]!;
   await expect(member.rollouts.back("app")).rejects.toThrow("obeys only listed operators, and this node is none");
   await expect(fleet.start("3", {}, member)).rejects.toMatchObject({ code: "ROLLOUT" });
+});
+
+test("a member does not begin to apply the plan of an operator that was removed meanwhile", async () => {
+  await using fleet = await Fleet.open("members", { isGuarded: true, size: 1 });
+  const member = fleet.pool.nodes[2]!;
+  const { publicKey } = await fleet.other.rollouts.key();
+  await fleet.start("2");
+  await fleet.pool.until(() => Object(member.state.get("rollout/app")).target === "2", "1m");
+  await reconfigure(member, { name: member.name, rolloutOperators: [publicKey] });
+  await fleet.run(20);
+  expect(calls(fleet)).toEqual([""]);
 });

@@ -194,7 +194,11 @@ export class RolloutParticipant implements RolloutPart {
     const isDue = plan && marks && this.#follow(plan, marks, now);
     void this.#check();
     this.#timer.set(now + IDLE_LOOK_MS);
-    if (!plan || !marks) return;
+    if (!plan || !marks) {
+      // The plan was deleted, or its operator is no longer listed.
+      if (this.#applying?.isCalled === false) this.#applying.abort.abort();
+      return;
+    }
     const isRunning = phaseOf(marks) === "running";
     if (!isRunning) this.#judge.reset();
     else if (now >= this.#readyAt) this.#judge.look(plan, marks, now);
