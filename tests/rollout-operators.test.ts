@@ -184,3 +184,12 @@ test("a member does not begin to apply the plan of an operator that was removed 
   await fleet.run(20);
   expect(calls(fleet)).toEqual([""]);
 });
+
+test("a version that was stopped after its completion is a way back for an operator that learns of both at once", async () => {
+  await using fleet = await Fleet.open("members", { isGuarded: true });
+  await complete(fleet, "2");
+  await fleet.desk.rollouts.stop("app");
+  await reconfigure(fleet.desk, { name: "desk", rolloutOperators: [fleet.key] });
+  await fleet.start("3");
+  expect((await fleet.status()).from).toBe("2");
+});

@@ -65,8 +65,7 @@ export function obeyedRollout(
     if (given && isNewer(plan, command, given, signed[command])) signed[command] = given;
   }
   const isPaused = (signed.pause?.issued ?? -1) > (signed.resume?.issued ?? -1);
-  // Without the unsigned marks that came after an operator had halted the roll-out.
-  const judged = judgedMarks(held, seen, isPaused || signed.stop !== undefined || signed.back !== undefined);
+  const judged = judgedMarks(held, seen, isPaused, signed.stop !== undefined || signed.back !== undefined);
   const takenBack = judged.takenBack ?? (signed.back && byOperator);
   const marks = {
     ...{ stage: judged.stage, cutoff: judged.cutoff, isComplete: judged.isComplete, isPaused },
@@ -78,15 +77,24 @@ export function obeyedRollout(
 
 const noMarks: Marks = { stage: -1, cutoff: 0, isComplete: false, isPaused: false };
 
-/** The stage, and the end that judges have decided. The first end is final. */
-function judgedMarks({ plan, marks: held }: SignedRollout, seen: SignedRollout, isHalted: boolean): Marks {
+/**
+ * The stage, and the end that judges have decided. The first end is final.
+ * @param isEnded an operator has stopped the roll-out, or rolled it back
+ */
+function judgedMarks(
+  { plan, marks: held }: SignedRollout,
+  seen: SignedRollout,
+  isPaused: boolean,
+  isEnded: boolean,
+): Marks {
   const phase = phaseOf(held);
   if (phase !== "running" && phase !== "paused") return held;
   const { stage, cutoff, takenBack } = seen.marks;
   const running = { ...noMarks, stage, cutoff };
-  if (isHalted) return running;
+  if (isPaused) return running;
   const isComplete = seen.marks.isComplete && stage === plan.stages.length - 1;
-  if (takenBack === undefined || (isComplete && seen.isCompleteFirst)) return { ...running, isComplete };
+  // A completion that arrives together with a stop still counts: the version stays a way back.
+  if (isEnded || takenBack === undefined || (isComplete && seen.isCompleteFirst)) return { ...running, isComplete };
   return { ...running, takenBack: takenBack.slice(0, 300) };
 }
 
