@@ -159,8 +159,11 @@ test("a member that starts after a forged rollback takes the earlier end", async
 
 test("a gateway with operators protects devices without a list", async () => {
   await using fleet = await Fleet.open("devices", { isGatewayGuarded: true });
-  await fleet.start("evil", {}, fleet.other);
+  await expect(fleet.start("evil", {}, fleet.other)).rejects.toThrow("do not list this node as an operator: gateway");
+  await fleet.forge(planKey, { id: "x", version: "evil", stages: [1], gate: { healthy: 1, forMs: 0, atLeast: 1 } });
+  await fleet.forge(`${planKey}/x/stage-0`, 1);
   await fleet.run(30);
+  expect((await fleet.status()).warnings).toEqual([expect.stringMatching(/ignore the roll-out.*: gateway$/)]);
   await fleet.desk.rollouts.stop("app");
   await complete(fleet, "2");
   expect(calls(fleet)).toEqual(["2", "2"]);

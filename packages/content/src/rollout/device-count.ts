@@ -55,6 +55,8 @@ export interface GatewayCount {
   readonly longestPeriodMs: number;
   /** The gateways have changed, and not all devices have reported to their new home yet. */
   readonly isLearning: boolean;
+  /** The operators whom the gateway obeys, by `keyPrefix`. Undefined: any member. */
+  readonly operators?: readonly string[];
   /** By name of the roll-out. */
   readonly rollouts: Readonly<Record<string, DeviceCount>>;
 }
@@ -106,7 +108,7 @@ export function countDevices(plan: Plan, { cutoff }: Marks, counts: readonly Dev
 /** Reads what a gateway has published. Undefined: it is invalid. */
 export function readGatewayCount(value: unknown): GatewayCount | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  const { devices, away, longestPeriodMs, isLearning, rollouts } = value as Partial<
+  const { devices, away, longestPeriodMs, isLearning, rollouts, operators } = value as Partial<
     Record<keyof GatewayCount, unknown>
   >;
   if (!isCount(devices) || !isCount(away) || !isCount(longestPeriodMs) || typeof rollouts !== "object")
@@ -118,7 +120,8 @@ export function readGatewayCount(value: unknown): GatewayCount | undefined {
     if (count) counts[name] = count;
   }
   const read = { devices, away, longestPeriodMs, isLearning: isLearning === true };
-  return { ...read, rollouts: counts };
+  const listed = Array.isArray(operators) && { operators: operators.filter((one) => typeof one === "string") };
+  return { ...read, rollouts: counts, ...listed };
 }
 
 function readDeviceCount(value: unknown): DeviceCount | undefined {

@@ -20,7 +20,7 @@ import { checkSetting } from "../option-checks.ts";
 import { checkAggregateName } from "../state/state-checks.ts";
 import type { Records } from "./records.ts";
 import type { RolloutPhase, RolloutStartOptions } from "./rollout-api.ts";
-import { allFindings, allVersions, listed, missingFiles, refusingMembers, warningsOf } from "./status.ts";
+import { allFindings, allVersions, listed, missingFiles, operatorsOf, refusingMembers, warningsOf } from "./status.ts";
 
 const DEFAULT_STAGES: readonly number[] = [0.01, 0.1, 1];
 /** An unchecked signature orders the next one only if its number is at most this far ahead: ms. Any member can write one. */
@@ -136,11 +136,10 @@ async function sign(
   const cure = "use an operator's agent, or list the key that `hearsay rollout key` prints";
   if (operators && !operators.includes(key))
     throw refused(name, `obeys only listed operators, and this node is none; ${cure}`);
-  const members = records.participants(name).filter(({ isReachable }) => isReachable);
   const refusing = refusingMembers(records, name, key);
   const text = `has members that do not list this node as an operator: ${listed(refusing)}`;
   // Any member can forge reports, so they do not stop a node that lists itself.
-  if (!operators && 2 * refusing.length > members.length) throw refused(name, `${text}; ${cure}`);
+  if (!operators && 2 * refusing.length > operatorsOf(records, name).size) throw refused(name, `${text}; ${cure}`);
   if (refusing.length > 0 && subject !== "plan") logger?.warn({ rollout: name }, `the roll-out of ${name} ${text}`);
   return signed && { ...signed, issued };
 }

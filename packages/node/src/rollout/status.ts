@@ -125,11 +125,19 @@ export function warningsOf(records: Records, name: string, plan: Plan): readonly
   return warnings;
 }
 
-/** The reachable members that have operators, and do not list this key. */
+/** The reachable members that take part, themselves or as gateways, each with its operators. */
+export function operatorsOf(records: Records, name: string): ReadonlyMap<string, readonly string[] | undefined> {
+  const lists = new Map<string, readonly string[] | undefined>();
+  for (const one of records.gateways())
+    if (one.isReachable && one.count.rollouts[name]) lists.set(one.name, one.count.operators);
+  for (const one of records.participants(name)) if (one.isReachable) lists.set(one.name, one.report.operators);
+  return lists;
+}
+
+/** The reachable members and gateways that have operators, and do not list this key. */
 export function refusingMembers(records: Records, name: string, key = ""): readonly string[] {
-  return records
-    .participants(name)
-    .flatMap((one) => (one.isReachable && one.report.operators?.includes(keyPrefix(key)) === false ? one.name : []));
+  const lists = [...operatorsOf(records, name)];
+  return lists.flatMap(([member, operators]) => (operators?.includes(keyPrefix(key)) === false ? member : []));
 }
 
 /** `a, b, c`, or `a, b, … and 5 more` */

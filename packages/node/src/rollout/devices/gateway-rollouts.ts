@@ -12,6 +12,7 @@ import {
   type GatewayCount,
   isDeviceVersion,
   type KnownRollout,
+  keyPrefix,
   maxDeviceVersionBytes,
   type Plan,
   phaseOf,
@@ -160,7 +161,8 @@ export class GatewayRollouts {
   #count(rollouts: ReadonlyMap<string, KnownRollout>, now: number): void {
     const others = this.#context.records.gateways().filter(({ name }) => name !== this.#context.self);
     const longest = Math.max(0, ...others.map(({ count }) => count.longestPeriodMs));
-    this.#publish(this.#reports.count(rollouts, longest, now));
+    const operators = this.#context.records.operators()?.map(keyPrefix);
+    this.#publish({ ...this.#reports.count(rollouts, longest, now), ...(operators && { operators }) });
     for (const [name, { plan, marks }] of rollouts) {
       const judge = this.#judges.get(name) ?? new StageJudge(name, this.#context);
       this.#judges.set(name, judge);
