@@ -95,6 +95,18 @@ describe.each(kinds)("%s", (kind) => {
     expect(calls(fleet)).toEqual(["2,3", "2,3"]);
   });
 
+  test("obey an operator's rollback after a forged one, each to its own version", async () => {
+    await using fleet = await Fleet.open(kind, { isGuarded: true, size: 3 });
+    fleet.machines[0]!.version = "0.9";
+    await fleet.run(35);
+    await complete(fleet, "2");
+    await fleet.forge(markKey(fleet, "back"), "forged");
+    await fleet.run(20);
+    await fleet.desk.rollouts.back("app");
+    await fleet.run(30);
+    expect(calls(fleet)).toEqual(["2,0.9", "2,1", "2,1"]);
+  });
+
   test.each(["pause", "stop", "back"] as const)("keep an operator's %s", async (command) => {
     await using fleet = await open();
     await fleet.start("2", { stages: [0.1, 1], forMs: 600_000 });

@@ -171,15 +171,17 @@ export async function changeRollout(
   const { plan, marks, commands } = rollout;
   const phase = phaseOf(marks);
   const { mark, value, in: allowed } = changes[change];
-  // Members with operators ignore an unsigned pause, stop or rollback, so the signed one must still be possible.
+  // Members and devices with operators ignore an unsigned pause, stop or rollback, so the signed one must still be possible.
   const isUnsigned = plan.signed !== undefined && phase === results[change] && !commands[change];
-  const isRepeated = isUnsigned && records.participants(name).some(({ report }) => report.operators);
+  // The lists of devices are unknown here.
+  const hasDevices = records.gateways().some(({ count }) => count.rollouts[name]);
+  const isRepeated = isUnsigned && (hasDevices || records.participants(name).some(({ report }) => report.operators));
   if (!(allowed as readonly RolloutPhase[]).includes(phase) && !isRepeated) throw refused(name, phaseTexts[phase]);
   const signed = await sign(context, name, plan, change, [commands.pause, commands.resume]);
   if (value === byOperator) await records.noteCauses(name, plan, allFindings(records, name, plan, marks));
   if (signed) await records.mark(name, plan, `signed-${change}`, signed, signal);
-  // Members without operators read only this key.
-  await records.mark(name, plan, mark, value, signal);
+  // Members without operators read only this key. It keeps the reason of a judge.
+  if (!isRepeated) await records.mark(name, plan, mark, value, signal);
   await records.saved();
 }
 

@@ -174,7 +174,9 @@ export class DeviceRolloutPart {
     if (last?.target !== version)
       logger?.warn({ rollout: this.#name, version }, `roll-out of ${this.#name}: ${version} is ${problem}`);
     const own = report.version;
-    this.#refusal = { version: own, target: version, health: "unhealthy", problem, rollout: order.id, before: own };
+    // The gateway computes the version of a rollback from this report, and must arrive at the one that this device accepts.
+    const before = (report.rollout === order.id && report.before) || own;
+    this.#refusal = { version: own, target: version, health: "unhealthy", problem, rollout: order.id, before };
     return rest;
   }
 
