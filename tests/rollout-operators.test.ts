@@ -208,3 +208,15 @@ test("a version that was stopped after its completion is a way back for an opera
   await fleet.start("3");
   expect((await fleet.status()).from).toBe("2");
 });
+
+test.each(kinds)("an operator without a list signs no version of a forged plan for %s", async (kind) => {
+  await using fleet = await Fleet.open(kind, { isGuarded: true, isGatewayGuarded: true });
+  const gate = { healthy: 1, forMs: 0, atLeast: 1 };
+  const signed = { key: fleet.key, signature: "A".repeat(86), issued: 1 };
+  await fleet.forge(planKey, { id: "x", version: "1", from: "evil", stages: [1], gate, signed });
+  await fleet.forge(`${planKey}/x/back`, "forged");
+  await fleet.run(3);
+  await fleet.start("2", { stages: [0.1, 1], forMs: 600_000 });
+  await fleet.run(25);
+  expect([(await fleet.status()).from, calls(fleet).sort()]).toEqual(["1", ["", "2"]]);
+});

@@ -93,7 +93,7 @@ export class Guard {
   }
 }
 
-const verify = (bytes: Uint8Array, signature: string, key: string): boolean =>
+export const verify = (bytes: Uint8Array, signature: string, key: string): boolean =>
   verifySignature(bytes, Buffer.from(signature, "base64url"), key);
 
 /** The records as a member sees them that obeys the guard. */

@@ -18,6 +18,7 @@ import type { Logger } from "../api.ts";
 import { NodeError, optionError } from "../errors.ts";
 import { checkSetting } from "../option-checks.ts";
 import { checkAggregateName } from "../state/state-checks.ts";
+import { verify } from "./guard.ts";
 import type { Records } from "./records.ts";
 import type { RolloutPhase, RolloutStartOptions } from "./rollout-api.ts";
 import { allFindings, allVersions, listed, missingFiles, operatorsOf, refusingMembers, warningsOf } from "./status.ts";
@@ -59,11 +60,12 @@ export async function startRollout(
   const earlier = endedRollout(records, name);
   const versions = allVersions(records, name);
   if (versions.length === 0) throw refused(name, "has no member that takes part, and no device");
+  const believed = earlier && (await isBelieved(context, name, earlier.plan)) ? earlier : undefined;
   const unsigned: Plan = {
     ...{
       id: records.newId(),
       version,
-      ...waysBack(version, versions, earlier),
+      ...waysBack(version, versions, believed),
       stages: [...stages],
       gate,
       applyTimeoutMs,
@@ -90,6 +92,20 @@ function endedRollout(records: Records, name: string): SignedRollout | undefined
   const phase = earlier && phaseOf(earlier.marks);
   if (phase !== "running" && phase !== "paused") return earlier;
   throw refused(name, `is ${phase} with version ${earlier!.plan.version}; stop it or take it back first`);
+}
+
+/**
+ * Whether the next plan may take versions from this one. An operator without a list of its own sees forged plans, and must not sign their
+ * versions for members that have ignored them.
+ */
+async function isBelieved({ records, sign }: OperatorContext, name: string, plan: Plan): Promise<boolean> {
+  if (records.operators()) return true;
+  const { key = "", signature = "", issued = 0 } = plan.signed ?? {};
+  const isSigned = key !== "" && verify(bytesToSign(name, plan, "plan", issued), signature, key);
+  const ignoring = refusingMembers(records, name, isSigned ? key : "");
+  if (ignoring.length === 0) return true;
+  const refusing = new Set(refusingMembers(records, name, (await sign(new Uint8Array(0)))?.key));
+  return ignoring.every((member) => refusing.has(member));
 }
 
 /**
