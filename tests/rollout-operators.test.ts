@@ -102,6 +102,8 @@ describe.each(kinds)("%s", (kind) => {
     await complete(fleet, "2");
     await fleet.forge(markKey(fleet, "back"), "forged");
     await fleet.run(20);
+    const keyless = fleet.pool.nodes[2]!;
+    await expect(keyless.rollouts.back("app")).rejects.toMatchObject({ code: "ROLLOUT" });
     await fleet.desk.rollouts.back("app");
     await fleet.run(30);
     expect(calls(fleet)).toEqual(["2,0.9", "2,1", "2,1"]);

@@ -194,6 +194,7 @@ export async function changeRollout(
   const isRepeated = isUnsigned && (hasDevices || records.participants(name).some(({ report }) => report.operators));
   if (!(allowed as readonly RolloutPhase[]).includes(phase) && !isRepeated) throw refused(name, phaseTexts[phase]);
   const signed = await sign(context, name, plan, change, [commands.pause, commands.resume]);
+  if (isRepeated && !signed) throw refused(name, phaseTexts[phase]);
   if (value === byOperator) await records.noteCauses(name, plan, allFindings(records, name, plan, marks));
   if (signed) await records.mark(name, plan, `signed-${change}`, signed, signal);
   // Members without operators read only this key. It keeps the reason of a judge.
