@@ -98,9 +98,12 @@ export function requireHarmless(version: string): void {
   if (problem !== undefined) throw new Error(`the version is refused, because it ${problem}`);
 }
 
-/** The part of a time limit that is left for `apply` after a fetch: ms. Whole seconds are taken off, so that messages stay readable. */
+/**
+ * The part of a time limit that is left for `apply` after a fetch: ms. At least a tenth, because a command that is ended at once may leave
+ * half an installation. Whole seconds are taken off, so that messages stay readable.
+ */
 export const timeLeft = (limitMs: number, fetchMs: number): number =>
-  Math.max(1, limitMs - 1000 * Math.floor(fetchMs / 1000));
+  Math.max(Math.ceil(limitMs / 10), limitMs - 1000 * Math.floor(fetchMs / 1000));
 
 export const missingFile = (limitMs: number): string => `its file has not arrived within ${limitMs / 1000} s`;
 
