@@ -88,6 +88,7 @@ describe.each(kinds)("%s", (kind) => {
       ...(checkTimeoutMs && { checkTimeoutMs }),
     });
     await fleet.start("2", { forMs: 12_000 });
+    await fleet.until((now) => now.findings?.first[0]?.text === "checking 2" && reported(now).join() === "2", 15);
     const status = await fleet.until((now) => now.phase !== "running");
     expect([status.phase, status.causes?.first[0]?.text]).toEqual([
       phase,

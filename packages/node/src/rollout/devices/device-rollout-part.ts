@@ -191,6 +191,8 @@ export class DeviceRolloutPart {
       const version = isRead && known === this.#state.report.version ? versionToInstall(this.#state, order) : undefined;
       if (version !== undefined) {
         if (!(await this.#install(version, order, abort))) return;
+        // The checks may take a minute, in which the status has to show the new version.
+        if (this.#program.hasCheck && !hasFailed(this.#state)) await this.#ask(this.encode());
         await this.#check(FIRST_CHECKS);
       } else {
         // No roll-out asks for the version that has failed, so the checks of the installed one count again.
