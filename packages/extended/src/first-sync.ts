@@ -107,7 +107,8 @@ export class FirstSync {
     this.#since ??= now;
     const { peers, counters, hasUnproven } = this.#context;
     const living = peers.living(Capability.state);
-    this.#hadPeers ||= living.length > 0;
+    // A member that is asked for a proof has replicated state, also if its proof never arrives.
+    this.#hadPeers ||= living.length > 0 || hasUnproven();
     const source = this.#source;
     if (source?.keys === "fetched" && counters.isFetched()) {
       if (source.isReady) return true;

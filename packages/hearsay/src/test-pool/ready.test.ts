@@ -108,6 +108,16 @@ test("without an answer a member is ready after 10 s, with a warning", async () 
   expect(warnings).toEqual([expect.stringContaining("no ready member has sent all shared keys and counters")]);
 });
 
+test("members whose proofs do not arrive are waited for like their data", async () => {
+  const { warnings, logger } = logged();
+  await using pool = await createTestPool({ nodes: [{ signedClaims: "enforce" }] });
+  const node = await pool.add({ signedClaims: "enforce", logger });
+  pool.partition([0], [1]);
+  expect([node.alive(), codes(node)]).toEqual([[], ["syncing"]]);
+  expect(await untilReady(pool, node)).toBeCloseTo(10_000, -3);
+  expect(warnings).toHaveLength(1);
+});
+
 test("the data of a member that is not ready is not enough while other members do not answer", async () => {
   await using pool = await createTestPool(3);
   pool.partition([0], [1, 2]);
