@@ -46,7 +46,7 @@ export interface EngineOptions<E extends ExtendedEvent | SwimEvent> {
   onEvent(event: E): void;
   /** Called after the protocol machine was drained. Must not throw. */
   onDrained?(): void;
-  /** Called when seeds were tried: `joinProblem` may have changed. */
+  /** Called when seeds were tried: `joinProblem` and `joinProgress` may have changed. */
   onSeedsTried?(): void;
   /** Called after the protocol machine has thrown: a bug, so its state cannot be trusted. The engine is closed already. */
   onFailure(error: unknown): void;
@@ -83,6 +83,8 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
   #onFirstSuccess: (() => void) | undefined;
   /** Whether this node has been in a pool with other members during this run. */
   #wasMember = false;
+  /** Whether another member has answered a join, or an attempt at the seeds has ended. */
+  #hasJoinResult = false;
   #joinProblem: string | undefined = "its seeds are being tried";
   #leaving = false;
   #left = false;
@@ -153,6 +155,8 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
 
   get joinProgress(): JoinProgress {
     if (this.joinProblem !== undefined) return "unjoined";
+    // Gossip may name some members before a seed has sent the whole list.
+    if (this.#seeds.length > 0 && !this.#hasJoinResult) return "searching";
     return this.#rejoiner?.isFirstRound && this.#options.swim.aliveCount <= 1 ? "searching" : "settled";
   }
 
@@ -389,6 +393,7 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
     const worker = async () => {
       for (let to = queue.shift(); to; to = queue.shift()) {
         const error = await this.#exchange(to, replay);
+        if (error === undefined && !this.#hasJoinResult && !own.has(formatEndpoint(to))) this.#onJoinResult();
         if (error === undefined) answered.push(to);
         else failures.push({ address: formatEndpoint(to), error });
       }
@@ -401,9 +406,14 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
       // to its pool. If the seeds lead only to this node, it is the first member.
       const refusal = failures.find(({ address }) => endpoints.has(address)) ?? (leadsHere ? undefined : failures[0]);
       this.#joinProblem = refusal?.error;
-      this.#options.onSeedsTried?.();
+      this.#onJoinResult();
     }
     return { contacted: answered.length, failures, answered };
+  }
+
+  #onJoinResult(): void {
+    this.#hasJoinResult = true;
+    this.#options.onSeedsTried?.();
   }
 
   /** One push/pull. Resolves to an error text, or to undefined after a success. Rejects with CLOSED or LEFT. */

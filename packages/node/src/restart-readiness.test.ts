@@ -56,3 +56,15 @@ test("a state file of a run whose clock was years ahead does not keep later keys
   await expect.poll(() => [a.state.of("b").get("load"), a.shared.get("kept")]).toEqual([2, true]);
   await second.saveState();
 });
+
+test("a member without replicated state that comes before the join does not make a node ready", async () => {
+  const a = await start("a");
+  await a.shared.set("kept", true);
+  const b = await start("b", { seeds: [at(a)], lazySeeds: true });
+  await (await start("serf", { state: false })).join([at(b)]);
+  await expect.poll(() => b.alive().length).toBeGreaterThan(0);
+  expect(b.health().ready && b.shared.get("kept") === undefined).toBe(false);
+  await b.join([at(a)]);
+  await b.ready();
+  expect(b.shared.get("kept")).toBe(true);
+});
