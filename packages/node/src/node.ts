@@ -53,6 +53,7 @@ import {
 import { summarize } from "./explain.ts";
 import { countedFacts, judge } from "./health.ts";
 import type { NodeIdentity } from "./identity/identity-api.ts";
+import { warnOfIgnoredOptions } from "./identity/identity-options.ts";
 import { nodeIdentity } from "./identity/node-identity.ts";
 import type { ZoneOverview } from "./levels/levels-api.ts";
 import { requireScope } from "./levels/scope.ts";
@@ -113,6 +114,7 @@ async function startNode(options: NodeOptions, open: OpenPort): Promise<HearsayN
   checkTagLength(settings.tags, settings.state !== undefined, settings.signedClaims !== undefined);
   const context = { logger: quietLogger(options.logger ?? debugLogger(settings.name)), signal: options.signal };
   throwIfAborted(context.signal, "starting");
+  warnOfIgnoredOptions(options, context.logger);
   return PublicNode.start(settings, await open(settings, context), context);
 }
 

@@ -10,8 +10,9 @@ import type { Logger, NodeEventMap } from "./api.ts";
  * | --- | --- |
  * | `HEARSAY_UNKNOWN_OPTION` | a method was called with an option that it does not have; the option is ignored |
  * | `HEARSAY_NAME_TAKEN` | another process uses this node's name; only without a logger and a `conflict` listener |
+ * | `HEARSAY_IGNORED_OPTION` | options of signed claims were given without `signedClaims`; only without a logger |
  */
-export type WarningCode = "HEARSAY_UNKNOWN_OPTION" | "HEARSAY_NAME_TAKEN";
+export type WarningCode = "HEARSAY_UNKNOWN_OPTION" | "HEARSAY_NAME_TAKEN" | "HEARSAY_IGNORED_OPTION";
 
 /** Largest number of different warnings of one process. */
 const MAX_WARNINGS = 100;

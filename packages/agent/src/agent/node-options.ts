@@ -82,7 +82,13 @@ function bracketed(address: string): string {
 }
 
 /** The node's warnings about events that the agent logs itself (`logEvents`). */
-const loggedByAgent: ReadonlySet<unknown> = new Set(["member-failed", "isolated", "name-vote", "rollout-unguarded"]);
+const loggedByAgent: ReadonlySet<unknown> = new Set([
+  "member-failed",
+  "isolated",
+  "name-vote",
+  "rollout-unguarded",
+  "option-ignored",
+]);
 
 /** Drops the node's log lines for events, except those for dropped input and warnings that the agent does not log itself. */
 function withoutEvents(logger: Logger): Logger {

@@ -1,8 +1,10 @@
 /** Checks the options for signed claims, and converts them to plain data that can be sent to a worker thread. */
 
 import { type TrustSettings, ticketBytes, validUntil } from "@hearsay/extended";
+import type { Logger } from "../api.ts";
 import { optionError } from "../errors.ts";
 import { checkBoolean, checkPath } from "../option-checks.ts";
+import { warnOnce } from "../process-warning.ts";
 import type { IdentityOptions } from "./identity-api.ts";
 
 export interface SignedClaimSettings {
@@ -60,6 +62,17 @@ export function identitySettings(options: IdentityOptions, isExtended: boolean):
 /** Time until the end of the node's ticket: ms; Infinity without one. */
 export function ticketLeftMs(settings: SignedClaimSettings | undefined, wallMs: number): number {
   return settings?.ticket ? validUntil(settings.ticket) - wallMs : Number.POSITIVE_INFINITY;
+}
+
+/** Warns of checked options that have no effect because signed claims are off. */
+export function warnOfIgnoredOptions(options: IdentityOptions, logger: Logger | undefined): void {
+  if ((options.signedClaims ?? "off") !== "off") return;
+  const isSet = (value: unknown) => (value && typeof value === "object" ? Object.keys(value).length > 0 : !!value);
+  for (const option of identityOptionNames.filter((name) => name !== "signedClaims" && isSet(options[name]))) {
+    const text = `${option} has no effect without signedClaims: set signedClaims, or remove ${option}`;
+    if (logger) logger.warn({ event: "option-ignored", option }, text);
+    else warnOnce("HEARSAY_IGNORED_OPTION", text);
+  }
 }
 
 const isPublicKey = (key: unknown): key is string => typeof key === "string" && /^[A-Za-z0-9_-]{43}$/.test(key);
