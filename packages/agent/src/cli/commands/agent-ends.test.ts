@@ -167,6 +167,34 @@ test("a service manager learns when the agent is ready and when it stops", async
 });
 
 test.each([
+  ["when the node is ready", true],
+  ["after 20 s if the node is not ready", false],
+  ["not at all if the node has ended", true],
+])("a service manager learns of the start %s", async (situation, isInTime) => {
+  env = { NOTIFY_SOCKET: "@/supervisor" };
+  const notify = vi.spyOn(ServiceManager.prototype, "notify").mockResolvedValue();
+  const timers = vi.spyOn(globalThis, "setTimeout");
+  const hasEnded = situation.includes("ended");
+  let settle = () => {};
+  const ready = (options?: { signal?: AbortSignal }) =>
+    new Promise<void>((resolve, reject) => {
+      settle = hasEnded ? () => reject(new NodeError("CLOSED", "closed")) : resolve;
+      options?.signal?.addEventListener("abort", reject);
+    });
+  vi.spyOn(node, "ready").mockImplementation(ready);
+  const run = await start();
+  expect(notify).not.toHaveBeenCalled();
+  if (isInTime) settle();
+  else timers.mock.calls.find(([, ms]) => ms === 20_000)![0]();
+  await new Promise(setImmediate);
+  signal("SIGTERM");
+  await run.code;
+  const started = hasEnded ? [] : [["READY=1", "STATUS=me at 127.0.0.1:7946"]];
+  expect(notify.mock.calls).toEqual([...started, ["STOPPING=1"]]);
+  expect(run.out.includes("although this agent is not ready")).toBe(!isInTime);
+});
+
+test.each([
   ["BAD_ADDRESS", 78],
   ["ADDRESS_IN_USE", 1],
 ] as const)(

@@ -222,7 +222,23 @@ function exitCodeFor(error: unknown, manager: ServiceManager): number {
   return error.cause === undefined || SETTING_ERRORS.includes(code ?? "") ? WRONG_SETTINGS : 1;
 }
 
+/** Longest wait for the pool and its data before the service manager is told: ms. systemd stops the agent after 90 s. */
+const READY_LIMIT_MS = 20_000;
+
 async function reportReady({ node, log }: Agent, manager: ServiceManager): Promise<void> {
+  if (!manager.isPresent) return;
+  const limit = new AbortController();
+  const timer = setTimeout(() => limit.abort(), READY_LIMIT_MS).unref();
+  try {
+    await node.ready({ signal: limit.signal });
+  } catch {
+    // Otherwise the agent is stopping.
+    if (!limit.signal.aborted) return;
+    const reason = node.health().reasons[0]?.message;
+    log.warn({}, `reporting the start to systemd although this agent is not ready: ${reason}`);
+  } finally {
+    clearTimeout(timer);
+  }
   try {
     await manager.notify("READY=1", `STATUS=${printable(node.name)} at ${formatEndpoint(node)}`);
   } catch (error) {
