@@ -176,6 +176,7 @@ test("a reload replaces handlers and tags", async () => {
   node.failures.set("setTags", new NodeError("TAGS_TOO_LARGE", "too many"));
   await agent.reload(config({ tags: { d: "4" } }));
   expect(text).toContain("[ERR] agent: tags not reloaded: too many\n");
+  expect(text).toContain('configuration reloaded, except "tags"\n');
 });
 
 test("of many reloads at the same time, only the first and the last broadcast their tags", async () => {

@@ -319,18 +319,20 @@ export class Agent implements RpcHost, AsyncDisposable {
       return;
     }
     if (retryTerms(config) !== retryTerms(before)) void this.#retryJoin(this.#inCompany());
-    const keys = needRestart.map((key) => `"${key}"`).join(", ");
-    if (keys !== "") this.log.warn({ keys: needRestart }, `changed settings need a restart of the agent: ${keys}`);
+    const unapplied = needRestart.map((key) => `"${key}"`);
+    if (unapplied.length > 0)
+      this.log.warn({ keys: needRestart }, `changed settings need a restart of the agent: ${unapplied.join(", ")}`);
     try {
       // Skip the tags of a configuration that a later reload has already replaced.
       await this.#afterTagChanges(async () => {
         if (this.#config === config) await this.#reloadTags(config);
       });
     } catch (error) {
+      unapplied.push('"tags"');
       if (!this.#closing.signal.aborted) this.log.error({}, `tags not reloaded: ${oneLine((error as Error).message)}`);
     }
     if (!this.#closing.signal.aborted)
-      this.log.info({}, `configuration reloaded${keys === "" ? "" : `, except ${keys}`}`);
+      this.log.info({}, `configuration reloaded${unapplied.length === 0 ? "" : `, except ${unapplied.join(", ")}`}`);
   }
 
   /**
