@@ -7,6 +7,7 @@ import { type Claim, encodeClaim, type SignedClaim, signedBytes } from "./signed
 import { type ClaimContext, type IdentitySettings, SignedClaims } from "./signed-claims.ts";
 import type { Signer } from "./signer.ts";
 import { issueTicket } from "./ticket.ts";
+import type { TrustSettings } from "./trust.ts";
 
 const keyOf = (name: string) => name.padEnd(43, "_");
 /** Its signatures depend on the key and the bytes, and can be forged. */
@@ -263,4 +264,25 @@ test("at most 2000 signatures are checked in a second", () => {
   const signature = claimsOf({ signer: signerOf("a") }).signStatement(statement);
   const checked = Array.from({ length: 2100 }, () => claims.hasSigned("a", statement, signature));
   expect([checked.filter((isValid) => isValid).length, claims.drops().surplus]).toEqual([2000, 100]);
+});
+
+const listed = { keys: { a: keyOf("a") } };
+const authority = keyOf("authority");
+test.each<[string, Partial<TrustSettings>, Partial<TrustSettings>, string[]]>([
+  ["is no longer listed", { ...listed, firstUse: false }, { keys: {} }, ["not-listed"]],
+  ["is listed with another key", listed, { keys: { a: keyOf("b") } }, ["other-key"]],
+  ["has a revoked key", listed, { revoked: [keyOf("a")] }, ["revoked"]],
+  ["needs a listed key now", { unsigned: ["a"], firstUse: false }, { unsigned: [] }, ["not-listed"]],
+  // Its next proof decides.
+  ["needs a ticket now", { ...listed, authority }, { keys: {} }, []],
+  ["needs any key now", { unsigned: ["a"] }, { unsigned: [] }, []],
+])("new lists report the true cause for a member that %s", (_what, before, change, causes) => {
+  const reported: string[] = [];
+  const trust = { keys: {}, authority: undefined, firstUse: true, revoked: [], unsigned: [], ...before };
+  const claims = claimsOf({ trust }, { onUnproven: (_name, reason) => void reported.push(reason) });
+  members.set("a", viewOf("a"));
+  claims.adopt("a", { hk: keyOf("a") });
+  expect(claims.setTrust({ ...trust, ...change }, [viewOf("a")])).toEqual(["a"]);
+  claims.handleTimeout(0);
+  expect([reported, sent]).toEqual([causes, causes.length === 0 ? ["challenge"] : []]);
 });

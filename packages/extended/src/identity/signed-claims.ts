@@ -292,12 +292,16 @@ export class SignedClaims implements ClaimGuard {
     this.#trust.setLists(trust, (name) => this.#living(name) !== undefined);
     this.#trust.bind(own, this.#settings.signer.publicKey);
     const excluded: string[] = [];
-    for (const { name, meta, incarnation } of trusted.filter((member) => !isTrusted(member))) {
+    for (const { name, meta, incarnation, endpoint } of trusted.filter((member) => !isTrusted(member))) {
       this.#latest.delete(name);
       this.#challenges.drop(name);
       if (!this.#living(name)) continue;
       const key = publicKeyIn(meta);
-      this.#onUnproven(name, key === undefined ? "no-key" : this.#trust.refusalOf(name, key, undefined));
+      const reason = key === undefined ? "no-key" : this.#trust.refusalOf(name, key, undefined);
+      // The member's answer shows whether it has a valid ticket, or binds its key.
+      if (reason === "not-listed" && this.#trust.admitsUnlisted)
+        this.#challenge(name, endpoint, { kind: "alive", incarnation }, 0);
+      else this.#onUnproven(name, reason);
       if (this.#settings.mode !== "enforce") continue;
       this.#apply({ type: MessageType.dead, incarnation, node: name, from: name });
       excluded.push(name);

@@ -101,6 +101,11 @@ export class Trust {
     return this.#revoked.has(key) || this.#refused.has(key);
   }
 
+  /** Whether a name that is not listed can be admitted, by a ticket or on first use. */
+  get admitsUnlisted(): boolean {
+    return this.#firstUse || this.authority !== undefined;
+  }
+
   /** Whether a member of this name needs no key. */
   isUnsigned(name: string): boolean {
     return this.#unsigned.has(name);
