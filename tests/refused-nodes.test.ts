@@ -60,6 +60,15 @@ it("a process that refuses its seed, too, knows that it is refused; the seed sta
   expect(pool.nodes.map(({ machine }) => machine.refusal)).toEqual([undefined, undefined, undefined, "no-ticket"]);
 });
 
+it("a refused process stays refused when the members that it asks are silent", () => {
+  const { pool, events, newcomer } = scene(withAuthority, { ticket: undefined, trust: { firstUse: false } });
+  pool.world.run(5000);
+  for (const node of pool.nodes.slice(0, 3)) pool.world.stop(node);
+  pool.world.run(60_000);
+  expect(newcomer.machine.refusal).toBe("no-ticket");
+  expect(events.filter((event) => event.startsWith("verdict node-3"))).toHaveLength(1);
+});
+
 it("forged refusals leave an accepted node accepted, and cause few exchanges", () => {
   const { pool, events, newcomer } = scene({}, {});
   pool.world.run(10_000);

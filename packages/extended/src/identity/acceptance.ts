@@ -78,7 +78,8 @@ export class Acceptance {
         if (isOver) return;
         isRefused ||= own !== undefined;
         if (own && this.#isThisProcess(own)) end(undefined);
-        else if (--open === 0) end(isRefused ? this.#hint : undefined);
+        // Silence changes no verdict.
+        else if (--open === 0) end(isRefused ? this.#hint : this.#cause);
       });
     }
   }
