@@ -17,6 +17,9 @@ import {
   maxGeneration,
   maxIndex,
 } from "../packages/state/src/channels/messages.ts";
+import { maxCounter } from "../packages/state/src/config.ts";
+import { encodeCounterMessage, maxVersion } from "../packages/state/src/counter-codec.ts";
+import { CounterTable } from "../packages/state/src/counter-table.ts";
 import { forged } from "../packages/state/src/testing/forge.ts";
 import { identities } from "./identities.ts";
 
@@ -238,6 +241,61 @@ describe.each(audiences)("sent to %s", (audience) => {
     for (const version of around(2 ** 52)) send(own(), version);
     for (const step of [-1, 0, 1]) send(state.wallAt(scene.pool.world.now) + 365 * 24 * 3600_000 + step, 1);
     for (const generation of around(2 ** 52)) send(generation, 1);
+  });
+
+  it("heartbeats of a member", () => {
+    const scene = new Scene(audience, false);
+    const { pool, subject } = scene;
+    pool.world.act(subject, (machine, now) => machine.usePhi(now));
+    pool.world.run(10_000);
+    const seenBy = ({ state }: ExtendedSerf) => state.inspect().owners.find(({ owner }) => owner === subjectName)!;
+    const own = () => seenBy(subject.machine);
+    // A node believes a leap if the next heartbeat continues it.
+    for (const limit of [() => own().heartbeat + 32, () => maxCounter]) {
+      for (const step of [-1, 0, 1]) {
+        const { generation } = own();
+        for (const heartbeat of [limit() + step - 1, limit() + step])
+          scene.extension(forged({ heartbeats: [{ owner: subjectName, generation, heartbeat }] }));
+        const sent = own().heartbeat;
+        const isTrue = ({ heartbeat }: { heartbeat: number }) => heartbeat > sent && heartbeat <= own().heartbeat;
+        const isHeard = () => pool.living().every(({ machine }) => isTrue(seenBy(machine)));
+        expect(pool.world.runUntil(isHeard, 60_000, 250), `${limit} ${step}`).toBeDefined();
+      }
+    }
+  });
+
+  it.each(["present", "next"])("versions of a member's counts, in its %s generation", (which) => {
+    const scene = new Scene(audience, false);
+    const { counters } = scene.subject.machine;
+    let total = 0n;
+    const isCounted = () =>
+      scene.recovers(
+        (machine, _mark, now) => {
+          machine.addTo("c", 1, now);
+          total++;
+        },
+        (machine) => machine.counters.value("c") === total,
+      );
+    const deltaOf = (id: string, version: number) => {
+      const tallies = [{ counter: "forged", plus: 1, minus: 0, version }];
+      return { id, writer: subjectName, from: 0, to: version, tallies };
+    };
+    expect(isCounted()).toBe(true);
+    for (const version of around(maxVersion)) {
+      const present = deltaOf(counters.ownId, version);
+      const generations = [present];
+      if (which === "next") {
+        // The generation to which the subject will change follows from its present one.
+        const counterGeneration = counters.generation(counters.ownId)!.number!;
+        const copy = new CounterTable({ writer: subjectName, counterGeneration });
+        const { tallies } = counters.generation(counters.ownId)!;
+        for (const { plus } of tallies.all()) copy.add("c", plus);
+        copy.merge(present);
+        generations.unshift(deltaOf(copy.ownId, version));
+      }
+      scene.extension(encodeCounterMessage({ type: "delta", generations }));
+      for (let i = 0; i < 3; i++) expect(isCounted(), `${version}`).toBe(true);
+    }
   });
 
   it("generations and sequence numbers of a member's messages in a channel", () => {

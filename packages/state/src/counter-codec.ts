@@ -46,7 +46,7 @@ const maxItems = 8_192;
 /** Maximum number of bytes of one id, version and content hash. */
 export const idVersionBytes = 23;
 /** Higher versions are refused. With a million additions a second a version gets there after nine years. */
-const maxVersion = 2 ** 48;
+export const maxVersion = 2 ** 48;
 
 export function encodeCounterMessage(message: CounterMessage): Uint8Array {
   const writer = new Writer({ dialect: "new" }).byte(counterMessageType);

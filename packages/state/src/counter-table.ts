@@ -404,9 +404,13 @@ export class CounterTable {
    */
   #startGeneration(content: number): void {
     const step = 1 + (content % 1_000_003);
-    this.#ownNumber = (this.#ownNumber + step) % Number.MAX_SAFE_INTEGER;
-    const id = generationId(this.writer, this.#ownNumber);
-    this.#own = this.#generations.get(id) ?? this.#admit(id, this.writer);
+    let id: string;
+    // A generation that exists already may be forged, with a version that leaves no room for changes.
+    do {
+      this.#ownNumber = (this.#ownNumber + step) % Number.MAX_SAFE_INTEGER;
+      id = generationId(this.writer, this.#ownNumber);
+    } while (this.#generations.get(id));
+    this.#own = this.#admit(id, this.writer);
     this.#own.number = this.#ownNumber;
     this.#ownIds.push(id);
   }
