@@ -5,7 +5,7 @@
 import { type MemberView, MessageType, type PushPullNode } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/extended";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { alwaysAccepted, refutationRoom } from "../packages/core/src/incarnations.ts";
 import { encodeReports } from "../packages/extended/src/crash/messages.ts";
 import { Sealer } from "../packages/extended/src/envelope.ts";
@@ -327,6 +327,43 @@ describe.each(audiences)("sent to %s", (audience) => {
     for (const index of around(maxIndex)) send(own, index);
     for (const step of [-1, 0, 1]) send(generationLimit(wallMs()) + step, 1);
     for (const generation of around(maxGeneration)) send(generation, 1);
+  });
+});
+
+describe("a claim above the limit, which Serf's agents and earlier versions believe", () => {
+  const incarnation = 0xc000_0000;
+  /** Incarnations above the limit that the subject sends after the input. */
+  function answersTo(input: (scene: Scene) => void): number[] {
+    const scene = new Scene("the subject", false);
+    const { codec } = scene.subject.machine;
+    const before = scene.self.incarnation;
+    const answers: number[] = [];
+    const encoded = vi.spyOn(codec, "encodeInto");
+    input(scene);
+    for (const [message] of encoded.mock.calls)
+      if (message.type === MessageType.alive && message.incarnation > alwaysAccepted) answers.push(message.incarnation);
+    encoded.mockRestore();
+    expect(scene.self.incarnation).toBe(before);
+    return answers;
+  }
+
+  it.each(["suspect", "dead", "left"])("is refuted to its sender: %s", (claim) => {
+    expect(answersTo((scene) => claims[claim]!(scene, incarnation))).toEqual([incarnation + 1]);
+  });
+
+  it("is refuted if it is an alive message with other tags, and not with the same", () => {
+    const alive = (scene: Scene) => ({ ...aliveOf(scene.self), incarnation });
+    expect(answersTo((scene) => scene.packet({ ...alive(scene), meta: null }))).toEqual([incarnation + 1]);
+    expect(answersTo((scene) => scene.packet(alive(scene)))).toEqual([]);
+  });
+
+  it("is refuted to members only, at a limited rate", () => {
+    const flood = (port?: number) => (scene: Scene) =>
+      scene.forge((machine, { endpoint }, now) => {
+        const packet = machine.codec.encode({ type: MessageType.suspect, ...accusation, incarnation });
+        for (let i = 0; i < 100; i++) machine.handlePacket({ ...endpoint, port: port ?? endpoint.port }, packet, now);
+      });
+    expect([answersTo(flood()).length, answersTo(flood(1)).length]).toEqual([10, 0]);
   });
 });
 

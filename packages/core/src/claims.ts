@@ -112,6 +112,8 @@ export class Claims {
       ? own || this.limits.allowsOwn(incarnation)
       : this.limits.allowsAlive(incarnation, known?.incarnation ?? 0) || s.options.guard?.needsProof?.(node);
     if (!isPossible) {
+      if (self && known && !equalBytes(claim.meta ?? emptyBytes, known.meta))
+        this.limits.refuteToSender(incarnation, from);
       s.drop("incarnation-wrap", from);
       return "ignored";
     }
@@ -405,6 +407,7 @@ export class Claims {
     const isOwn = node === this.#s.name;
     if (isOwn ? this.limits.allowsOwn(incarnation) : this.limits.allowsAccusation(incarnation, member.incarnation))
       return member;
+    if (isOwn) this.limits.refuteToSender(incarnation, from);
     this.#s.drop("incarnation-wrap", from);
     return undefined;
   }

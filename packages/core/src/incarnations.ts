@@ -5,7 +5,10 @@
  * clock, and a refutation that is too high now is accepted a moment later. Members reach `alwaysAccepted` only after a forged claim,
  * so no clock matters in an honest pool.
  */
+import type { Endpoint } from "./endpoint.ts";
+import { aliveOf } from "./member.ts";
 import type { Shared } from "./shared.ts";
+import { TokenBucket } from "./token-bucket.ts";
 
 /** Highest incarnation that can still be refuted. */
 const lastIncarnation = 0xffff_fffe;
@@ -15,6 +18,8 @@ export const alwaysAccepted = 2 ** 29;
 const highestLimit = 0xfffe_0000;
 /** How much higher the limit is for alive messages about other members: room for refutations, and for clocks that differ (s). */
 export const refutationRoom = 60;
+/** Limit for refutations of claims above the limit, which any peer can cause. */
+const answersPerSecond = 10;
 
 /** This node's next incarnation. It stays at the highest value once that is reached. */
 export function nextIncarnation(incarnation: number): number {
@@ -25,6 +30,7 @@ export class IncarnationLimits {
   readonly #s: Shared;
   /** When a claim about this node was last accepted above the limit: ms. */
   #exceededAt = Number.NEGATIVE_INFINITY;
+  #answers: TokenBucket | undefined;
 
   constructor(shared: Shared) {
     this.#s = shared;
@@ -37,6 +43,19 @@ export class IncarnationLimits {
     if (incarnation > s.incarnation || s.now < this.#exceededAt + 1000) return false;
     this.#exceededAt = s.now;
     return true;
+  }
+
+  /**
+   * Refutes a claim about this node that is above the limit, to the member that has sent it: Serf's agents and earlier versions believe
+   * such claims, and spread the refutation. This node keeps its incarnation, because the other members would refuse the higher one.
+   */
+  refuteToSender(claimed: number, from: Endpoint | undefined): void {
+    const s = this.#s;
+    if (!from || claimed <= s.incarnation || claimed >= lastIncarnation || !s.healthy || s.leaving) return;
+    this.#answers ??= new TokenBucket(answersPerSecond, answersPerSecond);
+    if (!this.#answers.take(s.now)) return;
+    if (s.members.all().some(({ endpoint }) => endpoint.port === from.port && endpoint.address === from.address))
+      s.send(from, { ...aliveOf(s.self), incarnation: claimed + 1 }, false);
   }
 
   /** Whether an alive message may give another member this incarnation. */
