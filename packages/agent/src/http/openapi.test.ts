@@ -69,3 +69,11 @@ test("all numbers have a format of 64 bits, and no schema is a constant", () => 
   expect(forms).toEqual(new Set(["integer int64", "number double"]));
   expect(parts.filter(([, schema]) => "const" in schema)).toEqual([]);
 });
+
+test("the document is as recorded, one operation or schema to a line", async () => {
+  const { paths, components } = openApi(ROUTES) as Record<"paths" | "components", Record<string, object>>;
+  const lines = Object.entries({ ...paths, ...components }).flatMap(([group, parts]) =>
+    Object.entries(parts).map(([name, part]) => `${group} ${name} ${JSON.stringify(part)}\n`),
+  );
+  await expect(lines.join("")).toMatchFileSnapshot("openapi.txt");
+});

@@ -8,6 +8,7 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { CliStand } from "../../../test/cli.ts";
 import { examples, show } from "../../../test/examples.ts";
 import { recording } from "../../../test/recording.ts";
+import { noteRpcValues } from "../../../test/rpc-values.ts";
 import { noteTimers } from "../../../test/sleeps.ts";
 import type { Command } from "../../rpc/command.ts";
 import { COMMANDS } from "../../rpc/commands.ts";
@@ -185,6 +186,23 @@ test("all commands and flags", async () => {
   expect(waitingTimers()).toEqual([]);
   await expect.poll(connections).toBeLessThanOrEqual(before);
   expect(process.listenerCount("SIGINT")).toBe(0);
+});
+
+test("the requests and answers on the wire", async () => {
+  vi.useFakeTimers({ toFake: ["Date"], now: TIME });
+  await using stand = await CliStand.open();
+  fill(stand);
+  const values = noteRpcValues();
+  let record = "";
+  // The end of a query races with its records. `rpc/vectors.test.ts` has the bytes of queries.
+  for (const line of LINES.filter((line) => !/^(query|reachability)/.test(line))) {
+    values.length = 0;
+    await run(stand, line);
+    record += `$ ${line}\n${values.join("")}\n`;
+  }
+  // `TIME` depends on the time zone.
+  record = record.replace(/\b\d{13}\b/g, (ms) => `${Number(ms) - TIME.getTime()} ms from now`);
+  await expect(sameAnywhere(record)).toMatchFileSnapshot("rpc-values.txt");
 });
 
 test("a Serf agent", async () => {
