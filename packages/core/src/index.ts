@@ -8,6 +8,7 @@ export { addressBytes, addressText, type Endpoint, formatEndpoint, mappedBytes, 
 export type { MemberView, SwimEvent } from "./events.ts";
 export type { Evidence, EvidenceType } from "./evidence.ts";
 export { Fifo } from "./fifo.ts";
+export { fnvBasis, fnvBytes, fnvPrime, fnvText } from "./fnv.ts";
 export {
   confirmationsWanted,
   pushPullScale,

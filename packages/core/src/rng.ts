@@ -1,3 +1,5 @@
+import { fnvBasis, fnvText } from "./fnv.ts";
+
 /**
  * Seeded random number generator (sfc32 by Chris Doty-Humphrey). The same seed gives the same sequence on every machine. Each
  * purpose has its own fork, so that an additional draw for one purpose does not change the others. Not for keys or nonces.
@@ -45,8 +47,7 @@ export class Rng {
 
   /** A separate generator for one purpose. Draws from it do not change this one. */
   fork(label: string): Rng {
-    let hash = 0x811c9dc5 ^ this.#b;
-    for (let i = 0; i < label.length; i++) hash = Math.imul(hash ^ label.charCodeAt(i), 0x01000193);
+    const hash = fnvText(label, fnvBasis ^ this.#b);
     return new Rng((hash >>> 0) * 0x20_0000 + (this.#c >>> 11));
   }
 }

@@ -3,7 +3,7 @@
  * so each message arrives several times. If a message has been displaced, its next copy is decoded again, which only costs
  * time.
  */
-import { equalBytes } from "@hearsay/core";
+import { equalBytes, fnvBytes } from "@hearsay/core";
 
 /** Number of slots, powers of 2: after the first message, and at most. Most pools have few events. */
 const firstSlots = 64;
@@ -45,8 +45,7 @@ export class RecentMessages {
 
   /** The slot of a message: the low bits of its 32-bit FNV-1a hash. */
   #slotOf(message: Uint8Array): number {
-    let hash = 0x811c9dc5;
-    for (let i = 0; i < message.length; i++) hash = Math.imul(hash ^ message[i]!, 0x01000193);
+    const hash = fnvBytes(message);
     return (hash ^ (hash >>> 16)) & (this.#messages.length - 1);
   }
 }

@@ -93,7 +93,7 @@ export class CounterGeneration {
 
   /**
    * Replaces a tally.
-   * @param name hash of the counter's name: see `nameHash`
+   * @param name `fnvText` of the counter's name
    */
   put(counter: number, name: number, tally: Tally): void {
     const before = this.#tallies.get(counter);
@@ -146,13 +146,6 @@ export function generationId(writer: string, counterGeneration: number): string 
     b ^= b >>> 13;
   }
   return hex(scrambled(a ^ Math.imul(b, 0x85ebca6b))) + hex(scrambled(b ^ Math.imul(a, 0xc2b2ae35)));
-}
-
-/** FNV-1a over the name's UTF-16 units. */
-export function nameHash(name: string): number {
-  let hash = 0x811c9dc5 | 0;
-  for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
-  return hash;
 }
 
 function tallyChecksum(name: number, tally: Tally | undefined): number {

@@ -1,7 +1,7 @@
 /** Numbers for the names of counters, so that tallies need not contain names. Numbers of removed counters are used again. */
+import { fnvText } from "@hearsay/core";
 import { utf8Length } from "@hearsay/wire";
 import { CounterError } from "./counter-errors.ts";
-import { nameHash } from "./counter-generation.ts";
 import { maxCounterNameBytes } from "./counter-limits.ts";
 import { parseInstance } from "./counter-names.ts";
 
@@ -59,7 +59,7 @@ export class CounterNumbers {
     if (this.#numbers.size >= this.#limit) return undefined;
     const number = this.#free.pop() ?? this.#names.length;
     this.#numbers.set(name, number);
-    this.#hashes[number] = nameHash(name);
+    this.#hashes[number] = fnvText(name);
     this.#names[number] = name;
     const { counter } = parseInstance(name);
     this.#instances.set(counter, (this.#instances.get(counter) ?? new Set()).add(name));

@@ -1,15 +1,12 @@
 /**
  * Fast 32-bit hashes for comparing sets. Not cryptographic: an attacker that can write keys can do harm without a collision.
  */
-
-const offsetBasis = 0x811c9dc5 | 0;
-const prime = 0x01000193;
+import { fnvBasis, fnvBytes, fnvPrime, fnvText } from "@hearsay/core";
 
 /** Hashes a text. To hash several values, pass the result on to the next function, and end with `finish`. */
-export function hashText(text: string, hash: number = offsetBasis): number {
-  let mixed = hash;
-  for (let i = 0; i < text.length; i++) mixed = Math.imul(mixed ^ text.charCodeAt(i), prime);
-  return Math.imul(mixed ^ text.length, prime) ^ (mixed >>> 15);
+export function hashText(text: string, hash: number = fnvBasis): number {
+  const mixed = fnvText(text, hash);
+  return Math.imul(mixed ^ text.length, fnvPrime) ^ (mixed >>> 15);
 }
 
 /** @param value a safe integer ≥ 0 */
@@ -19,9 +16,7 @@ export function hashNumber(value: number, hash: number): number {
 }
 
 export function hashBytes(bytes: Uint8Array, hash: number): number {
-  let mixed = hash;
-  for (let i = 0; i < bytes.length; i++) mixed = Math.imul(mixed ^ bytes[i]!, prime);
-  return hashNumber(bytes.length, mixed);
+  return hashNumber(bytes.length, fnvBytes(bytes, hash));
 }
 
 /** Mixes the bits, so that each depends on all others. Returns a u32. */

@@ -3,14 +3,13 @@
  * the members after it move up.
  */
 
+import { fnvBasis, fnvText } from "@hearsay/core";
+import { finish } from "@hearsay/state";
+
 /** Score of a name for a key: FNV-1a with a final mix, 32 bits. The highest score is the first. */
 export function scoreOf(name: string, key: number): number {
-  let hash = 0x811c9dc5 ^ key;
-  for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
   // FNV alone gives names that differ only at their ends similar high bits.
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
+  return finish(fnvText(name, fnvBasis ^ key));
 }
 
 /**

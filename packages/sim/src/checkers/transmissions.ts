@@ -4,7 +4,7 @@
  * member that it had forgotten and has met again. The buddy system's suspect message, which follows the ping to the
  * suspect, does not count as a broadcast, nor does the leave in an ack to a member that seems to have left. In small pools, copies in pings and acks need not count.
  */
-import { type Endpoint, MessageType, type PacketMessage, type SwimEvent } from "@hearsay/core";
+import { type Endpoint, fnvBytes, MessageType, type PacketMessage, type SwimEvent } from "@hearsay/core";
 import { transmitLimit } from "./bounds.ts";
 import type { Checker, CheckerContext, Watched } from "./checker.ts";
 
@@ -188,7 +188,5 @@ function claimOf(message: PacketMessage): string {
 
 /** Identifies a message without storing it. */
 function fingerprint(bytes: Uint8Array): string {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < bytes.length; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
-  return `${(hash >>> 0).toString(16)}/${bytes.length}`;
+  return `${(fnvBytes(bytes) >>> 0).toString(16)}/${bytes.length}`;
 }
