@@ -21,7 +21,7 @@ const comments = { legal: false, annotation: true, jsdoc: false };
 const groups = [
   { name: "node-version", test: /node\/dist\/node-version\.js$/ },
   { name: "msgpack", test: /wire\/dist\/msgpack-\w+\.js$|core\/dist\/endpoint\.js$/ },
-  { name: "settings", test: /core\/dist\/settings\.js$/ },
+  { name: "settings", test: /core\/dist\/(settings|text)\.js$/ },
   { name: "cli", test: /agent\/dist\/cli\/(main|parse|output|commands\/version)\.js$/ },
   { name: "protocol", test: /(core|wire|serf|state|extended)\/dist\/\w+/ },
   { name: "node", test: /node\/dist\/index\.js$/ },

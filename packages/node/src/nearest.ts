@@ -1,4 +1,5 @@
 /** Finds the known word that is most similar to a misspelt one, for "did you mean …?" in error messages. */
+import { editDistance } from "@hearsay/core";
 
 /** The known word with the smallest edit distance; undefined if that is too large. */
 export function nearest(word: string, known: readonly string[]): string | undefined {
@@ -12,16 +13,4 @@ export function nearest(word: string, known: readonly string[]): string | undefi
     }
   }
   return best;
-}
-
-function editDistance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, i) => i);
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j++) {
-      next[j] = Math.min(next[j - 1]! + 1, row[j]! + 1, row[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1));
-    }
-    row = next;
-  }
-  return row[b.length]!;
 }

@@ -2,6 +2,7 @@
  * Parses flags by Go's rules: `-name value`, `-name=value`, `--name value` and `--name=value`. A switch has the value "true" or
  * "false". Unlike in Go, flags may also follow arguments, except for commands whose arguments are data. `--` ends the flags.
  */
+import { editDistance } from "@hearsay/core";
 import { type FlagSpec, UsageError } from "./spec.ts";
 
 export interface Words {
@@ -81,24 +82,9 @@ function suggestion(name: string, flags: readonly FlagSpec[]): string {
 export function nearest(word: string, words: readonly string[]): string | undefined {
   const longer = words.filter((one) => word.length >= 2 && one.startsWith(word));
   if (longer.length === 1) return longer[0];
-  const ranked = words.map((one) => ({ one, distance: distance(word, one) })).sort((a, b) => a.distance - b.distance);
+  const ranked = words
+    .map((one) => ({ one, distance: editDistance(word, one, true) }))
+    .sort((a, b) => a.distance - b.distance);
   const best = ranked[0];
   return best !== undefined && 3 * best.distance <= word.length ? best.one : undefined;
-}
-
-/** Levenshtein distance, with two swapped neighbours counted as one error. */
-function distance(a: string, b: string): number {
-  let before: number[] = [];
-  let row = Array.from({ length: b.length + 1 }, (_, i) => i);
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const swapped = a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
-      const swap = swapped ? before[j - 2]! + 1 : Number.POSITIVE_INFINITY;
-      next.push(Math.min(next[j - 1]! + 1, row[j]! + 1, row[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1), swap));
-    }
-    before = row;
-    row = next;
-  }
-  return row[b.length]!;
 }

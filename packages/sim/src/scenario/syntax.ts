@@ -2,6 +2,7 @@
  * Tokens of a scenario line, read one after another. Errors state the file, the line and the expected syntax. Sets of
  * nodes are written `3`, `0..9`, `0..4,7` or `all`; every quantity needs its unit.
  */
+import { editDistance } from "@hearsay/core";
 
 /** An error in a scenario file, as one line for the user: `FILE:LINE: what is wrong`. */
 export class ScenarioError extends Error {
@@ -213,21 +214,7 @@ export function listText(words: readonly string[]): string {
 /** `; did you mean "x"?` when a similar word exists, otherwise "". */
 export function suggestionText(word: string, words: readonly string[]): string {
   const longer = words.filter((one) => word.length >= 2 && one.startsWith(word));
-  const ranked = words.map((one) => ({ one, slips: slips(word, one) })).sort((a, b) => a.slips - b.slips);
+  const ranked = words.map((one) => ({ one, slips: editDistance(word, one) })).sort((a, b) => a.slips - b.slips);
   const near = longer.length === 1 ? longer[0] : ranked.find((one) => 3 * one.slips <= word.length + 1)?.one;
   return near === undefined ? "" : `; did you mean "${near}"?`;
-}
-
-/** Levenshtein distance: letters to add, remove or replace to turn one word into the other. */
-function slips(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, i) => i);
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const change = row[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(next[j - 1]! + 1, row[j]! + 1, change));
-    }
-    row = next;
-  }
-  return row[b.length]!;
 }
