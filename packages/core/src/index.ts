@@ -29,6 +29,6 @@ export { Rng } from "./rng.ts";
 export { type SwimSetting, settingWord, swimSettings } from "./settings.ts";
 export type { SwimCounters, SwimOptions } from "./shared.ts";
 export { Swim, type SwimInspection } from "./swim.ts";
-export { editDistance } from "./text.ts";
+export { editDistance, wrap } from "./text.ts";
 export { TokenBucket } from "./token-bucket.ts";
 export { ZonedPeers } from "./zoned-peers.ts";

@@ -19,3 +19,18 @@ export function editDistance(a: string, b: string, swaps = false): number {
   }
   return row[b.length]!;
 }
+
+/**
+ * Breaks a text at spaces into lines of at most `width` characters, indent included. A longer word has a line of its own.
+ * @param hanging additional spaces before each line but the first
+ */
+export function wrap(text: string, width: number, indent = "", hanging = 0): string[] {
+  const lines: string[] = [];
+  for (const word of text.split(" ")) {
+    const last = lines.at(-1);
+    if (last === undefined) lines.push(indent + word);
+    else if (last.length + 1 + word.length <= width) lines[lines.length - 1] = `${last} ${word}`;
+    else lines.push(indent + " ".repeat(hanging) + word);
+  }
+  return lines;
+}

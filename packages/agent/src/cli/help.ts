@@ -1,7 +1,7 @@
 /** Generates help texts from the command descriptions. */
+import { wrap } from "@hearsay/core";
 import { grouped } from "./groups.ts";
 import type { CommandSpec, FlagSpec } from "./spec.ts";
-import { wrap } from "./wrap.ts";
 
 /** The widest help text, also in a wider terminal: columns. */
 const MAX_WIDTH = 110;

@@ -2,6 +2,7 @@
  * A report as text: the experiment with its settings, each table in aligned columns, and the notes. It contains no times
  * and nothing about the machine, so that reports can be compared byte by byte.
  */
+import { wrap } from "@hearsay/core";
 import type { Cell, Column, Report, Table } from "./report.ts";
 
 /** Width of notes: characters. */
@@ -20,7 +21,7 @@ function headText({ experiment, seed, settings }: Report): string {
   const words = Object.entries(settings).filter(([key]) => key !== "seed");
   const lines = [`${experiment}, seed ${seed}`];
   if (words.length > 0)
-    lines.push(...wrapped(words.map(([key, value]) => `${key} ${value ?? "none"}`).join(", "), "  "));
+    lines.push(...wrap(words.map(([key, value]) => `${key} ${value ?? "none"}`).join(", "), noteWidth, "  "));
   return `${lines.join("\n")}\n`;
 }
 
@@ -58,23 +59,11 @@ export function cellText(cell: Cell, { digits, style }: Pick<Column, "digits" | 
 /** Breaks a long heading into lines, so that it does not widen its column. */
 function headLines(title: string): string[] {
   // Keep a unit on the same line as the word before it.
-  return wrapped(title.replace(/, (\S{1,6})$/, ",\u00a0$1"), "", 16).map((line) => line.replace("\u00a0", " "));
+  return wrap(title.replace(/, (\S{1,6})$/, ",\u00a0$1"), 16).map((line) => line.replace("\u00a0", " "));
 }
 
 function noteText(note: string): string {
-  return `${wrapped(note, "").join("\n")}\n`;
-}
-
-function wrapped(text: string, indent: string, width = noteWidth): string[] {
-  const lines: string[] = [];
-  let line = "";
-  for (const word of text.split(" ")) {
-    if (line !== "" && indent.length + line.length + 1 + word.length > width) {
-      lines.push(indent + line);
-      line = word;
-    } else line = line === "" ? word : `${line} ${word}`;
-  }
-  return [...lines, indent + line];
+  return `${wrap(note, noteWidth).join("\n")}\n`;
 }
 
 function pad(text: string, width: number, toRight: boolean): string {

@@ -1,4 +1,5 @@
 /** Formats a plan as text: aligned columns, readable units, and the source of each formula as a numbered note. */
+import { wrap } from "@hearsay/core";
 import type { Figure, FigureUnit, Limit, Plan, PlanInputs, Report } from "@hearsay/sim";
 import { flagOf } from "./plan-flags.ts";
 
@@ -25,7 +26,7 @@ export function planText(plan: Plan, profile: string, columns = DEFAULT_COLUMNS)
   }
   lines.push("", "What is used of each limit, the nearest first");
   lines.push(...limitLines(plan.limits, notes, columns));
-  lines.push("", ...wrap(breakText(plan), columns, ""));
+  lines.push("", ...wrap(breakText(plan), columns));
   lines.push("", "Notes", ...plan.notes.flatMap((note) => wrap(note, columns, "  ")));
   lines.push("", "Sources", ...notes.lines().flatMap((line) => wrap(line, columns, "  ", 5)));
   return `${lines.join("\n")}\n`;
@@ -120,21 +121,6 @@ function columnsOf(rows: readonly (readonly string[])[], right: readonly boolean
     const cells = row.map((cell, i) => (right[i] ? cell.padStart(widths[i]!) : cell.padEnd(widths[i]!)));
     return `  ${cells.join("  ")}`.trimEnd();
   });
-}
-
-function wrap(text: string, columns: number, indent: string, hanging = 0): string[] {
-  const lines: string[] = [];
-  let line = "";
-  for (const word of text.split(" ")) {
-    const begin = lines.length === 0 ? indent : indent + " ".repeat(hanging);
-    if (line !== "" && begin.length + line.length + 1 + word.length > columns) {
-      lines.push(begin + line);
-      line = word;
-    } else {
-      line = line === "" && word !== "" ? word : `${line} ${word}`;
-    }
-  }
-  return [...lines, (lines.length === 0 ? indent : indent + " ".repeat(hanging)) + line];
 }
 
 function figureText({ value: amount, unit }: Figure): string {

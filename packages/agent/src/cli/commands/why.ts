@@ -1,4 +1,5 @@
 /** `hearsay why NODE`: prints the evidence for a member's status. */
+import { wrap } from "@hearsay/core";
 import type { ExplanationRecord } from "../../rpc/why.ts";
 import { evidenceText } from "../evidence-text.ts";
 import { withHearsayAgent } from "../hearsay-agent.ts";
@@ -16,31 +17,18 @@ export async function run(call: Call): Promise<number> {
 
 function text({ name, summary, member, evidence }: ExplanationRecord, columns: number | undefined): string {
   const status = member === undefined ? "forgotten" : member.status;
-  const lines = [`${printable(name)}  ${status}`, ...wrap(printable(summary), columns)];
+  const width = columns ?? Number.POSITIVE_INFINITY;
+  const lines = [`${printable(name)}  ${status}`, ...wrap(printable(summary), width, "  ")];
   let day = "";
   for (const one of evidence) {
     const [date, time] = [dateText(one.time), clockText(one.time)];
     if (date !== day) lines.push("", date);
     day = date;
     const indent = " ".repeat(time.length + 2);
-    const [first, ...others] = wrap(printable(evidenceText(one)), columns && columns - indent.length);
+    const [first, ...others] = wrap(printable(evidenceText(one)), width - indent.length, "  ");
     lines.push(`  ${time}${first}`, ...others.map((line) => `${indent}${line}`));
   }
   return `${lines.join("\n")}\n`;
-}
-
-/** Indented lines that fit the terminal, if its words do. A single line if the output is not a terminal. */
-function wrap(text: string, columns = Number.POSITIVE_INFINITY): string[] {
-  const lines: string[] = [];
-  let line = " ";
-  for (const word of text.split(" ")) {
-    if (line.length + 1 + word.length > columns && line !== " ") {
-      lines.push(line);
-      line = " ";
-    }
-    line += ` ${word}`;
-  }
-  return [...lines, line];
 }
 
 function jsonExplanation({ name, summary, member, evidence }: ExplanationRecord): unknown {

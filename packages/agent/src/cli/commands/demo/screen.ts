@@ -10,8 +10,8 @@
  *    how to end the demo
  */
 
+import { wrap } from "@hearsay/core";
 import { type Line, type Piece, paint, rule } from "../../terminal-line.ts";
-import { wrap } from "../../wrap.ts";
 import type { DemoAgent, DemoEvent, DemoPool } from "./pool.ts";
 import type { DemoView } from "./scenario.ts";
 import { EVENT_WORDS, STATUS_LOOKS } from "./words.ts";
