@@ -33,36 +33,43 @@ export class Scanner {
     for (;;) {
       if (this.offset + this.open > this.limit) return "too-large";
       if (this.open === 0) return this.offset <= end ? "done" : "more";
-      const at = this.offset;
-      if (at >= end) return "more";
-      const code = bytes[at]!;
-      let head = 1;
-      let body = 0;
-      let inner = 0;
-      if (code <= 0x7f || code >= 0xe0) {
-        // A small integer is one byte long.
-      } else if (code <= 0x8f) inner = (code & 0x0f) * 2;
-      else if (code <= 0x9f) inner = code & 0x0f;
-      else if (code <= 0xbf) body = code & 0x1f;
-      else {
-        const form = forms[code - 0xc0]!;
-        if (form < 0) return "invalid";
-        if (form <= fixed) body = form;
-        else {
-          const width = form & 0x0f;
-          if (at + width >= end) return "more";
-          let length = 0;
-          for (let i = 1; i <= width; i++) length = length * 256 + bytes[at + i]!;
-          head += width;
-          const unit = form & ~0x0f;
-          if (unit === sized) body = length;
-          else if (unit === extension) body = length + 1;
-          else inner = unit === list ? length : length * 2;
-        }
-      }
-      this.offset = at + head + body;
-      this.open += inner - 1;
+      const result = this.step(bytes, end);
+      if (result !== "done") return result;
     }
+  }
+
+  /** Moves past one head and its text or bytes, which need not have arrived. The items of a list or a map become open values. */
+  step(bytes: Uint8Array, end: number): Exclude<ScanResult, "too-large"> {
+    const at = this.offset;
+    if (at >= end) return "more";
+    const code = bytes[at]!;
+    let head = 1;
+    let body = 0;
+    let inner = 0;
+    if (code <= 0x7f || code >= 0xe0) {
+      // A small integer is one byte long.
+    } else if (code <= 0x8f) inner = (code & 0x0f) * 2;
+    else if (code <= 0x9f) inner = code & 0x0f;
+    else if (code <= 0xbf) body = code & 0x1f;
+    else {
+      const form = forms[code - 0xc0]!;
+      if (form < 0) return "invalid";
+      if (form <= fixed) body = form;
+      else {
+        const width = form & 0x0f;
+        if (at + width >= end) return "more";
+        let length = 0;
+        for (let i = 1; i <= width; i++) length = length * 256 + bytes[at + i]!;
+        head += width;
+        const unit = form & ~0x0f;
+        if (unit === sized) body = length;
+        else if (unit === extension) body = length + 1;
+        else inner = unit === list ? length : length * 2;
+      }
+    }
+    this.offset = at + head + body;
+    this.open += inner - 1;
+    return "done";
   }
 }
 

@@ -3,6 +3,7 @@
  * allocates nothing for the content. The result does not depend on how the stream is divided into chunks, and each byte is
  * scanned once.
  */
+import { Scanner } from "@hearsay/wire";
 
 /** The stream is invalid. It cannot be split any further. */
 export class SplitError extends Error {
@@ -19,6 +20,7 @@ const MAX_DEPTH = 32;
 
 export class ValueSplitter {
   readonly #maxBytes: number;
+  readonly #scanner = new Scanner();
   #buffer: Uint8Array = new Uint8Array(0);
   /** The buffer holds bytes `#start … #end`. The current value begins at `#start` and has been scanned up to `#scanned`. */
   #start = 0;
@@ -76,9 +78,15 @@ export class ValueSplitter {
 
   /** Scans one marker, and its payload if it is a scalar. False if the buffer does not contain all of it yet. */
   #scanOne(): boolean {
-    const { head, payload, children } = this.#measure();
-    if (head === 0) return this.#checkSize(1);
-    const size = head + payload;
+    const scanner = this.#scanner;
+    scanner.begin(this.#scanned);
+    const result = scanner.step(this.#buffer, this.#end);
+    if (result === "more") return this.#checkSize(1);
+    if (result === "invalid") {
+      throw new SplitError("bad-marker", `byte 0x${this.#buffer[this.#scanned]!.toString(16)} begins no value`);
+    }
+    const size = scanner.offset - this.#scanned;
+    const children = scanner.open;
     // Checked before the payload arrives, so that an excessive length is refused at once.
     this.#checkSize(size);
     if (this.#scanned + size > this.#end) return false;
@@ -100,47 +108,4 @@ export class ValueSplitter {
     }
     return false;
   }
-
-  /** Size of the marker with its length field (0: incomplete), size of the payload, and number of children. */
-  #measure(): { head: number; payload: number; children: number } {
-    const at = this.#scanned;
-    const have = this.#end - at;
-    if (have < 1) return { head: 0, payload: 0, children: 0 };
-    const marker = this.#buffer[at]!;
-    if (marker <= 0x7f || marker >= 0xe0) return { head: 1, payload: 0, children: 0 };
-    if (marker <= 0x8f) return { head: 1, payload: 0, children: (marker & 0x0f) * 2 };
-    if (marker <= 0x9f) return { head: 1, payload: 0, children: marker & 0x0f };
-    if (marker <= 0xbf) return { head: 1, payload: marker & 0x1f, children: 0 };
-    const shape = SHAPES[marker - 0xc0];
-    if (shape === undefined) throw new SplitError("bad-marker", `byte 0x${marker.toString(16)} begins no value`);
-    const head = 1 + shape.lengthBytes;
-    if (have < head) return { head: 0, payload: 0, children: 0 };
-    let length = 0;
-    for (let i = 1; i < head; i++) length = length * 256 + this.#buffer[at + i]!;
-    return { head, payload: shape.fixed + shape.perPayload * length, children: shape.perChild * length };
-  }
 }
-
-interface Shape {
-  readonly lengthBytes: number;
-  readonly fixed: number;
-  readonly perPayload: number;
-  readonly perChild: number;
-}
-const scalar = (fixed: number): Shape => ({ lengthBytes: 0, fixed, perPayload: 0, perChild: 0 });
-const bytes = (lengthBytes: number, fixed = 0): Shape => ({ lengthBytes, fixed, perPayload: 1, perChild: 0 });
-const nest = (lengthBytes: number, perChild: number): Shape => ({ lengthBytes, fixed: 0, perPayload: 0, perChild });
-
-/** 0xc0 … 0xdf in order. MessagePack does not use 0xc1. */
-const SHAPES: readonly (Shape | undefined)[] = [
-  ...[scalar(0), undefined, scalar(0), scalar(0)], // nil, -, false, true
-  ...[bytes(1), bytes(2), bytes(4)], // bin
-  ...[bytes(1, 1), bytes(2, 1), bytes(4, 1)], // ext: one byte of type
-  ...[scalar(4), scalar(8)], // float
-  ...[scalar(1), scalar(2), scalar(4), scalar(8)], // unsigned
-  ...[scalar(1), scalar(2), scalar(4), scalar(8)], // signed
-  ...[scalar(2), scalar(3), scalar(5), scalar(9), scalar(17)], // fixed ext
-  ...[bytes(1), bytes(2), bytes(4)], // str
-  ...[nest(2, 1), nest(4, 1)], // array
-  ...[nest(2, 2), nest(4, 2)], // map
-];
