@@ -2,6 +2,7 @@
  * Evidence log: the latest observations about each member, which explain its state. The number of entries per member and the
  * number of members are limited. Beyond the limit, the member whose newest entry is oldest is evicted.
  */
+import { setNewest } from "./bounded.ts";
 import type { Evidence } from "./evidence.ts";
 
 /** Most members in the log. */
@@ -19,16 +20,9 @@ export class EvidenceLog {
 
   add(name: string, evidence: Evidence): void {
     const list = this.#byName.get(name) ?? [];
-    this.#byName.delete(name);
-    this.#byName.set(name, list);
+    setNewest(this.#byName, name, list, maxNames);
     list.push(evidence);
     if (list.length > this.#entriesPerName) list.shift();
-    if (this.#byName.size > maxNames) {
-      for (const oldest of this.#byName.keys()) {
-        this.#byName.delete(oldest);
-        break;
-      }
-    }
   }
 
   /** Copy of the entries about a member, oldest first; empty if there are none. */

@@ -1,3 +1,4 @@
+export { evictOldest, setNewest } from "./bounded.ts";
 export { emptyBytes, equalBytes } from "./bytes.ts";
 export type { ClaimGuard } from "./claim-guard.ts";
 export type { Codec, PacketSink, StreamError, StreamReader, Transmit } from "./codec.ts";

@@ -1,4 +1,5 @@
 /** Rate limiter for reports: each cause gets at most one report per interval. Counts the suppressed ones. Has no clock. */
+import { setNewest } from "./bounded.ts";
 
 const defaultMaxCauses = 1000;
 
@@ -30,9 +31,7 @@ export class RateLimiter {
       entry.suppressed++;
       return 0;
     }
-    this.#causes.delete(cause);
-    this.#causes.set(cause, { reportedAt: now, suppressed: 0 });
-    if (this.#causes.size > this.#maxCauses) this.#causes.delete(this.#causes.keys().next().value!);
+    setNewest(this.#causes, cause, { reportedAt: now, suppressed: 0 }, this.#maxCauses);
     return 1 + (entry?.suppressed ?? 0);
   }
 }

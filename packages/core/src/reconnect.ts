@@ -5,6 +5,7 @@
  * At each tick, a node acts with probability lost / alive. So the number of attempts of the whole pool is about the number of
  * lost members, regardless of its size.
  */
+import { evictOldest } from "./bounded.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { Exchanges } from "./exchanges.ts";
 import type { MergeResult } from "./merge.ts";
@@ -76,12 +77,7 @@ export class Reconnector {
   #addJustLost(): void {
     for (const lost of this.#justLost) {
       this.#lost.set(lost.name, lost);
-      if (this.#lost.size > maxLost) {
-        for (const oldest of this.#lost.keys()) {
-          this.#lost.delete(oldest);
-          break;
-        }
-      }
+      evictOldest(this.#lost, maxLost);
     }
     this.#justLost.length = 0;
   }

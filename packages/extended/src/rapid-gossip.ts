@@ -2,7 +2,7 @@
  * Spreads short records among the members that understand them, within some ten milliseconds: each member forwards a new record
  * to a few random ones at once, and in a few rounds after that. Records that wait at the same time share their packets.
  */
-import { copiesPerZone, type Rng, shareOutside, type Zone } from "@hearsay/core";
+import { copiesPerZone, type Rng, setNewest, shareOutside, type Zone } from "@hearsay/core";
 
 /** Members that get a record in each round. */
 const fanOut = 4;
@@ -54,9 +54,7 @@ export class RapidGossip<T> {
 
   /** Begins to spread a record. It replaces one about the same member. */
   add(name: string, record: (now: number) => T, now: number): void {
-    this.#waiting.delete(name);
-    if (this.#waiting.size >= maxWaiting) this.#waiting.delete(this.#waiting.keys().next().value!);
-    this.#waiting.set(name, { record, roundsLeft: rounds });
+    setNewest(this.#waiting, name, { record, roundsLeft: rounds }, maxWaiting);
     // The first round follows within this call of the machine; records of one packet share it.
     this.#nextRoundAt = Math.min(this.#nextRoundAt, now);
   }

@@ -2,6 +2,7 @@
  * Origin of a user event that crosses zones: an additional field of Serf's message. Serf's agents ignore the field, and gossip
  * the message unchanged. Two nodes may put the same event into one pool, so receivers recognise it by its id.
  */
+import { evictOldest } from "@hearsay/core";
 import type { Reader, Writer } from "@hearsay/wire";
 
 export interface EventOrigin {
@@ -66,7 +67,7 @@ export class SeenOrigins {
     this.#ids ??= new Set();
     if (this.#ids.has(id)) return false;
     this.#ids.add(id);
-    if (this.#ids.size > maxIds) this.#ids.delete(this.#ids.values().next().value!);
+    evictOldest(this.#ids, maxIds);
     return true;
   }
 }

@@ -3,7 +3,7 @@
  * byte and a MessagePack value. A node answers only if all filters match. As in Serf, an invalid or unknown filter never
  * matches.
  */
-import { TokenBucket } from "@hearsay/core";
+import { setNewest, TokenBucket } from "@hearsay/core";
 import { Reader } from "@hearsay/wire";
 import { maxFilters } from "./messages.ts";
 import { maxPatternLength, Pattern } from "./pattern.ts";
@@ -73,14 +73,7 @@ export class Filters {
     const pattern = known ? this.#patterns.get(source) : Pattern.compile(source, meter);
     // The compilation ran out of steps, which does not make the pattern invalid: do not cache it.
     if (meter.left < 0) return undefined;
-    if (known) this.#patterns.delete(source);
-    else if (this.#patterns.size >= maxKept) {
-      for (const oldest of this.#patterns.keys()) {
-        this.#patterns.delete(oldest);
-        break;
-      }
-    }
-    this.#patterns.set(source, pattern);
+    setNewest(this.#patterns, source, pattern, maxKept);
     return pattern;
   }
 }

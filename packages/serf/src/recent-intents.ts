@@ -2,6 +2,7 @@
  * Buffer of intents about unknown names (Serf's `recentIntents`). Gossip does not keep the order of messages, so an intent may
  * arrive before the member it names. It is applied when the member appears.
  */
+import { setNewest } from "@hearsay/core";
 
 export type IntentKind = "join" | "leave";
 
@@ -35,14 +36,7 @@ export class RecentIntents {
   note(name: string, kind: IntentKind, lTime: number, now: number): boolean {
     const known = this.#intents.get(name);
     if (known && lTime <= known.lTime) return false;
-    this.#intents.delete(name);
-    if (this.#intents.size >= this.#limit) {
-      for (const oldest of this.#intents.keys()) {
-        this.#intents.delete(oldest);
-        break;
-      }
-    }
-    this.#intents.set(name, { kind, lTime, at: now });
+    setNewest(this.#intents, name, { kind, lTime, at: now }, this.#limit);
     return true;
   }
 

@@ -3,7 +3,7 @@
  * stream. Such a peer may have lower limits than this node. Then every round would find the same difference and open
  * another stream.
  */
-import { type Endpoint, formatEndpoint } from "@hearsay/core";
+import { type Endpoint, evictOldest, formatEndpoint } from "@hearsay/core";
 
 /** Maximum number of opportunities that are skipped. */
 const maxSkipped = 16;
@@ -31,10 +31,6 @@ export class PeerBackoff {
     this.#unproductive.delete(name);
     if (!wasUnproductive) return;
     this.#unproductive.set(name, { times, toSkip: Math.min(2 ** Math.min(times, 16), maxSkipped) });
-    if (this.#unproductive.size <= maxPeers) return;
-    for (const oldest of this.#unproductive.keys()) {
-      this.#unproductive.delete(oldest);
-      return;
-    }
+    evictOldest(this.#unproductive, maxPeers);
   }
 }

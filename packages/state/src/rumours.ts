@@ -3,6 +3,7 @@
  * first. The current value is read at the time of sending, so a key that was rewritten in the meantime costs no extra
  * packet. Delivery is not guaranteed: anti-entropy repairs losses.
  */
+import { setNewest } from "@hearsay/core";
 import { encodeSharedWrite, MessageBuilder } from "./encode.ts";
 import { Section } from "./messages.ts";
 import type { NodeMaps } from "./node-maps.ts";
@@ -45,9 +46,7 @@ export class Rumours {
     let waiting = this.#owners.get(owner);
     if (waiting === undefined || waiting.generation !== generation) {
       waiting = { generation, ranges: [] };
-      this.#owners.delete(owner);
-      this.#owners.set(owner, waiting);
-      dropOldest(this.#owners);
+      setNewest(this.#owners, owner, waiting, maxWaiting);
     }
     const { ranges } = waiting;
     ranges.push({ from, to, sent: 0 });
@@ -58,9 +57,7 @@ export class Rumours {
   }
 
   addKey(key: string): void {
-    this.#keys.delete(key);
-    this.#keys.set(key, 0);
-    dropOldest(this.#keys);
+    setNewest(this.#keys, key, 0, maxWaiting);
   }
 
   clear(): void {
@@ -157,12 +154,4 @@ function split(range: VersionRange, at: number): VersionRange[] {
     { ...range, to: at },
     { ...range, from: at },
   ];
-}
-
-function dropOldest<V>(waiting: Map<string, V>): void {
-  if (waiting.size <= maxWaiting) return;
-  for (const key of waiting.keys()) {
-    waiting.delete(key);
-    return;
-  }
 }

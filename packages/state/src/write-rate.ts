@@ -7,6 +7,7 @@
  *
  * A token bucket enforces the rate. It holds the writes of one round, so that short bursts are not delayed.
  */
+import { evictOldest } from "@hearsay/core";
 import { type FlowSettings, highestRate, rateUnit } from "./flow-config.ts";
 import type { RateLine } from "./messages.ts";
 
@@ -98,7 +99,7 @@ export class WriteRate {
     this.#exchange = (this.#exchange + 1) % 0x1_0000_0000;
     const line = this.#line(this.#exchange, held, now);
     this.#openings.set(line.exchange, line);
-    if (this.#openings.size > maxOpenings) this.#openings.delete(this.#openings.keys().next().value!);
+    evictOldest(this.#openings, maxOpenings);
     return line;
   }
 

@@ -2,7 +2,7 @@
  * The peers that encrypt their messages, while encryption is introduced in a running pool (`verifyOutgoing: false`). A memberlist
  * node accepts one form only, so each peer gets messages in the form that it has last used itself.
  */
-import type { Endpoint } from "@hearsay/core";
+import { type Endpoint, evictOldest } from "@hearsay/core";
 
 /** Most remembered peers. The one that has been silent for longest is dropped for a new one. */
 const maxPeers = 16_384;
@@ -20,7 +20,7 @@ export class EncryptingPeers {
     this.#peers.delete(key);
     if (!isEncrypted) return;
     this.#peers.add(key);
-    if (this.#peers.size > maxPeers) this.#peers.delete(this.#peers.values().next().value!);
+    evictOldest(this.#peers, maxPeers);
   }
 }
 

@@ -1,6 +1,8 @@
 /** What the agent remembers of the files that it serves over HTTP: whether a copy was checked, and when the content of a URL changed. */
+
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
+import { setNewest } from "@hearsay/core";
 import type { PoolFile } from "@hearsay/node";
 import { checkedContent } from "@hearsay/node/content/true-content";
 
@@ -53,8 +55,7 @@ export function servedFile(node: object, name: string, version: string | undefin
   const urls = ofNodes.get(node) ?? new Map<string, ServedFile>();
   const key = JSON.stringify([name, version]);
   const served = urls.get(key) ?? new ServedFile();
-  urls.delete(key);
-  ofNodes.set(node, urls.set(key, served));
-  if (urls.size > MAX_URLS) urls.delete(urls.keys().next().value!);
+  setNewest(urls, key, served, MAX_URLS);
+  ofNodes.set(node, urls);
   return served;
 }

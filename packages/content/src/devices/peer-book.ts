@@ -2,7 +2,7 @@
  * The gateways and devices that a device knows: a partial view without open links, because devices sleep most of the time. Devices
  * exchange entries as in a shuffle of HyParView (Leitão, Pereira, Rodrigues 2007, section 4.4).
  */
-import { formatEndpoint, type Rng } from "@hearsay/core";
+import { evictOldest, formatEndpoint, type Rng } from "@hearsay/core";
 import type { DevicePeer } from "./messages.ts";
 import { areAwakeTogether, awakeForMs, type Schedule } from "./schedule.ts";
 
@@ -56,10 +56,7 @@ export class PeerBook {
     this.#gateways.delete(address);
     this.#gateways.set(address, { endpoint: peer.endpoint, schedule: undefined });
     this.#devices.delete(address);
-    for (const oldest of this.#gateways.keys()) {
-      if (this.#gateways.size <= maxGateways) break;
-      this.#gateways.delete(oldest);
-    }
+    evictOldest(this.#gateways, maxGateways);
   }
 
   /** A peer that should be awake does not answer. The last gateway stays: a device without any must be set up anew. */

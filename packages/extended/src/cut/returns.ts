@@ -3,7 +3,7 @@
  * enough, it would be removed and return every few seconds. So its claim to be alive is kept until some observers reach it. A
  * member that is removed again and again has to be reached for longer each time.
  */
-import { type Alive, addressText, type Endpoint } from "@hearsay/core";
+import { type Alive, addressText, type Endpoint, evictOldest } from "@hearsay/core";
 import { thresholdsOf } from "./thresholds.ts";
 
 /** How long a removal is remembered: ms. After that time a member returns like any other. */
@@ -53,7 +53,7 @@ export class Returns {
     const before = this.#removed.get(name);
     const times = before && now - before.at < rememberedMs ? before.times + 1 : 1;
     this.#removed.delete(name);
-    if (this.#removed.size >= maxRemoved) this.#removed.delete(this.#removed.keys().next().value!);
+    evictOldest(this.#removed, maxRemoved - 1);
     this.#removed.set(name, {
       endpoint,
       at: now,

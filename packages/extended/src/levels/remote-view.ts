@@ -1,4 +1,5 @@
 /** What a member knows about the other zones, from the notices of its zone's bridges. */
+import { evictOldest } from "@hearsay/core";
 import { type AggregateSummary, maxLost, type Notice, type RemoteFailure } from "./messages.ts";
 import type { LevelsEvent, WideScope } from "./types.ts";
 
@@ -44,7 +45,7 @@ export class RemoteView {
       this.#lost.delete(zone);
       this.#onEvent({ type: "zone-returned", zone });
     }
-    while (this.#lost.size > maxKnown) this.#lost.delete(this.#lost.values().next().value!);
+    evictOldest(this.#lost, maxKnown);
     if (before?.members !== notice.members || before.zones !== notice.zones) this.#onEvent({ type: "zones" });
   }
 
@@ -58,7 +59,7 @@ export class RemoteView {
     const key = `${event} ${zone} ${name} ${incarnation}`;
     if (this.#known.has(key)) return false;
     this.#known.add(key);
-    if (this.#known.size > maxKnown) this.#known.delete(this.#known.values().next().value!);
+    evictOldest(this.#known, maxKnown);
     return true;
   }
 }

@@ -2,6 +2,7 @@
  * Broadcast over the links of partial views: each member forwards the first copy of a message to all its neighbours but the
  * sender. So every broadcast also tests every link.
  */
+import { evictOldest } from "@hearsay/core";
 import type { FloodMessage } from "./messages.ts";
 
 /** The links, as `PartialViews` holds them. */
@@ -43,7 +44,7 @@ export class Flood<Peer> {
   }
 
   #remember(id: FloodMessage["id"]): void {
-    if (this.#seen.size >= this.#remembered) this.#seen.delete(this.#seen.values().next().value!);
+    evictOldest(this.#seen, this.#remembered - 1);
     this.#seen.add(id);
   }
 }

@@ -7,6 +7,7 @@
  * `tree/broadcast-tree.ts` is for packets that may be lost, and for pools whose members all know each other. Here the driver reports
  * broken links, so that nothing is repeated.
  */
+import { evictOldest } from "@hearsay/core";
 import type { Links } from "./flood.ts";
 import type { FloodMessage, TreeMessage } from "./messages.ts";
 
@@ -84,12 +85,12 @@ export class LinkTree<Peer> {
       if (!peers.includes(from)) peers.push(from);
       return;
     }
-    if (this.#missing.size >= this.#remembered) this.#missing.delete(this.#missing.keys().next().value!);
+    evictOldest(this.#missing, this.#remembered - 1);
     this.#missing.set(id, [from]);
   }
 
   #forward(message: FloodMessage, from: Peer | undefined): void {
-    if (this.#kept.size >= this.#remembered) this.#kept.delete(this.#kept.keys().next().value!);
+    evictOldest(this.#kept, this.#remembered - 1);
     this.#kept.set(message.id, message);
     const { active } = this.#links;
     // A former neighbour that returns is a new link.

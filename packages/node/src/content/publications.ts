@@ -5,7 +5,9 @@
  * publication of the same version. So the node keeps the publications that others delete or replace. The publisher also announces its own
  * ones again, for members that start later.
  */
+
 import { decodeManifest, encodeManifest, type Manifest, signedBytes, withdrawalBytes } from "@hearsay/content";
+import { setNewest } from "@hearsay/core";
 import type { Signer } from "@hearsay/extended";
 import { NodeError } from "../errors.ts";
 import { filePrefix } from "../state/reserved-keys.ts";
@@ -143,9 +145,7 @@ export class Publications {
     if (manifest === undefined) return;
     const known = this.#kept.get(key);
     if (known !== undefined && known.publishedAt > manifest.publishedAt) return;
-    this.#kept.delete(key);
-    this.#kept.set(key, manifest);
-    if (this.#kept.size > maxKept) this.#kept.delete(this.#kept.keys().next().value!);
+    setNewest(this.#kept, key, manifest, maxKept);
     if (manifest.publisher !== this.#network.name || isWithdrawal(key) || this.#repeating.has(key)) return;
     const repeat = () => void this.#repeat(key, manifest, isWide);
     this.#repeating.set(key, this.#network.time.setTimer(repeat, repeatMs));

@@ -1,6 +1,6 @@
 /** Finds out which files are published, by asking gateways and other devices. */
 import { decodeFilesReply, decodeManifest, encodeManifest, type Manifest } from "@hearsay/content";
-import { formatEndpoint } from "@hearsay/core";
+import { formatEndpoint, setNewest } from "@hearsay/core";
 import { unknownFile } from "../content/file-service.ts";
 import { keyOf } from "../content/publications.ts";
 import { abortable, closedError } from "../errors.ts";
@@ -40,12 +40,7 @@ export class FileLookup {
 
   learn(manifest: Manifest): void {
     const key = keyOf(manifest);
-    this.#manifests.delete(key);
-    this.#manifests.set(key, encodeManifest(manifest));
-    for (const oldest of this.#manifests.keys()) {
-      if (this.#manifests.size <= maxManifests) break;
-      this.#manifests.delete(oldest);
-    }
+    setNewest(this.#manifests, key, encodeManifest(manifest), maxManifests);
   }
 
   /**

@@ -4,6 +4,7 @@
  * entries of each member.
  */
 
+import { evictOldest } from "@hearsay/core";
 import type { WallEvidence } from "../api.ts";
 
 /** The same limit as in the log. */
@@ -31,11 +32,7 @@ export class EvidenceMirror {
     const same = held && held.length === evidence.length && held.at(-1)!.at === newest.at;
     if (!same) this.#byName.delete(name);
     this.#byName.set(name, evidence);
-    if (this.#byName.size <= MAX_NAMES) return;
-    for (const quietest of this.#byName.keys()) {
-      this.#byName.delete(quietest);
-      break;
-    }
+    evictOldest(this.#byName, MAX_NAMES);
   }
 
   about(name: string): readonly WallEvidence[] {

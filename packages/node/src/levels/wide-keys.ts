@@ -3,7 +3,7 @@
  * zone that is meant, which runs an ordinary key query there: see `extended/src/levels/key-messages.ts`.
  */
 
-import type { Rng } from "@hearsay/core";
+import { evictOldest, type Rng } from "@hearsay/core";
 import {
   Capability,
   decodeZoneKeyReply,
@@ -192,8 +192,7 @@ export class WideKeys {
     this.#rng ??= this.#options.newRng();
     const token = 1 + this.#rng.uint32() * 2 ** 20 + (this.#rng.uint32() >>> 12);
     this.#tokens.set(token, this.#options.time.now());
-    const [oldest] = this.#tokens.keys();
-    if (this.#tokens.size > MAX_REQUESTS) this.#tokens.delete(oldest!);
+    evictOldest(this.#tokens, MAX_REQUESTS);
     return token;
   }
 

@@ -3,6 +3,7 @@
  * The same state is updated when lines are appended, so that the file can be rewritten from it at any time.
  */
 
+import { setNewest } from "@hearsay/core";
 import type { RestoredClocks, SeenEvents } from "@hearsay/serf";
 import { formatLine, type SnapshotRecord } from "./lines.ts";
 import { SeenMemory } from "./seen-events.ts";
@@ -56,9 +57,7 @@ export class SnapshotState {
       }
       case "failed": {
         const { name, address, port } = record;
-        this.failed.delete(name);
-        this.failed.set(name, { name, address, port });
-        if (this.failed.size > MAX_FAILED) this.failed.delete(this.failed.keys().next().value!);
+        setNewest(this.failed, name, { name, address, port }, MAX_FAILED);
         return;
       }
       case "forgotten":

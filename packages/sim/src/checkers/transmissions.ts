@@ -4,7 +4,7 @@
  * member that it had forgotten and has met again. The buddy system's suspect message, which follows the ping to the
  * suspect, does not count as a broadcast, nor does the leave in an ack to a member that seems to have left. In small pools, copies in pings and acks need not count.
  */
-import { type Endpoint, fnvBytes, MessageType, type PacketMessage, type SwimEvent } from "@hearsay/core";
+import { type Endpoint, fnvBytes, MessageType, type PacketMessage, type SwimEvent, setNewest } from "@hearsay/core";
 import { transmitLimit } from "./bounds.ts";
 import type { Checker, CheckerContext, Watched } from "./checker.ts";
 
@@ -93,13 +93,8 @@ export class Transmissions implements Checker {
     let count = claims.get(claim);
     if (count === undefined) {
       // Newer claims about a member replace older ones, so that only a few are ever needed.
-      if (claims.size >= 8)
-        for (const oldest of claims.keys()) {
-          claims.delete(oldest);
-          break;
-        }
       count = { sent: 0, limit: 0, runs: 1, type: message.type };
-      claims.set(claim, count);
+      setNewest(claims, claim, count, 8);
     }
     count.sent++;
     count.limit = Math.max(count.limit, transmitLimit(context.config, from.swim.memberCount));

@@ -1,4 +1,5 @@
 /** The senders of a channel whose messages this node holds. */
+import { evictOldest } from "@hearsay/core";
 import { finish, hashNumber, hashText } from "../hash.ts";
 import type { Feed } from "./feed.ts";
 import { Sender, type SenderPlace } from "./sender.ts";
@@ -64,7 +65,7 @@ export class Senders {
 
   /** Removes a sender. `resume` continues its delivery. */
   suspend({ name, place }: Sender): void {
-    if (this.#places.size >= maxSenders) this.#places.delete(this.#places.keys().next().value!);
+    evictOldest(this.#places, maxSenders - 1);
     if (place) this.#places.set(name, place);
     this.#all.delete(name);
   }
