@@ -2,11 +2,17 @@
  * Targets that pass packets and stream messages to a whole node. A refused message must change nothing but the counters of
  * refused messages.
  */
-import { type Endpoint, MessageType, type PacketSink, type Transmit } from "@hearsay/core";
+import {
+  claimMessageType,
+  type Endpoint,
+  MessageType,
+  type PacketSink,
+  stateMessageType,
+  type Transmit,
+} from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/extended";
-import { stateMessageType } from "@hearsay/state";
 import { openEnvelope, Sealer } from "../../packages/extended/src/envelope.ts";
-import { claimMessageType, decodeClaimMessage } from "../../packages/extended/src/identity/messages.ts";
+import { decodeClaimMessage } from "../../packages/extended/src/identity/messages.ts";
 import type { Random } from "../../packages/wire/testing/mutate.mjs";
 import { takeRuns } from "./coverage.ts";
 import { Digester } from "./digest.ts";

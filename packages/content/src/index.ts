@@ -21,7 +21,6 @@ export { type Hash, hashBytes, leafHash, merkleRoot } from "./merkle.ts";
 export {
   type ChunkReply,
   type ChunkRequest,
-  contentMessageType,
   decodeReply,
   decodeRequest,
   encodeReplyHead,

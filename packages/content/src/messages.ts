@@ -8,10 +8,9 @@
  * A peer is a member's name: a length (u8) and UTF-8. `kind` 0 asks for the map and peers, 1 also for the hashes of all chunks, 2 also
  * for the chunk.
  */
+import { fileMessageType } from "@hearsay/core";
 import { encodeUtf8, readUtf8 } from "@hearsay/wire";
 import { hashBytes } from "./merkle.ts";
-
-export const contentMessageType = 0xf1;
 
 export interface ChunkRequest {
   readonly root: Uint8Array;
@@ -43,7 +42,7 @@ export const maxPeersSent = 16;
 
 export function encodeRequest({ root, wants, chunk, have }: ChunkRequest): Uint8Array {
   const bytes = new Uint8Array(requestHead + have.length);
-  bytes[0] = contentMessageType;
+  bytes[0] = fileMessageType;
   bytes.set(root, 1);
   bytes[1 + hashBytes] = kinds.indexOf(wants);
   viewOf(bytes).setUint32(2 + hashBytes, chunk);
@@ -53,7 +52,7 @@ export function encodeRequest({ root, wants, chunk, have }: ChunkRequest): Uint8
 
 /** Undefined for a malformed request. The result refers to `bytes`. */
 export function decodeRequest(bytes: Uint8Array): ChunkRequest | undefined {
-  if (bytes.length < requestHead || bytes[0] !== contentMessageType) return undefined;
+  if (bytes.length < requestHead || bytes[0] !== fileMessageType) return undefined;
   const wants = kinds[bytes[1 + hashBytes]!];
   if (wants === undefined) return undefined;
   const chunk = viewOf(bytes).getUint32(2 + hashBytes);
@@ -66,7 +65,7 @@ export function encodeReplyHead({ status, waitMs, peers, have }: Omit<ChunkReply
   const head = 7 + names.reduce((sum, name) => sum + 1 + name.length, 0);
   const bytes = new Uint8Array(head + 4 + have.length);
   const view = viewOf(bytes);
-  bytes[0] = contentMessageType;
+  bytes[0] = fileMessageType;
   bytes[1] = statuses.indexOf(status);
   view.setUint32(2, Math.min(0xffff_ffff, Math.ceil(waitMs)));
   bytes[6] = names.length;
@@ -84,7 +83,7 @@ export function encodeReplyHead({ status, waitMs, peers, have }: Omit<ChunkReply
 /** Undefined for a malformed reply. The result refers to `bytes`. */
 export function decodeReply(bytes: Uint8Array): ChunkReply | undefined {
   const status = statuses[bytes[1]!];
-  if (bytes.length < 11 || bytes[0] !== contentMessageType || status === undefined) return undefined;
+  if (bytes.length < 11 || bytes[0] !== fileMessageType || status === undefined) return undefined;
   const view = viewOf(bytes);
   const peers: string[] = [];
   let at = 7;

@@ -8,6 +8,7 @@ export { reportDrop } from "./drop-report.ts";
 export { addressBytes, addressText, type Endpoint, formatEndpoint, mappedBytes, sameAddress } from "./endpoint.ts";
 export type { MemberView, SwimEvent } from "./events.ts";
 export type { Evidence, EvidenceType } from "./evidence.ts";
+export * from "./extension-types.ts";
 export { Fifo } from "./fifo.ts";
 export { fnvBasis, fnvBytes, fnvPrime, fnvText } from "./fnv.ts";
 export {

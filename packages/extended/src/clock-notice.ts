@@ -4,8 +4,8 @@
  *
  *     0xea   wall clock of the sender: ms since 1970, float64, big-endian
  */
+import { clockNoticeType } from "@hearsay/core";
 
-export const clockNoticeType = 0xea;
 const length = 9;
 
 /** @param wallMs ms since 1970 */

@@ -6,20 +6,8 @@
  *
  * The name is not authenticated, like every name in the protocol. A node with a forged name can do no more than a member can.
  */
+import { envelopeType, streamPushType } from "@hearsay/core";
 import { encodeUtf8, readUtf8 } from "@hearsay/wire";
-
-export const envelopeType = 0xe1;
-/** Marks the last message of an exchange by stream, which the state machine handles. The rest of the body is its payload. */
-export const streamPushType = 0xe2;
-
-/** Requests and replies about files. `@hearsay/content` has their format. */
-export const fileMessageType = 0xf1;
-
-/**
- * Messages of devices that are no members, and the replies to them. They have no envelope: the device's name is in the message.
- * `@hearsay/content` has their format.
- */
-export const deviceMessageType = 0xf2;
 
 export interface Envelope {
   readonly sender: string;

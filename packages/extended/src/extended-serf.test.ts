@@ -1,5 +1,5 @@
 /** Requests of complete machines to each other, whose packets and streams arrive at once. Pools are in `tests/extended-pool.test.ts`. */
-import { counterMessageType } from "@hearsay/state";
+import { counterMessageType } from "@hearsay/core";
 import { beforeEach, expect, test } from "vitest";
 import { capabilityTag, fits } from "./capabilities.ts";
 import { Sealer } from "./envelope.ts";

@@ -14,8 +14,10 @@ import {
   type ClaimGuard,
   type Codec,
   type DropReason,
+  deviceMessageType,
   type Endpoint,
   emptyBytes,
+  envelopeType,
   Fifo,
   type Machine,
   type MemberStore,
@@ -60,7 +62,7 @@ import { Capability, capabilitiesOf, fits, revisionOf, withCapabilities } from "
 import type { SeenPeers } from "./capable-peers.ts";
 import type { FailureDetector } from "./crash/crash-detector.ts";
 import type { CutActions, CutDetector } from "./cut/cut-detector.ts";
-import { deviceMessageType, envelopeType, Sealer } from "./envelope.ts";
+import { Sealer } from "./envelope.ts";
 import { ExtensionStreams } from "./extension-streams.ts";
 import { Extensions } from "./extensions.ts";
 import type { JoinProgress } from "./first-sync.ts";

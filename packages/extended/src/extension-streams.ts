@@ -7,6 +7,7 @@
  */
 import {
   type Codec,
+  deviceMessageType,
   type Endpoint,
   Fifo,
   MessageType,
@@ -16,7 +17,6 @@ import {
   type StreamReply,
   type StreamRequest,
 } from "@hearsay/core";
-import { deviceMessageType } from "./envelope.ts";
 import type { Extensions } from "./extensions.ts";
 import type { StreamUser } from "./types.ts";
 

@@ -1,10 +1,17 @@
 /** Malformed, forged and unexpected messages between capable nodes. Whole pools are in `tests/extended-pool.test.ts`. */
-import { type Endpoint, Rng } from "@hearsay/core";
-import { aggregateMessageType, channelMessageType, counterMessageType } from "@hearsay/state";
+import {
+  aggregateMessageType,
+  channelMessageType,
+  counterMessageType,
+  type Endpoint,
+  envelopeType,
+  Rng,
+  streamPushType,
+} from "@hearsay/core";
 import { describe, expect, it } from "vitest";
 import { Capability, capabilitiesOf, capabilityTag, withCapabilities } from "./capabilities.ts";
 import { encodeClockNotice } from "./clock-notice.ts";
-import { envelopeType, openEnvelope, Sealer, streamPushType } from "./envelope.ts";
+import { openEnvelope, Sealer } from "./envelope.ts";
 import { Extensions } from "./extensions.ts";
 import type { SignedClaims } from "./identity/signed-claims.ts";
 import { OwnZone } from "./own-zone.ts";

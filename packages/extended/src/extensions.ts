@@ -3,40 +3,52 @@
  * class keeps the table of capable peers, passes each message to its machine, and collects the messages to send. It does not
  * depend on Serf.
  */
-import { type Endpoint, exchangesPerZone, Fifo, type NameTable, type Rng, ZonedPeers } from "@hearsay/core";
+import {
+  aggregateMessageType,
+  channelMessageType,
+  claimMessageType,
+  clockNoticeType,
+  counterMessageType,
+  crashMessageType,
+  cutMessageType,
+  type Endpoint,
+  exchangesPerZone,
+  Fifo,
+  fileMessageType,
+  levelsMessageType,
+  type NameTable,
+  type Rng,
+  readinessMessageType,
+  stateMessageType,
+  streamPushType,
+  treeMessageType,
+  ZonedPeers,
+} from "@hearsay/core";
 import {
   Aggregates,
-  aggregateMessageType,
   Channels,
   CounterSync,
   CounterTable,
-  channelMessageType,
-  counterMessageType,
   expiryTransitMs,
   HeartbeatWatch,
   ReplicatedState,
   type StateStreamRequest,
-  stateMessageType,
 } from "@hearsay/state";
 import { Capability } from "./capabilities.ts";
 import { type CapablePeer, CapablePeers } from "./capable-peers.ts";
-import { clockNoticeType, decodeClockNotice, encodeClockNotice } from "./clock-notice.ts";
+import { decodeClockNotice, encodeClockNotice } from "./clock-notice.ts";
 import { CrashDetector, type FailureDetector } from "./crash/crash-detector.ts";
-import { crashMessageType } from "./crash/messages.ts";
 import { type CutActions, CutDetector } from "./cut/cut-detector.ts";
-import { cutMessageType } from "./cut/messages.ts";
 import { EndingCounters } from "./ending-counters.ts";
-import { bodyTypeOf, fileMessageType, openEnvelope, Sealer, streamPushType } from "./envelope.ts";
-import { FirstSync, readinessMessageType } from "./first-sync.ts";
+import { bodyTypeOf, openEnvelope, Sealer } from "./envelope.ts";
+import { FirstSync } from "./first-sync.ts";
 import { Handoff } from "./handoff.ts";
 import { heartbeatDefaults, phiOf, usesPhiFromStart } from "./heartbeats.ts";
 import { DataProofs } from "./identity/data-proofs.ts";
-import { claimMessageType, decodeRefusal, type Refusal } from "./identity/messages.ts";
+import { decodeRefusal, type Refusal } from "./identity/messages.ts";
 import type { SignedClaims } from "./identity/signed-claims.ts";
-import { levelsMessageType } from "./levels/messages.ts";
 import type { OwnZone } from "./own-zone.ts";
 import { BroadcastTree, type TreeActions } from "./tree/broadcast-tree.ts";
-import { treeMessageType } from "./tree/messages.ts";
 import type { ExtendedEvent, ExtensionDropReason, ExtensionSettings, StreamUser } from "./types.ts";
 
 export interface ExtensionContext {

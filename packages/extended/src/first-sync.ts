@@ -8,12 +8,11 @@
  *     0xe4 0       question: is the receiver ready? Only sent to members of revision 2; older ones count as ready
  *     0xe4 1 | 2   answer: no | yes
  */
-import type { Rng } from "@hearsay/core";
+import { type Rng, readinessMessageType } from "@hearsay/core";
 import type { CounterSync, ReplicatedState } from "@hearsay/state";
 import { Capability } from "./capabilities.ts";
 import type { CapablePeer, CapablePeers } from "./capable-peers.ts";
 
-export const readinessMessageType = 0xe4;
 const Readiness = { question: 0, no: 1, yes: 2 } as const;
 
 /** Longest wait for the data: ms. */

@@ -7,7 +7,6 @@ export {
   withCapabilities,
 } from "./capabilities.ts";
 export { SeenPeers } from "./capable-peers.ts";
-export { deviceMessageType } from "./envelope.ts";
 export { ExtendedSerf } from "./extended-serf.ts";
 export { firstSyncLimitMs, type JoinProgress } from "./first-sync.ts";
 export { type DampingSettings, dampingDefaults, dampingSettings } from "./flap-damping.ts";

@@ -1,5 +1,5 @@
 /** Passes each received Serf message to the part that handles its type. memberlist carries Serf messages as user messages. */
-import type { Endpoint } from "@hearsay/core";
+import { type Endpoint, firstExtensionType } from "@hearsay/core";
 import type { Intents } from "./intents.ts";
 import { SerfType } from "./messages.ts";
 import type { OutgoingQueries } from "./outgoing-queries.ts";
@@ -7,9 +7,6 @@ import type { Queries } from "./queries.ts";
 import type { Responses } from "./responses.ts";
 import type { SerfDropReason } from "./types.ts";
 import type { UserEvents } from "./user-events.ts";
-
-/** Message types from here up are not used by Serf and are free for extensions. */
-const firstExtensionType = 0xe0;
 
 /**
  * Largest accepted Serf message: bytes. All senders use packets. Memberlist also accepts user messages by stream, which could

@@ -18,9 +18,10 @@ import {
   type StreamRequest,
   type Swim,
   type SwimEvent,
+  stateMessageType,
   type Transmit,
 } from "@hearsay/core";
-import { type ReplicatedState, type StateEvent, stateMessageType } from "@hearsay/state";
+import type { ReplicatedState, StateEvent } from "@hearsay/state";
 
 /** The part that has opened a stream. A stream's id is the part's own id times `kinds`, plus this value. */
 const Kind = { swim: 0, ask: 1, push: 2 } as const;

@@ -8,14 +8,12 @@
  * key, 4-byte float), and the minima of the samples (4-byte floats). One byte with the number of items precedes each list.
  * Only Hearsay nodes exchange these messages.
  */
+import { aggregateMessageType } from "@hearsay/core";
 import { Reader, utf8Length, Writer } from "@hearsay/wire";
 import { maxAggregateNameBytes, maxValue } from "./aggregate-config.ts";
 import { maxEpoch } from "./aggregate-epochs.ts";
 import { maxInitiators, type PartialAggregateMessage, smallestSample } from "./partial-aggregate.ts";
 import { keyOffset, maxLevel } from "./sketch.ts";
-
-/** First byte of a memberlist user message that contains a message of aggregates. */
-export const aggregateMessageType = 0xe9;
 
 /**
  * "ask": request with the sender's partial aggregate. "answer": the difference that the requester must add. "busy": the

@@ -12,13 +12,11 @@
  *
  * Ids and bounds are 8 bytes. A malformed message is refused as a whole, before any part is applied.
  */
+import { counterMessageType } from "@hearsay/core";
 import { Reader, utf8Length, Writer } from "@hearsay/wire";
 import { maxProofBytes } from "./attestor.ts";
 import type { GenerationDelta, SignedDelta } from "./counter-generation.ts";
 import { bucketCount, maxCounterNameBytes, maxWriterBytes } from "./counter-limits.ts";
-
-/** First byte of a memberlist user message that contains a message of counters. */
-export const counterMessageType = 0xe8;
 
 export interface IdVersion {
   readonly id: string;

@@ -3,7 +3,7 @@
  * record are ignored, so that later versions can add some. Decoding never throws. Every count is compared with the
  * number of remaining bytes before memory is allocated. A message is accepted completely or not at all.
  */
-import type { DropReason } from "@hearsay/core";
+import { type DropReason, stateMessageType } from "@hearsay/core";
 import { Reader, utf8Length } from "@hearsay/wire";
 import { maxProofBytes } from "./attestor.ts";
 import { maxCounter, maxKeyBytes, maxNameBytes, maxOwners, maxTtlMs } from "./config.ts";
@@ -25,7 +25,6 @@ import {
   type StateMessage,
   type SubtreeDigest,
   sectionCount,
-  stateMessageType,
   type TreeId,
   type TreeNode,
 } from "./messages.ts";

@@ -6,6 +6,7 @@
  * An empty part is nil, and `rates` is omitted if there are none. Records are arrays with the fields of `messages.ts`
  * in that order; `heartbeat-codec.ts` encodes the compact heartbeats.
  */
+import { stateMessageType } from "@hearsay/core";
 import { utf8Length, Writer } from "@hearsay/wire";
 import { fanOut } from "./hash-tree.ts";
 import { noStamp } from "./hlc.ts";
@@ -23,7 +24,6 @@ import {
   type SharedWrite,
   type StateMessage,
   sectionCount,
-  stateMessageType,
   type TreeId,
   type TreeNode,
 } from "./messages.ts";

@@ -1,10 +1,8 @@
 export type { AggregatePacket, AggregatePeers, AggregateStats } from "./aggregate.ts";
-export { aggregateMessageType } from "./aggregate-codec.ts";
 export { type AggregateEstimate, type AggregateSettings, aggregateDefaults } from "./aggregate-config.ts";
 export { Aggregates } from "./aggregates.ts";
 export type { Attestor, Judgement } from "./attestor.ts";
 export { type ChannelEvent, type ChannelSettings, Channels, channelDefaults } from "./channels/channels.ts";
-export { channelMessageType } from "./channels/messages.ts";
 export { type ChannelPosition, channelRefusal, type ReceivedMessage } from "./channels/types.ts";
 export {
   checkedConfig,
@@ -14,7 +12,6 @@ export {
   type StateConfig,
   stateDefaults,
 } from "./config.ts";
-export { counterMessageType } from "./counter-codec.ts";
 export { CounterError, type CounterErrorCode } from "./counter-errors.ts";
 export type { GenerationDelta } from "./counter-generation.ts";
 export {
@@ -34,7 +31,7 @@ export { type FlowSettings, flowDefaults } from "./flow-config.ts";
 export { finish, hashText } from "./hash.ts";
 export { HeartbeatWatch } from "./heartbeat-watch.ts";
 export { compareStamps, HybridClock, type Stamp } from "./hlc.ts";
-export { type StateMessage, stateMessageType } from "./messages.ts";
+export type { StateMessage } from "./messages.ts";
 export type { Peer } from "./peers.ts";
 export { type HeartbeatOutcome, type PhiChange, PhiDetector, type PhiInspection } from "./phi.ts";
 export { type PhiSettings, phiDefaults } from "./phi-config.ts";

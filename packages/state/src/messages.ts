@@ -5,9 +5,6 @@
 import type { ExchangeMode } from "./config.ts";
 import type { Stamp } from "./hlc.ts";
 
-/** First byte of every message. Serf uses no types from 0xe0 up. */
-export const stateMessageType = 0xe0;
-
 /** The flags of a message: its mode, as an index into `exchangeModes`, and two bits. */
 export const HeadFlag = { modes: 3, initiator: 4, rumour: 8 } as const;
 export const exchangeModes: readonly ExchangeMode[] = ["push-pull", "push", "pull"];

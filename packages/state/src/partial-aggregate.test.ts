@@ -1,12 +1,7 @@
-import { Rng } from "@hearsay/core";
+import { aggregateMessageType, Rng } from "@hearsay/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import {
-  type AggregateMessage,
-  aggregateMessageType,
-  decodeAggregateMessage,
-  encodeAggregateMessage,
-} from "./aggregate-codec.ts";
+import { type AggregateMessage, decodeAggregateMessage, encodeAggregateMessage } from "./aggregate-codec.ts";
 import { Aggregates } from "./aggregates.ts";
 import { countOf, countOfExtrema, PartialAggregate, type PartialAggregateMessage } from "./partial-aggregate.ts";
 

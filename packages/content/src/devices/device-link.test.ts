@@ -1,9 +1,8 @@
 /** The protocol machine of a device: its requests, those of others, and what it refuses. */
-import type { StreamMessage } from "@hearsay/core";
+import { deviceMessageType, type StreamMessage } from "@hearsay/core";
 import { createCodec } from "@hearsay/wire";
 import { expect, test } from "vitest";
 import { DeviceLink, type LinkEvent, type LinkOptions } from "./device-link.ts";
-import { deviceMessageType } from "./messages.ts";
 
 const [here, there] = [1, 2].map((i) => ({ address: `10.0.0.${i}`, port: 7946 })) as [Endpoint, Endpoint];
 type Endpoint = { readonly address: string; readonly port: number };

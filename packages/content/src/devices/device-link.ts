@@ -6,6 +6,7 @@
 import {
   type Codec,
   type DropReason,
+  deviceMessageType,
   type Endpoint,
   Fifo,
   formatEndpoint,
@@ -16,7 +17,6 @@ import {
   type StreamReply,
   type StreamRequest,
 } from "@hearsay/core";
-import { deviceMessageType } from "./messages.ts";
 
 export type LinkEvent =
   /** Another device requests something. To be answered with `DeviceLink.answer`. */

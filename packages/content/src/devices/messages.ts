@@ -15,11 +15,9 @@
  *
  *     kind, u8   length of the address, u8   address   port, u16   of a device also: ms since its wake-up, ms awake, period: u32 each
  */
-import { addressBytes, addressText, type Endpoint } from "@hearsay/core";
+import { addressBytes, addressText, deviceMessageType, type Endpoint } from "@hearsay/core";
 import { encodeUtf8, readUtf8 } from "@hearsay/wire";
 import { maxScheduleMs, msSinceWake, type Schedule } from "./schedule.ts";
-
-export const deviceMessageType = 0xf2;
 
 /** Largest report: bytes. Devices of revision 1 accept no larger orders either. */
 export const maxReportBytes = 400;

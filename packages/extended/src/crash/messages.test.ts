@@ -1,13 +1,7 @@
+import { crashMessageType } from "@hearsay/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import {
-  type CrashReport,
-  crashMessageType,
-  decodeReports,
-  encodeReports,
-  maxObservers,
-  reportLength,
-} from "./messages.ts";
+import { type CrashReport, decodeReports, encodeReports, maxObservers, reportLength } from "./messages.ts";
 
 const name = fc.string({ unit: "grapheme", minLength: 1, maxLength: 20 });
 const u32 = fc.nat(0xffff_ffff);

@@ -12,11 +12,9 @@
  * A name or an address is a length (u8) and UTF-8. Reports of an unknown kind are skipped. The first message of a watch stream
  * has no report, or the latest stop report about the member that it goes to.
  */
-import type { Endpoint } from "@hearsay/core";
+import { crashMessageType, type Endpoint } from "@hearsay/core";
 import { readUtf8, utf8Length, writeUtf8 } from "@hearsay/wire";
 import { signatureBytes } from "../identity/signer.ts";
-
-export const crashMessageType = 0xeb;
 
 /** The member has announced that its process stops. */
 export interface StopReport {

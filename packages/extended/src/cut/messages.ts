@@ -8,9 +8,8 @@
  *
  * A later version may add bytes to a record, and kinds.
  */
+import { cutMessageType } from "@hearsay/core";
 import { readUtf8, utf8Length, writeUtf8 } from "@hearsay/wire";
-
-export const cutMessageType = 0xee;
 
 export const CutMessageKind = {
   ping: 1,

@@ -1,6 +1,7 @@
+import { claimMessageType } from "@hearsay/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type ClaimMessage, claimMessageType, decodeClaimMessage, encodeClaimMessage } from "./messages.ts";
+import { type ClaimMessage, decodeClaimMessage, encodeClaimMessage } from "./messages.ts";
 import { revocationBytes } from "./revocation.ts";
 import {
   type Claim,

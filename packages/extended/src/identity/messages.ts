@@ -14,11 +14,10 @@
  *
  * The claims prove themselves, so their senders need not be members yet.
  */
+import { claimMessageType } from "@hearsay/core";
 import { encodeUtf8, readUtf8 } from "@hearsay/wire";
 import { revocationBytes } from "./revocation.ts";
 import { decodeSignedClaim, nonceBytes, type SignedClaim, signedLength } from "./signed-claim.ts";
-
-export const claimMessageType = 0xed;
 
 /**
  * Why a process is refused, in the order of the numbers on the wire. It has no key (`no-key`), not the one that its name belongs to

@@ -9,9 +9,10 @@
  *
  * Structures are arrays of their fields in the order below. Later versions may append fields.
  */
+import { levelsMessageType } from "@hearsay/core";
 import type { KeyOperation } from "@hearsay/serf";
 import { Reader, Writer } from "@hearsay/wire";
-import { levelsMessageType, messageKind } from "./messages.ts";
+import { messageKind } from "./messages.ts";
 
 export interface ZoneKeyRequest {
   /** The zone whose keys are meant. Empty: the receiver, a bridge, names the other zones. */

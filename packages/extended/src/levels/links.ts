@@ -11,13 +11,13 @@
  *
  * While the members of a zone get another region one after another, the hash keeps the data of the two regions apart.
  */
-import type { Zone } from "@hearsay/core";
+import { levelsMessageType, type Zone } from "@hearsay/core";
 import type { SerfMember } from "@hearsay/serf";
 import { utf8Length } from "@hearsay/wire";
 import { capabilitiesOf } from "../capabilities.ts";
 import { type CapablePeer, CapablePeers } from "../capable-peers.ts";
 import type { ExtendedSerf } from "../extended-serf.ts";
-import { levelsMessageType, messageKind } from "./messages.ts";
+import { messageKind } from "./messages.ts";
 import { upperName, zoneOf } from "./names.ts";
 import { scoreOf } from "./ranking.ts";
 import type { LevelsHost } from "./types.ts";

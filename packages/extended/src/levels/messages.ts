@@ -8,10 +8,9 @@
  *
  * Structures are arrays of their fields in the order below. Later versions may append fields.
  */
-import type { Endpoint } from "@hearsay/core";
+import { type Endpoint, levelsMessageType } from "@hearsay/core";
 import { Reader, Writer } from "@hearsay/wire";
 
-export const levelsMessageType = 0xf0;
 /** Second byte of each message. */
 export const messageKind = {
   notice: 0,

@@ -3,8 +3,9 @@
  *
  *     0xf0   kind, u8   query or response
  */
+import { levelsMessageType } from "@hearsay/core";
 import { Reader, Writer } from "@hearsay/wire";
-import { levelsMessageType, messageKind } from "./messages.ts";
+import { messageKind } from "./messages.ts";
 
 export interface RemoteQuery {
   /** Random number: 1 … 2^53 - 1. */

@@ -2,8 +2,8 @@
  * Channels of all zones. Every member with levels that uses them has this second instance of `Channels`, whose members are those of
  * `Links`. Bridges pass the messages on.
  */
-import type { Rng } from "@hearsay/core";
-import { type ChannelEvent, type ChannelPosition, Channels, channelMessageType } from "@hearsay/state";
+import { channelMessageType, type Rng } from "@hearsay/core";
+import { type ChannelEvent, type ChannelPosition, Channels } from "@hearsay/state";
 import { Capability } from "../capabilities.ts";
 import type { CapablePeer } from "../capable-peers.ts";
 import type { ExtendedSerf } from "../extended-serf.ts";

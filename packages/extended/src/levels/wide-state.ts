@@ -2,29 +2,23 @@
  * Shared keys and counters of all zones, or of those of a region. Every member with levels that uses them has this second instance of
  * replicated state. Its peers are those of `Links`, so anti-entropy and gossip reach all of these zones. Members write as `name.zone`.
  */
-import type { Rng } from "@hearsay/core";
-import {
-  type CounterInstances,
-  CounterSync,
-  CounterTable,
-  counterMessageType,
-  ReplicatedState,
-  type StateEvent,
-  stateMessageType,
-} from "@hearsay/state";
+import { counterMessageType, type Rng, stateMessageType, streamPushType, wideRefusalType } from "@hearsay/core";
+import { type CounterInstances, CounterSync, CounterTable, ReplicatedState, type StateEvent } from "@hearsay/state";
 import { Capability } from "../capabilities.ts";
 import { type CapablePeer, CapablePeers } from "../capable-peers.ts";
 import { EndingCounters } from "../ending-counters.ts";
-import { streamPushType } from "../envelope.ts";
 import type { ExtendedSerf } from "../extended-serf.ts";
 import { Handoff } from "../handoff.ts";
 import type { LinkProtocol, Links } from "./links.ts";
 import type { WideScope } from "./types.ts";
 
-/** A message without content: the sender leaves, and does not answer the receiver. */
-const refusalType = 0xe3;
 /** First bytes of the messages. */
-export const wideStateTypes: readonly number[] = [stateMessageType, counterMessageType, streamPushType, refusalType];
+export const wideStateTypes: readonly number[] = [
+  stateMessageType,
+  counterMessageType,
+  streamPushType,
+  wideRefusalType,
+];
 /** Time without a request of a leaving member after which a leaving bridge takes its own handover for complete: ms. */
 const quietMs = 250;
 
@@ -183,7 +177,7 @@ export class WideState implements LinkProtocol {
 
   onMessage({ name, endpoint }: CapablePeer, message: Uint8Array, now: number): void {
     const isAnswered = this.#serve(name, now, (serves) => {
-      if (message[0] === refusalType) {
+      if (message[0] === wideRefusalType) {
         if (this.#handoff) this.#leaving.add(name);
         return true;
       }
@@ -194,7 +188,7 @@ export class WideState implements LinkProtocol {
       this.#sync.serve(name, message);
       return true;
     });
-    if (!isAnswered) this.#options.links.send(name, Uint8Array.of(refusalType));
+    if (!isAnswered) this.#options.links.send(name, Uint8Array.of(wideRefusalType));
   }
 
   onRequest({ name, endpoint }: CapablePeer, message: Uint8Array, now: number): Uint8Array | undefined {

@@ -11,8 +11,7 @@
  *
  * The id of a broadcast is a hash of its bytes, so it needs no space beside them.
  */
-
-export const treeMessageType = 0xef;
+import { treeMessageType } from "@hearsay/core";
 
 const kinds = { broadcast: 1, have: 2, ask: 3, graft: 4, prune: 5 } as const;
 

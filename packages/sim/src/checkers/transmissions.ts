@@ -4,12 +4,17 @@
  * member that it had forgotten and has met again. The buddy system's suspect message, which follows the ping to the
  * suspect, does not count as a broadcast, nor does the leave in an ack to a member that seems to have left. In small pools, copies in pings and acks need not count.
  */
-import { type Endpoint, fnvBytes, MessageType, type PacketMessage, type SwimEvent, setNewest } from "@hearsay/core";
+import {
+  type Endpoint,
+  firstExtensionType,
+  fnvBytes,
+  MessageType,
+  type PacketMessage,
+  type SwimEvent,
+  setNewest,
+} from "@hearsay/core";
 import { transmitLimit } from "./bounds.ts";
 import type { Checker, CheckerContext, Watched } from "./checker.ts";
-
-/** User messages with a first byte from here on belong to Hearsay's extensions. */
-const firstExtensionType = 0xe0;
 
 interface Count {
   sent: number;

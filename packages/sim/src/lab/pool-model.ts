@@ -1,5 +1,5 @@
 /** A lab's pool of protocol machines, driven as a scenario drives them. */
-import { MessageType } from "@hearsay/core";
+import { firstExtensionType, MessageType } from "@hearsay/core";
 import type { Packet } from "../fidelity.ts";
 import { ObjectPacket } from "../object-codec.ts";
 import { applyFault } from "../scenario/faults.ts";
@@ -104,14 +104,12 @@ const contents: Partial<Record<number, Content>> = {
   [MessageType.indirectPing]: Content.relay,
   [MessageType.nack]: Content.relay,
 };
-/** User messages that begin with this byte or a higher one are messages of the protocol's extensions. */
-const firstExtensionByte = 0xe0;
 
 function contentOf(packet: Packet): Content {
   let content: Content = Content.check;
   if (!(packet instanceof ObjectPacket)) return content;
   for (const message of packet.messages) {
-    const isExtension = message.type === MessageType.user && (message.payload[0] ?? 0) >= firstExtensionByte;
+    const isExtension = message.type === MessageType.user && (message.payload[0] ?? 0) >= firstExtensionType;
     const other = isExtension ? Content.check : (contents[message.type] ?? Content.check);
     if (rank[other] > rank[content]) content = other;
   }

@@ -1,8 +1,8 @@
+import { channelMessageType } from "@hearsay/core";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   type ChannelMessage,
-  channelMessageType,
   decodeChannelMessage,
   encodeChannelMessage,
   maxGeneration,

@@ -9,10 +9,8 @@
  * A message of a channel is one record, or several if it is too large for a packet. The records of a sender have consecutive
  * indexes. Only Hearsay nodes exchange these messages. In channels over several zones, each structure has further fields at its end.
  */
+import { channelMessageType } from "@hearsay/core";
 import { Reader, Writer } from "@hearsay/wire";
-
-/** First byte of a memberlist user message that contains a message of channels. */
-export const channelMessageType = 0xec;
 
 /** What a member does in a channel over several zones. */
 export interface Part {
