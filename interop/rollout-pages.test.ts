@@ -43,7 +43,11 @@ function terminal(pool: Pool) {
     return result;
   };
   const until = (script: string, other: { output: string }) =>
-    waitFor(async () => (await run(script).code) === 0, mendedMs / 2, () => other.output);
+    waitFor(
+      async () => (await run(script).code) === 0,
+      mendedMs / 2,
+      () => other.output,
+    );
   return { folder, address, run, until, read: (file: string) => readFileSync(join(folder, file), "utf8").trim() };
 }
 

@@ -157,6 +157,9 @@ test.each([
     ],
   });
   await pool.advance("20s");
+  // During the start, a member can write to another one before gossip has made the sender known there.
+  const strangers = () => pool.nodes.map((node) => node.stats().drops["extension-stranger"]);
+  const atStart = strangers();
   const [near, distant] = pool.nodes.slice(-2) as [HearsayNode, HearsayNode];
   const all = { scope: "all" } as const;
   const messages = near.channel("news", all).subscribe();
@@ -166,5 +169,6 @@ test.each([
   await distant.shared.set("version", 2, all);
   near.counter("visits", all).add(3);
   await pool.until(() => near.shared.get("version", all) === 2 && Number(distant.counter("visits", all).value()) === 3);
-  for (const node of pool.nodes) expect(dropsOf(node), node.name).toEqual([]);
+  expect(strangers()).toEqual(atStart);
+  expect(pool.nodes.flatMap(dropsOf).filter((reason) => reason !== "extension-stranger")).toEqual([]);
 });

@@ -18,7 +18,10 @@ let far: Member;
 let farBridge: Member;
 
 function channelsOf({ name, links }: Member): WideChannels {
-  const lower = { state: { inspect: () => ({ generation: 1 }) }, channelSettings: channelDefaults };
+  const lower = {
+    state: { inspect: () => ({ generation: 1 }), wallAt: (now: number) => now },
+    channelSettings: channelDefaults,
+  };
   return new WideChannels({
     ...{ name, links, lower: lower as unknown as ExtendedSerf, rng: new Rng(name.length) },
     onEvents(all) {

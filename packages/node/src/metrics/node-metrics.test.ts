@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, test } from "vitest";
 import type { HearsayNode } from "../api.ts";
 import { createMemberlist } from "../memberlist.ts";
+import { rolloutMetricSpecs } from "../rollout/metrics.ts";
 import { until } from "../testing/fake-machine.ts";
 import { Nodes, outcome, variants } from "../testing/variants.ts";
 import { nodeMetricSpecs } from "./node-metrics.ts";
@@ -47,7 +48,9 @@ describe.each(variants)("$where", (variant) => {
   here("counters, gauges and histograms", async () => {
     const [a] = await nodes.pool(["a", "b"]);
     await until(() => value(a, "hearsay_probe_rtt_seconds_count")! > 1, "answered probes");
-    expect(a.metrics().map(({ name }) => name)).toEqual(nodeMetricSpecs().map(({ name }) => name));
+    expect(a.metrics().map(({ name }) => name)).toEqual(
+      [...nodeMetricSpecs(), ...rolloutMetricSpecs].map(({ name }) => name),
+    );
     expect(value(a, "hearsay_members", "alive")).toBe(2);
     expect(value(a, "hearsay_probes_total")).toBeGreaterThan(1);
     expect(value(a, "hearsay_probe_rtt_seconds_sum")).toBeGreaterThan(0);
