@@ -30,7 +30,7 @@ const FLAG_GROUPS: Groups = {
     ...["join", "retry-join", "retry-interval", "retry-max", "replay", "discover", "mdns-iface"],
     ...["mdns-disable-ipv4", "mdns-disable-ipv6", "cidrs-allowed"],
   ],
-  Events: ["event-handler", "rollout"],
+  Events: ["event-handler", "rollout", "rollout-operator", "rollout-check-timeout"],
   Snapshot: ["snapshot", "rejoin"],
   "Other zones": ["retry-join-wan", "bind-wan", "advertise-wan", "bridges", "region"],
   Encryption: ["encrypt", "keyring-file", "encrypt-verify-incoming", "encrypt-verify-outgoing"],

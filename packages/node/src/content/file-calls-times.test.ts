@@ -34,7 +34,7 @@ function stand(options: object = {}, shared: readonly string[] = []) {
     list: () => ["file"],
     fetch: () => "fetched",
     publish: () => "published",
-    publications: { onReplaced: ({ value }: { value: Uint8Array }) => void replaced.push(value) },
+    publications: { onReplaced: ({ value }: { value: Uint8Array }) => void replaced.push(value), setPublishers() {} },
     forZones: "for zones",
     onRequest: (id: number, from: string) => note(`request ${id} of ${from}`),
     answer: (from: string, _: unknown, files: string) => note(`${from} asks ${files}`),

@@ -1,4 +1,5 @@
 /** `hearsay fetch` while the agent still fetches the file, and the file that it writes. */
+import { createHash } from "node:crypto";
 import {
   chmodSync,
   mkdtempSync,
@@ -24,7 +25,9 @@ beforeEach(async () => {
   stand = await CliStand.open();
   folder = mkdtempSync(join(tmpdir(), "hearsay-fetch-"));
   writeFileSync(join(folder, "content"), "0123456789\n");
-  complete = examples(new Date(0), join(folder, "content")).files.at(-1)!;
+  // The Merkle root of one chunk.
+  const root = createHash("sha256").update("\x000123456789\n").digest("hex");
+  complete = { ...examples(new Date(0), join(folder, "content")).files.at(-1)!, root };
 });
 afterEach(async () => {
   vi.useRealTimers();

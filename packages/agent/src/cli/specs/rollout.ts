@@ -108,8 +108,9 @@ all roll-outs, a line each. The exit code is 1 if NAME has no roll-out.`,
       minArgs: 0,
       maxArgs: 0,
       summary: "Prints the key with which the agent signs",
-      about: `Prints the public key with which the agent signs roll-outs and files: for -rollout-operator, -publisher and
-files_publishers. The key outlasts a restart if the agent has -files-dir, or -identity-file with signed claims.`,
+      about: `Prints the public key with which the agent signs roll-outs and files: for -rollout-operator, -publisher
+and files_publishers. The key outlasts a restart if the agent has -files-dir, or -identity-file with
+signed claims.`,
       flags: RPC_FLAGS,
       load: async () => ({ run: (await load()).key }),
     },
