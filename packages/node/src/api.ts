@@ -546,7 +546,7 @@ export interface NodeOptions extends PoolOptions, StateNodeOptions, IdentityOpti
   readonly devices?: boolean;
   /**
    * Public keys of the operators (`node.rollouts.key()`) whose roll-outs, pauses, stops and rollbacks this node obeys, and passes on to its
-   * devices. Default: those of any member.
+   * devices. Default: obey any member.
    */
   readonly rolloutOperators?: readonly string[];
 }

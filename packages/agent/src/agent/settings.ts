@@ -149,7 +149,7 @@ export const agentSettings = {
     option: "rolloutOperators",
     reloads: true,
     needs: ["state"],
-    help: "Obey only roll-outs that this public key has signed, see rollout key. May be repeated. Default: those of any member.",
+    help: "Obey only roll-outs that this public key has signed, see rollout key. May be repeated. Default: obey any member.",
   }),
   rolloutCheckTimeoutMs: duration("rollout_check_timeout", 60_000, {
     flag: ["rollout-check-timeout", "DURATION"],

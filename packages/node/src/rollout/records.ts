@@ -36,7 +36,7 @@ export interface Records {
   newId(): string;
   /** Wall-clock ms. */
   now(): number;
-  /** The public keys whose plans and commands count. Undefined: those of any member. */
+  /** The public keys whose plans and commands count. Undefined: any member may command. */
   operators(): readonly string[] | undefined;
   /** Resolves when a restart cannot undo the roll-outs that this node obeys. */
   saved(): Promise<void>;

@@ -52,7 +52,7 @@ exit code is then 1 if no gateway has answered.`,
         name: "rollout-operator",
         value: "KEY",
         repeatable: true,
-        help: "Obey only roll-outs that this public key has signed, see rollout key. May be repeated. Default: those of any member.",
+        help: "Obey only roll-outs that this public key has signed, see rollout key. May be repeated. Default: obey any member.",
       },
       {
         name: "rollout-check-timeout",
