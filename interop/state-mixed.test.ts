@@ -24,6 +24,12 @@ import { afterTheJoins } from "./stories.ts";
 const health =
   /Was able to (connect|reach)|network may be misconfigured|Refuting a|[Ss]uspect|is alive after all|Got ping for unexpected|degraded/;
 
+/**
+ * At the deadline of a query, a Serf agent reads empty records from its closed channels, and may write them after its client has ended
+ * (`serf ipc_query_response_stream.go Stream`). This also happens between Serf's own agent and command.
+ */
+const lateRecord = /agent\.ipc: Failed to stream (ack|response|query end) to /;
+
 describe.skipIf(!hasSerf)("three Serf agents with three busy Hearsay agents", () => {
   const pool = new Pool("busy");
   let agents: Agent[];
@@ -81,7 +87,9 @@ describe.skipIf(!hasSerf)("three Serf agents with three busy Hearsay agents", ()
 
 /** Warnings and errors in an agent's log. */
 function complaints(agent: Agent): string[] {
-  return agent.output.split("\n").filter((line) => /\[(WARN|ERR|ERROR)\]/.test(line) && !health.test(line));
+  return agent.output
+    .split("\n")
+    .filter((line) => /\[(WARN|ERR|ERROR)\]/.test(line) && !health.test(line) && !lateRecord.test(line));
 }
 
 /** Checks that each of the three agents has the same keys and values, the exact sum, and an aggregate over all three. */
