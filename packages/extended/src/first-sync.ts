@@ -28,7 +28,7 @@ const allStartingMs = 1000;
 
 /**
  * How far the driver is with joining. `unjoined`: no seed has answered, so the time limit has not begun. `searching`: members may
- * appear at any moment. `settled`: the member list is that of the pool.
+ * appear at any moment. `settled`: this node knows the members of the pool.
  */
 export type JoinProgress = "unjoined" | "searching" | "settled";
 
