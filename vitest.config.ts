@@ -33,7 +33,7 @@ export default defineConfig({
     // Tests read the sources, so a failing line points at TypeScript and no build is needed between edit and run.
     alias: [
       { find: /^@hearsay\/([a-z]+)$/, replacement: `${packages}$1/src/index.ts` },
-      { find: /^@hearsay\/(node|sim)\/(.+)$/, replacement: `${packages}$1/src/$2.ts` },
+      { find: /^@hearsay\/([a-z]+)\/(.+)$/, replacement: `${packages}$1/src/$2.ts` },
       { find: /^hearsay$/, replacement: `${packages}hearsay/src/index.ts` },
     ],
   },

@@ -11,7 +11,7 @@
  */
 import { parseArgs } from "node:util";
 import { Rng } from "../packages/core/dist/index.js";
-import { Aggregates } from "../packages/state/dist/index.js";
+import { Aggregates } from "../packages/features/dist/aggregates/protocol/aggregates.js";
 
 const { values: flags } = parseArgs({
   options: {
@@ -33,7 +33,7 @@ const tickMs = 100;
 const roundMs = 1_000;
 
 /** @typedef {{ id: number, value: number, aggregates: Aggregates }} Node */
-/** @typedef {import("../packages/state/dist/index.js").AggregateEstimate} Estimate */
+/** @typedef {import("../packages/features/dist/aggregates/protocol/aggregate-config.js").AggregateEstimate} Estimate */
 
 const rng = new Rng(seed);
 /** @type {Node[]} */

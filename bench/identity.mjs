@@ -22,11 +22,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { addressBytes } from "../packages/core/dist/index.js";
-import { openEnvelope, Sealer } from "../packages/extended/dist/envelope.js";
-import { decodeClaimMessage, encodeClaimMessage } from "../packages/extended/dist/identity/messages.js";
-import { encodeClaim, signedBytes } from "../packages/extended/dist/identity/signed-claim.js";
-import { withCapabilities } from "../packages/extended/dist/index.js";
-import { createSigner, newKeyPair } from "../packages/node/dist/identity/ed25519.js";
+import { createSigner, newKeyPair } from "../packages/features/dist/identity/node/ed25519.js";
+import { decodeClaimMessage, encodeClaimMessage } from "../packages/features/dist/identity/protocol/messages.js";
+import { encodeClaim, signedBytes } from "../packages/features/dist/identity/protocol/signed-claim.js";
+import { withCapabilities } from "../packages/mesh/dist/capabilities.js";
+import { openEnvelope, Sealer } from "../packages/mesh/dist/envelope.js";
 import { createNode } from "../packages/node/dist/index.js";
 import { encodeTags } from "../packages/serf/dist/index.js";
 import { createCodec } from "../packages/wire/dist/index.js";
@@ -207,7 +207,7 @@ async function createMember(i, signs) {
   const sealer = new Sealer(name);
   // Without watch streams, which would need a TCP server for each member.
   const tags = withCapabilities({}, { findsCrashes: false, ...(signs ? { publicKey: keys.publicKey } : {}) });
-  /** @type {import("../packages/extended/dist/identity/signed-claim.js").Claim} */
+  /** @type {import("../packages/features/dist/identity/protocol/signed-claim.js").Claim} */
   const claim = {
     kind: "alive",
     name,

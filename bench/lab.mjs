@@ -3,7 +3,7 @@
  * Measures the simulator of the lab: virtual seconds per second of CPU time, at rest and in the two seconds after a rumour.
  * `node bench/lab.mjs`. Prints Markdown.
  */
-import { defaultSettings, Session } from "../packages/sim/dist/lab.js";
+import { defaultSettings, Session } from "../packages/experiments/dist/lab/index.js";
 
 const seconds = 2;
 

@@ -1,12 +1,14 @@
 /** Ten devices that share a file with each other, while one of them ends and another peer sends wrong data. */
 
-import { allChunks, decodeDeviceRequest, decodeRequest, encodeDeviceRequest, encodeReplyHead } from "@hearsay/content";
+import { decodeDeviceRequest, encodeDeviceRequest } from "@hearsay/features/devices/protocol/messages";
+import { allChunks } from "@hearsay/features/files/protocol/chunk-set";
+import { decodeRequest, encodeReplyHead } from "@hearsay/features/files/protocol/messages";
 import { expect, test } from "vitest";
-import { Connection } from "../packages/node/src/devices/connection.ts";
-import { deviceSettings } from "../packages/node/src/devices/device-options.ts";
+import { Connection } from "../packages/features/src/devices/node/connection.ts";
+import { deviceSettings } from "../packages/features/src/devices/node/device-options.ts";
+import { deviceStand } from "../packages/features/src/rollouts/node/testing/device-stand.ts";
 import { systemPlatform } from "../packages/node/src/platform.ts";
 import { codecFor, keyringOf } from "../packages/node/src/shared-parts.ts";
-import { deviceStand } from "../packages/node/src/testing/device-stand.ts";
 
 const { addressOf, device, fileOf, gateway, hasContent, host, keys, open } = deviceStand();
 

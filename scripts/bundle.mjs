@@ -23,13 +23,16 @@ const groups = [
   { name: "msgpack", test: /wire\/dist\/msgpack-\w+\.js$|core\/dist\/endpoint\.js$/ },
   { name: "settings", test: /core\/dist\/(settings|text)\.js$/ },
   { name: "cli", test: /agent\/dist\/cli\/(main|parse|output|commands\/version)\.js$/ },
-  { name: "protocol", test: /(core|wire|serf|state|extended)\/dist\/\w+/ },
+  {
+    name: "protocol",
+    test: /(core|wire|serf|mesh)\/dist\/\w+|features\/dist\/(?!files|devices|rollouts)[\w-]+\/protocol\//,
+  },
   { name: "node", test: /node\/dist\/index\.js$/ },
   { name: "client", test: /agent\/dist\/(rpc\/client|cli\/rpc-connection)\.js$/ },
   { name: "agent", test: /agent\/dist\/cli\/commands\/agent\.js$/ },
-  { name: "content", test: /content\/dist\/\w+/ },
+  { name: "content", test: /features\/dist\/(files|devices|rollouts)\/protocol\// },
   // The library needs these checks, too. Without a group they would be part of the HTTP server.
-  { name: "true-content", test: /node\/dist\/content\/true-content\.js$/ },
+  { name: "true-content", test: /files\/node\/true-content\.js$/ },
   { name: "http", test: /agent\/dist\/http\/start\.js$/ },
 ];
 

@@ -29,6 +29,7 @@ const leftOut = [
     what: "pools of real nodes on loopback",
     files: [
       "packages/node/src/{coming-back,conformance*,isolate/isolated-node}.test.ts",
+      "packages/features/src/*/node/conformance*.test.ts",
       "tests/{counter-ends,fidelity,join-rush,programs,rest,serf-dissemination}.test.ts",
     ],
   },
@@ -37,16 +38,17 @@ const leftOut = [
     files: [
       "tests/{checkers,explore,extended-pool,leave,scenarios,story,swarm-seeds}.test.ts",
       "tests/{serf-asking,serf-pool,state-troubles}.test.ts",
-      "packages/sim/src/{experiment,plan,strategies}/**",
-      "packages/sim/src/{latency,phi-pool,scenario/examples,state-pool}.test.ts",
-      "packages/state/src/{aggregate-pool,counter-newcomer,heartbeat-watch,swarm}.test.ts",
+      "packages/sim/src/plan/**",
+      "packages/experiments/src/{registry.test.ts,{data,membership,spread,strategies,zones}/**}",
+      "packages/sim/src/*/{latency,phi-pool,examples,state-pool}.test.ts",
+      "packages/features/src/**/{aggregate-pool,counter-newcomer,heartbeat-watch,swarm}.test.ts",
       "packages/agent/src/cli/commands/plan.test.ts",
     ],
   },
   {
     what: "long runs of random input",
     files: [
-      "packages/state/src/{aggregate-lies,counter-lies,laws}.test.ts",
+      "packages/features/src/**/{aggregate-lies,counter-lies,laws}.test.ts",
       "packages/{wire/src/robustness,agent/src/rpc/state-fuzz}.test.ts",
     ],
   },

@@ -1,4 +1,4 @@
-import type { ExtendedEvent } from "@hearsay/extended";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Logger } from "@hearsay/node";
 import { expect, test } from "vitest";
 import { DEFAULT_CONFIG } from "../packages/agent/src/agent/config.ts";

@@ -6,11 +6,11 @@ import { readFileSync } from "node:fs";
 import { type Endpoint, MessageType, type PacketMessage } from "@hearsay/core";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { expect, it } from "vitest";
-import { encodeClockNotice } from "../packages/extended/src/clock-notice.ts";
-import { encodeReports } from "../packages/extended/src/crash/messages.ts";
-import { openEnvelope, Sealer } from "../packages/extended/src/envelope.ts";
-import { encodeClaimMessage } from "../packages/extended/src/identity/messages.ts";
-import { idOf, TreeEncoder } from "../packages/extended/src/tree/messages.ts";
+import { idOf, TreeEncoder } from "../packages/features/src/broadcast-tree/protocol/messages.ts";
+import { encodeReports } from "../packages/features/src/detectors/protocol/crash/messages.ts";
+import { encodeClaimMessage } from "../packages/features/src/identity/protocol/messages.ts";
+import { encodeClockNotice } from "../packages/features/src/state/protocol/clock-notice.ts";
+import { openEnvelope, Sealer } from "../packages/mesh/src/envelope.ts";
 import {
   encodeJoin,
   encodeLeave,

@@ -1,6 +1,7 @@
 /** A simulated pool in which applications use everything, packets are lost, and processes crash, restart and leave. */
 import { addressBytes, Rng } from "@hearsay/core";
-import type { ExtendedEvent, ExtendedSerf } from "@hearsay/extended";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { SerfOptions } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
 

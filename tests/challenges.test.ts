@@ -2,10 +2,10 @@
 import { type Endpoint, type Member, type MemberView, Rng } from "@hearsay/core";
 import { encodeTags } from "@hearsay/serf";
 import { beforeEach, expect, it } from "vitest";
-import { withCapabilities } from "../packages/extended/src/capabilities.ts";
-import { decodeClaimMessage, encodeClaimMessage } from "../packages/extended/src/identity/messages.ts";
-import { encodeClaim, type SignedClaim, signedBytes } from "../packages/extended/src/identity/signed-claim.ts";
-import { SignedClaims } from "../packages/extended/src/identity/signed-claims.ts";
+import { decodeClaimMessage, encodeClaimMessage } from "../packages/features/src/identity/protocol/messages.ts";
+import { encodeClaim, type SignedClaim, signedBytes } from "../packages/features/src/identity/protocol/signed-claim.ts";
+import { SignedClaims } from "../packages/features/src/identity/protocol/signed-claims.ts";
+import { withCapabilities } from "../packages/mesh/src/capabilities.ts";
 import { keyPairOf, signerOf } from "./identities.ts";
 
 const endpointOf = (n: number): Endpoint => ({ address: `10.0.0.${n}`, port: 7946 });

@@ -1,7 +1,7 @@
 /** The checker of channels in swarm runs finds each kind of deliberate bug, and nothing without one. */
 import { runSwarm } from "@hearsay/sim";
 import { afterEach, expect, it, vi } from "vitest";
-import { Feed, type FeedMessage } from "../packages/state/src/channels/feed.ts";
+import { Feed, type FeedMessage } from "../packages/features/src/channels/protocol/feed.ts";
 
 const { read } = Feed.prototype;
 afterEach(() => vi.restoreAllMocks());

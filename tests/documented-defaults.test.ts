@@ -1,10 +1,12 @@
 /** The defaults of replicated state in the manual are those of the code. */
 import { readFileSync } from "node:fs";
-import { flowDefaults, phiDefaults, stateDefaults } from "@hearsay/state";
+import { phiDefaults } from "@hearsay/features/detectors/protocol/phi/phi-config";
+import { stateDefaults } from "@hearsay/features/state/protocol/config";
+import { flowDefaults } from "@hearsay/features/state/protocol/flow-config";
 import { expect, test } from "vitest";
-import { heartbeatDefaults, phiOf } from "../packages/extended/src/heartbeats.ts";
-import { aggregateDefaults } from "../packages/state/src/aggregate-config.ts";
-import { channelDefaults } from "../packages/state/src/channels/channels.ts";
+import { aggregateDefaults } from "../packages/features/src/aggregates/protocol/aggregate-config.ts";
+import { channelDefaults } from "../packages/features/src/channels/protocol/channels.ts";
+import { heartbeatDefaults, phiOf } from "../packages/features/src/detectors/protocol/phi/heartbeats.ts";
 
 const page = (name: string) => readFileSync(new URL(`../docs/${name}`, import.meta.url), "utf8");
 const section = (title: string) =>

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { experiments } from "@hearsay/sim";
+import { experiments } from "@hearsay/experiments/registry";
 import { describe, expect, it } from "vitest";
 import { pictures, tables } from "../scripts/experiments.mjs";
 

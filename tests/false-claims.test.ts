@@ -15,15 +15,15 @@ import {
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
 import { alwaysAccepted } from "../packages/core/src/incarnations.ts";
-import { encodeReports } from "../packages/extended/src/crash/messages.ts";
-import { Sealer } from "../packages/extended/src/envelope.ts";
-import { encodeClaimMessage } from "../packages/extended/src/identity/messages.ts";
-import { encodeClaim, noNonce, signedBytes } from "../packages/extended/src/identity/signed-claim.ts";
+import { encodeCounterMessage } from "../packages/features/src/counters/protocol/counter-codec.ts";
+import { encodeReports } from "../packages/features/src/detectors/protocol/crash/messages.ts";
+import { encodeClaimMessage } from "../packages/features/src/identity/protocol/messages.ts";
+import { encodeClaim, noNonce, signedBytes } from "../packages/features/src/identity/protocol/signed-claim.ts";
+import type { NodeWrite } from "../packages/features/src/state/protocol/messages.ts";
+import { forged } from "../packages/features/src/state/protocol/testing/forge.ts";
+import { Sealer } from "../packages/mesh/src/envelope.ts";
 import { encodeLeave, encodeQuery, encodeState } from "../packages/serf/src/encode.ts";
 import { encodeKeyRequest } from "../packages/serf/src/key-messages.ts";
-import { encodeCounterMessage } from "../packages/state/src/counter-codec.ts";
-import type { NodeWrite } from "../packages/state/src/messages.ts";
-import { forged } from "../packages/state/src/testing/forge.ts";
 import { identities, signerOf } from "./identities.ts";
 
 const modes = ["off", "observe", "enforce"] as const;

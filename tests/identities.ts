@@ -1,7 +1,9 @@
 /** Identities for simulated nodes: real Ed25519 keys, which depend on the name alone, so that runs can be repeated. */
 import { createHash, createPrivateKey } from "node:crypto";
-import type { ExtensionSettings, IdentitySettings, Signer } from "@hearsay/extended";
-import { createSigner, type KeyPair } from "../packages/node/src/identity/ed25519.ts";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
+import type { Signer } from "@hearsay/features/identity/protocol/signer";
+import type { ExtensionSettings } from "@hearsay/mesh/types";
+import { createSigner, type KeyPair } from "../packages/features/src/identity/node/ed25519.ts";
 
 const sha256 = (text: string) => createHash("sha256").update(text).digest();
 /** Start of a private key in PKCS #8 (RFC 8410); the 32 bytes of the key follow. */

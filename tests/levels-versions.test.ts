@@ -3,15 +3,15 @@
  * later capabilities: the others then send it only what that version knows. `interop/levels-versions.test.ts` has members that really
  * are older.
  */
-import { capabilitiesOf, withCapabilities } from "@hearsay/extended";
+import { capabilitiesOf, withCapabilities } from "@hearsay/mesh/capabilities";
 import type { HearsayNode, Logger } from "@hearsay/node";
 import { encodeTags } from "@hearsay/serf";
 import { expect, onTestFinished, test } from "vitest";
-import { CapablePeers } from "../packages/extended/src/capable-peers.ts";
-import { BridgeRole } from "../packages/extended/src/levels/bridge-role.ts";
-import { rankOf } from "../packages/extended/src/levels/ranking.ts";
+import { BridgeRole } from "../packages/features/src/levels/protocol/bridge-role.ts";
+import { rankOf } from "../packages/features/src/levels/protocol/ranking.ts";
 import type { TestNodeOptions } from "../packages/hearsay/src/test-pool/api.ts";
 import { createTestPool } from "../packages/hearsay/src/test-pool/test-pool.ts";
+import { CapablePeers } from "../packages/mesh/src/capable-peers.ts";
 
 /** Capabilities of the first release, of the first version with levels, and of the first one with all data of other zones. */
 const [firstRelease, firstLevels, allData] = ["sca", "scalb", "scalbgue"];

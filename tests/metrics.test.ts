@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import type { HearsayNode, MetricFamily } from "@hearsay/node";
 import { expect, test } from "vitest";
 import { agentMetricSpecs } from "../packages/agent/src/metrics/agent-metrics.ts";
+import { rolloutMetricSpecs } from "../packages/features/src/rollouts/node/metrics.ts";
 import { createTestPool } from "../packages/hearsay/src/testing.ts";
 import type { MetricSpec } from "../packages/node/src/metrics/metric-table.ts";
 import { nodeMetricSpecs } from "../packages/node/src/metrics/node-metrics.ts";
 import { serfMetricSpecs } from "../packages/node/src/metrics/serf-names.ts";
-import { rolloutMetricSpecs } from "../packages/node/src/rollout/metrics.ts";
 
 const file = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
 const specs: readonly MetricSpec<never>[] = [...nodeMetricSpecs(), ...rolloutMetricSpecs, ...agentMetricSpecs];

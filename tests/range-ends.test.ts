@@ -3,24 +3,24 @@
  * of its limits, for its subject alone, for the others alone, and for all. Afterwards the subject's next change reaches every member.
  */
 import { type MemberView, MessageType, type PushPullNode } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/extended";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it, vi } from "vitest";
 import { alwaysAccepted, refutationRoom } from "../packages/core/src/incarnations.ts";
-import { encodeReports } from "../packages/extended/src/crash/messages.ts";
-import { Sealer } from "../packages/extended/src/envelope.ts";
-import { encodeLeave, encodeQuery, encodeState, encodeUserEvent } from "../packages/serf/src/encode.ts";
-import { maxLTime, maxLTimeJump, maxSteps } from "../packages/serf/src/lamport.ts";
 import {
   encodeChannelMessage,
   generationLimit,
   maxGeneration,
   maxIndex,
-} from "../packages/state/src/channels/messages.ts";
-import { maxCounter } from "../packages/state/src/config.ts";
-import { encodeCounterMessage, maxVersion } from "../packages/state/src/counter-codec.ts";
-import { CounterTable } from "../packages/state/src/counter-table.ts";
-import { forged } from "../packages/state/src/testing/forge.ts";
+} from "../packages/features/src/channels/protocol/messages.ts";
+import { encodeCounterMessage, maxVersion } from "../packages/features/src/counters/protocol/counter-codec.ts";
+import { CounterTable } from "../packages/features/src/counters/protocol/counter-table.ts";
+import { encodeReports } from "../packages/features/src/detectors/protocol/crash/messages.ts";
+import { maxCounter } from "../packages/features/src/state/protocol/config.ts";
+import { forged } from "../packages/features/src/state/protocol/testing/forge.ts";
+import { Sealer } from "../packages/mesh/src/envelope.ts";
+import { encodeLeave, encodeQuery, encodeState, encodeUserEvent } from "../packages/serf/src/encode.ts";
+import { maxLTime, maxLTimeJump, maxSteps } from "../packages/serf/src/lamport.ts";
 import { identities } from "./identities.ts";
 
 const subjectName = "node-1";

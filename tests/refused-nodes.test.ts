@@ -1,10 +1,11 @@
 /** A refused process learns the cause, and a false refusal changes nothing. */
 import { MessageType } from "@hearsay/core";
-import { type IdentitySettings, issueTicket } from "@hearsay/extended";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
+import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
 import { ExtendedPool } from "@hearsay/sim";
 import { expect, it } from "vitest";
-import { Sealer } from "../packages/extended/src/envelope.ts";
-import { encodeClaimMessage } from "../packages/extended/src/identity/messages.ts";
+import { encodeClaimMessage } from "../packages/features/src/identity/protocol/messages.ts";
+import { Sealer } from "../packages/mesh/src/envelope.ts";
 import { identities, keyPairOf, signerOf } from "./identities.ts";
 
 const authority = signerOf("authority", 1);

@@ -5,7 +5,9 @@
  */
 
 import type { Endpoint } from "@hearsay/core";
-import { type ExtendedEvent, ExtendedSerf, withCapabilities } from "@hearsay/extended";
+import { withCapabilities } from "@hearsay/mesh/capabilities";
+import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { SerfOptions, Tags } from "@hearsay/serf";
 import { PoolOfSerfs } from "@hearsay/sim";
 import { expect, test } from "vitest";

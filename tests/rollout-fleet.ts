@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { HearsayNode, RolloutOptions, RolloutStartOptions, RolloutStatus } from "@hearsay/node";
 import { vi } from "vitest";
+import { rolloutPrefix } from "../packages/features/src/state/node/reserved-keys.ts";
+import { StateCalls } from "../packages/features/src/state/node/state-calls.ts";
+import { encodeValue } from "../packages/features/src/state/node/value-codec.ts";
 import type { TestNodeOptions, TestPool } from "../packages/hearsay/src/test-pool/api.ts";
 import { createTestPool } from "../packages/hearsay/src/test-pool/test-pool.ts";
-import { rolloutPrefix } from "../packages/node/src/state/reserved-keys.ts";
-import { encodeValue } from "../packages/node/src/state/value-codec.ts";
-import { StateCalls } from "../packages/node/src/state-calls.ts";
 
 export type Kind = "members" | "devices";
 export const kinds: readonly Kind[] = ["members", "devices"];

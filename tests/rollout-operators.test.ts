@@ -1,7 +1,7 @@
 /** Members and devices with a list of operators, against a member that can write, replay and delete all shared keys. */
 import { describe, expect, test } from "vitest";
+import { decodeValue } from "../packages/features/src/state/node/value-codec.ts";
 import { reconfigure } from "../packages/node/src/reconfigure.ts";
-import { decodeValue } from "../packages/node/src/state/value-codec.ts";
 import { Fleet, kinds, reported } from "./rollout-fleet.ts";
 
 const planKey = "\0rollout/app";

@@ -1,8 +1,9 @@
 /** Pools whose members sign their claims: they work as others do. */
-import { type IdentitySettings, issueTicket } from "@hearsay/extended";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
+import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
 import { ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
-import { Trust } from "../packages/extended/src/identity/trust.ts";
+import { Trust } from "../packages/features/src/identity/protocol/trust.ts";
 import { identities, keyPairOf, signerOf } from "./identities.ts";
 
 const modes = ["observe", "enforce"] as const;

@@ -1,5 +1,5 @@
 /** Keys and counts of members that sign them, in pools of honest members. `false-claims.test.ts` has a member that lies. */
-import type { ExtensionSettings } from "@hearsay/extended";
+import type { ExtensionSettings } from "@hearsay/mesh/types";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { expect, it } from "vitest";
 

@@ -1,6 +1,8 @@
 /** In the mode `enforce`, only living members change and list the encryption keys. */
 import { MessageType } from "@hearsay/core";
-import { type IdentitySettings, issueRevocation, issueTicket } from "@hearsay/extended";
+import { issueRevocation } from "@hearsay/features/identity/protocol/revocation";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
+import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
 import type { KeyOperation, KeyOperationResult } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { Reader } from "@hearsay/wire";

@@ -1,6 +1,6 @@
 /** Machines get monotonic times, which begin anywhere: what a node does must not depend on when it starts. */
 import { lanConfig, Rng, Swim } from "@hearsay/core";
-import { ExtendedSerf } from "@hearsay/extended";
+import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { createCodec } from "@hearsay/wire";
 import { expect, test } from "vitest";
 import { aliveOf } from "./solo.ts";

@@ -3,9 +3,9 @@
  * which a case is taken.
  */
 import { describe, expect, it } from "vitest";
-import type { ReplicatedState } from "../packages/state/src/index.ts";
-import type { SharedWrite } from "../packages/state/src/messages.ts";
-import { type Forgery, forged } from "../packages/state/src/testing/forge.ts";
+import type { SharedWrite } from "../packages/features/src/state/protocol/messages.ts";
+import type { ReplicatedState } from "../packages/features/src/state/protocol/replicated-state.ts";
+import { type Forgery, forged } from "../packages/features/src/state/protocol/testing/forge.ts";
 import {
   bytes,
   endpointOf,
@@ -14,7 +14,7 @@ import {
   nameOf,
   text,
   wallStartMs,
-} from "../packages/state/src/testing/net.ts";
+} from "../packages/features/src/state/protocol/testing/net.ts";
 
 const hour = 3600_000;
 /** Address of members that are gone, of which only the state is left. */

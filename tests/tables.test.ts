@@ -4,7 +4,8 @@
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { type ExtendedSerf, SeenPeers } from "@hearsay/extended";
+import { SeenPeers } from "@hearsay/mesh/capable-peers";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { createNode } from "@hearsay/node";
 import { NameTable, type SerfOptions } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";

@@ -6,51 +6,64 @@ import type { PacketMessage } from "@hearsay/core";
 import { encodeTags } from "@hearsay/serf";
 import { crc32, encodeUtf8, Reader, readUtf8, readUtf8Lossy, readValue, Scanner } from "@hearsay/wire";
 import * as discovery from "../../packages/agent/src/discovery/message.ts";
-import * as rpcAggregates from "../../packages/agent/src/rpc/aggregate-messages.ts";
 import { decodeBase64 } from "../../packages/agent/src/rpc/base64.ts";
-import * as rpcChannels from "../../packages/agent/src/rpc/channel-messages.ts";
 import * as rpcCoordinates from "../../packages/agent/src/rpc/coordinate-messages.ts";
-import * as rpcCounters from "../../packages/agent/src/rpc/counter-commands.ts";
 import * as rpcDiagnosis from "../../packages/agent/src/rpc/diagnosis-messages.ts";
 import * as rpcEvents from "../../packages/agent/src/rpc/event-messages.ts";
-import * as rpcFiles from "../../packages/agent/src/rpc/file-messages.ts";
-import * as rpcIdentity from "../../packages/agent/src/rpc/identity-messages.ts";
 import * as rpcKeys from "../../packages/agent/src/rpc/key-messages.ts";
 import * as rpcMessages from "../../packages/agent/src/rpc/messages.ts";
-import * as rpcState from "../../packages/agent/src/rpc/state-messages.ts";
 import * as rpcExplanation from "../../packages/agent/src/rpc/why.ts";
-import * as rpcZones from "../../packages/agent/src/rpc/zone-messages.ts";
-import * as deviceRequests from "../../packages/content/src/devices/messages.ts";
-import { decodeManifest, encodeManifest } from "../../packages/content/src/manifest.ts";
-import * as content from "../../packages/content/src/messages.ts";
-import * as devices from "../../packages/content/src/rollout/device-messages.ts";
-import { decodeClockNotice, encodeClockNotice } from "../../packages/extended/src/clock-notice.ts";
-import { decodeReports, encodeReports } from "../../packages/extended/src/crash/messages.ts";
-import { decodeCutMessage, encodeEcho, encodeRecords } from "../../packages/extended/src/cut/messages.ts";
-import { openEnvelope, Sealer } from "../../packages/extended/src/envelope.ts";
-import { decodeClaimMessage, encodeClaimMessage } from "../../packages/extended/src/identity/messages.ts";
-import * as zoneKeys from "../../packages/extended/src/levels/key-messages.ts";
-import * as levels from "../../packages/extended/src/levels/messages.ts";
-import * as levelsQueries from "../../packages/extended/src/levels/query-messages.ts";
-import { decodeTreeParts, TreeEncoder } from "../../packages/extended/src/tree/messages.ts";
-import { decodeValue, encodeValue } from "../../packages/node/src/state/value-codec.ts";
+import * as rpcAggregates from "../../packages/features/src/aggregates/agent/aggregate-messages.ts";
+import {
+  decodeAggregateMessage,
+  encodeAggregateMessage,
+} from "../../packages/features/src/aggregates/protocol/aggregate-codec.ts";
+import { decodeTreeParts, TreeEncoder } from "../../packages/features/src/broadcast-tree/protocol/messages.ts";
+import * as rpcChannels from "../../packages/features/src/channels/agent/channel-messages.ts";
+import { decodeChannelMessage, encodeChannelMessage } from "../../packages/features/src/channels/protocol/messages.ts";
+import * as rpcCounters from "../../packages/features/src/counters/agent/counter-commands.ts";
+import {
+  decodeCounterMessage,
+  encodeCounterMessage,
+} from "../../packages/features/src/counters/protocol/counter-codec.ts";
+import { decodeDeletion, encodeDeletion } from "../../packages/features/src/counters/protocol/counter-instances.ts";
+import { parseInstance } from "../../packages/features/src/counters/protocol/counter-names.ts";
+import {
+  decodeGenerations,
+  encodeGenerations,
+} from "../../packages/features/src/counters/protocol/counter-snapshot.ts";
+import { decodeReports, encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
+import {
+  decodeCutMessage,
+  encodeEcho,
+  encodeRecords,
+} from "../../packages/features/src/detectors/protocol/cut/messages.ts";
+import * as deviceRequests from "../../packages/features/src/devices/protocol/messages.ts";
+import * as rpcFiles from "../../packages/features/src/files/agent/file-messages.ts";
+import { decodeManifest, encodeManifest } from "../../packages/features/src/files/protocol/manifest.ts";
+import * as content from "../../packages/features/src/files/protocol/messages.ts";
+import * as rpcIdentity from "../../packages/features/src/identity/agent/identity-messages.ts";
+import { decodeClaimMessage, encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
+import * as rpcZones from "../../packages/features/src/levels/agent/zone-messages.ts";
+import * as zoneKeys from "../../packages/features/src/levels/protocol/key-messages.ts";
+import * as levels from "../../packages/features/src/levels/protocol/messages.ts";
+import * as levelsQueries from "../../packages/features/src/levels/protocol/query-messages.ts";
+import * as devices from "../../packages/features/src/rollouts/protocol/device-messages.ts";
+import * as rpcState from "../../packages/features/src/state/agent/state-messages.ts";
+import { decodeValue, encodeValue } from "../../packages/features/src/state/node/value-codec.ts";
+import { decodeClockNotice, encodeClockNotice } from "../../packages/features/src/state/protocol/clock-notice.ts";
+import { decodeStateMessage } from "../../packages/features/src/state/protocol/decode.ts";
+import * as state from "../../packages/features/src/state/protocol/encode.ts";
+import { ShortHeartbeatWriter } from "../../packages/features/src/state/protocol/heartbeat-codec.ts";
+import { Section, type StateMessage } from "../../packages/features/src/state/protocol/messages.ts";
+import { decodeSnapshot } from "../../packages/features/src/state/protocol/snapshot.ts";
+import { openEnvelope, Sealer } from "../../packages/mesh/src/envelope.ts";
 import { CoordinateWriter, decodeCoordinate } from "../../packages/serf/src/coordinate-codec.ts";
 import * as serf from "../../packages/serf/src/decode.ts";
 import * as serfEncode from "../../packages/serf/src/encode.ts";
 import { Filters } from "../../packages/serf/src/filters.ts";
 import * as keys from "../../packages/serf/src/key-messages.ts";
 import { decodeTags } from "../../packages/serf/src/tags.ts";
-import { decodeAggregateMessage, encodeAggregateMessage } from "../../packages/state/src/aggregate-codec.ts";
-import { decodeChannelMessage, encodeChannelMessage } from "../../packages/state/src/channels/messages.ts";
-import { decodeCounterMessage, encodeCounterMessage } from "../../packages/state/src/counter-codec.ts";
-import { decodeDeletion, encodeDeletion } from "../../packages/state/src/counter-instances.ts";
-import { parseInstance } from "../../packages/state/src/counter-names.ts";
-import { decodeGenerations, encodeGenerations } from "../../packages/state/src/counter-snapshot.ts";
-import { decodeStateMessage } from "../../packages/state/src/decode.ts";
-import * as state from "../../packages/state/src/encode.ts";
-import { ShortHeartbeatWriter } from "../../packages/state/src/heartbeat-codec.ts";
-import { Section, type StateMessage } from "../../packages/state/src/messages.ts";
-import { decodeSnapshot } from "../../packages/state/src/snapshot.ts";
 import { Keyring } from "../../packages/wire/src/keyring.ts";
 import { createCodec } from "../../packages/wire/src/memberlist-codec.ts";
 import { openAll, readAll, sealAll } from "../../packages/wire/testing/collector.ts";

@@ -10,9 +10,9 @@ import {
   stateMessageType,
   type Transmit,
 } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/extended";
-import { openEnvelope, Sealer } from "../../packages/extended/src/envelope.ts";
-import { decodeClaimMessage } from "../../packages/extended/src/identity/messages.ts";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { decodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
+import { openEnvelope, Sealer } from "../../packages/mesh/src/envelope.ts";
 import type { Random } from "../../packages/wire/testing/mutate.mjs";
 import { takeRuns } from "./coverage.ts";
 import { Digester } from "./digest.ts";

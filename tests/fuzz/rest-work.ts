@@ -2,9 +2,9 @@
  * The work of idle nodes, as the number of branches that the protocol code runs. It is the same on every machine, however busy.
  * `instrument.mjs` bundles this file for `bench/identity.mjs`.
  */
-import type { IdentitySettings } from "@hearsay/extended";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
 import { ExtendedPool } from "@hearsay/sim";
-import { createSigner, newKeyPair } from "../../packages/node/src/identity/ed25519.ts";
+import { createSigner, newKeyPair } from "../../packages/features/src/identity/node/ed25519.ts";
 import { takeRuns } from "./coverage.ts";
 
 /** Branches run per node and second in a simulated pool of 50 nodes. */

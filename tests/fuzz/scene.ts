@@ -3,15 +3,18 @@
  * when they wait for answers of every kind.
  */
 import { type Endpoint, MessageType, Rng, type StreamMessage, type Transmit } from "@hearsay/core";
-import { ExtendedSerf, type ExtensionSettings, issueTicket, type Signer } from "@hearsay/extended";
+import type { Signer } from "@hearsay/features/identity/protocol/signer";
+import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
+import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtensionSettings } from "@hearsay/mesh/types";
 import type { SerfOptions } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { crc32 } from "@hearsay/wire";
-import { encodeClockNotice } from "../../packages/extended/src/clock-notice.ts";
-import { encodeReports } from "../../packages/extended/src/crash/messages.ts";
-import { Sealer } from "../../packages/extended/src/envelope.ts";
-import { encodeClaimMessage } from "../../packages/extended/src/identity/messages.ts";
-import { issueRevocation } from "../../packages/extended/src/identity/revocation.ts";
+import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
+import { encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
+import { issueRevocation } from "../../packages/features/src/identity/protocol/revocation.ts";
+import { encodeClockNotice } from "../../packages/features/src/state/protocol/clock-notice.ts";
+import { Sealer } from "../../packages/mesh/src/envelope.ts";
 
 /**
  * `open`: every member may speak about every other; the cut detector. `signed`: with signed claims and the phi accrual detector.

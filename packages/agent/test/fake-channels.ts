@@ -1,6 +1,7 @@
 /** Channels of a fake node. Its messages reach its own subscriptions, which are those of the library. */
+
+import { ChannelsImplementation } from "@hearsay/features/channels/node/index";
 import type { Channel, Scope } from "@hearsay/node";
-import { ChannelsImplementation } from "@hearsay/node/channels/index";
 
 type Message = Parameters<ChannelsImplementation["onMessage"]>[0];
 

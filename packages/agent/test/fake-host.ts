@@ -1,6 +1,6 @@
 /** Implements the agent's side of the RPC server for a FakeNode. Events are passed on one by one, without coalescing. */
 import type { Health, IncomingQuery, JoinResult, Logger, Member, MetricsOptions, UserEvent } from "@hearsay/node";
-import { AgentAggregates } from "../src/agent/agent-aggregates.ts";
+import { AgentAggregates } from "../../features/src/aggregates/agent/agent-aggregates.ts";
 import type { AgentEvent, MemberEventKind } from "../src/agent/agent-event.ts";
 import { type AgentConfig, DEFAULT_CONFIG } from "../src/agent/config.ts";
 import { statGroups } from "../src/agent/stats.ts";

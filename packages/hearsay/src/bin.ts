@@ -15,7 +15,7 @@ async function run(): Promise<void> {
   }
   // Compiling the code takes half of the time of a short command. Newer versions of Node.js can cache the compiled code.
   (module as { enableCompileCache?: () => void }).enableCompileCache?.();
-  const { main } = await import("@hearsay/agent/cli");
+  const { main } = await import("@hearsay/agent/cli/main");
   process.exitCode = await main(process.argv.slice(2));
 }
 

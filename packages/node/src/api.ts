@@ -2,16 +2,22 @@
  * The public API of a node, its members, events and options. `createNode` returns a `HearsayNode`, with or without `isolate`.
  */
 import type { Evidence, MemberStateName } from "@hearsay/core";
+import type { Channel, ChannelOptions } from "@hearsay/features/channels/node/channel-api";
+import type { FileApi, FileOptions, PoolFile } from "@hearsay/features/files/node/file-api";
+import type { IdentityOptions, NodeIdentity } from "@hearsay/features/identity/node/identity-api";
+import type { LevelsOptions, RemoteMember, Scope, ZoneOverview } from "@hearsay/features/levels/node/levels-api";
+import type { RolloutApi } from "@hearsay/features/rollouts/node/rollout-api";
+import type {
+  SharedChange,
+  StateApi,
+  StateChange,
+  StateNodeOptions,
+  StateValue,
+} from "@hearsay/features/state/node/state-api";
 import type { CallOptions } from "./cancellation.ts";
-import type { Channel, ChannelOptions } from "./channels/channel-api.ts";
-import type { FileApi, FileOptions, PoolFile } from "./content/file-api.ts";
 import type { TypedEmitter } from "./emitter-api.ts";
-import type { IdentityOptions, NodeIdentity } from "./identity/identity-api.ts";
-import type { LevelsOptions, RemoteMember, Scope, ZoneOverview } from "./levels/levels-api.ts";
 import type { MetricFamily, MetricsOptions } from "./metrics/metric-api.ts";
-import type { RolloutApi } from "./rollout/rollout-api.ts";
 import type { Coordinate, IncomingQuery, NameVote, PoolKeys, QueryCall, QueryOptions, UserEvent } from "./serf-api.ts";
-import type { SharedChange, StateApi, StateChange, StateNodeOptions, StateValue } from "./state-api.ts";
 
 export type { CallOptions } from "./cancellation.ts";
 
@@ -531,7 +537,7 @@ export interface NodeOptions extends PoolOptions, StateNodeOptions, IdentityOpti
    * Flap damping: hold back the returns of members that fail and return again and again, until they have been stable for some
    * minutes. `false`: report every return. An object replaces single settings. Default true.
    */
-  readonly flapDamping?: boolean | Partial<import("@hearsay/extended").DampingSettings>;
+  readonly flapDamping?: boolean | Partial<import("@hearsay/features/detectors/protocol/flap-damping").DampingSettings>;
   /** Settings for `publishFile` and `fetchFile`. Without one of these calls, files cost nothing. */
   readonly files?: FileOptions;
   /**

@@ -1,4 +1,6 @@
 /** Tests the arguments of a node's methods: what is accepted, and the message for what is refused. */
+
+import { checkFetch, checkPublish, checkRemove } from "@hearsay/features/files/node/file-checks";
 import { expect, test } from "vitest";
 import {
   checkCandidateNames,
@@ -15,7 +17,6 @@ import {
   checkZoneOrAll,
   querySignal,
 } from "./call-checks.ts";
-import { checkFetch, checkPublish, checkRemove } from "./content/file-checks.ts";
 import { plainText, resultText, shorten } from "./testing/plain-text.ts";
 
 const halfPair = "a\ud800";

@@ -1,20 +1,20 @@
 /** Checks the options of `createNode` and the files that they name, as a start does, without opening sockets or changing files. */
 
 import { resolve } from "node:path";
+import { ticketWarning } from "@hearsay/features/identity/node/admission-texts";
+import { checkIdentity } from "@hearsay/features/identity/node/identity-file";
+import { ticketLeftMs } from "@hearsay/features/identity/node/identity-options";
+import { stateFileError } from "@hearsay/features/state/node/state-file";
+import { StateStore } from "@hearsay/features/state/node/state-store";
 import type { NodeOptions } from "./api.ts";
 import { checkTagLength } from "./call-checks.ts";
+import { fileProblem } from "./disk/file-problem.ts";
+import { isDiskTrouble } from "./disk/replace-file.ts";
+import { requireWritableFolder } from "./disk/writable-folder.ts";
 import { NodeError } from "./errors.ts";
-import { fileProblem } from "./files/file-problem.ts";
-import { isDiskTrouble } from "./files/replace-file.ts";
-import { requireWritableFolder } from "./files/writable-folder.ts";
-import { ticketWarning } from "./identity/admission-texts.ts";
-import { checkIdentity } from "./identity/identity-file.ts";
-import { ticketLeftMs } from "./identity/identity-options.ts";
 import { readKeyringFile } from "./keyring-file.ts";
 import { type NodeSettings, nodeSettings } from "./options.ts";
 import { checkFile } from "./snapshot/read-file.ts";
-import { stateFileError } from "./state/state-file.ts";
-import { StateStore } from "./state/state-store.ts";
 
 /**
  * The errors with which `createNode` would reject, except those of the network. Options that are valid alone and not together

@@ -3,12 +3,13 @@
  * events. Logs a warning with the remedy for each.
  */
 import { type Endpoint, formatEndpoint, type SwimEvent } from "@hearsay/core";
-import { type ExtendedEvent, firstSyncLimitMs } from "@hearsay/extended";
+import { refusalTexts, ticketWarning } from "@hearsay/features/identity/node/admission-texts";
+import { firstSyncLimitMs } from "@hearsay/mesh/first-sync";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Logger } from "./api.ts";
 import { ConditionLog } from "./condition-log.ts";
 import { DropLog, type DropReport } from "./drop-log.ts";
 import { addressConflict, addressConflictText } from "./event-log.ts";
-import { refusalTexts, ticketWarning } from "./identity/admission-texts.ts";
 
 /** Within this time after its start, suspicions of this node may concern an earlier process with its name: ms. */
 const NEW_MS = 60_000;

@@ -2,7 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { lanConfig, localConfig, wanConfig } from "@hearsay/core";
-import { flowDefaults, phiDefaults, stateDefaults } from "@hearsay/state";
+import { phiDefaults } from "@hearsay/features/detectors/protocol/phi/phi-config";
+import { stateDefaults } from "@hearsay/features/state/protocol/config";
+import { flowDefaults } from "@hearsay/features/state/protocol/flow-config";
 import { expect, test } from "vitest";
 
 const page = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");
@@ -10,7 +12,10 @@ const source = (name: string) => readFileSync(new URL(name, import.meta.url), "u
 
 test("options", () => {
   const text = page("options.md") + page("raw-pools.md");
-  const types = source("./api.ts") + source("./state-api.ts") + source("./identity/identity-api.ts");
+  const types =
+    source("./api.ts") +
+    source("../../features/src/state/node/state-api.ts") +
+    source("../../features/src/identity/node/identity-api.ts");
   const options = types.matchAll(
     /export interface (?:Pool|Node|StateNode|Memberlist|Identity)Options[^{]*\{(.*?)\n\}/gs,
   );

@@ -17,14 +17,16 @@ const counted = (path: string, pattern: RegExp) =>
 
 const core = union("../../core/src/drop-reason.ts", "DropReason");
 const serf = union("../../serf/src/types.ts", "SerfDropReason");
-const extended = union("../../extended/src/types.ts", "ExtensionDropReason");
-const state = union("../../state/src/types.ts", "StateDropReason").map((reason) => `state: ${reason}`);
+const extended = union("../../mesh/src/types.ts", "ExtensionDropReason");
+const state = union("../../features/src/state/protocol/types.ts", "StateDropReason").map(
+  (reason) => `state: ${reason}`,
+);
 const aggregates = ["stats", "#closedCounts"].flatMap((field) =>
-  counted("../../state/src/aggregates.ts", new RegExp(`readonly ${field} = \\{(.*?)\\}`)).map(
+  counted("../../features/src/aggregates/protocol/aggregates.ts", new RegExp(`readonly ${field} = \\{(.*?)\\}`)).map(
     (word) => `aggregates: ${word}`,
   ),
 );
-const channels = counted("../../state/src/channels/channels.ts", /readonly stats = \{(.*?)\}/).map(
+const channels = counted("../../features/src/channels/protocol/channels.ts", /readonly stats = \{(.*?)\}/).map(
   (word) => `channels: ${word}`,
 );
 const counters = ["gap", "full", "own", "malformed", "unsent"].map((word) => `counters: ${word}`);
@@ -35,7 +37,9 @@ const normal = new Set(
   extension-stranger`.split(/\s+/),
 );
 
-const levels = union("../../extended/src/levels/types.ts", "LevelsDropReason").map((reason) => `levels: ${reason}`);
+const levels = union("../../features/src/levels/protocol/types.ts", "LevelsDropReason").map(
+  (reason) => `levels: ${reason}`,
+);
 
 test("all parts are looked at", () => {
   expect([core.length, serf.length, extended.length, state.length, aggregates.length, levels.length]).toEqual([

@@ -1,8 +1,8 @@
 /** Texts for the drop reasons in the log: the problem, its likely cause and the remedy. */
 import type { DropReason } from "@hearsay/core";
-import type { ExtensionDropReason } from "@hearsay/extended";
+import type { StateDropReason } from "@hearsay/features/state/protocol/types";
+import type { ExtensionDropReason } from "@hearsay/mesh/types";
 import type { SerfDropReason } from "@hearsay/serf";
-import type { StateDropReason } from "@hearsay/state";
 
 export interface DropText {
   /** Ends the sentence "dropped a message from 10.0.0.1:7946: …". */

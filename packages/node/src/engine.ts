@@ -12,7 +12,8 @@ import {
   type Swim,
   type SwimEvent,
 } from "@hearsay/core";
-import type { ExtendedEvent, JoinProgress } from "@hearsay/extended";
+import type { JoinProgress } from "@hearsay/mesh/first-sync";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { allowedBy } from "./address-ranges.ts";
 import { AddressWatch } from "./address-watch.ts";
 import type { JoinResult, Logger, Replay } from "./api.ts";

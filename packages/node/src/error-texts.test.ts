@@ -1,8 +1,8 @@
 /** Tests the texts of errors from the operating system and the protocol machine. */
 import { SerfError, type SerfErrorCode } from "@hearsay/serf";
 import { describe, expect, test } from "vitest";
+import { fileProblem } from "./disk/file-problem.ts";
 import { abortable, bindError, NodeError, show, systemCode, throwIfAborted } from "./errors.ts";
-import { fileProblem } from "./files/file-problem.ts";
 import { withNodeErrors } from "./serf-errors.ts";
 import { systemWords } from "./system-words.ts";
 import { errorText } from "./testing/plain-text.ts";

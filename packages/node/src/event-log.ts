@@ -4,9 +4,10 @@
  */
 
 import { formatEndpoint, type MemberView } from "@hearsay/core";
-import type { ExtendedEvent, UnprovenReason } from "@hearsay/extended";
+import { refusalTexts } from "@hearsay/features/identity/node/admission-texts";
+import type { UnprovenReason } from "@hearsay/features/identity/protocol/signed-claims";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Conflict, Logger } from "./api.ts";
-import { refusalTexts } from "./identity/admission-texts.ts";
 
 /** The argument of `conflict` for a member that advertises this node's address. */
 export function addressConflict({ name, endpoint }: Pick<MemberView, "name" | "endpoint">): Conflict {

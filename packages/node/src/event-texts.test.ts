@@ -1,6 +1,6 @@
 /** Tests what is logged for each event of the protocol machine, and the warnings about conditions. */
 import type { SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/extended";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { expect, test } from "vitest";
 import { ConditionLog } from "./condition-log.ts";
 import { Conditions } from "./conditions.ts";

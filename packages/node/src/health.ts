@@ -7,9 +7,9 @@
  * node that has lost all other members stays ready, unless the caller needs other members (`requireMembers`).
  */
 
-import type { RefusalCause } from "@hearsay/extended";
+import { refusalTexts, ticketWarning } from "@hearsay/features/identity/node/admission-texts";
+import type { RefusalCause } from "@hearsay/features/identity/protocol/acceptance";
 import type { Health, HealthReason, NodeStats } from "./api.ts";
-import { refusalTexts, ticketWarning } from "./identity/admission-texts.ts";
 
 export interface HealthFacts {
   /** Number of members that are alive and that have failed, without the node's own. */

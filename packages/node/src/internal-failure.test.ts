@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { Swim } from "@hearsay/core";
-import { ExtendedSerf } from "@hearsay/extended";
+import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { afterEach, expect, test, vi } from "vitest";
 import { closedAddress } from "../../../tests/loopback.ts";
 import { createMemberlist } from "./memberlist.ts";

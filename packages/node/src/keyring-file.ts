@@ -5,11 +5,11 @@
 
 import { open } from "node:fs/promises";
 import { threadId } from "node:worker_threads";
+import { JsonFile } from "./disk/json-file.ts";
+import { replaceFileSync } from "./disk/replace-file.ts";
+import { TextFileError } from "./disk/text-file.ts";
 import { checkKey } from "./encryption-key.ts";
 import { NodeError, systemCode } from "./errors.ts";
-import { JsonFile } from "./files/json-file.ts";
-import { replaceFileSync } from "./files/replace-file.ts";
-import { TextFileError } from "./files/text-file.ts";
 
 /** Much more than a keyring needs: each key may be tried on every packet. */
 const MAX_FILE_BYTES = 64 * 1024;

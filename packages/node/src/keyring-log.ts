@@ -2,9 +2,10 @@
 
 import { createHash } from "node:crypto";
 import { formatEndpoint } from "@hearsay/core";
-import type { ExtendedEvent, ExtendedSerf } from "@hearsay/extended";
+import type { SignedClaimSettings } from "@hearsay/features/identity/node/identity-options";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Logger } from "./api.ts";
-import type { SignedClaimSettings } from "./identity/identity-options.ts";
 
 const verbs = { install: "installed", use: "made primary", remove: "removed" } as const;
 

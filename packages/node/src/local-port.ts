@@ -1,9 +1,23 @@
 /** The port of a node whose protocol machine and sockets run in this thread: also the node in the worker of an isolated one. */
 
 import { formatEndpoint } from "@hearsay/core";
-import type { DampableEvent, ExtendedEvent, ExtendedSerf } from "@hearsay/extended";
+import type { SavedPosition } from "@hearsay/features/channels/node/channel-api";
+import type { ReceivedMessage } from "@hearsay/features/channels/node/channel-port";
+import { ScopedChannelCalls } from "@hearsay/features/channels/node/scoped-calls";
+import { channelDefaults } from "@hearsay/features/channels/protocol/channels";
+import { DeviceCalls } from "@hearsay/features/devices/node/device-calls";
+import type { PoolFile } from "@hearsay/features/files/node/file-api";
+import { FileCalls } from "@hearsay/features/files/node/file-calls";
+import type { FileSignature } from "@hearsay/features/files/node/file-port";
+import type { IdentityInfo } from "@hearsay/features/identity/node/identity-api";
+import { IdentityCalls } from "@hearsay/features/identity/node/identity-calls";
+import { ticketLeftMs } from "@hearsay/features/identity/node/identity-options";
+import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
+import type { NodeLevels } from "@hearsay/features/levels/node/node-levels";
+import { StateCalls } from "@hearsay/features/state/node/state-calls";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { DampableEvent, ExtendedEvent } from "@hearsay/mesh/types";
 import type { KeyOperation, QueryRequest, SerfMember } from "@hearsay/serf";
-import { channelDefaults } from "@hearsay/state";
 import type {
   JoinResult,
   Logger,
@@ -14,26 +28,14 @@ import type {
   Replay,
   WallEvidence,
 } from "./api.ts";
-import type { SavedPosition } from "./channels/channel-api.ts";
-import type { ReceivedMessage } from "./channels/channel-port.ts";
-import { ScopedChannelCalls } from "./channels/scoped-calls.ts";
 import { Conditions } from "./conditions.ts";
-import type { PoolFile } from "./content/file-api.ts";
-import { FileCalls } from "./content/file-calls.ts";
-import type { FileSignature } from "./content/file-port.ts";
-import { DeviceCalls } from "./devices/device-calls.ts";
 import { Engine } from "./engine.ts";
 import { closedError, leftError, levelsError, NodeError } from "./errors.ts";
 import { addressConflict, logEvent } from "./event-log.ts";
 import { hasCrashed } from "./explain.ts";
 import { HeldEvents } from "./held-events.ts";
-import type { IdentityInfo } from "./identity/identity-api.ts";
-import { IdentityCalls } from "./identity/identity-calls.ts";
-import { ticketLeftMs } from "./identity/identity-options.ts";
 import { readKeyringFile } from "./keyring-file.ts";
 import { KeyringLog } from "./keyring-log.ts";
-import type { ZoneOverview } from "./levels/levels-api.ts";
-import type { NodeLevels } from "./levels/node-levels.ts";
 import { memberFor } from "./member.ts";
 import { Beacons } from "./metrics/beacons.ts";
 import { EventCounts } from "./metrics/event-counts.ts";
@@ -46,7 +48,6 @@ import type { Coordinate, KeyResult, QueryCall } from "./serf-api.ts";
 import { SerfCalls, userEventFor } from "./serf-calls.ts";
 import { makeMachine, openSavedFiles, type Parts, type SavedFiles } from "./serf-machine.ts";
 import { isEncrypted, keyringOf } from "./shared-parts.ts";
-import { StateCalls } from "./state-calls.ts";
 import type { EventToSend } from "./waiting-events.ts";
 import { WallClock } from "./wall-clock.ts";
 
@@ -81,7 +82,7 @@ export class LocalPort implements NodePort {
     { logger, signal }: PortContext,
     platform: Platform = systemPlatform(),
   ): Promise<(listener: NodeListener) => LocalPort> {
-    const levels = settings.levels && (await import("./levels/node-levels.ts")).NodeLevels;
+    const levels = settings.levels && (await import("@hearsay/features/levels/node/node-levels")).NodeLevels;
     const keyring = keyringOf(settings.keyringFile ? await readKeyringFile(settings.keyringFile) : settings.keys);
     const binding = await platform.bind(settings, signal);
     let files: SavedFiles | undefined;

@@ -1,9 +1,10 @@
 /** Converts a member of the protocol machine to the public `Member`. */
 
-import { Capability, capabilitiesOf, capabilityTag, identityTag } from "@hearsay/extended";
+import { identityTag } from "@hearsay/features/identity/protocol/identity-tag";
+import type { StatePort } from "@hearsay/features/state/node/state-port";
+import { Capability, capabilitiesOf, capabilityTag } from "@hearsay/mesh/capabilities";
 import type { SerfMember } from "@hearsay/serf";
 import type { Member } from "./api.ts";
-import type { StatePort } from "./state/state-port.ts";
 import type { WallClock } from "./wall-clock.ts";
 
 /**

@@ -4,20 +4,21 @@
  * results and events can be cloned.
  */
 
-import type { RefusalCause, WideScope } from "@hearsay/extended";
+import type { ChannelPort, ReceivedMessage } from "@hearsay/features/channels/node/channel-port";
+import type { FilePort } from "@hearsay/features/files/node/file-port";
+import type { IdentityInfo } from "@hearsay/features/identity/node/identity-api";
+import type { RefusalCause } from "@hearsay/features/identity/protocol/acceptance";
+import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
+import type { WideScope } from "@hearsay/features/levels/protocol/types";
+import type { StateListener } from "@hearsay/features/state/node/state-calls";
+import type { SharedListener, StatePort } from "@hearsay/features/state/node/state-port";
 import type { KeyOperation, QueryRequest } from "@hearsay/serf";
 import type { JoinResult, Logger, Member, MemberEvent, NodeEventMap, NodeStats, Replay, WallEvidence } from "./api.ts";
-import type { ChannelPort, ReceivedMessage } from "./channels/channel-port.ts";
-import type { FilePort } from "./content/file-port.ts";
 import type { NodeError } from "./errors.ts";
-import type { IdentityInfo } from "./identity/identity-api.ts";
-import type { ZoneOverview } from "./levels/levels-api.ts";
 import type { NodeMeasures } from "./metrics/measures.ts";
 import type { NodeSettings } from "./options.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { Coordinate, IncomingQuery, KeyResult, QueryCall } from "./serf-api.ts";
-import type { SharedListener, StatePort } from "./state/state-port.ts";
-import type { StateListener } from "./state-calls.ts";
 import type { EventToSend } from "./waiting-events.ts";
 
 type Signal = AbortSignal | undefined;

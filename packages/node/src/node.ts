@@ -3,7 +3,39 @@
  * its events. Its port runs the protocol machine, in this thread or in a worker.
  */
 
-import { identityTag } from "@hearsay/extended";
+import type { Channel, ChannelOptions } from "@hearsay/features/channels/node/channel-api";
+import { ChannelsImplementation } from "@hearsay/features/channels/node/index";
+import type { FetchOptions, PoolFile, PublishOptions, RemoveOptions } from "@hearsay/features/files/node/file-api";
+import { checkFetch, checkPublish, checkRemove } from "@hearsay/features/files/node/file-checks";
+import type { NodeIdentity } from "@hearsay/features/identity/node/identity-api";
+import { warnOfIgnoredOptions } from "@hearsay/features/identity/node/identity-options";
+import { nodeIdentity } from "@hearsay/features/identity/node/node-identity";
+import { identityTag } from "@hearsay/features/identity/protocol/identity-tag";
+import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
+import { requireScope } from "@hearsay/features/levels/node/scope";
+import { clockQuery } from "@hearsay/features/rollouts/node/clock-check";
+import { RolloutsImplementation } from "@hearsay/features/rollouts/node/index";
+import type {
+  DeviceOverview,
+  RolloutOptions,
+  RolloutPart,
+  Rollouts,
+} from "@hearsay/features/rollouts/node/rollout-api";
+import type {
+  Aggregate,
+  AggregateOptions,
+  Counter,
+  NodeState,
+  ScopeOptions,
+  SharedState,
+  StateValue,
+} from "@hearsay/features/state/node/state-api";
+import {
+  changeFor,
+  isReserved,
+  StateApiImplementation,
+  sharedChangeFor,
+} from "@hearsay/features/state/node/state-api-implementation";
 import { distanceMs } from "@hearsay/serf";
 import type {
   CallOptions,
@@ -35,10 +67,6 @@ import {
   querySignal,
 } from "./call-checks.ts";
 import { callOptions } from "./call-options.ts";
-import type { Channel, ChannelOptions } from "./channels/channel-api.ts";
-import { ChannelsImplementation } from "./channels/index.ts";
-import type { FetchOptions, PoolFile, PublishOptions, RemoveOptions } from "./content/file-api.ts";
-import { checkFetch, checkPublish, checkRemove } from "./content/file-checks.ts";
 import { debugLogger } from "./debug-logger.ts";
 import { publishEvent, traced } from "./diagnostics.ts";
 import {
@@ -52,11 +80,6 @@ import {
 } from "./errors.ts";
 import { summarize } from "./explain.ts";
 import { countedFacts, judge } from "./health.ts";
-import type { NodeIdentity } from "./identity/identity-api.ts";
-import { warnOfIgnoredOptions } from "./identity/identity-options.ts";
-import { nodeIdentity } from "./identity/node-identity.ts";
-import type { ZoneOverview } from "./levels/levels-api.ts";
-import { requireScope } from "./levels/scope.ts";
 import { LocalPort } from "./local-port.ts";
 import { withPhi } from "./member.ts";
 import { MemberSelector } from "./member-selector.ts";
@@ -72,20 +95,7 @@ import { poolKeys } from "./pool-keys.ts";
 import { warnOfTakenName } from "./process-warning.ts";
 import { quietLogger } from "./quiet-logger.ts";
 import { type Reconfigurable, reconfigureMethod } from "./reconfigure.ts";
-import { clockQuery } from "./rollout/clock-check.ts";
-import { RolloutsImplementation } from "./rollout/index.ts";
-import type { DeviceOverview, RolloutOptions, RolloutPart, Rollouts } from "./rollout/rollout-api.ts";
 import type { Coordinate, PoolKeys, QueryCall, QueryOptions } from "./serf-api.ts";
-import { changeFor, isReserved, StateApiImplementation, sharedChangeFor } from "./state/state-api-implementation.ts";
-import type {
-  Aggregate,
-  AggregateOptions,
-  Counter,
-  NodeState,
-  ScopeOptions,
-  SharedState,
-  StateValue,
-} from "./state-api.ts";
 
 /**
  * Starts a node and joins its pool. Resolves when a seed has answered, when all seeds have failed, or after three seconds. A

@@ -1,8 +1,9 @@
 /** Tests which settings each option of `createNode` changes, and what it refuses. */
+
+import { reservedTag } from "@hearsay/features/state/node/state-options";
 import { expect, test } from "vitest";
 import type { NodeOptions } from "./api.ts";
 import { nodeSettings, poolSettings } from "./options.ts";
-import { reservedTag } from "./state/state-options.ts";
 import { errorText, plainText, resultText, shorten } from "./testing/plain-text.ts";
 
 const publicKey = "A".repeat(43);

@@ -6,22 +6,36 @@
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { profiles, type SwimConfig, swimSettings } from "@hearsay/core";
-import { type DampingSettings, dampingDefaults, dampingSettings, identityTag } from "@hearsay/extended";
+import {
+  type DampingSettings,
+  dampingDefaults,
+  dampingSettings,
+} from "@hearsay/features/detectors/protocol/flap-damping";
+import { type FileSettings, fileSettings } from "@hearsay/features/files/node/file-options";
+import {
+  identityOptionNames,
+  identitySettings,
+  type SignedClaimSettings,
+} from "@hearsay/features/identity/node/identity-options";
+import { identityTag } from "@hearsay/features/identity/protocol/identity-tag";
+import { type LevelsSettings, levelsSettings } from "@hearsay/features/levels/node/levels-options";
+import { identityInZone } from "@hearsay/features/levels/node/zone-identity";
+import { checkOperators } from "@hearsay/features/rollouts/node/option-checks";
+import {
+  reservedTag,
+  type StateSettings,
+  stateOptionNames,
+  stateSettings,
+} from "@hearsay/features/state/node/state-options";
 import { serfDefaults } from "@hearsay/serf";
 import { checkAdvertise, checkBind, checkSeeds } from "./address-options.ts";
 import { checkRanges } from "./address-ranges.ts";
 import type { NodeOptions, PoolOptions } from "./api.ts";
 import { checkSignal } from "./call-options.ts";
-import { type FileSettings, fileSettings } from "./content/file-options.ts";
 import { checkKeys } from "./encryption-key.ts";
 import { NodeError, optionError, show } from "./errors.ts";
-import { identityOptionNames, identitySettings, type SignedClaimSettings } from "./identity/identity-options.ts";
-import { type LevelsSettings, levelsSettings } from "./levels/levels-options.ts";
-import { identityInZone } from "./levels/zone-identity.ts";
 import { nearest } from "./nearest.ts";
 import { checkBoolean, checkNames, checkPath, checkSetting, inOptionWords } from "./option-checks.ts";
-import { checkOperators } from "./rollout/option-checks.ts";
-import { reservedTag, type StateSettings, stateOptionNames, stateSettings } from "./state/state-options.ts";
 
 export const DEFAULT_PORT = 7946;
 

@@ -4,9 +4,9 @@
  */
 
 import { type Member, Rng, type SwimOptions } from "@hearsay/core";
+import type { Hardware } from "@hearsay/features/devices/node/hardware";
 import { NameTable } from "@hearsay/serf";
 import { type Binding, openBinding } from "./binding.ts";
-import type { Hardware } from "./devices/hardware.ts";
 import type { PoolSettings } from "./options.ts";
 import { type Resolver, systemResolver } from "./resolve.ts";
 import { type Scheduler, sharedScheduler } from "./scheduler.ts";
@@ -31,7 +31,7 @@ export interface Platform {
 export function systemPlatform(): Platform {
   const resolver = systemResolver();
   return {
-    hardware: async () => (await import("./devices/hardware.ts")).readHardware(),
+    hardware: async () => (await import("@hearsay/features/devices/node/hardware")).readHardware(),
     scheduler: sharedScheduler(),
     resolver,
     bind: (settings, signal, isClient) => openBinding(settings, resolver, signal, isClient),

@@ -6,11 +6,11 @@ import { createServer } from "node:http";
 import os from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { createDevice } from "@hearsay/features/devices/node/create-device";
+import type { Device, DeviceOptions } from "@hearsay/features/devices/node/device-api";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { freePort } from "../../../tests/loopback.ts";
 import type { HearsayNode, NodeOptions } from "./api.ts";
-import { createDevice } from "./device.ts";
-import type { Device, DeviceOptions } from "./devices/device-api.ts";
 import { NodeError } from "./errors.ts";
 import { createNode } from "./node.ts";
 

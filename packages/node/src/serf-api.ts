@@ -3,8 +3,8 @@
  * `HearsayNode` in `api.ts`.
  */
 
+import type { Scope } from "@hearsay/features/levels/node/levels-api";
 import type { CallOptions } from "./cancellation.ts";
-import type { Scope } from "./levels/levels-api.ts";
 
 /**
  * A user event that arrived at this node. Each event is emitted once, those of this node included, in the order of arrival,

@@ -3,7 +3,8 @@
  * to the protocol machine, and the machine's events to the callers that wait for them.
  */
 
-import type { WideScope } from "@hearsay/extended";
+import { isWide } from "@hearsay/features/levels/node/scope";
+import type { WideScope } from "@hearsay/features/levels/protocol/types";
 import {
   type KeyOperation,
   type QueryRequest,
@@ -16,7 +17,6 @@ import {
 import type { QueryToSend } from "./call-checks.ts";
 import { abortable } from "./errors.ts";
 import { KeyQueue } from "./key-queue.ts";
-import { isWide } from "./levels/scope.ts";
 import { keyResult } from "./pool-keys.ts";
 import { RunningQuery } from "./query-call.ts";
 import type { IncomingQuery, KeyResult, QueryCall, UserEvent } from "./serf-api.ts";

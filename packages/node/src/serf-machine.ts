@@ -1,22 +1,24 @@
 /** Creates the protocol machine of a node from its settings and the files and sockets opened for it. */
 
 import type { Rng } from "@hearsay/core";
-import { ExtendedSerf, type ExtensionSettings, type Signer } from "@hearsay/extended";
+import { openIdentity } from "@hearsay/features/identity/node/identity-file";
+import { RevocationFile } from "@hearsay/features/identity/node/revocation-file";
+import type { Signer } from "@hearsay/features/identity/protocol/signer";
+import type { StateSettings } from "@hearsay/features/state/node/state-options";
+import { StateStore } from "@hearsay/features/state/node/state-store";
+import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtensionSettings } from "@hearsay/mesh/types";
 import type { SerfConfig } from "@hearsay/serf";
 import type { Keyring } from "@hearsay/wire";
 import { allowedBy } from "./address-ranges.ts";
 import type { Logger } from "./api.ts";
 import type { Binding } from "./binding.ts";
-import { openIdentity } from "./identity/identity-file.ts";
-import { RevocationFile } from "./identity/revocation-file.ts";
 import { LiveKeyring } from "./live-keyring.ts";
 import type { NodeSettings } from "./options.ts";
 import type { Platform } from "./platform.ts";
 import type { TimeSource } from "./scheduler.ts";
 import { codecFor, isEncrypted } from "./shared-parts.ts";
 import { SnapshotRecorder } from "./snapshot-recorder.ts";
-import type { StateSettings } from "./state/state-options.ts";
-import { StateStore } from "./state/state-store.ts";
 
 /** Counter generations that can begin in the same millisecond and still differ. */
 const GENERATIONS_PER_MS = 4096;

@@ -1,8 +1,8 @@
 /** Tests small parts of a node: members as programs see them, shared codecs and names, key operations, printing. */
 import { inspect } from "node:util";
-import { Capability, capabilitiesOf, withCapabilities } from "@hearsay/extended";
+import { nodeIdentity } from "@hearsay/features/identity/node/node-identity";
+import { Capability, capabilitiesOf, withCapabilities } from "@hearsay/mesh/capabilities";
 import { expect, test } from "vitest";
-import { nodeIdentity } from "./identity/node-identity.ts";
 import { memberFor, withPhi } from "./member.ts";
 import { Observable } from "./observable.ts";
 import { poolSettings } from "./options.ts";

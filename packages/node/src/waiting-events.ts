@@ -1,7 +1,7 @@
 /** Queue of `userEvent` calls that wait for space in the protocol machine's queue of outgoing events. */
 
+import type { Scope } from "@hearsay/features/levels/node/levels-api";
 import { abortedError, NodeError, throwIfAborted } from "./errors.ts";
-import type { Scope } from "./levels/levels-api.ts";
 import { systemTime, type TimeSource } from "./scheduler.ts";
 
 /** Longest time that a call waits: ms. */

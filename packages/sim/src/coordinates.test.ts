@@ -2,7 +2,7 @@
 import { Rng } from "@hearsay/core";
 import { distanceMs } from "@hearsay/serf";
 import { expect, test } from "vitest";
-import { SerfPool } from "./serf-pool.ts";
+import { SerfPool } from "./pools/serf-pool.ts";
 
 const count = 60;
 

@@ -1,6 +1,6 @@
 /** Shared keys and counters of all zones, with simulated zones and bridges. */
 import { expect, test } from "vitest";
-import { type LevelsMember, LevelsPool, type LevelsPoolOptions } from "./levels-pool.ts";
+import { type LevelsMember, LevelsPool, type LevelsPoolOptions } from "./pools/levels-pool.ts";
 
 class Run {
   readonly pool: LevelsPool;

@@ -5,6 +5,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
+import { AgentAggregates } from "@hearsay/features/aggregates/agent/agent-aggregates";
 import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions, NodeOptions, Replay } from "@hearsay/node";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import { reconfigure } from "@hearsay/node/reconfigure";
@@ -19,7 +20,6 @@ import type { LogRingBuffer } from "../log/log-ring-buffer.ts";
 import type { RpcHost, StatGroups } from "../rpc/host.ts";
 import { joinErrorText, joinFailureText, oneLine, withoutKey } from "../rpc/join-error.ts";
 import { RpcServer } from "../rpc/server.ts";
-import { AgentAggregates } from "./agent-aggregates.ts";
 import type { AgentEvent } from "./agent-event.ts";
 import { type AgentConfig, ConfigError } from "./config.ts";
 import { formatDuration } from "./duration.ts";
@@ -154,7 +154,7 @@ export class Agent implements RpcHost, AsyncDisposable {
     void agent.#takePart();
     void agent.#checkFilesFolder();
     // A static import would put this module, which the library needs too, into the agent's file.
-    void import("@hearsay/node/content/leftovers").then(({ removeLeftovers }) => removeLeftovers());
+    void import("@hearsay/features/files/node/leftovers").then(({ removeLeftovers }) => removeLeftovers());
     return agent;
   }
 
@@ -168,7 +168,7 @@ export class Agent implements RpcHost, AsyncDisposable {
   async #checkFilesFolder(): Promise<void> {
     const { filesDir } = this.#config;
     if (!filesDir) return;
-    const { folderWarning } = await import("../files/folder-warning.ts");
+    const { folderWarning } = await import("@hearsay/features/files/agent/folder-warning");
     const warning = await folderWarning(filesDir);
     if (warning !== undefined) this.log.warn({}, warning);
   }
@@ -188,7 +188,7 @@ export class Agent implements RpcHost, AsyncDisposable {
     if (Object.keys(rollouts).length === 0) return;
     try {
       while (this.#config.retryJoin.length > 0 && !this.#inCompany()) await sleep(1000, undefined, { signal });
-      const { takePart } = await import("../handlers/rollout-handlers.ts");
+      const { takePart } = await import("@hearsay/features/rollouts/agent/rollout-handlers");
       takePart(this.node, rollouts, this.log, signal, rolloutCheckTimeoutMs);
     } catch (error) {
       if (!signal.aborted) throw error;

@@ -1,7 +1,7 @@
 /** Loads the agent's configuration from files and flags, like Serf's agent (`config.go ReadConfigPaths`). */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { JsonFile } from "@hearsay/node/files/json-file";
+import type { JsonFile } from "@hearsay/node/disk/json-file";
 import { nearest } from "../cli/argv.ts";
 import type { Flags } from "../cli/spec.ts";
 import { parseTags } from "../cli/tags.ts";
@@ -87,7 +87,7 @@ export async function readConfigFile(file: string): Promise<ConfigFile> {
 
 /** @throws ConfigError */
 async function readJson(file: string): Promise<JsonFile> {
-  const { JsonFile } = await import("@hearsay/node/files/json-file");
+  const { JsonFile } = await import("@hearsay/node/disk/json-file");
   try {
     return await JsonFile.parse(readFileSync(file), file);
   } catch (error) {

@@ -1,8 +1,8 @@
 import { availableParallelism, cpus } from "node:os";
+import { AgentAggregates } from "@hearsay/features/aggregates/agent/agent-aggregates";
 import type { NodeStats } from "@hearsay/node";
 import { expect, test } from "vitest";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
-import { AgentAggregates } from "./agent-aggregates.ts";
 import { statGroups } from "./stats.ts";
 
 test("each figure has the value that its name says", () => {

@@ -1,10 +1,10 @@
 /** The output of `stats` and `info`: Serf's groups and keys (`agent.go Stats`), then groups that only Hearsay has. */
 import { availableParallelism, cpus } from "node:os";
+import type { AgentAggregates } from "@hearsay/features/aggregates/agent/agent-aggregates";
+import { stateGroup } from "@hearsay/features/state/agent/state-stats";
 import type { HearsayNode } from "@hearsay/node";
 import type { StatGroups } from "../rpc/host.ts";
 import { VERSION } from "../version.ts";
-import type { AgentAggregates } from "./agent-aggregates.ts";
-import { stateGroup } from "./state-stats.ts";
 import { wireTags } from "./wire-tags.ts";
 
 /** Go's names of the architectures and systems that have a different name in Node.js. */

@@ -4,8 +4,8 @@
  */
 import { readFile } from "node:fs/promises";
 import type { Logger } from "@hearsay/node";
-import type { JsonFile } from "@hearsay/node/files/json-file";
-import { replaceFile } from "@hearsay/node/files/replace-file";
+import type { JsonFile } from "@hearsay/node/disk/json-file";
+import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { json, sorted } from "../cli/output.ts";
 import { type AgentConfig, ConfigError } from "./config.ts";
 
@@ -27,7 +27,7 @@ export async function readTagsFile(path: string): Promise<Tags | undefined> {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw new ConfigError(`Failed to read tags file: ${(error as Error).message}`, { cause: error });
   }
-  const { JsonFile } = await import("@hearsay/node/files/json-file");
+  const { JsonFile } = await import("@hearsay/node/disk/json-file");
   let json: JsonFile;
   try {
     json = await JsonFile.parse(bytes, path);

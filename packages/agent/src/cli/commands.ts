@@ -1,18 +1,19 @@
 /** The list of commands. The code of a command is loaded only when it runs, so that short commands start quickly. */
+
+import { CHANNEL_SPEC } from "@hearsay/features/channels/cli/specs";
+import { DEVICE_SPECS } from "@hearsay/features/devices/cli/specs";
+import { FILE_SPECS } from "@hearsay/features/files/cli/specs";
+import { IDENTITY_SPEC } from "@hearsay/features/identity/cli/specs";
+import { ROLLOUT_SPEC } from "@hearsay/features/rollouts/cli/specs";
+import { STATE_SPECS } from "@hearsay/features/state/cli/specs";
 import { AGENT_SPEC } from "./agent-spec.ts";
 import { PLAN_SPEC } from "./commands/plan-spec.ts";
 import { SIM_SPEC } from "./sim-spec.ts";
 import type { CommandSpec } from "./spec.ts";
 import { OWN_SPECS } from "./specs/agent-own.ts";
-import { CHANNEL_SPEC } from "./specs/channel.ts";
-import { DEVICE_SPECS } from "./specs/devices.ts";
 import { DIAGNOSIS_SPECS } from "./specs/diagnosis.ts";
-import { FILE_SPECS } from "./specs/files.ts";
-import { IDENTITY_SPEC } from "./specs/identity.ts";
 import { MESSAGE_SPECS } from "./specs/messages.ts";
 import { POOL_SPECS } from "./specs/pool.ts";
-import { ROLLOUT_SPEC } from "./specs/rollout.ts";
-import { STATE_SPECS } from "./specs/state.ts";
 
 /** Sorted by name. */
 export const COMMAND_SPECS: readonly CommandSpec[] = [

@@ -2,7 +2,7 @@
  * All help texts, as they are recorded in `help.txt`. After an intended change,
  * `npm test -- cli/help.test -u` writes the new ones.
  */
-import { experiments } from "@hearsay/sim";
+import { experiments } from "@hearsay/experiments/registry";
 import { expect, test } from "vitest";
 import { ok } from "../../test/running-agents.ts";
 import { COMMAND_SPECS } from "./commands.ts";

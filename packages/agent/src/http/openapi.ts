@@ -2,6 +2,10 @@
  * Makes the OpenAPI document from the descriptions of the routes. Loaded when a client first asks for it. OpenAPI 3.1 has no form
  * for server-sent events: the schema of a stream describes one event as an object.
  */
+
+import { aggregateSchema } from "@hearsay/features/aggregates/agent/routes";
+import { counterSchema } from "@hearsay/features/counters/agent/routes";
+import { sharedEntrySchema, stateEntrySchema } from "@hearsay/features/state/agent/routes";
 import { type ConversionConfig, type JsonSchema, toJsonSchema, toJsonSchemaDefs } from "@valibot/to-json-schema";
 import { type GenericSchema, object } from "valibot";
 import { VERSION } from "../version.ts";
@@ -9,10 +13,7 @@ import { explanationSchema, memberSchema } from "./json.ts";
 import { missedSchema } from "./parameters.ts";
 import { problemSchema } from "./problem.ts";
 import type { QuerySchema, Route } from "./route.ts";
-import { aggregateSchema } from "./routes/aggregates.ts";
-import { counterSchema } from "./routes/counters.ts";
 import { keyChangeSchema } from "./routes/keys.ts";
-import { sharedEntrySchema, stateEntrySchema } from "./routes/state.ts";
 
 /** Schemas with a name: those that several routes have. */
 const DEFINITIONS = {

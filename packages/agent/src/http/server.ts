@@ -3,12 +3,12 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { isIPv6 } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
+import { answerFile } from "@hearsay/features/files/agent/file-answer";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import type { RpcHost } from "../rpc/host.ts";
 import { isNotModified } from "./conditions.ts";
 import { EventFeed } from "./event-feed.ts";
 import { EventStream } from "./event-stream.ts";
-import { answerFile } from "./file-answer.ts";
 import { checkAccess } from "./guard.ts";
 import { closeIdleConnections } from "./idle-connections.ts";
 import { answerPage, isPagePath } from "./page.ts";

@@ -3,6 +3,13 @@
  * answered in order, and the records of open streams. Each call takes an AbortSignal and has a time limit. All failures are
  * RpcErrors. Aborting a call closes the connection; aborting a stream ends only that stream.
  */
+
+import { ChannelCalls } from "@hearsay/features/channels/agent/client-channels";
+import { FileCalls } from "@hearsay/features/files/agent/client-files";
+import { IdentityCalls } from "@hearsay/features/identity/agent/identity-commands";
+import { decodeZones } from "@hearsay/features/levels/agent/zone-messages";
+import { RolloutCalls } from "@hearsay/features/rollouts/agent/rollout-commands";
+import { AggregateCalls, CounterCalls, StateCalls } from "@hearsay/features/state/agent/client-state";
 import type {
   CallOptions,
   Coordinate,
@@ -15,9 +22,6 @@ import type {
 } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { Calls, readBody } from "./calls.ts";
-import { ChannelCalls } from "./client-channels.ts";
-import { FileCalls } from "./client-files.ts";
-import { AggregateCalls, CounterCalls, StateCalls } from "./client-state.ts";
 import { RpcConnection } from "./connection.ts";
 import { decodeCoordinate } from "./coordinate-messages.ts";
 import { decodeFiles, decodeHealth } from "./diagnosis-messages.ts";
@@ -30,7 +34,6 @@ import {
   type RpcQueryRecord,
   type StreamRecord,
 } from "./event-messages.ts";
-import { IdentityCalls } from "./identity-commands.ts";
 import { decodeKeyBody, type KeyBody } from "./key-messages.ts";
 import {
   decodeGroups,
@@ -42,18 +45,16 @@ import {
   type MemberRecord,
   type ResponseHeader,
 } from "./messages.ts";
-import { RolloutCalls } from "./rollout-commands.ts";
 import { RpcError } from "./rpc-error.ts";
 import { decodeExplanation, type ExplanationRecord } from "./why.ts";
-import { decodeZones } from "./zone-messages.ts";
 
-export type { ChannelRecord } from "./channel-messages.ts";
-export type { StateChoice, StateSelector } from "./client-state.ts";
-export type { CounterRecord } from "./counter-commands.ts";
+export type { ChannelRecord } from "@hearsay/features/channels/agent/channel-messages";
+export type { CounterRecord } from "@hearsay/features/counters/agent/counter-commands";
+export type { StateChoice, StateSelector } from "@hearsay/features/state/agent/client-state";
+export type { StateChangeRecord, StateRecord } from "@hearsay/features/state/agent/state-messages";
 export type { RpcQueryRecord, StreamRecord } from "./event-messages.ts";
 export type { KeyBody, ZoneKeyBody } from "./key-messages.ts";
 export { RpcError, type RpcErrorCode } from "./rpc-error.ts";
-export type { StateChangeRecord, StateRecord } from "./state-messages.ts";
 
 export interface RpcClientOptions extends CallOptions {
   readonly host: string;

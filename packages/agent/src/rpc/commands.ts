@@ -3,20 +3,24 @@
  * channel, file and roll-out commands, to which a Serf agent answers `Unsupported command`. Each entry says whether a body follows the
  * request header, and runs the command.
  */
+
+import { AGGREGATE_COMMANDS } from "@hearsay/features/aggregates/agent/aggregate-commands";
+import { CHANNEL_COMMANDS } from "@hearsay/features/channels/agent/channel-commands";
+import { COUNTER_COMMANDS } from "@hearsay/features/counters/agent/counter-commands";
+import { FILE_COMMANDS } from "@hearsay/features/files/agent/file-commands";
+import { IDENTITY_COMMANDS } from "@hearsay/features/identity/agent/identity-commands";
+import { zonesBody } from "@hearsay/features/levels/agent/zone-messages";
+import { ROLLOUT_COMMANDS } from "@hearsay/features/rollouts/agent/rollout-commands";
+import { STATE_COMMANDS } from "@hearsay/features/state/agent/state-commands";
 import { parseLogLevel } from "../log/level.ts";
-import { AGGREGATE_COMMANDS } from "./aggregate-commands.ts";
 import type { Answer } from "./answer.ts";
-import { CHANNEL_COMMANDS } from "./channel-commands.ts";
 import { MAX_STREAMS } from "./client-streams.ts";
 import type { Command } from "./command.ts";
 import { coordinateBody } from "./coordinate-messages.ts";
-import { COUNTER_COMMANDS } from "./counter-commands.ts";
 import { filesBody, healthBody } from "./diagnosis-messages.ts";
 import { RPC_ERRORS, serfText, type Translations } from "./errors.ts";
 import { EVENT_COMMANDS } from "./event-commands.ts";
 import { EventFilter } from "./event-filter.ts";
-import { FILE_COMMANDS } from "./file-commands.ts";
-import { IDENTITY_COMMANDS } from "./identity-commands.ts";
 import { joinErrorText } from "./join-error.ts";
 import { KEY_COMMANDS } from "./key-commands.ts";
 import { filterMembers } from "./member-filter.ts";
@@ -32,10 +36,7 @@ import {
   IPC_VERSION,
   memberBody,
 } from "./messages.ts";
-import { ROLLOUT_COMMANDS } from "./rollout-commands.ts";
-import { STATE_COMMANDS } from "./state-commands.ts";
 import { explanationBody } from "./why.ts";
-import { zonesBody } from "./zone-messages.ts";
 
 const OK: Answer = {};
 

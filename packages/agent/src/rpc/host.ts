@@ -1,6 +1,7 @@
 /** The interface between the RPC server and its agent. Tests use a fake implementation. */
+
+import type { AgentAggregates } from "@hearsay/features/aggregates/agent/agent-aggregates";
 import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions } from "@hearsay/node";
-import type { AgentAggregates } from "../agent/agent-aggregates.ts";
 import type { AgentEvent } from "../agent/agent-event.ts";
 import type { AgentConfig } from "../agent/config.ts";
 import type { LogRingBuffer } from "../log/log-ring-buffer.ts";

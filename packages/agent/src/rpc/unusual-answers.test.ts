@@ -1,12 +1,13 @@
 /** Answers of newer, older and broken agents, as the client reads them. */
+
+import { decodeFiles } from "@hearsay/features/files/agent/file-messages";
+import { decodeIdentity } from "@hearsay/features/identity/agent/identity-messages";
 import type { MsgpackInput } from "@hearsay/wire";
 import { expect, test } from "vitest";
 import { fakeMember } from "../../test/fake-node.ts";
 import { decodeCoordinate } from "./coordinate-messages.ts";
 import { decodeHealth } from "./diagnosis-messages.ts";
 import { decodeQueryRecord, decodeStreamRecord } from "./event-messages.ts";
-import { decodeFiles } from "./file-messages.ts";
-import { decodeIdentity } from "./identity-messages.ts";
 import { decodeMembers, encode, memberBody } from "./messages.ts";
 import { decodeExplanation } from "./why.ts";
 

@@ -1,5 +1,5 @@
 /** The lab's page. */
-import { defaultSettings, type LabAction } from "@hearsay/sim/lab";
+import { defaultSettings, type LabAction } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Announced } from "./announced.tsx";

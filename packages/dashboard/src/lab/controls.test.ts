@@ -1,5 +1,5 @@
 /** What each control of the lab asks of the simulator. The worker answers all requests with a quiet pool. */
-import { defaultSettings, type LabSettings } from "@hearsay/sim/lab";
+import { defaultSettings, type LabSettings } from "@hearsay/experiments/lab/index";
 import { h } from "preact";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { FakeBrowser, FakeElement } from "../../test/fake-browser.ts";

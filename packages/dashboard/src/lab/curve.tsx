@@ -1,5 +1,5 @@
 /** The measured curve of a story beside the expected one: members that know or suspect, by time since the start. */
-import { isEpidemic, type LabSettings } from "@hearsay/sim/lab";
+import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import type { StoryFrame } from "./protocol.ts";
 import { countText, spanText } from "./text.ts";

@@ -1,5 +1,5 @@
 /** The times of a story: measured here, and expected. */
-import { isEpidemic, type LabSettings, type Milestones } from "@hearsay/sim/lab";
+import { isEpidemic, type LabSettings, type Milestones } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import type { StoryFrame } from "./protocol.ts";
 import { spanText } from "./text.ts";

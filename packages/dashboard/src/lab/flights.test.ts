@@ -1,4 +1,4 @@
-import { Content } from "@hearsay/sim/lab";
+import { Content } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import { flightsOf } from "./flights.ts";
 import { MessageLog } from "./message-log.ts";

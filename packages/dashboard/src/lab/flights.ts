@@ -1,5 +1,5 @@
 /** Messages on their way across the picture. Their times are those of the picture's clock, which stands still during a pause. */
-import type { Content } from "@hearsay/sim/lab";
+import type { Content } from "@hearsay/experiments/lab/index";
 import { messageColumns } from "./protocol.ts";
 
 export interface Flight {

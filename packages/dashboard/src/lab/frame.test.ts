@@ -1,4 +1,4 @@
-import { defaultSettings, Session } from "@hearsay/sim/lab";
+import { defaultSettings, Session } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import { frameOf } from "./frame.ts";
 

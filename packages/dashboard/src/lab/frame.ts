@@ -1,5 +1,5 @@
 /** Describes a session as a frame for the page. */
-import { type Session, type StoryPoint, type Theory, theoryOf } from "@hearsay/sim/lab";
+import { type Session, type StoryPoint, type Theory, theoryOf } from "@hearsay/experiments/lab/index";
 import type { Frame, StoryFrame } from "./protocol.ts";
 
 /** Most points of a measured curve: more would not be visible. */

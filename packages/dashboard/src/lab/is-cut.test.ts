@@ -1,4 +1,4 @@
-import { defaultSettings, type LabAction, Session } from "@hearsay/sim/lab";
+import { defaultSettings, type LabAction, Session } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import { frameOf } from "./frame.ts";
 import { isCut } from "./is-cut.ts";

@@ -1,5 +1,5 @@
 /** The page's side of the simulator, with a worker that answers only when a test says so. */
-import { defaultSettings } from "@hearsay/sim/lab";
+import { defaultSettings } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import { Lab } from "./lab.ts";
 import type { Frame, Request } from "./protocol.ts";

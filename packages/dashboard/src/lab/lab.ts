@@ -1,5 +1,5 @@
 /** The page's side of the simulator: sends the visitor's actions to the worker, lets time pass, and keeps the latest frame. */
-import { defaultSettings, type LabAction, type LabSettings, type TimedAction } from "@hearsay/sim/lab";
+import { defaultSettings, type LabAction, type LabSettings, type TimedAction } from "@hearsay/experiments/lab/index";
 import { type Flight, flightsOf } from "./flights.ts";
 import type { Frame, Request } from "./protocol.ts";
 import { autoSpeed } from "./speed.ts";

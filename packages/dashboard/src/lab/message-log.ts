@@ -1,5 +1,5 @@
 /** The messages of one frame. A picture shows a limited number: pings are left out first. */
-import { Content } from "@hearsay/sim/lab";
+import { Content } from "@hearsay/experiments/lab/index";
 import { messageColumns } from "./protocol.ts";
 
 const most = 160;

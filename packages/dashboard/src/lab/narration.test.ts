@@ -1,4 +1,4 @@
-import { defaultSettings, type LabMode, type LabSettings, type Subject } from "@hearsay/sim/lab";
+import { defaultSettings, type LabMode, type LabSettings, type Subject } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import { countOf, narrate } from "./narration.ts";
 import type { Frame, StoryFrame } from "./protocol.ts";

@@ -1,5 +1,5 @@
 /** Says in one or two sentences what happens in the pool. */
-import { isEpidemic, type LabMode, type LabSettings } from "@hearsay/sim/lab";
+import { isEpidemic, type LabMode, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { Frame, StoryFrame } from "./protocol.ts";
 import { countText, spanText, timeText } from "./text.ts";
 

@@ -1,4 +1,4 @@
-import { Content, Process, Stage } from "@hearsay/sim/lab";
+import { Content, Process, Stage } from "@hearsay/experiments/lab/index";
 import { afterEach, expect, test, vi } from "vitest";
 import { FakeElement } from "../../test/fake-browser.ts";
 import type { Colours } from "./colours.ts";

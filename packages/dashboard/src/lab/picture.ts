@@ -1,5 +1,5 @@
 /** Draws the pool: members on a ring, messages between them, and the gap of a partition. */
-import { Content, Process, Stage } from "@hearsay/sim/lab";
+import { Content, Process, Stage } from "@hearsay/experiments/lab/index";
 import type { Colours } from "./colours.ts";
 import type { Flight } from "./flights.ts";
 import type { Frame } from "./protocol.ts";

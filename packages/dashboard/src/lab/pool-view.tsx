@@ -2,7 +2,7 @@
  * The ring of members. A click selects a member, and a line across the ring cuts the network. With the keyboard, the ring is a
  * slider over the members.
  */
-import { Process, Stage } from "@hearsay/sim/lab";
+import { Process, Stage } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { onSchemeChange, readColours } from "./colours.ts";

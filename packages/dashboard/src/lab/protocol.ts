@@ -1,5 +1,5 @@
 /** Messages between the page and the worker with the simulator. The worker answers each request with one frame, in order. */
-import type { LabAction, LabSettings, Milestones, Subject, Theory, TimedAction } from "@hearsay/sim/lab";
+import type { LabAction, LabSettings, Milestones, Subject, Theory, TimedAction } from "@hearsay/experiments/lab/index";
 
 export type Request =
   /** Creates a pool, with actions that are carried out at their times. */

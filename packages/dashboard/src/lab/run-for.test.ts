@@ -1,4 +1,4 @@
-import { defaultSettings, Session } from "@hearsay/sim/lab";
+import { defaultSettings, Session } from "@hearsay/experiments/lab/index";
 import { afterEach, expect, test, vi } from "vitest";
 import { runFor } from "./run-for.ts";
 

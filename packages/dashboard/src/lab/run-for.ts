@@ -2,7 +2,7 @@
  * Lets the virtual time of a session pass. It ends early when the story reaches a milestone: the page then shows the spread of the
  * news slowly, from its start.
  */
-import type { Session } from "@hearsay/sim/lab";
+import type { Session } from "@hearsay/experiments/lab/index";
 
 type Running = Pick<Session, "now" | "run" | "story">;
 

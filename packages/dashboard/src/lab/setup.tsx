@@ -1,5 +1,5 @@
 /** The settings of the pool. Each change creates a new pool, in which the last action is repeated: so the two can be compared. */
-import { isEpidemic, type LabMode, type LabSettings } from "@hearsay/sim/lab";
+import { isEpidemic, type LabMode, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import type { Lab } from "./lab.ts";
 import { countText, timeText } from "./text.ts";

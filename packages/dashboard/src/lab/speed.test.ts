@@ -1,4 +1,4 @@
-import { defaultSettings, type LabMode, type Subject } from "@hearsay/sim/lab";
+import { defaultSettings, type LabMode, type Subject } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import type { StoryFrame } from "./protocol.ts";
 import { autoSpeed, speedText } from "./speed.ts";

@@ -1,5 +1,5 @@
 /** How fast virtual time passes: slowly while news spreads, which takes a tenth of a second, and quickly while members wait. */
-import { isEpidemic, type LabSettings } from "@hearsay/sim/lab";
+import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { StoryFrame } from "./protocol.ts";
 
 /** Real time for the spread of a piece of news, and for one round of an epidemic in rounds: ms. */

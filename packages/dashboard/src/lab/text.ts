@@ -1,5 +1,5 @@
 /** Numbers and times as text. */
-import { isEpidemic, type LabSettings } from "@hearsay/sim/lab";
+import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
 
 /** `97 ms`, `1.8 s`, `2 min 5 s`. */
 export function timeText(ms: number): string {

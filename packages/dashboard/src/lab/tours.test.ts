@@ -1,6 +1,6 @@
 /** What the tours say is what their pools do. */
-import { defaultSettings, Session } from "@hearsay/sim/lab";
-import { signedModel } from "@hearsay/sim/lab/signed-model";
+import { defaultSettings, Session } from "@hearsay/experiments/lab/index";
+import { signedModel } from "@hearsay/experiments/lab/signed-model";
 import { expect, test } from "vitest";
 import { tours } from "./tours.ts";
 

@@ -1,5 +1,5 @@
 /** The guided tours, as data. Each takes about a minute. */
-import type { LabAction, LabSettings } from "@hearsay/sim/lab";
+import type { LabAction, LabSettings } from "@hearsay/experiments/lab/index";
 
 export interface TourStep {
   readonly text: string;

@@ -1,5 +1,5 @@
 /** Controls for time: pause, step, rewind, speed, and the line of everything that has happened. */
-import type { LabAction } from "@hearsay/sim/lab";
+import type { LabAction } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { Icon } from "./icons.tsx";
 import type { Lab } from "./lab.ts";

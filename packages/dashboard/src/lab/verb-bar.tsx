@@ -1,5 +1,5 @@
 /** The buttons for the actions. The one that the visitor has not tried yet stands out. */
-import type { LabAction } from "@hearsay/sim/lab";
+import type { LabAction } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { Icon } from "./icons.tsx";
 import type { Lab } from "./lab.ts";

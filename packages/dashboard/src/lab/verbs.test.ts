@@ -1,4 +1,4 @@
-import { defaultSettings, type LabMode, Process } from "@hearsay/sim/lab";
+import { defaultSettings, type LabMode, Process } from "@hearsay/experiments/lab/index";
 import { afterEach, expect, test, vi } from "vitest";
 import type { Frame } from "./protocol.ts";
 import { offerOf, type Verb, verbs } from "./verbs.ts";

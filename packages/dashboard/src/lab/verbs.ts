@@ -1,5 +1,5 @@
 /** The actions of the visitor: what each does to which member, and when it is possible. */
-import { isEpidemic, type LabAction, type LabSettings, Process } from "@hearsay/sim/lab";
+import { isEpidemic, type LabAction, type LabSettings, Process } from "@hearsay/experiments/lab/index";
 import type { IconName } from "./icons.tsx";
 import { isCut } from "./is-cut.ts";
 import type { Frame } from "./protocol.ts";

@@ -1,5 +1,5 @@
 /** The simulator in a worker thread: one session, driven by the requests of the page. */
-import { type LabSettings, Session, type TimedAction } from "@hearsay/sim/lab";
+import { type LabSettings, Session, type TimedAction } from "@hearsay/experiments/lab/index";
 import { frameOf } from "./frame.ts";
 import { MessageLog } from "./message-log.ts";
 import type { Frame, Request } from "./protocol.ts";
@@ -30,7 +30,7 @@ async function answer(data: Request): Promise<void> {
 
 async function create(settings: LabSettings, script: readonly TimedAction[]): Promise<Session> {
   if (!settings.signedClaims) return new Session(settings, script);
-  const { signedModel } = await import("@hearsay/sim/lab/signed-model");
+  const { signedModel } = await import("@hearsay/experiments/lab/signed-model");
   return new Session(settings, script, signedModel);
 }
 

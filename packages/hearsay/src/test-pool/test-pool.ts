@@ -1,8 +1,8 @@
 /** `createTestPool`: nodes with the public API, on a simulated network in virtual time. */
 
+import { createDeviceOn } from "@hearsay/features/devices/node/create-device";
 import type { Device, HearsayNode, NodeOptions } from "@hearsay/node";
 import type { Binding } from "@hearsay/node/binding";
-import { createDeviceOn } from "@hearsay/node/device";
 import { NodeError, optionError } from "@hearsay/node/errors";
 import { createNodeOn } from "@hearsay/node/node";
 import { type Platform, seededPlatform } from "@hearsay/node/platform";
@@ -72,7 +72,7 @@ class MemoryPool implements TestPool {
 
   async start(nodes: readonly TestNodeOptions[]): Promise<void> {
     // Code that a node loads later would arrive at a virtual time that depends on this machine.
-    await import("@hearsay/node/rollout/parts");
+    await import("@hearsay/features/rollouts/node/parts");
     for (const options of nodes) this.#enter(options);
     for (const index of nodes.keys()) await this.#boot(index, true);
     for (const index of nodes.keys()) if (this.#zoneMates(index)[0] === index) await this.#beFirst(index);

@@ -1,7 +1,8 @@
 /** Changes of the encryption keys of all zones. */
+
+import { SignedKeyRequests } from "@hearsay/features/identity/protocol/signed-key-requests";
 import type { HearsayNode } from "@hearsay/node";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { SignedKeyRequests } from "../../../extended/src/identity/signed-key-requests.ts";
 import type { TestNodeOptions, TestPool } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

@@ -5,11 +5,11 @@
  * single batch.
  */
 
+import type { StateBatch } from "@hearsay/features/state/node/state-protocol";
 import type { Member, WallEvidence } from "../api.ts";
 import { EVENT_BUFFER } from "../event-stream.ts";
 import type { NodePort, PortEvent } from "../node-port.ts";
 import type { Batch, LogLine, WideBatches } from "./protocol.ts";
-import type { StateBatch } from "./state-protocol.ts";
 
 /** The source of the present data when a batch is created. */
 export type MirrorSource = Pick<

@@ -1,15 +1,16 @@
 /** The messages between the main thread and the worker. All data can be cloned. */
 
-import type { RefusalCause, WideScope } from "@hearsay/extended";
+import type { ChannelPort } from "@hearsay/features/channels/node/channel-port";
+import type { FilePort } from "@hearsay/features/files/node/file-port";
+import type { RefusalCause } from "@hearsay/features/identity/protocol/acceptance";
+import type { WideScope } from "@hearsay/features/levels/protocol/types";
+import type { SharedCommands, StateCommands } from "@hearsay/features/state/node/state-port";
+import type { StateBatch, StateCallArgs } from "@hearsay/features/state/node/state-protocol";
 import type { Member, NodeStats, WallEvidence } from "../api.ts";
-import type { ChannelPort } from "../channels/channel-port.ts";
-import type { FilePort } from "../content/file-port.ts";
 import { NodeError, type NodeErrorCode } from "../errors.ts";
 import type { NodeCalls, PortEvent } from "../node-port.ts";
 import type { NodeSettings } from "../options.ts";
 import type { Coordinate, QueryRecord } from "../serf-api.ts";
-import type { SharedCommands, StateCommands } from "../state/state-port.ts";
-import type { StateBatch, StateCallArgs } from "./state-protocol.ts";
 
 export interface WorkerStart {
   readonly settings: NodeSettings;

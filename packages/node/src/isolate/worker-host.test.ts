@@ -1,7 +1,7 @@
 /** Tests what the worker thread of an isolated node sends to the main thread, and when. Here both run in the thread of the test. */
 import { EventEmitter } from "node:events";
 import type { MessagePort } from "node:worker_threads";
-import { ExtendedSerf } from "@hearsay/extended";
+import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { afterEach, expect, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
 import type { NodeOptions } from "../api.ts";

@@ -1,7 +1,11 @@
 /** Runs an isolated node in its worker thread, and sends its changes and events to the main thread. */
 
 import type { MessagePort } from "node:worker_threads";
-import type { WideScope } from "@hearsay/extended";
+import type { WideScope } from "@hearsay/features/levels/protocol/types";
+import { carryOutState, isStateCall, type SourceValues } from "@hearsay/features/state/node/state-host";
+import { StateMirror, type StateSource } from "@hearsay/features/state/node/state-mirror";
+import type { StateBatch } from "@hearsay/features/state/node/state-protocol";
+import { WideMirror } from "@hearsay/features/state/node/wide-mirror";
 import type { QueryRequest } from "@hearsay/serf";
 import type { Logger } from "../api.ts";
 import type { NodeError } from "../errors.ts";
@@ -23,10 +27,6 @@ import {
   type WideBatches,
   type WorkerStart,
 } from "./protocol.ts";
-import { carryOutState, isStateCall, type SourceValues } from "./state-host.ts";
-import { StateMirror, type StateSource } from "./state-mirror.ts";
-import type { StateBatch } from "./state-protocol.ts";
-import { WideMirror } from "./wide-mirror.ts";
 
 /** Shortest time between two updates of the shared statistics: ms. */
 const COUNTERS_EVERY_MS = 100;

@@ -4,12 +4,15 @@
  */
 
 import { Worker } from "node:worker_threads";
-import type { WideScope } from "@hearsay/extended";
+import type { ChannelPort } from "@hearsay/features/channels/node/channel-port";
+import { channelDefaults } from "@hearsay/features/channels/protocol/channels";
+import type { FilePort } from "@hearsay/features/files/node/file-port";
+import type { WideScope } from "@hearsay/features/levels/protocol/types";
+import { MirroredState } from "@hearsay/features/state/node/mirrored-state";
+import type { SharedCommands } from "@hearsay/features/state/node/state-port";
+import { stateDefaults } from "@hearsay/features/state/protocol/config";
 import type { QueryRequest } from "@hearsay/serf";
-import { channelDefaults, stateDefaults } from "@hearsay/state";
 import type { Logger, Member, NodeStats, WallEvidence } from "../api.ts";
-import type { ChannelPort } from "../channels/channel-port.ts";
-import type { FilePort } from "../content/file-port.ts";
 import { abortable, closedError, leftError, NodeError, systemCode, throwIfAborted } from "../errors.ts";
 import { type NodeMeasures, packedMeasures, unpackMeasures } from "../metrics/measures.ts";
 import type { MakePort, NodeCalls, NodeListener, NodePort, PortContext } from "../node-port.ts";
@@ -17,9 +20,7 @@ import type { NodeSettings } from "../options.ts";
 import { type QueryStart, RunningQuery } from "../query-call.ts";
 import { type Scheduler, sharedScheduler } from "../scheduler.ts";
 import type { Coordinate, QueryCall } from "../serf-api.ts";
-import type { SharedCommands } from "../state/state-port.ts";
 import { EvidenceMirror } from "./evidence-mirror.ts";
-import { MirroredState } from "./mirrored-state.ts";
 import {
   type Batch,
   ENCRYPTED,

@@ -1,4 +1,4 @@
-import type { ExtendedEvent } from "@hearsay/extended";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { expect, test } from "vitest";
 import { EventCounts } from "./event-counts.ts";
 

@@ -1,7 +1,7 @@
 /** Counts and times the events of a node's protocol machine for its metrics. */
 
 import type { SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/extended";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { Histogram } from "./histogram.ts";
 
 export const eventCountNames = [

@@ -4,7 +4,7 @@
  */
 
 import type { Swim, SwimCounters } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/extended";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { Member, MemberlistStats, NodeStats } from "../api.ts";
 import type { Beacons } from "./beacons.ts";
 import { type EventCounts, eventCountNames } from "./event-counts.ts";

@@ -1,8 +1,9 @@
 /** Metrics of nodes with real sockets, in this thread and isolated. */
+
+import { rolloutMetricSpecs } from "@hearsay/features/rollouts/node/metrics";
 import { afterEach, describe, expect, test } from "vitest";
 import type { HearsayNode } from "../api.ts";
 import { createMemberlist } from "../memberlist.ts";
-import { rolloutMetricSpecs } from "../rollout/metrics.ts";
 import { until } from "../testing/fake-machine.ts";
 import { Nodes, outcome, variants } from "../testing/variants.ts";
 import { nodeMetricSpecs } from "./node-metrics.ts";

@@ -10,10 +10,10 @@
  */
 
 import type { FileHandle } from "node:fs/promises";
+import { fileProblem } from "../disk/file-problem.ts";
+import type { FileSystem } from "../disk/file-system.ts";
+import { replaceFile } from "../disk/replace-file.ts";
 import { systemCode } from "../errors.ts";
-import { fileProblem } from "../files/file-problem.ts";
-import type { FileSystem } from "../files/file-system.ts";
-import { replaceFile } from "../files/replace-file.ts";
 
 /**
  * Pause between two attempts to rewrite the file after an error: ms. As in Serf (snapshot.go `snapshotErrorRecoveryInterval`).

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { realFileSystem } from "../files/file-system.ts";
+import { realFileSystem } from "../disk/file-system.ts";
 import { errorText } from "../testing/plain-text.ts";
 import { checkFile, MAX_FILE_BYTES, openFile } from "./read-file.ts";
 

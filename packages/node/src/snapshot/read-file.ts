@@ -4,11 +4,11 @@
 
 import { existsSync } from "node:fs";
 import { access, constants, type FileHandle, open } from "node:fs/promises";
+import { fileProblem } from "../disk/file-problem.ts";
+import { type FileSystem, realFileSystem } from "../disk/file-system.ts";
+import { isDiskTrouble } from "../disk/replace-file.ts";
+import { requireWritableFolder } from "../disk/writable-folder.ts";
 import { NodeError, show, systemCode } from "../errors.ts";
-import { fileProblem } from "../files/file-problem.ts";
-import { type FileSystem, realFileSystem } from "../files/file-system.ts";
-import { isDiskTrouble } from "../files/replace-file.ts";
-import { requireWritableFolder } from "../files/writable-folder.ts";
 import { Replay } from "./replay.ts";
 import type { SnapshotState } from "./state.ts";
 

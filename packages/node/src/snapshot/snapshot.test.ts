@@ -15,8 +15,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
+import { realFileSystem } from "../disk/file-system.ts";
 import type { NodeError } from "../errors.ts";
-import { realFileSystem } from "../files/file-system.ts";
 import { windowsFileSystem } from "../testing/windows-files.ts";
 import { openSnapshot, type SnapshotOptions } from "./snapshot.ts";
 

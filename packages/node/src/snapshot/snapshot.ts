@@ -10,8 +10,8 @@
  */
 
 import type { RestoredClocks, SeenEvents } from "@hearsay/serf";
+import { type FileSystem, realFileSystem } from "../disk/file-system.ts";
 import { type NodeError, show } from "../errors.ts";
-import { type FileSystem, realFileSystem } from "../files/file-system.ts";
 import { AppendLog } from "./append-log.ts";
 import { formatLine, isNameWritable, MAX_LINE_BYTES, parseLine, type SnapshotRecord } from "./lines.ts";
 import { MAX_FILE_BYTES, type OpenedFile, openFile, snapshotError } from "./read-file.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Rng } from "@hearsay/core";
 import { afterAll, describe, expect, test } from "vitest";
-import { type FileSystem, realFileSystem } from "../files/file-system.ts";
+import { type FileSystem, realFileSystem } from "../disk/file-system.ts";
 import { openSnapshot, type Snapshot } from "./snapshot.ts";
 
 /** The program of a separate process, with the built package. */

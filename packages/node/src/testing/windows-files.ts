@@ -2,7 +2,7 @@
  * A file system with the stricter rules of Windows: an open file can neither be renamed nor replaced, a handle opened for
  * appending cannot truncate the file, and a folder cannot be opened.
  */
-import { type FileSystem, realFileSystem } from "../files/file-system.ts";
+import { type FileSystem, realFileSystem } from "../disk/file-system.ts";
 import { notPermitted } from "./windows-fs.ts";
 
 export function windowsFileSystem(): FileSystem {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { normalQuantile } from "../latency.ts";
-import { SwimPool } from "../swim-pool.ts";
+import { SwimPool } from "../pools/swim-pool.ts";
+import { normalQuantile } from "../world/latency.ts";
 import { chanceWithin, delayQuantileMs, normalShare, probeChances, simulatorTimers } from "./chance.ts";
 import { health } from "./health.ts";
 import { latencySigma, planInputs } from "./inputs.ts";

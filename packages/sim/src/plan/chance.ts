@@ -4,7 +4,7 @@
  * Real losses come in bursts, so these are the best case for a given loss rate.
  */
 import { streamDelayMs } from "@hearsay/core";
-import { normalQuantile } from "../latency.ts";
+import { normalQuantile } from "../world/latency.ts";
 import { latencySigma, type PlanInputs } from "./inputs.ts";
 
 export interface ProbeChances {

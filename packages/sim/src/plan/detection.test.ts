@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SwimPool } from "../swim-pool.ts";
+import { SwimPool } from "../pools/swim-pool.ts";
 import { detection } from "./detection.ts";
 import { planInputs } from "./inputs.ts";
 import { CrashTrial } from "./trials.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { SwimPool } from "../swim-pool.ts";
+import { SwimPool } from "../pools/swim-pool.ts";
 import { bandwidth } from "./bandwidth.ts";
 import { probeChances, simulatorTimers } from "./chance.ts";
 import { health } from "./health.ts";

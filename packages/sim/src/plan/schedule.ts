@@ -6,7 +6,7 @@
  * A member may have hundreds of transmissions, but all members have the update after a few rounds. A round is therefore
  * computed only when a requested age reaches it, and covers only the time in which its packets arrive.
  */
-import { normalQuantile } from "../latency.ts";
+import { normalQuantile } from "../world/latency.ts";
 import { latencySigma } from "./inputs.ts";
 
 /**

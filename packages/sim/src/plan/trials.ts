@@ -1,6 +1,6 @@
 /** Trials for `verify.ts`: one broadcast, or one group of crashes, observed at every member. */
 import type { SwimEvent } from "@hearsay/core";
-import type { SwimNode, SwimPool } from "../swim-pool.ts";
+import type { SwimNode, SwimPool } from "../pools/swim-pool.ts";
 
 /** Sends a broadcast at once. Every member forwards it on first receipt, as Serf does. */
 export class BroadcastTrial {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { settingsOf } from "../experiment/experiment.ts";
-import { Report } from "../experiment/report.ts";
-import { reportText } from "../experiment/report-text.ts";
+import { settingsOf } from "../report/experiment.ts";
+import { Report } from "../report/report.ts";
+import { reportText } from "../report/report-text.ts";
 import { type PlanInputs, planInputs } from "./inputs.ts";
 import { verification } from "./verify.ts";
 

@@ -11,9 +11,9 @@
  * so.
  */
 import { pushPullScale, Rng, type SwimConfig } from "@hearsay/core";
-import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "../experiment/experiment.ts";
-import type { Report, Table } from "../experiment/report.ts";
-import { SwimPool } from "../swim-pool.ts";
+import { SwimPool } from "../pools/swim-pool.ts";
+import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "../report/experiment.ts";
+import type { Report, Table } from "../report/report.ts";
 import { type Bandwidth, bandwidth } from "./bandwidth.ts";
 import { simulatorTimers } from "./chance.ts";
 import { type Convergence, convergence } from "./convergence.ts";

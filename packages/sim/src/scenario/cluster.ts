@@ -3,8 +3,7 @@
  * broadcasts.
  */
 import { MessageType, type PacketMessage, profiles, type SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/extended";
-import type { Network } from "../network.ts";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
 import {
   addressOf,
   endpointOf,
@@ -13,9 +12,10 @@ import {
   type MachineOptions,
   Pool,
   type Start,
-} from "../pool.ts";
-import type { Place, SimNode } from "../sim-node.ts";
-import type { RouteListener, World } from "../world.ts";
+} from "../pools/pool.ts";
+import type { Network } from "../world/network.ts";
+import type { Place, SimNode } from "../world/sim-node.ts";
+import type { RouteListener, World } from "../world/world.ts";
 import type { MemberLine, Pool as NumberedPool, UpdateKind, UpdateListener } from "./pool.ts";
 import type { PoolSettings, SeenState } from "./scenario.ts";
 

@@ -1,5 +1,5 @@
 /** Commands that change the network between the nodes. */
-import type { Latency } from "../latency.ts";
+import type { Latency } from "../world/latency.ts";
 import { type Form, nodesThere, type Reading } from "./form.ts";
 import type { Action, Link, NodeSet, Repeat } from "./scenario.ts";
 import type { Words } from "./syntax.ts";

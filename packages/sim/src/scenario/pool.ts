@@ -2,9 +2,9 @@
  * Interface of the pool that a scenario runs on: nodes by number, independent of their machines. `cluster.ts` implements
  * what both layers share, `layers.ts` the differences.
  */
-import type { Network } from "../network.ts";
-import type { Place } from "../sim-node.ts";
-import type { RouteListener } from "../world.ts";
+import type { Network } from "../world/network.ts";
+import type { Place } from "../world/sim-node.ts";
+import type { RouteListener } from "../world/world.ts";
 import type { SeenState } from "./scenario.ts";
 
 /** Events that a node reports about another node or itself. */

@@ -2,7 +2,7 @@
  * The result of a scenario: its transcript, and the same data as tables and a plot. It is filled during the run, so that
  * a stopped run keeps what has happened up to then.
  */
-import { Report, type Series, type Table } from "../experiment/report.ts";
+import { Report, type Series, type Table } from "../report/report.ts";
 import type { Command, Scenario } from "./scenario.ts";
 import { nodesText } from "./syntax.ts";
 import { type UpdateLine, updateText } from "./update-log.ts";

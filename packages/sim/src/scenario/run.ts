@@ -2,7 +2,7 @@
  * Runs a scenario as a generator, as experiments do. It fills the result during the run, yields its progress, and can be
  * stopped after any yield. The same seed gives the same transcript, byte for byte.
  */
-import { type Progress, stepMs } from "../experiment/experiment.ts";
+import { type Progress, stepMs } from "../report/experiment.ts";
 import { holds, type Known, missing } from "./conditions.ts";
 import { passingMs } from "./ends.ts";
 import { applyFault, notRunning } from "./faults.ts";

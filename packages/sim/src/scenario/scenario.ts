@@ -1,7 +1,7 @@
 /** A parsed scenario as plain data, before anything runs. docs/scenarios.md describes the language. */
 import type { ProfileName, SwimConfig } from "@hearsay/core";
-import type { FidelityName } from "../fidelity.ts";
-import type { NetworkConditions } from "../network.ts";
+import type { FidelityName } from "../world/fidelity.ts";
+import type { NetworkConditions } from "../world/network.ts";
 
 export type LayerName = "memberlist" | "serf" | "hearsay";
 

@@ -1,10 +1,12 @@
 /** Scenario pools of machines around a `Serf`. */
-import type { ExtendedEvent, ExtendedSerf, ExtensionSettings } from "@hearsay/extended";
+
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtendedEvent, ExtensionSettings } from "@hearsay/mesh/types";
 import type { SerfOptions, Tags } from "@hearsay/serf";
 import { encodeUtf8, Writer } from "@hearsay/wire";
-import { extendedMachines } from "../extended-pool.ts";
-import { serfLayer } from "../serf-pool.ts";
-import type { SimNode } from "../sim-node.ts";
+import { extendedMachines } from "../pools/extended-pool.ts";
+import { serfLayer } from "../pools/serf-pool.ts";
+import type { SimNode } from "../world/sim-node.ts";
 import { Cluster, pauseAfter } from "./cluster.ts";
 import type { MemberLine, UpdateListener } from "./pool.ts";
 import type { PoolSettings, SeenState } from "./scenario.ts";

@@ -1,10 +1,10 @@
 /** Scenario pools of `Swim` machines, as raw memberlist pools. */
 import type { Swim, SwimEvent, SwimOptions } from "@hearsay/core";
 import { encodeUtf8 } from "@hearsay/wire";
-import { KnownMembers } from "../known-members.ts";
-import type { Start } from "../pool.ts";
-import type { SimNode } from "../sim-node.ts";
-import { swimLayer } from "../swim-pool.ts";
+import { KnownMembers } from "../pools/known-members.ts";
+import type { Start } from "../pools/pool.ts";
+import { swimLayer } from "../pools/swim-pool.ts";
+import type { SimNode } from "../world/sim-node.ts";
 import { Cluster } from "./cluster.ts";
 import type { MemberLine, UpdateListener } from "./pool.ts";
 import type { PoolSettings, SeenState } from "./scenario.ts";

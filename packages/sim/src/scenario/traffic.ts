@@ -1,5 +1,5 @@
 /** Measures the traffic that nodes send between two `traffic` commands. */
-import type { Place } from "../sim-node.ts";
+import type { Place } from "../world/sim-node.ts";
 import type { Pool } from "./pool.ts";
 
 interface Reading {

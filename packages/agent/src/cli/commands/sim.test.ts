@@ -13,7 +13,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { advance, type Experiment, experiments, SwimPool } from "@hearsay/sim";
+import { experiments } from "@hearsay/experiments/registry";
+import { advance, type Experiment, SwimPool } from "@hearsay/sim";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { COMMAND_SPECS } from "../commands.ts";
 import { main } from "../main.ts";

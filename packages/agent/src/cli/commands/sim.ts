@@ -1,5 +1,7 @@
 /** `hearsay sim`: lists the simulator's experiments and runs them. */
-import { type Experiment, experiments } from "@hearsay/sim";
+
+import { experiments } from "@hearsay/experiments/registry";
+import type { Experiment } from "@hearsay/sim";
 import { nearest } from "../argv.ts";
 import { commandHelp } from "../help.ts";
 import { json, table } from "../output.ts";

@@ -142,6 +142,6 @@ command.`,
     about: `Lists the zones that bridges connect with that of the agent, and the number of their living members. An agent
 that is a bridge also lists all bridges. Needs an agent with -retry-join-wan.`,
     flags: [FORMAT, ...RPC_FLAGS],
-    load: () => import("../commands/zones.ts"),
+    load: () => import("@hearsay/features/levels/cli/zones"),
   },
 ];

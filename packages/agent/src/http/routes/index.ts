@@ -1,23 +1,24 @@
 /** All routes of the HTTP API, in the order of the OpenAPI document. */
+
+import { AGGREGATE_ROUTES } from "@hearsay/features/aggregates/agent/routes";
+import { CHANNEL_ROUTES } from "@hearsay/features/channels/agent/routes";
+import { COUNTER_ROUTES } from "@hearsay/features/counters/agent/routes";
+import { FILE_ROUTES } from "@hearsay/features/files/agent/routes";
+import { ZONE_ROUTES } from "@hearsay/features/levels/agent/routes";
+import { ROLLOUT_ROUTES } from "@hearsay/features/rollouts/agent/routes";
+import { STATE_ROUTES } from "@hearsay/features/state/agent/routes";
 import type { Route } from "../route.ts";
-import { AGGREGATE_ROUTES } from "./aggregates.ts";
-import { CHANNEL_ROUTES } from "./channels.ts";
 import { CONFIG_ROUTE } from "./config.ts";
 import { COORDINATE_ROUTES } from "./coordinates.ts";
-import { COUNTER_ROUTES } from "./counters.ts";
 import { documentRoute } from "./document.ts";
 import { EVENT_ROUTES } from "./events.ts";
-import { FILE_ROUTES } from "./files.ts";
 import { HEALTH_ROUTES } from "./health.ts";
 import { KEY_ROUTES } from "./keys.ts";
 import { MEMBER_ROUTES } from "./members.ts";
 import { METRICS_ROUTES } from "./metrics.ts";
 import { POOL_ROUTES } from "./pool.ts";
 import { QUERY_ROUTES } from "./queries.ts";
-import { ROLLOUT_ROUTES } from "./rollouts.ts";
-import { STATE_ROUTES } from "./state.ts";
 import { STATS_ROUTES } from "./stats.ts";
-import { ZONE_ROUTES } from "./zones.ts";
 
 export const ROUTES: readonly Route[] = [
   ...MEMBER_ROUTES,

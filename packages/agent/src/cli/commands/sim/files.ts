@@ -4,7 +4,7 @@
  */
 import { accessSync, constants, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmdirSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { replaceFileSync } from "@hearsay/node/files/replace-file";
+import { replaceFileSync } from "@hearsay/node/disk/replace-file";
 import { type Plot, plotSvg } from "@hearsay/sim";
 import { CommandError } from "../../spec.ts";
 

@@ -1,7 +1,7 @@
 /** `hearsay sim run`: runs an experiment by name or a scenario from a file, then prints and writes the results. */
 import { readFileSync, statSync } from "node:fs";
 import { basename, extname } from "node:path";
-import { decodeText, TextFileError } from "@hearsay/node/files/text-file";
+import { decodeText, TextFileError } from "@hearsay/node/disk/text-file";
 import {
   type Cell,
   type Experiment,

@@ -1,0 +1,240 @@
+/**
+ * A firmware image for many devices that are awake for a minute in ten: distribution among the devices, and a staged roll-out, with a
+ * good image and with one that fails on many devices.
+ */
+
+import { Rng } from "@hearsay/core";
+import { isStages } from "@hearsay/features/rollouts/protocol/plan";
+import { type Experiment, type Progress, SettingError, type Settings } from "@hearsay/sim/report/experiment";
+import type { Plot, Report, Table } from "@hearsay/sim/report/report";
+import { mean, worst } from "../tools/quantile.ts";
+import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { DeviceRollout, type DeviceRolloutOptions } from "./device-rollout.ts";
+
+const minute = 60_000;
+const hour = 60 * minute;
+const megabyte = 1e6;
+
+export const firmware: Experiment = {
+  name: "firmware",
+  summary:
+    "a firmware image for devices that sleep nine minutes in ten: time, bytes, and a bad image that stops at the canaries",
+  settings: [
+    { name: "devices", help: "devices", kind: "integer", default: 2000, min: 100, max: 1_000_000 },
+    { name: "imageBytes", help: "size of the image", kind: "integer", default: 20_000_000, min: 1, max: 100_000_000 },
+    {
+      name: "periodMs",
+      help: "time from one wake-up of a device to the next",
+      kind: "duration",
+      default: 10 * minute,
+      min: minute,
+      max: 24 * hour,
+    },
+    { name: "awakeMs", help: "time awake in each period", kind: "duration", default: minute, min: 10_000, max: hour },
+    {
+      name: "powered",
+      help: "share of the devices on mains power; only these send chunks to others",
+      kind: "share",
+      default: 0.2,
+      min: 0.01,
+      max: 1,
+    },
+    {
+      name: "churn",
+      help: "share of the devices that are replaced by new ones in an hour",
+      kind: "share",
+      default: 0.01,
+      min: 0,
+      max: 0.5,
+    },
+    { name: "loss", help: "share of packets lost", kind: "share", default: 0.02, min: 0, max: 0.5 },
+    {
+      name: "linkBytes",
+      help: "speed of a device's link in each direction, bytes a second",
+      kind: "integer",
+      default: 125_000,
+      min: 1000,
+      max: 1_000_000_000,
+    },
+    {
+      name: "stages",
+      help: "shares of the devices in the stages of the roll-out",
+      kind: "list",
+      default: "0.01,1",
+      min: 0.001,
+      max: 1,
+    },
+    {
+      name: "gateMs",
+      help: "how long a stage must be healthy, or unhealthy, before the next step",
+      kind: "duration",
+      default: 10 * minute,
+      min: minute,
+      max: 24 * hour,
+    },
+    {
+      name: "failing",
+      help: "share of the devices on which the bad image fails",
+      kind: "share",
+      default: 0.2,
+      min: 0.06,
+      max: 1,
+    },
+  ],
+  run,
+};
+
+/** Longest simulated time: ms. */
+const longestMs = 48 * hour;
+/** Share of the devices that ends the run. */
+const enough = 0.99;
+
+function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
+  const read = new SettingReader(firmware, settings);
+  const options = optionsOf(read);
+  const { devices, periodMs, awakeMs, powered } = options;
+  const output = new Output(report, options);
+  report.notes.push(
+    "Devices on mains power and those of the first stage fetch the image at once, the others when their stage begins. Copies: bytes of chunks that the publisher has sent, divided by the size of the image.",
+  );
+  for (const [i, failing] of [0, read.number("failing")].entries()) {
+    const image = failing === 0 ? "good" : "bad";
+    const rollout = new DeviceRollout({ ...options, failing }, new Rng(runSeed(report.seed, "firmware")));
+    const { fleet } = rollout;
+    if (2 * fleet.chunkMs > awakeMs) {
+      const seconds = Math.ceil((2 * fleet.chunkMs) / 1000);
+      throw new SettingError(`awake: at least ${seconds} s, twice the time that a chunk takes on this link`);
+    }
+    if (i === 0) {
+      // The image has to pass the link of each device once, and only devices on mains power send.
+      const leastMs = (fleet.fileMs * periodMs) / (awakeMs * powered);
+      report.notes.push(`With these links, all devices need at least ${Math.round(leastMs / minute)} minutes.`);
+    }
+    // Devices exchange peers for one period.
+    fleet.run(periodMs);
+    const course = output.start(image, rollout);
+    rollout.start();
+    while (!isDone(rollout, devices) && fleet.now - course.startedAt < longestMs) {
+      rollout.step();
+      output.look(course);
+      const part = Math.min(1, fleet.arrived / fleet.chunks / devices / (i === 0 ? 1 : powered));
+      yield { share: 0.8 * i + (i === 0 ? 0.8 : 0.2) * part, doing: `${image} image, minute ${minutesOf(course)}` };
+    }
+    output.end(course);
+  }
+}
+
+function optionsOf(read: SettingReader): Omit<DeviceRolloutOptions, "failing"> {
+  const [periodMs, awakeMs] = [read.number("periodMs"), read.number("awakeMs")];
+  const stages = read.list("stages");
+  if (awakeMs > periodMs) throw new SettingError("awake: at most the period");
+  if (!isStages(stages) || stages.at(-1) !== 1) throw new SettingError("stages: shares that rise to 1");
+  return {
+    devices: read.number("devices"),
+    periodMs,
+    awakeMs,
+    size: read.number("imageBytes"),
+    powered: read.number("powered"),
+    churn: read.number("churn"),
+    loss: read.number("loss"),
+    linkBytes: read.number("linkBytes"),
+    publisherBytes: 12_500_000,
+    stages,
+    gateMs: read.number("gateMs"),
+  };
+}
+
+/** Nearly all devices run the image, or none any more. */
+function isDone({ marks, updated }: DeviceRollout, devices: number): boolean {
+  return isBack(marks) ? updated === 0 : updated >= enough * devices;
+}
+
+const isBack = (marks: DeviceRollout["marks"]) => marks?.takenBack !== undefined;
+
+/** One roll-out, and the minutes at which something was first true. */
+interface Course {
+  readonly image: string;
+  readonly rollout: DeviceRollout;
+  readonly startedAt: number;
+  decided: number | null;
+  complete: number | null;
+}
+
+const minutesOf = ({ rollout, startedAt }: Course) => Math.round((rollout.fleet.now - startedAt) / minute);
+
+class Output {
+  readonly #report: Report;
+  readonly #size: number;
+  readonly #devices: number;
+  readonly #table: Table;
+  readonly #traffic: Table;
+  readonly #plot: Plot;
+
+  constructor(report: Report, { devices, size }: Pick<DeviceRolloutOptions, "devices" | "size">) {
+    this.#report = report;
+    this.#devices = devices;
+    this.#size = size;
+    this.#table = report.table("firmware", `A new image for ${devices} devices`, [
+      { key: "image", title: "image" },
+      { key: "canariesMin", title: "first stage decided, min" },
+      { key: "fileMin", title: "99 % have it, min" },
+      { key: "runMin", title: "99 % run it, min" },
+      { key: "installed", title: "installed on" },
+      { key: "backMin", title: "all back, min" },
+      { key: "copies", title: "copies sent by the publisher", digits: 2 },
+      { key: "reportsMb", title: "reports to it, MB", digits: 2 },
+    ]);
+    this.#traffic = report.table("traffic", "Traffic of a device, MB", [
+      { key: "image", title: "image" },
+      { key: "received", title: "received, mean", digits: 1 },
+      { key: "receivedMost", title: "most", digits: 1 },
+      { key: "poweredSent", title: "sent on mains power, mean", digits: 1 },
+      { key: "poweredMost", title: "most", digits: 1 },
+      { key: "batterySent", title: "sent on battery, mean", digits: 3 },
+    ]);
+    const axes = [{ title: "minutes" }, { title: "% of the devices" }] as const;
+    this.#plot = report.plot("progress", "Devices with the new image", ...axes);
+  }
+
+  start(image: string, rollout: DeviceRollout): Course {
+    return { image, rollout, startedAt: rollout.fleet.now, decided: null, complete: null };
+  }
+
+  look(course: Course): void {
+    const { image, rollout } = course;
+    const { complete } = rollout.fleet;
+    const now = minutesOf(course);
+    if (isBack(rollout.marks) || rollout.marks!.stage > 0 || rollout.marks!.isComplete) course.decided ??= now;
+    if (complete >= enough * this.#devices) course.complete ??= now;
+    const percent = (count: number) => (100 * count) / this.#devices;
+    this.#report.series(this.#plot, `${image} image: have it`).points.push([now, percent(complete)]);
+    this.#report.series(this.#plot, `${image} image: run it`).points.push([now, percent(rollout.updated)]);
+  }
+
+  end(course: Course): void {
+    const { image, rollout } = course;
+    const { fleet, marks } = rollout;
+    const doneMin = isDone(rollout, this.#devices) ? minutesOf(course) : null;
+    this.#table.rows.push({
+      image,
+      canariesMin: course.decided,
+      fileMin: course.complete,
+      runMin: isBack(marks) ? null : doneMin,
+      installed: rollout.installed,
+      backMin: isBack(marks) ? doneMin : null,
+      copies: fleet.publisher.sentBytes / this.#size,
+      reportsMb: fleet.publisher.receivedBytes / megabyte,
+    });
+    const received = [...fleet.received].map((bytes) => bytes / megabyte);
+    const sent = [...fleet.sent].map((bytes) => bytes / megabyte);
+    const powered = sent.filter((_, device) => fleet.isPowered(device));
+    this.#traffic.rows.push({
+      image,
+      received: mean(received),
+      receivedMost: worst(received),
+      poweredSent: mean(powered),
+      poweredMost: worst(powered),
+      batterySent: mean(sent.filter((_, device) => !fleet.isPowered(device))),
+    });
+  }
+}

@@ -1,0 +1,161 @@
+/**
+ * Broadcasts over partial views (HyParView) after many members have failed at once: the experiment of the paper's section 5.2
+ * (Leitão, Pereira, Rodrigues 2007). Members join one after the other through the same contact and exchange peers for some rounds.
+ * Then a share of them fails, and random others send broadcasts, without further exchanges in between.
+ */
+import { Rng } from "@hearsay/core";
+import type { Experiment, Progress, Settings } from "@hearsay/sim/report/experiment";
+import type { Report } from "@hearsay/sim/report/report";
+import { mean, worst } from "../tools/quantile.ts";
+import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { viewDefaults } from "./partial-views.ts";
+import { type Overlay, overlayOf, ViewsPool } from "./views-pool.ts";
+
+export const views: Experiment = {
+  name: "views",
+  summary:
+    "partial views (HyParView): the members that broadcasts reach after 10 to 95 % of the pool have failed at once",
+  settings: [
+    { name: "nodes", help: "members", kind: "integer", default: 10_000, min: 10, max: 100_000 },
+    {
+      name: "failed",
+      help: "shares of the members that fail",
+      kind: "list",
+      default: "0.1,0.2,0.3,0.4,0.5,0.6,0.7,0.8,0.9,0.95",
+      min: 0,
+      max: 0.99,
+    },
+    { name: "broadcasts", help: "broadcasts after the failure", kind: "integer", default: 100, min: 1, max: 10_000 },
+    { name: "rounds", help: "exchanges of peers before the failure", kind: "integer", default: 50, min: 0, max: 1000 },
+    {
+      name: "tree",
+      help: "send broadcasts through a tree (Plumtree), not over all links",
+      kind: "flag",
+      default: false,
+    },
+    {
+      name: "active",
+      help: "most neighbours of a member",
+      kind: "integer",
+      default: viewDefaults.activeSize,
+      min: 2,
+      max: 100,
+    },
+    {
+      name: "passive",
+      help: "most replacements that a member knows",
+      kind: "integer",
+      default: viewDefaults.passiveSize,
+      min: 1,
+      max: 1000,
+    },
+  ],
+  run,
+};
+
+/** Broadcasts in the plot of the recovery. */
+const plotted = 10;
+
+function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
+  const read = new SettingReader(views, settings);
+  const nodes = read.number("nodes");
+  const rounds = read.number("rounds");
+  const broadcasts = read.number("broadcasts");
+  const shares = read.list("failed");
+  const sizes = { ...viewDefaults, activeSize: read.number("active"), passiveSize: read.number("passive") };
+  const rng = new Rng(runSeed(report.seed, "views"));
+
+  const pool = new ViewsPool(sizes, false, rng);
+  for (let i = 0; i < nodes; i++) {
+    pool.join();
+    if (i % 1000 === 0) yield { share: (0.05 * i) / nodes, doing: "members join" };
+  }
+  for (let i = 0; i < rounds; i++) {
+    pool.shuffle();
+    yield { share: 0.05 + (0.45 * i) / rounds, doing: "members exchange peers" };
+  }
+  addOverlay(report, overlayOf(pool, rng));
+
+  const table = report.table("views", `Broadcasts after failures among ${nodes} members`, [
+    { key: "failedPercent", title: "failed, %" },
+    { key: "meanPercent", title: "members reached, mean, %", digits: 2 },
+    { key: "firstPercent", title: "by the first, %", digits: 2 },
+    { key: "lastPercent", title: "by the last, %", digits: 2 },
+    { key: "copies", title: "copies a member, mean", digits: 2 },
+    { key: "lastCopies", title: "in the last", digits: 2 },
+    { key: "hops", title: "most links passed" },
+    { key: "alone", title: "without a neighbour" },
+  ]);
+  const byShare = report.plot(
+    "reliability",
+    "Members reached after failures",
+    { title: "failed, %" },
+    { title: "reached, %" },
+  );
+  const byNumber = report.plot(
+    "recovery",
+    "Members reached by each broadcast after the failure, by failed members",
+    { title: "broadcast" },
+    { title: "reached, %" },
+  );
+  const known = pool.members.map((member) => {
+    const { active, passive } = member!.views;
+    return { active, passive };
+  });
+  for (const [i, share] of shares.entries()) {
+    const rest = new ViewsPool(sizes, read.flag("tree"), rng, known);
+    const order = shuffled(nodes, rng);
+    const failed = Math.min(nodes - 1, Math.round(share * nodes));
+    rest.fail(order.slice(0, failed));
+    const living = order.slice(failed);
+    const reached: number[] = [];
+    const copies: number[] = [];
+    const hops: number[] = [];
+    for (let sent = 0; sent < broadcasts; sent++) {
+      const result = rest.broadcast(living[rng.below(living.length)]!);
+      reached.push((100 * result.reached) / living.length);
+      copies.push(result.copies / result.reached);
+      hops.push(result.hops);
+      if (sent % 10 === 0) {
+        yield { share: 0.5 + (0.5 * (i + sent / broadcasts)) / shares.length, doing: `${100 * share} % failed` };
+      }
+    }
+    table.rows.push({
+      failedPercent: 100 * share,
+      meanPercent: mean(reached),
+      firstPercent: reached[0]!,
+      lastPercent: reached.at(-1)!,
+      copies: mean(copies),
+      lastCopies: copies.at(-1)!,
+      hops: worst(hops),
+      alone: living.filter((index) => rest.members[index]!.views.active.length === 0).length,
+    });
+    report.series(byShare, "measured").points.push([100 * share, mean(reached)!]);
+    const recovery = report.series(byNumber, `${100 * share} %`).points;
+    for (const [at, percent] of reached.slice(0, plotted).entries()) recovery.push([at + 1, percent]);
+  }
+}
+
+function addOverlay(report: Report, overlay: Overlay): void {
+  const table = report.table("overlay", "The links before the failure", [
+    { key: "neighbours", title: "neighbours, mean", digits: 2 },
+    { key: "fullPercent", title: "full active views, %", digits: 1 },
+    { key: "clustering", title: "clustering coefficient", digits: 5 },
+    { key: "path", title: "shortest path, mean", digits: 2 },
+    { key: "unreached", title: "unconnected members" },
+  ]);
+  table.rows.push({ ...overlay });
+  report.notes.push(
+    "Reached: share of the running members that receive a broadcast. Neighbours of a failed member notice the end of its connection while the first broadcast is on its way.",
+  );
+}
+
+/** The numbers below `count` in random order. */
+function shuffled(count: number, rng: Rng): number[] {
+  const order = Array.from({ length: count }, (_, i) => i);
+  for (let i = 0; i < count; i++) {
+    const other = i + rng.below(count - i);
+    [order[i], order[other]] = [order[other]!, order[i]!];
+  }
+  return order;
+}

@@ -1,0 +1,173 @@
+/** A session of the lab is what `hearsay sim run` makes of its scenario, and any earlier moment can be computed again. */
+
+import { parseScenario } from "@hearsay/sim/scenario/parse";
+import { ScenarioResult } from "@hearsay/sim/scenario/result";
+import { runScenario } from "@hearsay/sim/scenario/run";
+import { describe, expect, it } from "vitest";
+import { type ScenarioAction, scenarioAction } from "./action.ts";
+import { Process, Session } from "./session.ts";
+import { defaultSettings, type LabMode, type LabSettings } from "./settings.ts";
+import { signedModel } from "./signed-model.ts";
+import { Stage } from "./story.ts";
+
+function session(changes: Partial<LabSettings> = {}): Session {
+  return new Session({ ...defaultSettings, members: 20, ...changes });
+}
+
+const actions: readonly ScenarioAction[] = [
+  { type: "infect", member: 3 },
+  { type: "kill", member: 7 },
+  { type: "pause", member: 5, ms: 4500 },
+  { type: "slow", members: [1, 2, 9], ms: 3000 },
+  { type: "cut-link", members: [2, 6] },
+  { type: "restart", member: 7 },
+  { type: "cut", members: [0, 1, 2, 3, 4] },
+  { type: "heal" },
+];
+
+/** Messages and views of a session, as text. */
+function record(lab: Session): string[] {
+  const lines: string[] = [];
+  lab.onMessage = (from, to, content, sentAt, arrivesAt) =>
+    lines.push(`${sentAt} ${from} ${to} ${content} ${arrivesAt}`);
+  return lines;
+}
+
+describe("a session with SWIM", () => {
+  it("has the history of its scenario on the command line, to the microsecond", () => {
+    const lab = session({ loss: 0.05, lifeguard: false, fanout: 2, seed: 7 });
+    const shown: object[] = [];
+    const at = (ms: number | undefined) => Math.round(1000 * (lab.story!.startedAt + ms!)) / 1000;
+    // Steps of any length: the page sends what the display's frames need.
+    const wait = (frames: number) => {
+      for (let i = 0; i < frames; i++) lab.run(16.7);
+    };
+    wait(90);
+    lab.act({ type: "infect", member: 3 });
+    wait(90);
+    shown.push({ kind: "heard", about: "1", lastMs: at(lab.story!.milestones.all) });
+    lab.act({ type: "kill", member: 7 });
+    wait(2000);
+    const { firstSuspects, firstKnows, all } = lab.story!.milestones;
+    shown.push({ kind: "suspected", about: "7", firstMs: at(firstSuspects) });
+    shown.push({ kind: "dead", about: "7", firstMs: at(firstKnows), lastMs: at(all) });
+
+    const result = new ScenarioResult(parseScenario(lab.scenario()!, "lab.txt"), "lab");
+    for (const _ of runScenario(result)) {
+      // Run to the end.
+    }
+    const { rows } = result.report.tables.find(({ name }) => name === "events")!;
+    for (const row of shown) expect(rows).toContainEqual(expect.objectContaining(row));
+  });
+
+  it("writes every action as the scenario's command for it", () => {
+    const lab = session();
+    for (const action of actions) {
+      lab.run(100);
+      lab.act(action);
+    }
+    const done = parseScenario(lab.scenario()!, "lab.txt").commands.map(({ action }) => action);
+    for (const action of actions) expect(done).toContainEqual(scenarioAction(action));
+  });
+
+  it("repeats an action in a smaller pool", () => {
+    const script = actions.map((action, i) => ({ at: i, action }));
+    const small = new Session({ ...defaultSettings, members: 5 }, script);
+    small.run(10);
+    const done = parseScenario(small.scenario()!, "lab.txt").commands;
+    expect(done.length).toBeGreaterThan(actions.length);
+    expect(done.map(({ text }) => text)).toContain("partition 0,1");
+  });
+
+  it("spreads a rumour to all members", () => {
+    const lab = session();
+    lab.act({ type: "infect", member: 3 });
+    lab.run(1000);
+    expect(lab.story!.points.at(-1)).toMatchObject({ knows: 20 });
+    expect(lab.story!.milestones.half).toBeLessThan(lab.story!.milestones.all!);
+  });
+
+  it("detects a death, and the return of the member", () => {
+    const lab = session();
+    lab.act({ type: "kill", member: 7 });
+    expect(lab.process(7)).toBe(Process.dead);
+    lab.run(30_000);
+    expect(lab.story!.milestones.all).toBeGreaterThan(lab.story!.milestones.firstSuspects!);
+    lab.act({ type: "restart", member: 7 });
+    lab.run(5000);
+    expect(lab.story!.milestones.clear).toBeGreaterThan(0);
+    expect([...lab.story!.stages]).not.toContain(Stage.knows);
+  });
+
+  it("refutes the suspicion of a paused member", () => {
+    const lab = session();
+    lab.act({ type: "pause", member: 5, ms: 4500 });
+    lab.run(15_000);
+    expect(lab.story!.milestones).toMatchObject({ firstSuspects: expect.any(Number), clear: expect.any(Number) });
+    expect(lab.story!.milestones.firstKnows).toBeUndefined();
+  });
+
+  it("counts suspicions from before a story", () => {
+    const lab = session({ loss: 0.5, indirectPings: 0, lifeguard: false });
+    lab.run(3000);
+    expect(lab.story).toBeUndefined();
+    lab.act({ type: "cut-link", members: [0, 1] });
+    expect(lab.story!.points).toEqual([{ ms: 0, knows: 0, suspects: expect.any(Number) }]);
+    expect(lab.story!.points[0]!.suspects).toBeGreaterThan(0);
+  });
+
+  it("merges after a partition", () => {
+    const lab = session();
+    lab.act({ type: "cut", members: [0, 1, 2, 3, 4, 5, 6] });
+    expect(lab.sides.join("")).toBe("11111110000000000000");
+    lab.run(60_000);
+    expect(lab.story!.milestones.all).toBeGreaterThan(0);
+    lab.act({ type: "heal" });
+    expect(lab.sides.join("")).toBe("00000000000000000000");
+    lab.run(60_000);
+    expect(lab.story!.milestones.clear).toBeGreaterThan(0);
+  });
+});
+
+describe.each<LabMode>(["swim", "push", "pull", "push-pull", "heartbeats", "central"])("mode %s", (mode) => {
+  it("repeats its history from the settings and the actions", () => {
+    const first = session({ mode });
+    const messages = record(first);
+    for (const action of actions) {
+      first.run(1234.5);
+      first.act(action);
+    }
+    first.run(2000);
+    const again = new Session(first.settings, first.script);
+    const repeated = record(again);
+    again.run(first.now);
+    expect(repeated).toEqual(messages);
+    expect(again.story?.points).toEqual(first.story?.points);
+    expect(messages.length).toBeGreaterThan(10);
+  });
+});
+
+it("tells of a rumour only where members can pass it on", () => {
+  for (const mode of ["heartbeats", "central"] as const) {
+    const lab = session({ mode });
+    lab.act({ type: "infect", member: 3 });
+    expect(lab.story).toBeUndefined();
+    lab.act({ type: "kill", member: 3 });
+    expect(lab.story?.subject.kind).toBe("member");
+  }
+});
+
+it("repeats the history of a pool with signed claims, which no scenario has", () => {
+  const first = new Session({ ...defaultSettings, members: 10, signedClaims: true }, [], signedModel);
+  const messages = record(first);
+  for (const action of [{ type: "accuse", by: 1, member: 2 }, ...actions] as const) {
+    first.run(1000);
+    first.act(action);
+  }
+  first.run(2000);
+  const again = first.again();
+  const repeated = record(again);
+  again.run(first.now);
+  expect(repeated).toEqual(messages);
+  expect(first.scenario()).toBeUndefined();
+});

@@ -1,0 +1,222 @@
+/**
+ * A session in the lab: a pool, the actions of the visitor with their times, and the story that they started. All of it follows
+ * from the settings and the actions, so that any earlier moment can be computed again.
+ */
+import { type SwimConfig, settingWord, swimSettings } from "@hearsay/core";
+import { durationText } from "@hearsay/sim/scenario/syntax";
+import { inPoolOf, type LabAction, scenarioLine } from "./action.ts";
+import { EpidemicModel } from "./epidemic-model.ts";
+import { HeartbeatModel } from "./heartbeat-model.ts";
+import type { Content, LabListener, LabModel, MakeModel, View } from "./model.ts";
+import { isEpidemic, type LabSettings, latencySigma, swimChanges } from "./settings.ts";
+import { type MemberCause, Stage, Story, type Subject } from "./story.ts";
+import { SwimModel } from "./swim-model.ts";
+import { Views } from "./views.ts";
+
+const unsignedModel: MakeModel = (settings, listener) =>
+  isEpidemic(settings.mode)
+    ? new EpidemicModel(settings, listener)
+    : settings.mode === "swim"
+      ? new SwimModel(settings, listener)
+      : new HeartbeatModel(settings, listener);
+
+export const Process = { runs: 0, dead: 1, paused: 2 } as const;
+
+export interface TimedAction {
+  /** Virtual time: whole ms. */
+  readonly at: number;
+  readonly action: LabAction;
+}
+
+export type MessageListener = LabListener["onMessage"];
+
+/** Times are multiples of this, so that their sums are exact: ms. */
+const tickMs = 1 / 16;
+
+export class Session {
+  readonly settings: LabSettings;
+  /** Called for each message. */
+  onMessage: MessageListener | undefined;
+  story: Story | undefined;
+  /** In the order of their times. Those after `now` are carried out when their time comes. */
+  readonly #script: TimedAction[];
+  readonly #model: LabModel;
+  readonly #views: Views;
+  /** Until when each member's process is suspended: ms; Infinity for dead members. */
+  readonly #pausedUntil: Float64Array;
+  readonly #sides: Uint8Array;
+  #done = 0;
+
+  readonly #makeModel: MakeModel;
+
+  /** @param makeModel makes the pool. Pools with signed claims need `signedModel` of `signed-model.ts` */
+  constructor(settings: LabSettings, script: readonly TimedAction[] = [], makeModel: MakeModel = unsignedModel) {
+    const { members } = settings;
+    this.#makeModel = makeModel;
+    this.settings = settings;
+    this.#script = script.map(({ at, action }) => ({ at, action: inPoolOf(members, action) }));
+    this.#views = new Views(members);
+    this.#pausedUntil = new Float64Array(members);
+    this.#sides = new Uint8Array(members);
+    const listener: LabListener = {
+      onView: (observer, about, view) => this.#onView(observer, about, view),
+      onRumour: (member) => {
+        if (this.story?.subject.kind === "rumour") this.story.set(member, Stage.knows, this.#model.now);
+      },
+      onMessage: (from: number, to: number, content: Content, sentAt: number, arrivesAt: number | undefined) =>
+        this.onMessage?.(from, to, content, sentAt, arrivesAt),
+    };
+    this.#model = makeModel(settings, listener);
+  }
+
+  /** Virtual time: ms. */
+  get now(): number {
+    return this.#model.now;
+  }
+
+  get script(): readonly TimedAction[] {
+    return this.#script;
+  }
+
+  /** State of a member's process. */
+  process(member: number): (typeof Process)[keyof typeof Process] {
+    const until = this.#pausedUntil[member]!;
+    return until === Number.POSITIVE_INFINITY ? Process.dead : until > this.now ? Process.paused : Process.runs;
+  }
+
+  /** Side of the last cut, by member: 0 or 1. */
+  get sides(): Uint8Array {
+    return this.#sides;
+  }
+
+  /** Lets at least one tick pass. */
+  run(ms: number): void {
+    this.#runTo(this.now + Math.max(1, Math.round(ms / tickMs)) * tickMs);
+  }
+
+  /** Carries out an action at the next whole millisecond. Actions that were still to come are dropped. */
+  act(action: LabAction): void {
+    const at = Math.ceil(this.now);
+    this.#runTo(at);
+    this.#script.length = this.#done;
+    this.#script.push({ at, action });
+    this.#runTo(at);
+  }
+
+  /** The same session at its start, with the actions of this one still to come. */
+  again(): Session {
+    return new Session(this.settings, this.#script, this.#makeModel);
+  }
+
+  /** The session as a scenario, up to now: `hearsay sim run` repeats it. Undefined if a scenario cannot have this pool or action. */
+  scenario(): string | undefined {
+    const { mode, members, seed, latencyMs, loss, signedClaims } = this.settings;
+    if (mode !== "swim" || signedClaims) return undefined;
+    const lines = [`nodes ${members} seed ${seed}`];
+    for (const [key, value] of Object.entries(swimChanges(this.settings))) lines.push(configLine(key, value));
+    lines.push(`latency lognormal ${durationText(latencyMs)} ${latencySigma}`);
+    if (loss > 0) lines.push(`loss ${loss}`);
+    lines.push("warm");
+    let now = 0;
+    const advance = (to: number) => {
+      if (to > now) lines.push(`advance ${to - now}ms`);
+      now = to;
+    };
+    for (const { at, action } of this.#script.slice(0, this.#done)) {
+      if (action.type === "accuse") return undefined;
+      advance(at);
+      lines.push(scenarioLine(action));
+    }
+    advance(Math.ceil(this.now));
+    return `${lines.join("\n")}\n`;
+  }
+
+  #runTo(end: number): void {
+    for (;;) {
+      const next = this.#script[this.#done];
+      if (next === undefined || next.at > end) break;
+      this.#model.run(next.at - this.now);
+      this.#done++;
+      this.#begin(next.action);
+      this.#model.act(next.action);
+    }
+    if (end > this.now) this.#model.run(end - this.now);
+  }
+
+  /** Notes the direct effects of an action, and starts its story. */
+  #begin(action: LabAction): void {
+    const { now } = this;
+    switch (action.type) {
+      case "infect":
+        this.#tell({ kind: "rumour", member: action.member }, () => Stage.unaware);
+        return;
+      case "kill":
+        this.#pausedUntil[action.member] = Number.POSITIVE_INFINITY;
+        this.#views.setDead(action.member, true);
+        if (isEpidemic(this.settings.mode)) this.story?.remove(action.member, now);
+        this.#tellOf(action.member, "killed");
+        return;
+      case "restart":
+        this.#pausedUntil[action.member] = 0;
+        this.#views.setDead(action.member, false);
+        this.#tellOf(action.member, "restarted");
+        return;
+      case "pause":
+        this.#pausedUntil[action.member] = Math.max(this.#pausedUntil[action.member]!, now + action.ms);
+        this.#tellOf(action.member, "paused");
+        return;
+      case "slow":
+        for (const member of action.members) {
+          this.#pausedUntil[member] = Math.max(this.#pausedUntil[member]!, now + action.ms);
+        }
+        this.#tell({ kind: "accused", slow: action.members }, (member) => this.#views.worstOf(member));
+        return;
+      case "accuse":
+        this.#tellOf(action.member, "accused");
+        return;
+      case "cut":
+        this.#sides.fill(0);
+        for (const member of action.members) this.#sides[member] = 1;
+        this.#tellOfPool("cut");
+        return;
+      case "cut-link":
+        this.#tellOfPool("link");
+        return;
+      case "heal":
+        this.#sides.fill(0);
+        this.#tellOfPool("healed");
+    }
+  }
+
+  #tellOf(member: number, cause: MemberCause): void {
+    this.#tell({ kind: "member", member, cause }, (observer) => this.#views.of(observer, member));
+  }
+
+  #tellOfPool(cause: "cut" | "link" | "healed"): void {
+    this.#tell({ kind: "pool", cause }, (observer) => this.#views.worstBy(observer));
+  }
+
+  #tell(subject: Subject, stageOf: (member: number) => Stage): void {
+    const { mode } = this.settings;
+    // In an epidemic without a failure detector, members know of nothing but the rumour. Heartbeats carry none.
+    if (mode !== "swim" && isEpidemic(mode) !== (subject.kind === "rumour")) return;
+    const running = Uint8Array.from(this.#pausedUntil, (until) => (until === Number.POSITIVE_INFINITY ? 0 : 1));
+    this.story = new Story(subject, this.now, running, stageOf);
+  }
+
+  #onView(observer: number, about: number, view: View): void {
+    this.#views.set(observer, about, view);
+    const { story, now } = this;
+    if (story === undefined) return;
+    const { subject } = story;
+    if (subject.kind === "pool") story.set(observer, this.#views.worstBy(observer), now);
+    else if (subject.kind === "accused") story.set(about, this.#views.worstOf(about), now);
+    else if (subject.kind === "member" && subject.member === about) story.set(observer, view, now);
+  }
+}
+
+function configLine(key: string, value: number | boolean): string {
+  const isTime = swimSettings[key as keyof SwimConfig].kind === "ms";
+  const text = typeof value === "boolean" ? (value ? "on" : "off") : isTime ? durationText(value) : value;
+  return `config ${settingWord(key)} ${text}`;
+}

@@ -1,0 +1,418 @@
+/**
+ * Faults other than crashes at one member in a hundred: incoming packets lost, outgoing packets lost, most packets lost,
+ * or all incoming packets lost for twenty seconds of every forty (the faults in the evaluation of Rapid: Suresh et al.,
+ * USENIX ATC 2018). It measures which faulty and healthy members the healthy ones remove, which members flap, and how
+ * many different cluster sizes the healthy members see where a strongly consistent service would show one. With
+ * `--detector both`, the pool with the cut detector gets the same faults as the one with SWIM.
+ */
+import { type Machine, Rng, type SwimEvent } from "@hearsay/core";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
+import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
+import type { Report, Table } from "@hearsay/sim/report/report";
+import type { Network } from "@hearsay/sim/world/network";
+import type { Place, SimNode } from "@hearsay/sim/world/sim-node";
+import type { World } from "@hearsay/sim/world/world";
+import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.ts";
+import { type Observer, sent, sizesSeen, viewsAgree, type WatchedPool, watchPool } from "../tools/pool-watch.ts";
+import { mean, median, seconds } from "../tools/quantile.ts";
+import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { type Detector, detectorTitles } from "./detector-pool.ts";
+
+/** A fault of the faulty members: its start, and changes while it lasts. */
+interface Fault {
+  readonly title: string;
+  begin<M extends Machine<E>, E>(world: World<M, E>, faulty: readonly SimNode<M, E>[], read: SettingReader): void;
+  tick?(faulty: readonly Place[], elapsedMs: number, read: SettingReader): void;
+  /** The fault is permanent: the others should agree that these members are dead. */
+  readonly final?: boolean;
+  /** `named`: it runs only if it is chosen by its name. `compared`: it also runs when detectors are compared. */
+  readonly only?: "named" | "compared";
+}
+
+const faults: Readonly<Record<string, Fault>> = {
+  crash: {
+    title: "crash",
+    final: true,
+    begin: (world, faulty) => faulty.forEach((node) => void world.crash(node, { host: true })),
+  },
+  "process-crash": {
+    title: "process crash",
+    final: true,
+    only: "named",
+    begin: (world, faulty) => faulty.forEach((node) => void world.crash(node)),
+  },
+  "tcp-resets": {
+    title: "TCP reset",
+    only: "named",
+    begin: (world, faulty) => {
+      for (const node of faulty) {
+        world.resetStreams(node, "into");
+        world.resetStreams(node, "from");
+      }
+    },
+  },
+  ingress: { title: "ingress lost", begin: (world, faulty) => setLoss(world, faulty, 1, 0) },
+  "egress-loss": {
+    title: "most outgoing packets lost",
+    only: "compared",
+    begin: (world, faulty, read) => setLoss(world, faulty, 0, read.number("lossShare")),
+  },
+  egress: { title: "egress lost", begin: (world, faulty) => setLoss(world, faulty, 0, 1) },
+  loss: {
+    title: "most packets lost",
+    begin: (world, faulty, read) => setLoss(world, faulty, read.number("lossShare"), read.number("lossShare")),
+  },
+  "flip-flop": {
+    title: "ingress flip-flops",
+    begin: (world, faulty) => setLoss(world, faulty, 1, 0),
+    tick(faulty, elapsedMs, read) {
+      const isCut = Math.floor(elapsedMs / read.number("flipMs")) % 2 === 0;
+      for (const node of faulty) node.ingressLoss = isCut ? 1 : 0;
+    },
+  },
+};
+
+export const asymmetric: Experiment = {
+  name: "asymmetric",
+  summary: "crashes, one-way loss and flip-flop links at 1 % of the members: who is removed, who flaps, sizes seen",
+  settings: [
+    { name: "nodes", help: "members", kind: "integer", default: 1000, min: 10, max: 10_000 },
+    {
+      name: "fault",
+      help: "one fault instead of all; process-crash and tcp-resets run only if chosen here",
+      kind: "text",
+      default: "all",
+      choices: ["all", ...Object.keys(faults)],
+    },
+    { name: "faultyShare", help: "share of members with the fault", kind: "share", default: 0.01, min: 0, max: 0.5 },
+    { name: "faultForMs", help: "length of the fault", kind: "duration", default: 80_000, min: 10_000, max: 3_600_000 },
+    {
+      name: "flipMs",
+      help: "flip-flop links: length of each cut, and of the pause after it",
+      kind: "duration",
+      default: 20_000,
+      min: 1000,
+      max: 600_000,
+    },
+    {
+      name: "lossShare",
+      help: "packets lost, in and out, where most are lost",
+      kind: "share",
+      default: 0.8,
+      min: 0,
+      max: 1,
+    },
+    {
+      name: "healMs",
+      help: "longest wait for agreement afterwards",
+      kind: "duration",
+      default: 120_000,
+      min: 1000,
+      max: 3_600_000,
+    },
+    {
+      name: "repeat",
+      help: "runs of each fault; the tables sum them up",
+      kind: "integer",
+      default: 1,
+      min: 1,
+      max: 100,
+    },
+    machinesSetting,
+    {
+      name: "detector",
+      help: "failure detector; cut and both need complete Hearsay nodes, and also measure the time and the packets",
+      kind: "text",
+      choices: ["swim", "cut", "both"],
+      default: "swim",
+    },
+  ],
+  run,
+};
+
+const settleMs = 5000;
+/**
+ * Interval at which the sizes are sampled, shorter than the spread of an update, and interval of the plotted points: ms.
+ */
+const sampleMs = 200;
+const drawMs = 1000;
+
+function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
+  const read = new SettingReader(asymmetric, settings);
+  const wanted = read.text("fault");
+  const detector = read.text("detector");
+  const detectors: readonly Detector[] = detector === "both" ? ["swim", "cut"] : [detector as Detector];
+  const cases = Object.entries(faults)
+    .filter(([key, { only }]) => {
+      if (wanted !== "all") return wanted === key;
+      return only === undefined || (only === "compared" && comparesDetectors(read));
+    })
+    .flatMap(([name, fault]) => detectors.map((each) => ({ name, fault, detector: each })));
+  const repeat = read.number("repeat");
+  const output = new Output(report, read);
+  const total = cases.length * repeat;
+  let done = 0;
+  for (const { name, fault, detector } of cases) {
+    const outcomes: Outcome[] = [];
+    for (let i = 0; i < repeat; i++) {
+      const before = done++;
+      const progress = (share: number): Progress => ({
+        share: (before + share) / total,
+        doing: `${fault.title}, ${detector}, run ${i + 1} of ${repeat}`,
+      });
+      const seed = runSeed(report.seed, `asymmetric ${name} ${i}`);
+      const options = { seed, nodes: read.number("nodes") };
+      outcomes.push(
+        read.text("machines") === "hearsay" || comparesDetectors(read)
+          ? yield* strike(hearsayPool(options, { detector }), fault, read, seed, progress)
+          : yield* strike(memberlistPool(options), fault, read, seed, progress),
+      );
+      output.draw(name, fault, detector, outcomes, i);
+    }
+    output.add(fault, detector, outcomes);
+  }
+}
+
+function comparesDetectors(read: SettingReader): boolean {
+  return read.text("detector") !== "swim";
+}
+
+/** History of one member in the lists of the healthy members. */
+interface ObservedOutcome {
+  /** Healthy members that list it as dead. */
+  readonly holders: Set<number>;
+  /** More than half of the healthy members have listed it as dead at the same time. */
+  removed: boolean;
+  /** Number of deaths and returns in the lists of healthy members. */
+  deaths: number;
+  returns: number;
+}
+
+interface Outcome {
+  readonly faulty: number;
+  readonly healthy: number;
+  /** Listed as dead by more than half of the healthy members: at any time, and at the end of the fault. */
+  readonly faultyRemoved: number;
+  readonly faultyGone: number;
+  readonly faultyDeaths: number;
+  readonly faultyReturns: number;
+  /** Returns of the member with the most returns, in an average list. */
+  readonly mostReturns: number;
+  /**
+   * Healthy members listed as dead: by more than half of the healthy, and by any of them; and the number of such events.
+   */
+  readonly healthyRemoved: number;
+  readonly healthyAccused: number;
+  readonly healthyDeaths: number;
+  /** Number of different sizes seen: in total, and at the same time. */
+  readonly sizes: number;
+  readonly sizesAtOnce: number;
+  readonly samples: readonly { readonly atMs: number; readonly sizes: readonly number[] }[];
+  readonly agreedMs: number | undefined;
+  /** Packets that a healthy member sent in a second of the fault. */
+  readonly packetsPerSecond: number;
+}
+
+type WatchedEvent = SwimEvent | ExtendedEvent;
+type WatchedMachine<E> = Machine<E> & Observer["machine"];
+
+function* strike<M extends WatchedMachine<E>, E extends WatchedEvent>(
+  pool: WatchedPool<M, E> & { living(): readonly SimNode<M, E>[] },
+  fault: Fault,
+  read: SettingReader,
+  seed: number,
+  progress: (share: number) => Progress,
+): Generator<Progress, Outcome, void> {
+  const { world } = pool;
+  const count = Math.max(1, Math.round(pool.nodes.length * read.number("faultyShare")));
+  const faulty = drawn(pool.nodes, count, new Rng(seed).fork("faulty"));
+  const isFaulty = new Set(faulty.map(({ index }) => index));
+  const healthy = pool.nodes.filter(({ index }) => !isFaulty.has(index));
+  yield* advance(world, settleMs, (share) => progress(0.05 * share));
+
+  const observations = watchFates(pool, isFaulty, healthy.length / 2);
+  const packetsBefore = sent(healthy).packets;
+  fault.begin(world, faulty, read);
+  const samples: { atMs: number; sizes: number[] }[] = [];
+  const faultForMs = read.number("faultForMs");
+  for (let elapsed = 0; elapsed < faultForMs; elapsed += sampleMs) {
+    fault.tick?.(faulty, elapsed, read);
+    yield* advance(world, Math.min(sampleMs, faultForMs - elapsed), (share) =>
+      progress(0.05 + (0.65 * (elapsed + share * sampleMs)) / (faultForMs + sampleMs)),
+    );
+    samples.push({ atMs: elapsed + sampleMs, sizes: sizesSeen(healthy) });
+  }
+  const faultyGone = faulty.filter(({ index }) => observations[index]!.holders.size > healthy.length / 2).length;
+  const outcome = summary(observations, isFaulty, healthy.length, samples);
+  const packetsPerSecond = ((sent(healthy).packets - packetsBefore) * 1000) / (healthy.length * faultForMs);
+  if (fault.final !== true) world.heal();
+  const agreedMs = yield* advanceUntil(
+    world,
+    () => viewsAgree(pool),
+    read.number("healMs"),
+    200,
+    (share) => progress(0.7 + 0.3 * share),
+  );
+  return { ...outcome, faultyGone, agreedMs, packetsPerSecond };
+}
+
+/** Records how the healthy members list all others. */
+function watchFates<M extends WatchedMachine<E>, E extends WatchedEvent>(
+  pool: WatchedPool<M, E>,
+  isFaulty: ReadonlySet<number>,
+  half: number,
+): ObservedOutcome[] {
+  const observations = pool.nodes.map(
+    (): ObservedOutcome => ({ holders: new Set(), removed: false, deaths: 0, returns: 0 }),
+  );
+  watchPool(pool, {
+    dead(observer, subject) {
+      if (isFaulty.has(observer.index)) return;
+      const observed = observations[subject]!;
+      observed.deaths++;
+      observed.holders.add(observer.index);
+      if (observed.holders.size > half) observed.removed = true;
+    },
+    joined(observer, subject) {
+      const observed = observations[subject]!;
+      if (observed.holders.delete(observer.index)) observed.returns++;
+    },
+  });
+  return observations;
+}
+
+function summary(
+  observations: readonly ObservedOutcome[],
+  isFaulty: ReadonlySet<number>,
+  healthy: number,
+  samples: Outcome["samples"],
+): Omit<Outcome, "faultyGone" | "agreedMs" | "packetsPerSecond"> {
+  const ofFaulty = observations.filter((_, index) => isFaulty.has(index));
+  const ofHealthy = observations.filter((_, index) => !isFaulty.has(index));
+  const sum = (of: readonly ObservedOutcome[], what: "deaths" | "returns") =>
+    of.reduce((all, observed) => all + observed[what], 0);
+  return {
+    faulty: ofFaulty.length,
+    healthy,
+    faultyRemoved: ofFaulty.filter(({ removed }) => removed).length,
+    faultyDeaths: sum(ofFaulty, "deaths"),
+    faultyReturns: sum(ofFaulty, "returns"),
+    mostReturns: ofFaulty.reduce((most, { returns }) => Math.max(most, returns), 0) / healthy,
+    healthyRemoved: ofHealthy.filter(({ removed }) => removed).length,
+    healthyAccused: ofHealthy.filter(({ deaths }) => deaths > 0).length,
+    healthyDeaths: sum(ofHealthy, "deaths"),
+    sizes: new Set(samples.flatMap(({ sizes }) => sizes)).size,
+    sizesAtOnce: samples.reduce((most, { sizes }) => Math.max(most, new Set(sizes).size), 0),
+    samples,
+  };
+}
+
+/** Loss of all incoming packets acts like a cut link, also for streams. */
+function setLoss(world: { readonly network: Network }, nodes: readonly Place[], ingress: number, egress: number) {
+  for (const node of nodes) {
+    node.ingressLoss = ingress;
+    node.egressLoss = egress;
+  }
+  world.network.uneven();
+}
+
+function drawn<N extends Place>(nodes: readonly N[], count: number, rng: Rng): N[] {
+  const chosen = new Set<N>();
+  while (chosen.size < count) chosen.add(nodes[rng.below(nodes.length)]!);
+  return [...chosen].sort((a, b) => a.index - b.index);
+}
+
+class Output {
+  readonly #report: Report;
+  readonly #table: Table;
+  readonly #distinct;
+  readonly #comparesDetectors: boolean;
+
+  constructor(report: Report, read: SettingReader) {
+    this.#report = report;
+    this.#comparesDetectors = comparesDetectors(read);
+    this.#table = report.table("asymmetric", "What the healthy members saw while the fault lasted", [
+      { key: "fault", title: "fault" },
+      ...(this.#comparesDetectors ? [{ key: "detector", title: "detector" }] : []),
+      { key: "faulty", title: "faulty" },
+      { key: "faultyRemoved", title: "removed" },
+      { key: "faultyGone", title: "gone at the end" },
+      { key: "flapsMean", title: "returns of each, mean", digits: 2 },
+      { key: "flapsMost", title: "most", digits: 2 },
+      { key: "healthyRemoved", title: "healthy removed" },
+      { key: "healthyAccused", title: "healthy dead to a member" },
+      { key: "healthyDeaths", title: "such deaths in views" },
+      { key: "sizes", title: "sizes seen" },
+      { key: "sizesAtOnce", title: "at once, most" },
+      { key: "agreedS", title: "agreed after the fault, s", digits: 1 },
+      { key: "disagreed", title: "runs without agreement" },
+      ...(this.#comparesDetectors
+        ? [
+            { key: "knownS", title: "all know after, s", digits: 1 },
+            { key: "packets", title: "packets/s and node", digits: 1 },
+          ]
+        : []),
+    ]);
+    this.#distinct = report.plot(
+      "distinct-sizes",
+      "Different cluster sizes seen by healthy members",
+      { title: "seconds since the fault began" },
+      { title: "sizes at one time" },
+    );
+    report.notes.push(
+      `Removed: more than half of the healthy members held it dead at some time. Returns: how often a member came back from the dead, in the view of an average healthy member, in ${read.number("faultForMs") / 1000} s of the fault.`,
+      "Sizes count members held alive or suspect, looked at five times a second at the healthy members; drawn is the extreme of each second; all runs of a fault together for what is counted, the median for the time to agree. Faults but the crash are healed before that time begins.",
+      `Ingress and egress lost: every packet and stream in that direction, at ${(read.number("faultyShare") * 100).toFixed(1)} % of the members. Most packets lost: ${read.number("lossShare") * 100} % of those in and of those out. Flip-flop: all ingress lost for ${read.number("flipMs") / 1000} s, then none for as long.`,
+      "Without agreement on a view, a member that no other receives from, or that receives nothing, is dead to one and alive to another for a while: compare the sizes seen with the one that a service with consistent views (Rapid) would show.",
+    );
+  }
+
+  add(fault: Fault, detector: Detector, outcomes: readonly Outcome[]): void {
+    const sum = (of: (outcome: Outcome) => number) => outcomes.reduce((all, outcome) => all + of(outcome), 0);
+    const most = (of: (outcome: Outcome) => number) => Math.max(...outcomes.map(of));
+    const agreed = outcomes.flatMap(({ agreedMs }) => agreedMs ?? []);
+    const known = outcomes.flatMap(({ samples, healthy }) => {
+      return samples.find(({ sizes }) => sizes[0] === healthy && sizes.at(-1) === healthy)?.atMs ?? [];
+    });
+    this.#table.rows.push({
+      fault: fault.title,
+      detector: detectorTitles[detector],
+      faulty: sum(({ faulty }) => faulty),
+      faultyRemoved: sum(({ faultyRemoved }) => faultyRemoved),
+      faultyGone: sum(({ faultyGone }) => faultyGone),
+      flapsMean: sum(({ faultyReturns }) => faultyReturns) / sum(({ faulty, healthy }) => faulty * healthy),
+      flapsMost: most(({ mostReturns }) => mostReturns),
+      healthyRemoved: sum(({ healthyRemoved }) => healthyRemoved),
+      healthyAccused: sum(({ healthyAccused }) => healthyAccused),
+      healthyDeaths: sum(({ healthyDeaths }) => healthyDeaths),
+      sizes: most(({ sizes }) => sizes),
+      sizesAtOnce: most(({ sizesAtOnce }) => sizesAtOnce),
+      agreedS: seconds(median(agreed)),
+      disagreed: outcomes.length - agreed.length,
+      knownS: seconds(median(known)),
+      packets: mean(outcomes.map(({ packetsPerSecond }) => packetsPerSecond)),
+    });
+  }
+
+  /** Draws the first run of each fault. */
+  draw(name: string, fault: Fault, detector: Detector, outcomes: readonly Outcome[], repetition: number): void {
+    if (repetition > 0) return;
+    const plot = this.#report.plot(
+      `sizes-${name}`,
+      `Cluster sizes seen by healthy members: ${fault.title}`,
+      { title: "seconds since the fault began" },
+      { title: "members" },
+    );
+    const { samples } = outcomes[0]!;
+    const prefix = this.#comparesDetectors ? `${detectorTitles[detector]}, ` : "";
+    for (let i = 0; i < samples.length; i += drawMs / sampleMs) {
+      const group = samples.slice(i, i + drawMs / sampleMs).map(({ sizes }) => sizes);
+      const at = samples[i]!.atMs / 1000;
+      this.#report.series(plot, `${prefix}largest`).points.push([at, Math.max(...group.map((sizes) => sizes.at(-1)!))]);
+      this.#report.series(plot, `${prefix}median`).points.push([at, median(group[0]!)!]);
+      this.#report.series(plot, `${prefix}smallest`).points.push([at, Math.min(...group.map((sizes) => sizes[0]!))]);
+      const distinct = Math.max(...group.map((sizes) => new Set(sizes).size));
+      this.#report.series(this.#distinct, prefix + fault.title).points.push([at, distinct]);
+    }
+  }
+}

@@ -1,0 +1,30 @@
+/** The kinds of nodes that an experiment can use: those of raw memberlist pools, or complete Hearsay nodes. */
+import type { ExtensionSettings } from "@hearsay/mesh/types";
+import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
+import { type PoolOptions, SwimPool } from "@hearsay/sim/pools/swim-pool";
+import type { Setting } from "@hearsay/sim/report/experiment";
+
+export const machinesSetting: Setting = {
+  name: "machines",
+  help: "nodes as in raw memberlist pools, or complete Hearsay nodes, which take more time and memory",
+  kind: "text",
+  choices: ["memberlist", "hearsay"],
+  default: "memberlist",
+};
+
+export type ConvergedOptions = Pick<PoolOptions, "seed" | "config"> & { readonly nodes: number };
+
+export function memberlistPool({ nodes, ...options }: ConvergedOptions): SwimPool {
+  const pool = new SwimPool({ ...options, size: nodes, fidelity: "objects" });
+  pool.addConverged(nodes);
+  return pool;
+}
+
+export function hearsayPool(
+  { nodes, ...options }: ConvergedOptions,
+  extensions: Partial<ExtensionSettings> = {},
+): ExtendedPool {
+  const pool = new ExtendedPool({ ...options, size: nodes, fidelity: "objects", extensions: () => extensions });
+  pool.addConverged(nodes);
+  return pool;
+}

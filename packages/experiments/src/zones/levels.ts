@@ -1,0 +1,382 @@
+/**
+ * Levels: zones that bridges connect, each with a member list of its own. Measures when all members know of an event, of a failed
+ * member and of an aggregate, and what happens when bridges, the link of a zone, or a whole zone fail.
+ */
+import { type LevelsMember, LevelsPool } from "@hearsay/sim/pools/levels-pool";
+import {
+  advance,
+  advanceUntil,
+  type Experiment,
+  type Progress,
+  SettingError,
+  type Settings,
+} from "@hearsay/sim/report/experiment";
+import type { Report } from "@hearsay/sim/report/report";
+import { median, seconds, worst } from "../tools/quantile.ts";
+import { runSeed, SettingReader } from "../tools/read-settings.ts";
+
+export const levels: Experiment = {
+  name: "levels",
+  summary:
+    "zones with a member list of their own, connected by bridges: events, failures and aggregates over all zones",
+  settings: [
+    { name: "zones", help: "number of zones", kind: "integer", default: 10, min: 2, max: 1000 },
+    { name: "members", help: "members of each zone", kind: "integer", default: 20, min: 2, max: 5000 },
+    {
+      name: "agents",
+      help: "members of each zone that are Serf agents",
+      kind: "integer",
+      default: 0,
+      min: 0,
+      max: 5000,
+    },
+    { name: "latencyMs", help: "one-way delay between zones", kind: "duration", default: 40, min: 1, max: 1000 },
+    { name: "loss", help: "share of all packets that are lost", kind: "share", default: 0, min: 0, max: 0.5 },
+    { name: "broadcasts", help: "user events, one after another", kind: "integer", default: 5, min: 1, max: 1000 },
+  ],
+  heapMb: ({ zones, members, agents }) => heapMb(Number(zones), Number(members), Number(agents)),
+  run,
+};
+
+/** One-way delay within a zone: ms. */
+const nearMs = 0.5;
+const restMs = 5000;
+const broadcastMs = 5000;
+const payloadBytes = 100;
+/** Longest time until zones know each other, and until the members know of an event or a failure: ms. */
+const settleLimitMs = 180_000;
+const limitMs = 60_000;
+/** Time between two checks of a condition: ms. */
+const checkMs = 250;
+/** An aggregate is known when its count and its mean have this relative error or less. */
+const tolerance = 0.01;
+
+/** Measured heap use: KiB for each member, and for each pair of members of one zone that have Hearsay's extensions. */
+const memberKib = 70;
+const pairKib = 0.073;
+
+function heapMb(zones: number, members: number, agents: number): number {
+  const capable = Math.max(0, members - agents);
+  return Math.ceil(300 + (zones * (members * memberKib + capable * capable * pairKib)) / 1024);
+}
+
+function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
+  const read = new SettingReader(levels, settings);
+  const [zones, members, agents] = [read.number("zones"), read.number("members"), read.number("agents")];
+  if (agents >= members) throw new SettingError("agents: each zone needs a member that is no Serf agent");
+  const table = report.table("levels", `${zones} zones of ${members} members: until the members know`, [
+    { key: "what", title: "" },
+    { key: "reached", title: "members" },
+    { key: "missing", title: "missing" },
+    { key: "halfS", title: "half, s", digits: 2 },
+    { key: "allS", title: "all, s", digits: 2 },
+    { key: "packets", title: "packets a member", digits: 1 },
+    { key: "farKib", title: "between zones, KiB", digits: 0 },
+  ]);
+  const study = new Study(report.seed, read);
+  yield* study.settle();
+  for (const step of study.steps()) {
+    const { what, times, expected, packets, farBytes } = "what" in step ? step : yield* step;
+    table.rows.push({
+      what,
+      reached: times.length,
+      missing: expected - times.length,
+      halfS: seconds(median(times)),
+      allS: seconds(worst(times)),
+      packets: packets && packets / (zones * members),
+      farKib: farBytes && farBytes / 1024,
+    });
+  }
+  report.notes.push(
+    `At rest, each member sends ${study.restPackets.toFixed(2)} packets a second, and ${study.restFarKib.toFixed(1)} KiB a second pass between the zones. The packets and bytes in the table are those in addition.`,
+    `Serf agents (${agents} of ${members} members) get the user events. They learn nothing of failures and aggregates in other zones.`,
+  );
+}
+
+interface Outcome {
+  readonly what: string;
+  /** When each member knew: ms. */
+  readonly times: readonly number[];
+  readonly expected: number;
+  /** In addition to those of a pool at rest. Null: counted in another row. */
+  readonly packets: number | null;
+  readonly farBytes: number | null;
+}
+
+class Study {
+  /** At rest: packets a second for each member, and KiB a second between zones. */
+  restPackets = 0;
+  restFarKib = 0;
+  readonly #read: SettingReader;
+  readonly #pool: LevelsPool;
+  readonly #size: number;
+  readonly #traffic = { packets: 0, farBytes: 0 };
+  #done = 0;
+  /** The second result of `#lostZones`. */
+  #failedZone: Outcome | undefined;
+
+  constructor(seed: number, read: SettingReader) {
+    this.#read = read;
+    const [zones, members, agents] = [read.number("zones"), read.number("members"), read.number("agents")];
+    this.#size = zones * members;
+    const places = Array.from({ length: zones }, (_, i) => i);
+    const medianMs = places.map((a) => places.map((b) => (a === b ? nearMs : read.number("latencyMs"))));
+    const traffic = this.#traffic;
+    const zoneOf = (node: number) =>
+      node < this.#size ? Math.floor(node / members) : this.#pool.world.nodes[node]!.zone;
+    const add = (_at: number, from: number, to: number, bytes: number) => {
+      traffic.packets++;
+      if (to >= 0 && zoneOf(from) !== zoneOf(to)) traffic.farBytes += bytes;
+    };
+    this.#pool = new LevelsPool({
+      seed: runSeed(seed, "levels"),
+      zones,
+      members,
+      // The last members of each zone: the first one may be a seed.
+      isSerf: (_zone, index) => index >= members - agents,
+      isConnected: true,
+      fidelity: "objects",
+      // Without the periodic state exchanges of the bridges: in a large pool, they vary by more than an event causes.
+      traffic: { packet: add, stream: () => {} },
+      network: { latency: { kind: "zones", medianMs, sigma: 0.1 }, loss: read.number("loss") },
+    });
+  }
+
+  /** Runs until all members know the size of the whole pool, then measures the traffic at rest. */
+  *settle(): Generator<Progress, void, void> {
+    const { world } = this.#pool;
+    const isSettled = () => this.#capable().every(({ levels }) => levels!.overview()?.members === this.#size);
+    yield* advanceUntil(world, isSettled, settleLimitMs, 1000, () => this.#progress("zones find each other"));
+    // All bridges have joined at once. They gossip about each other for some time longer, with a multiple of the traffic at rest.
+    const isGossiping = ({ upper }: LevelsMember) =>
+      upper?.alive === true && upper.machine.serf.stats().memberQueue > 0;
+    const isQuiet = () => !this.#capable().some(isGossiping);
+    yield* advanceUntil(world, isQuiet, settleLimitMs, 1000, () => this.#progress("bridges gossip about each other"));
+    const before = { ...this.#traffic };
+    yield* advance(world, restMs, () => this.#progress("at rest"));
+    this.restPackets = (this.#traffic.packets - before.packets) / this.#size / (restMs / 1000);
+    this.restFarKib = (this.#traffic.farBytes - before.farBytes) / 1024 / (restMs / 1000);
+  }
+
+  *steps(): Generator<Generator<Progress, Outcome, void> | Outcome, void, void> {
+    yield this.#aggregate();
+    yield this.#events();
+    yield this.#failedMember();
+    yield this.#failedBridge();
+    yield this.#failedBridges();
+    yield this.#lostZones();
+    if (this.#failedZone) yield this.#failedZone;
+    yield this.#healedLink();
+  }
+
+  *#events(): Generator<Progress, Outcome, void> {
+    const count = this.#read.number("broadcasts");
+    const outcomes: Outcome[] = [];
+    const traffic = this.#measureTraffic();
+    for (let i = 0; i < count; i++) {
+      const sender = this.#capable()[(i * 7919) % this.#capable().length]!;
+      outcomes.push(yield* this.#event(`event ${i}`, sender, this.#living().length, 0));
+    }
+    // Until the last copies have been sent.
+    yield* advance(this.#pool.world, broadcastMs, () => this.#progress("last copies"));
+    const { packets, farBytes } = traffic();
+    const byTime = outcomes.toSorted((a, b) => worst(a.times)! - worst(b.times)!);
+    return { ...byTime[count >> 1]!, what: "event, median", packets: packets / count, farBytes: farBytes / count };
+  }
+
+  *#event(
+    name: string,
+    sender: LevelsMember,
+    expected: number,
+    leastMs = broadcastMs,
+  ): Generator<Progress, Outcome, void> {
+    return yield* this.#measure(name, expected, leastMs, (know) => {
+      this.#pool.onUserEvent = (member, event) => {
+        if (event.name === name) know(member);
+      };
+      sender.levels!.userEvent(name, new Uint8Array(payloadBytes), false);
+      return undefined;
+    });
+  }
+
+  *#failedMember(): Generator<Progress, Outcome, void> {
+    const zone = this.#pool.zones.at(-1)!;
+    const bridges = this.#pool.bridges(this.#pool.zones.length - 1);
+    const failed = zone.findLast((member) => !bridges.includes(member)) ?? zone.at(-1)!;
+    const others = this.#capable().filter((member) => member.zone !== failed.zone);
+    const { name } = failed.node.machine;
+    return yield* this.#measure("failed member", others.length, broadcastMs, (know) => {
+      this.#pool.onLevels = (member, event) => {
+        if (event.type === "remote-failed" && event.name === name) know(member);
+      };
+      this.#pool.crash([failed]);
+      return undefined;
+    });
+  }
+
+  /** The mean of a number that each member has. */
+  *#aggregate(): Generator<Progress, Outcome, void> {
+    const capable = this.#capable();
+    const mean = capable.reduce((sum, { node }) => sum + node.index, 0) / capable.length;
+    const isNear = (value: number, right: number) => Math.abs(value - right) <= tolerance * Math.abs(right);
+    const waiting = new Set(capable);
+    const outcome = yield* this.#measure("aggregate", capable.length, 0, (know) => {
+      // Without quantiles, which an aggregate over zones does not have, and with few samples: only after failures do they matter.
+      const settings = { maxBuckets: 0, extrema: 8 };
+      for (const { node, levels } of capable) levels!.openAggregate("index", () => node.index, settings);
+      this.#pool.onLevels = undefined;
+      return () => {
+        for (const member of waiting) {
+          const estimate = member.levels!.estimate("index");
+          if (estimate === undefined || !isNear(estimate.count, capable.length) || !isNear(estimate.mean, mean))
+            continue;
+          waiting.delete(member);
+          know(member);
+        }
+      };
+    });
+    for (const { levels } of capable) levels!.closeAggregate("index");
+    yield* this.#calmDown();
+    return outcome;
+  }
+
+  /** Until the traffic between zones is again nearly that at rest: the bridges forget the aggregate one after another. */
+  *#calmDown(): Generator<Progress, void, void> {
+    const { world } = this.#pool;
+    const endsAt = world.now + settleLimitMs;
+    let excess = Number.POSITIVE_INFINITY;
+    while (excess > this.restFarKib * 1024 * (restMs / 1000) * 0.2 && world.now < endsAt) {
+      const traffic = this.#measureTraffic();
+      yield* advance(world, restMs, () => this.#progress("after the aggregate"));
+      excess = traffic().farBytes;
+    }
+  }
+
+  /** A bridge fails, and a member whose events it relays sends one at the same time. */
+  *#failedBridge(): Generator<Progress, Outcome, void> {
+    const what = "event, one bridge failed";
+    const zone = this.#pool.zones.at(-1)!;
+    const sender = zone.find(({ node, levels }) => node.alive && levels?.isBridge === false);
+    const failed = sender && this.#pool.relayOf(sender);
+    if (sender === undefined || failed === undefined) return { what, times: [], expected: 0, packets: 0, farBytes: 0 };
+    this.#pool.crash([failed]);
+    return { ...(yield* this.#event("bridge failed", sender, this.#living().length)), what };
+  }
+
+  /** All bridges of a zone fail, and another member of the zone sends an event. */
+  *#failedBridges(): Generator<Progress, Outcome, void> {
+    const failed = this.#pool.bridges(1);
+    const sender = this.#pool.zones[1]!.find((member) => member.levels && !failed.includes(member));
+    if (sender === undefined)
+      return { what: "event, all bridges failed", times: [], expected: 0, packets: 0, farBytes: 0 };
+    this.#pool.crash(failed);
+    return {
+      ...(yield* this.#event("all bridges failed", sender, this.#living().length)),
+      what: "event, all bridges failed",
+    };
+  }
+
+  /** The first zone that stays connected. The link of zone 0 breaks, and zone 1 fails, unless there are only two zones. */
+  get #firstStaying(): number {
+    return Math.min(2, this.#pool.zones.length - 1);
+  }
+
+  /** The link of a zone breaks, and another zone fails, at the same time. */
+  *#lostZones(): Generator<Progress, Outcome, void> {
+    const { world } = this.#pool;
+    const first = this.#firstStaying;
+    const others = this.#capable().filter(({ zone }) => zone >= first);
+    const failed = this.#living().filter(({ zone }) => zone > 0 && zone < first);
+    const startedAt = world.now;
+    /** By lost zone: when each member knew. */
+    const times: readonly number[][] = Array.from({ length: first }, () => []);
+    const known = new Map<LevelsMember, number>();
+    const outcome = yield* this.#measure("broken link", others.length, 0, (know) => {
+      this.#pool.onLevels = (member, event) => {
+        if (event.type !== "zone-lost" || member.zone < first) return;
+        times[Number(event.zone.slice("zone-".length))]?.push(world.now - startedAt);
+        const count = (known.get(member) ?? 0) + 1;
+        known.set(member, count);
+        if (count === first) know(member);
+      };
+      world.partition(world.nodes.filter(({ zone }) => zone === 0));
+      this.#pool.crash(failed);
+      return undefined;
+    });
+    if (failed.length > 0) {
+      const what = "zone that failed meanwhile";
+      this.#failedZone = { ...outcome, what, times: times[1]!, packets: null, farBytes: null };
+    }
+    return { ...outcome, times: times[0]! };
+  }
+
+  /** Another zone has sent an event while the link was broken. Until the members behind the link have it. */
+  *#healedLink(): Generator<Progress, Outcome, void> {
+    const { world } = this.#pool;
+    const behind = this.#living().filter(({ zone }) => zone === 0);
+    const sender = this.#capable().find(({ zone }) => zone === this.#firstStaying)!;
+    sender.levels!.userEvent("missed", new Uint8Array(payloadBytes), false);
+    yield* advance(world, broadcastMs, () => this.#progress("broken link"));
+    return yield* this.#measure("missed event, link healed", behind.length, 0, (know) => {
+      this.#pool.onUserEvent = (member, event) => {
+        if (event.name === "missed") know(member);
+      };
+      world.heal();
+      return undefined;
+    });
+  }
+
+  /**
+   * Runs until `expected` members know, and at least for `leastMs`.
+   * @param begin starts the measurement. Calls `know` for each member that knows. May return a check to run regularly
+   */
+  *#measure(
+    what: string,
+    expected: number,
+    leastMs: number,
+    begin: (know: (member: LevelsMember) => void) => (() => void) | undefined,
+  ): Generator<Progress, Outcome, void> {
+    const { world } = this.#pool;
+    const startedAt = world.now;
+    const traffic = this.#measureTraffic();
+    const knowing = new Map<LevelsMember, number>();
+    const check = begin((member) => {
+      if (!knowing.has(member)) knowing.set(member, world.now - startedAt);
+    });
+    const isDone = () => {
+      check?.();
+      return knowing.size >= expected && world.now - startedAt >= leastMs;
+    };
+    yield* advanceUntil(world, isDone, limitMs, checkMs, () => this.#progress(what));
+    this.#done++;
+    return { what, times: [...knowing.values()], expected, ...traffic() };
+  }
+
+  /** Returns a function for the traffic since this call, without that of a pool at rest. */
+  #measureTraffic(): () => { readonly packets: number; readonly farBytes: number } {
+    const { world } = this.#pool;
+    const startedAt = world.now;
+    const before = { ...this.#traffic };
+    return () => {
+      const elapsedS = (world.now - startedAt) / 1000;
+      return {
+        // Failed members send nothing.
+        packets: this.#traffic.packets - before.packets - this.restPackets * this.#living().length * elapsedS,
+        farBytes: this.#traffic.farBytes - before.farBytes - this.restFarKib * 1024 * elapsedS,
+      };
+    };
+  }
+
+  #progress(doing: string): Progress {
+    return { share: Math.min(1, this.#done / (this.#read.number("broadcasts") + 6)), doing };
+  }
+
+  #living(): LevelsMember[] {
+    return [...this.#pool.members()].filter(({ node }) => node.alive);
+  }
+
+  /** Living members with Hearsay's extensions. */
+  #capable(): LevelsMember[] {
+    return this.#living().filter(({ levels }) => levels !== undefined);
+  }
+}

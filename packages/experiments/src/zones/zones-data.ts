@@ -1,0 +1,163 @@
+/** The traffic between zones of replicated data, and the times until all members have a change. Part of the experiment `zones`. */
+import type { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
+import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
+import type { Report } from "@hearsay/sim/report/report";
+import { median, seconds, worst } from "../tools/quantile.ts";
+import { ZonedPool, type ZonedPoolOptions } from "./zoned-pool.ts";
+
+const restMs = 60_000;
+const repeats = 5;
+const longestMs = 120_000;
+const value = new Uint8Array(100);
+/** Without probes and push/pull, all traffic is that of the data. */
+const quietDetector = { probeIntervalMs: 3_600_000, pushPullIntervalMs: 0 };
+
+/** A kind of replicated data. */
+interface Kind {
+  readonly name: string;
+  /** Time until the traffic after the first use, or after a change, has ended: ms. */
+  readonly quietMs: number;
+  /** Begins to use the data. */
+  begin(pool: ExtendedPool): void;
+  /** Makes a change at one member. Returns whether all members have it. */
+  change(pool: ExtendedPool, index: number, number: number): () => boolean;
+}
+
+const kinds: readonly Kind[] = [
+  {
+    name: "shared key",
+    quietMs: 30_000,
+    begin: ({ world, nodes }) => world.act(nodes[0]!, (machine, now) => machine.setShared("first", value, now)),
+    change: ({ world, nodes }, index, number) => {
+      const key = `key-${number}`;
+      world.act(nodes[index]!, (machine, now) => machine.setShared(key, value, now));
+      return () => nodes.every(({ machine }) => machine.state.getShared(key) !== undefined);
+    },
+  },
+  {
+    name: "counter",
+    quietMs: 20_000,
+    begin: ({ world, nodes }) => {
+      for (const node of nodes) world.act(node, (machine, now) => machine.addTo("visits", 1, now));
+    },
+    change: ({ world, nodes }, index) => {
+      const after = nodes[index]!.machine.counterInstances.value("visits") + 1n;
+      world.act(nodes[index]!, (machine, now) => machine.addTo("visits", 1, now));
+      return () => nodes.every(({ machine }) => machine.counterInstances.value("visits") === after);
+    },
+  },
+  {
+    name: "channel message",
+    quietMs: 120_000,
+    begin: ({ world, nodes }) => {
+      for (const node of nodes) world.act(node, (machine, now) => machine.subscribe("news", new Map(), 0, now));
+    },
+    change: ({ world, nodes }, index, number) => {
+      const received = new Set<number>();
+      world.onEvent = (node, event) => {
+        if (event.type === "channel-message" && event.value[0] === number) received.add(node.index);
+      };
+      world.act(nodes[index]!, (machine, now) => machine.publish("news", value.with(0, number), now));
+      return () => received.size === nodes.length;
+    },
+  },
+];
+
+/** @param from share of the whole run that is over */
+export function* measureData(
+  report: Report,
+  options: (isTagged: boolean) => ZonedPoolOptions,
+  from: number,
+): Generator<Progress, void, void> {
+  const data = report.table(
+    "data",
+    "Replicated data: traffic between zones, and times until all members have a change",
+    [
+      { key: "data", title: "data" },
+      { key: "peers", title: "peers" },
+      { key: "restKib", title: "at rest, KiB/s", digits: 2 },
+      { key: "changeKib", title: "each change, KiB", digits: 1 },
+      { key: "allS", title: "all have it, s", digits: 2 },
+      { key: "worstS", title: "worst, s", digits: 2 },
+    ],
+  );
+  const aggregates = report.table("aggregate", "An aggregate whose values differ between the zones", [
+    { key: "peers", title: "peers" },
+    { key: "restKib", title: "traffic, KiB/s", digits: 2 },
+    { key: "readyS", title: "ready, s", digits: 0 },
+    { key: "readyOff", title: "mean off then, %", digits: 2 },
+    { key: "meanOff", title: "at the end, %", digits: 5 },
+    { key: "countOff", title: "count off, %", digits: 5 },
+  ]);
+  const runs = [false, true].flatMap((isTagged) => [...kinds, undefined].map((kind) => ({ isTagged, kind })));
+  for (const [i, { isTagged, kind }] of runs.entries()) {
+    const peers = isTagged ? "own zone first" : "all members";
+    const progress = { share: from + ((1 - from) * i) / runs.length, doing: `${kind?.name ?? "aggregate"}, ${peers}` };
+    const zoned = new ZonedPool({ ...options(isTagged), config: quietDetector });
+    yield* zoned.start(progress);
+    if (kind) data.rows.push({ data: kind.name, peers, ...(yield* changes(zoned, kind, progress)) });
+    else aggregates.rows.push({ peers, ...(yield* epoch(zoned, progress)) });
+  }
+}
+
+const kibPerSecond = (bytes: number, ms: number) => (1000 * bytes) / 1024 / ms;
+
+function* changes(zoned: ZonedPool, kind: Kind, progress: Progress) {
+  const { pool, size } = zoned;
+  const { world } = pool;
+  kind.begin(pool);
+  yield* advance(world, kind.quietMs, () => progress);
+  const rest = yield* zoned.bytesIn(advance(world, restMs, () => progress));
+  const times: number[] = [];
+  let bytes = 0;
+  for (let i = 0; i < repeats; i++) {
+    bytes += yield* zoned.bytesIn(
+      (function* () {
+        const end = world.now + kind.quietMs;
+        const isKnown = kind.change(pool, (i * 7) % size, i);
+        times.push((yield* advanceUntil(world, isKnown, longestMs, 20, () => progress)) ?? Number.POSITIVE_INFINITY);
+        yield* advance(world, end - world.now, () => progress);
+      })(),
+    );
+  }
+  return {
+    restKib: kibPerSecond(rest, restMs),
+    changeKib: (bytes / repeats - (rest * kind.quietMs) / restMs) / 1024,
+    allS: seconds(median(times)),
+    worstS: seconds(worst(times)),
+  };
+}
+
+/** Length of an epoch, and its age at which the errors are given: ms. */
+const epochMs = 50_000;
+const lateMs = 45_000;
+
+function* epoch(zoned: ZonedPool, progress: Progress) {
+  const { pool, size } = zoned;
+  const { world, nodes } = pool;
+  const loadOf = (index: number) => 100 * (1 + zoned.zoneOf(index)) + (index % 10);
+  const truth = nodes.reduce((sum, { index }) => sum + loadOf(index), 0) / size;
+  for (const node of nodes) {
+    world.act(node, (machine, now) => machine.openAggregate("load", () => loadOf(node.index), now));
+  }
+  const estimates = () => nodes.flatMap(({ machine }) => machine.estimate("load", world.now) ?? []);
+  const off = (key: "mean" | "count", right: number) =>
+    100 * Math.max(...estimates().map((estimate) => Math.abs(estimate[key] / right - 1)));
+  // Members begin in an epoch that others have begun before.
+  yield* advance(world, 2 * restMs, () => progress);
+  const last = Math.max(...estimates().map((estimate) => estimate.epoch));
+  const isNext = () => estimates().every((estimate) => estimate.epoch > last);
+  yield* advanceUntil(world, isNext, longestMs, 100, () => progress);
+  const readyMs = Math.max(...estimates().map(({ ageMs }) => ageMs));
+  const readyOff = off("mean", truth);
+  yield* advance(world, lateMs - readyMs, () => progress);
+  const [meanOff, countOff] = [off("mean", truth), off("count", size)];
+  const bytes = yield* zoned.bytesIn(advance(world, epochMs, () => progress));
+  return {
+    restKib: kibPerSecond(bytes, epochMs),
+    readyS: seconds(readyMs),
+    readyOff,
+    meanOff,
+    countOff,
+  };
+}

@@ -1,0 +1,18 @@
+import { expect, test } from "vitest";
+import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { AgentAggregates } from "./agent-aggregates.ts";
+
+test("the values of an agent, in name order, until they are removed", () => {
+  const node = new FakeNode(fakeMember("a"));
+  const aggregates = new AgentAggregates(node);
+  aggregates.set("load", 1, {});
+  aggregates.set("errors", 2, {});
+  aggregates.set("load", 3, {});
+  expect(aggregates.list()).toMatchObject([
+    { name: "errors", value: 2, reading: { sum: 2 } },
+    { name: "load", value: 3, reading: { sum: 3 } },
+  ]);
+  expect([aggregates.unset("load"), aggregates.unset("load"), node.aggregates()]).toEqual([true, false, ["errors"]]);
+  aggregates.close();
+  expect([aggregates.list(), node.aggregates()]).toEqual([[], []]);
+});

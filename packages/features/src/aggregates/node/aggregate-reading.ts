@@ -1,0 +1,70 @@
+/**
+ * Converts the protocol machine's estimate to the public `AggregateReading`, and protects the machine from the application's
+ * source function.
+ */
+
+import type { AggregateSummary } from "../../levels/protocol/messages.ts";
+import type { AggregateReading } from "../../state/node/state-api.ts";
+import type { AggregateEstimate } from "../protocol/aggregate-config.ts";
+
+const quantiles = { p01: 0.01, p05: 0.05, p25: 0.25, p50: 0.5, p75: 0.75, p95: 0.95, p99: 0.99 } as const;
+
+export function readingFor(estimate: AggregateEstimate): AggregateReading {
+  const { ageMs, epoch, count, sum, mean, min, max, variance, meanError, countError, quantileError } = estimate;
+  const at = (q: number) => estimate.quantile(q) ?? Number.NaN;
+  return {
+    age: ageMs,
+    epoch,
+    count,
+    sum,
+    mean,
+    min,
+    max,
+    variance,
+    quantiles: {
+      p01: at(quantiles.p01),
+      p05: at(quantiles.p05),
+      p25: at(quantiles.p25),
+      p50: at(quantiles.p50),
+      p75: at(quantiles.p75),
+      p95: at(quantiles.p95),
+      p99: at(quantiles.p99),
+    },
+    meanError,
+    countError,
+    quantileError,
+  };
+}
+
+/**
+ * The reading of an aggregate over several zones.
+ * @param own reading of the own zone
+ * @param all of these zones. Undefined before the first report about them
+ */
+export function wideReading(
+  own: AggregateReading | undefined,
+  all: AggregateSummary | undefined,
+): AggregateReading | undefined {
+  if (!own || !all) return undefined;
+  const { count, mean, min, max, variance } = all;
+  const unknown = { p01: NaN, p05: NaN, p25: NaN, p50: NaN, p75: NaN, p95: NaN, p99: NaN };
+  return { ...own, count, sum: count * mean, mean, min, max, variance, quantiles: unknown };
+}
+
+/**
+ * Wraps a source so that it returns a finite number or undefined, and never throws. An exception of the application's function
+ * is thrown in a microtask: it must not interrupt the protocol machine.
+ */
+export function safeSource(source: () => unknown): () => number | undefined {
+  return () => {
+    try {
+      const value = source();
+      return typeof value === "number" && Number.isFinite(value) ? value : undefined;
+    } catch (error) {
+      queueMicrotask(() => {
+        throw error;
+      });
+      return undefined;
+    }
+  };
+}

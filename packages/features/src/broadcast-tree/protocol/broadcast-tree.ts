@@ -1,0 +1,537 @@
+/**
+ * Broadcast tree (Plumtree; Leitão, Pereira, Rodrigues: "Epidemic Broadcast Trees", SRDS 2007) over the complete member list. Each
+ * member has some neighbours (`neighbours.ts`). It sends a new broadcast at once to the eager ones, and only announces it to the
+ * lazy ones. All neighbours begin as eager. A member that gets a broadcast twice makes the second sender lazy (prune), so the eager
+ * links soon form a tree. A member that has only the announcement of a broadcast requests it (graft), and the link becomes eager.
+ *
+ * Different from the paper:
+ *
+ * - Receivers announce a broadcast to its sender, too. So each member knows which neighbours have it, and asks the silent ones again
+ *   for some seconds, together with random other members. The paper's announcements are sent once, over TCP.
+ * - One tree serves all senders. In a local network its longest paths take some milliseconds.
+ */
+import { type Endpoint, equalBytes, Fifo, type Rng } from "@hearsay/core";
+import { Capability } from "@hearsay/mesh/capabilities";
+import type { CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
+import type { OwnZone } from "@hearsay/mesh/own-zone";
+import { SerfType } from "@hearsay/serf";
+import { broadcastOverhead, decodeTreeParts, idOf, TreeEncoder, treeOverhead } from "./messages.ts";
+import { Neighbours } from "./neighbours.ts";
+
+/** Times as shares of the gossip interval, which is 200 ms in the LAN profile. */
+const shares = {
+  /** Shortest time between two packets with broadcasts to a neighbour, so that the broadcasts of a burst share packets. */
+  push: 1 / 40,
+  /** Longest delay of a query at each hop. Gossip has the same. */
+  query: 1 / 20,
+  /** Delay of announcements. The eager links have delivered the broadcast by then, and announcements share packets. */
+  announce: 1 / 8,
+  /** From the announcement of a missing broadcast to the request. */
+  graft: 1 / 8,
+  /** From a request to the next one, to another member that has announced the broadcast. */
+  retry: 1 / 2,
+} as const;
+/** Requests to each member that has announced it. Further announcements follow. */
+const graftsPerMember = 2;
+/** Members that are remembered for each missing broadcast. */
+const mostAnnouncers = 4;
+/** How often a silent neighbour is asked. The intervals double, from one gossip interval on. */
+const mostAsks = 5;
+/** After as many questions, random members are asked, too: many neighbours may have failed at once. */
+const asksAlone = 1;
+/** A new neighbour is asked for broadcasts that are not older: ms. */
+const recentMs = 2000;
+/** Limits of the kept broadcasts, and of the missing ones. The oldest are evicted. */
+const keptMs = 30_000;
+const mostKept = 4096;
+const mostKeptBytes = 1024 * 1024;
+/** How often a broadcast is sent on request. */
+const mostServed = 16;
+
+export interface TreeActions {
+  readonly gossipIntervalMs: number;
+  /**
+   * Hands a received broadcast to Serf, which calls `broadcast` if it is new and valid. Returns false if Serf may accept a later copy.
+   */
+  deliver(broadcast: Uint8Array, from: Endpoint): boolean;
+  /**
+   * Sends broadcasts to members outside the tree: half of the copies of this node. Returns the time until the next ones, which gossip
+   * would take for that: ms. 0 if there are no such members.
+   */
+  sendOutside(broadcasts: readonly Uint8Array[]): number;
+  /** A broadcast has been sent. */
+  onSent(id: number): void;
+}
+
+export interface TreeContext extends TreeActions {
+  readonly name: string;
+  readonly rng: Rng;
+  readonly peers: CapablePeers;
+  readonly zone: OwnZone;
+  /** Largest message of the tree: bytes. */
+  readonly maxBytes: number;
+  send(to: Endpoint, message: Uint8Array): void;
+}
+
+interface Link {
+  /** The bit of this neighbour in `Kept.holders`. */
+  readonly bit: number;
+  isEager: boolean;
+}
+
+interface Kept {
+  /** Undefined: Serf has refused the broadcast. */
+  readonly bytes: Uint8Array | undefined;
+  /** The member that sent it. Undefined if it did not come through the tree. */
+  readonly from: string | undefined;
+  readonly at: number;
+  /** The neighbours that have it, as bits. */
+  holders: number;
+  asks: number;
+  askAt: number;
+  served: number;
+  /** Members that were asked although they are no neighbours. */
+  readonly askedOthers: string[];
+}
+
+interface Missing {
+  readonly announcers: string[];
+  grafts: number;
+  at: number;
+}
+
+interface Entering {
+  readonly message: Uint8Array;
+  readonly id: number;
+  readonly number: number;
+}
+
+/** Parts that wait for a packet to one member. */
+class Outbox {
+  broadcasts: Uint8Array[] = [];
+  have: number[] = [];
+  ask: number[] = [];
+  graft: number[] = [];
+  prune = false;
+
+  get isUrgent(): boolean {
+    return this.broadcasts.length > 0 || this.graft.length > 0;
+  }
+}
+
+export class BroadcastTree {
+  readonly #context: TreeContext;
+  /** ms */
+  readonly #delays: Readonly<Record<keyof typeof shares, number>>;
+  #encoder: TreeEncoder | undefined;
+  /** Undefined before the first broadcast. */
+  #neighbours: Neighbours | undefined;
+  readonly #links = new Map<string, Link>();
+  /** By id, in the order of their receipt. */
+  readonly #kept = new Map<number, Kept>();
+  #keptBytes = 0;
+  /** Broadcasts that some neighbour may not have. */
+  #open = new Map<number, Kept>();
+  readonly #missing = new Map<number, Missing>();
+  readonly #outboxes = new Map<string, Outbox>();
+  /** Broadcasts for the members outside the tree, and those that are sent to them a second time. */
+  #outside: Uint8Array[] = [];
+  #outsideAgain: { readonly at: number; readonly broadcasts: readonly Uint8Array[] }[] = [];
+  /** Numbers of the broadcasts that the next packets contain. */
+  #sent: number[] = [];
+  /** Broadcasts that did not come through the tree: mostly those of this node. */
+  readonly #entering = new Fifo<Entering>();
+  #enteringBytes = 0;
+  /** When the next of them may be sent: Serf agents must be able to follow. */
+  #enterAt = Number.NEGATIVE_INFINITY;
+  #delivering: { readonly id: number; readonly from: string; readonly holders: number } | undefined;
+  #lastPushAt = Number.NEGATIVE_INFINITY;
+  #pushAt = Number.POSITIVE_INFINITY;
+  #announceAt = Number.POSITIVE_INFINITY;
+  #graftAt = Number.POSITIVE_INFINITY;
+  #askAt = Number.POSITIVE_INFINITY;
+  #outsideAt = Number.POSITIVE_INFINITY;
+
+  constructor(context: TreeContext) {
+    this.#context = context;
+    const share = (one: keyof typeof shares) => context.gossipIntervalMs * shares[one];
+    this.#delays = {
+      push: share("push"),
+      query: share("query"),
+      announce: share("announce"),
+      graft: share("graft"),
+      retry: share("retry"),
+    };
+  }
+
+  /**
+   * Sends a new broadcast to all members. Returns false if the tree cannot carry it: no other member takes part, or it is too large.
+   * @param number passed to `onSent`
+   */
+  broadcast(message: Uint8Array, number: number, now: number): boolean {
+    if (this.#living.length === 0 || treeOverhead + broadcastOverhead + message.length > this.#context.maxBytes)
+      return false;
+    const id = idOf(message);
+    if (this.#kept.has(id)) return false;
+    this.#connect();
+    const from = this.#delivering?.id === id ? this.#delivering.from : undefined;
+    const holders = from === undefined ? 0 : this.#delivering!.holders;
+    const kept = { bytes: message, from, at: now, holders, asks: 0, askAt: 0, served: 0, askedOthers: [] };
+    this.#keep(id, kept, now);
+    this.#reopen(id, kept, now);
+    const broadcast = { message, id, number };
+    if (from !== undefined) this.#spread(broadcast, from, holders, now);
+    else {
+      this.#entering.push(broadcast);
+      this.#enteringBytes += message.length;
+    }
+    // All members answer a query. Some delay at each hop keeps the answers from arriving at the same time.
+    const isQuery = message[0] === SerfType.query;
+    this.#pushSoon(now, isQuery ? this.#context.rng.float() * this.#delays.query : 0);
+    return true;
+  }
+
+  /** @param holders the neighbours that have the broadcast already */
+  #spread({ message, id, number }: Entering, from: string | undefined, holders: number, now: number): void {
+    for (const [name, { isEager, bit }] of this.#links) {
+      if (isEager && (holders & bit) === 0) this.#outboxOf(name).broadcasts.push(message);
+      else this.#outboxOf(name).have.push(id);
+    }
+    if (from !== undefined && !this.#links.has(from)) this.#outboxOf(from).have.push(id);
+    this.#outside.push(message);
+    this.#sent.push(number);
+    this.#announceSoon(now);
+  }
+
+  /** Handles a message. Returns false if it is malformed. */
+  handleMessage(peer: CapablePeer, body: Uint8Array, now: number): boolean {
+    const parts = decodeTreeParts(body);
+    if (parts === undefined) return false;
+    this.#connect();
+    const link = this.#links.get(peer.name);
+    if (parts.prune && link) link.isEager = false;
+    for (const broadcast of parts.broadcasts) this.#onBroadcast(peer, broadcast, now);
+    for (const id of parts.have) this.#onHave(peer.name, id, now + this.#delays.graft);
+    for (const id of parts.ask) {
+      // The sender has waited already.
+      if (!this.#onHave(peer.name, id, now)) continue;
+      this.#outboxOf(peer.name).have.push(id);
+      this.#announceSoon(now);
+    }
+    if (parts.graft.length > 0 && link) link.isEager = true;
+    for (const id of parts.graft) {
+      const kept = this.#kept.get(id);
+      if (kept?.bytes === undefined || kept.served >= mostServed || !this.#mayLack(peer.name, kept)) continue;
+      kept.served++;
+      this.#outboxOf(peer.name).broadcasts.push(kept.bytes);
+      this.#pushSoon(now);
+    }
+    return true;
+  }
+
+  /** Whether a member can need a broadcast from this node. Without this check, a forged request would cause much traffic. */
+  #mayLack(name: string, { holders, askedOthers }: Kept): boolean {
+    const link = this.#links.get(name);
+    return link ? (holders & link.bit) === 0 : askedOthers.includes(name);
+  }
+
+  /** The table of peers has changed at this name. */
+  onPeerChanged(name: string, now: number): void {
+    if (this.#neighbours === undefined) return;
+    const peer = this.#context.peers.find(name);
+    const isMember = peer?.alive === true && peer.can.includes(Capability.tree);
+    if (isMember) this.#neighbours.add(name);
+    else {
+      this.#neighbours.remove(name);
+      this.#outboxes.delete(name);
+    }
+    this.#relink(now);
+  }
+
+  /** A live member has another place on the rings, because its zone or that of this node has changed. */
+  onZoneChanged(name: string, now: number): void {
+    const peer = this.#context.peers.find(name);
+    if (this.#neighbours === undefined || peer?.alive !== true || !peer.can.includes(Capability.tree)) return;
+    this.#neighbours.remove(name);
+    this.#neighbours.add(name);
+    this.#relink(now);
+  }
+
+  nextDeadline(): number {
+    return Math.min(this.#pushAt, this.#announceAt, this.#graftAt, this.#askAt, this.#outsideAt);
+  }
+
+  handleTimeout(now: number): void {
+    if (now >= this.#graftAt) this.#graft(now);
+    if (now >= this.#askAt) this.#ask(now);
+    if (now >= this.#announceAt) this.#announce();
+    if (now >= this.#outsideAt) this.#sendOutsideAgain(now);
+    this.flush(now);
+    this.#forget(now);
+  }
+
+  /**
+   * Sends the waiting broadcasts if it is time. To be called at the end of each call of the machine. Returns whether `onSent` was
+   * called.
+   */
+  flush(now: number): boolean {
+    if (now < this.#pushAt) return false;
+    this.#pushAt = Number.POSITIVE_INFINITY;
+    this.#lastPushAt = now;
+    if (now >= this.#enterAt) this.#enter(now);
+    for (const [name, outbox] of this.#outboxes) if (outbox.isUrgent) this.#send(name, outbox);
+    const outside = this.#outside;
+    this.#outside = [];
+    const pauseMs = outside.length > 0 ? this.#context.sendOutside(outside) : 0;
+    if (pauseMs > 0) {
+      this.#enterAt = now + pauseMs;
+      const at = now + this.#context.gossipIntervalMs * (1 + 2 * this.#context.rng.float());
+      this.#outsideAgain.push({ at, broadcasts: outside });
+      this.#outsideAt = Math.min(this.#outsideAt, at);
+    }
+    if (this.#entering.length > 0) this.#pushSoon(now, this.#enterAt - now);
+    const sent = this.#sent;
+    this.#sent = [];
+    for (const number of sent) this.#context.onSent(number);
+    return sent.length > 0;
+  }
+
+  /** Takes the next waiting broadcasts of this node. */
+  #enter(now: number): void {
+    // One packet at a time: packets that are sent together may overtake each other. More of them if many wait.
+    let budget = Math.max(this.#context.maxBytes - treeOverhead, this.#enteringBytes / 8);
+    for (let next = this.#entering.first; next; next = this.#entering.first) {
+      budget -= next.message.length + broadcastOverhead;
+      if (budget < 0) return;
+      this.#entering.shift();
+      this.#enteringBytes -= next.message.length;
+      this.#spread(next, undefined, 0, now);
+    }
+  }
+
+  // Receiving
+
+  #onBroadcast(peer: CapablePeer, broadcast: Uint8Array, now: number): void {
+    const id = idOf(broadcast);
+    const link = this.#links.get(peer.name);
+    const kept = this.#kept.get(id);
+    if (kept !== undefined) {
+      if (link) kept.holders |= link.bit;
+      else this.#outboxOf(peer.name).have.push(id);
+      if (kept.bytes !== undefined && !equalBytes(kept.bytes, broadcast)) {
+        // Two broadcasts with one id. The tree cannot carry the second one.
+        this.#context.deliver(broadcast, peer.endpoint);
+        return;
+      }
+      // A copy that came first from outside the tree does not make the link redundant.
+      if (kept.from === undefined || kept.from === peer.name) return;
+      if (link?.isEager === false || (link && this.#eagerCount === 1)) return;
+      if (link) link.isEager = false;
+      this.#outboxOf(peer.name).prune = true;
+      this.#announceSoon(now);
+      return;
+    }
+    if (link) link.isEager = true;
+    let holders = link?.bit ?? 0;
+    for (const name of this.#missing.get(id)?.announcers ?? []) holders |= this.#links.get(name)?.bit ?? 0;
+    this.#missing.delete(id);
+    this.#delivering = { id, from: peer.name, holders };
+    const isDone = this.#context.deliver(broadcast, peer.endpoint);
+    this.#delivering = undefined;
+    // The members that have it ask again.
+    if (!isDone || this.#kept.has(id)) return;
+    this.#keep(
+      id,
+      { bytes: undefined, from: peer.name, at: now, holders: 0, asks: 0, askAt: 0, served: 0, askedOthers: [] },
+      now,
+    );
+    this.#outboxOf(peer.name).have.push(id);
+    this.#announceSoon(now);
+  }
+
+  /**
+   * A member has a broadcast. Returns whether this node has it, too.
+   * @param graftAt when to request it
+   */
+  #onHave(name: string, id: number, graftAt: number): boolean {
+    const kept = this.#kept.get(id);
+    if (kept !== undefined) {
+      kept.holders |= this.#links.get(name)?.bit ?? 0;
+      return true;
+    }
+    let missing = this.#missing.get(id);
+    if (missing === undefined) {
+      if (this.#missing.size >= mostKept) return false;
+      missing = { announcers: [], grafts: 0, at: graftAt };
+      this.#missing.set(id, missing);
+    }
+    if (missing.grafts === 0) missing.at = Math.min(missing.at, graftAt);
+    if (missing.announcers.length < mostAnnouncers && !missing.announcers.includes(name)) missing.announcers.push(name);
+    this.#graftAt = Math.min(this.#graftAt, missing.at);
+    return false;
+  }
+
+  // Timers
+
+  /** Requests missing broadcasts. */
+  #graft(now: number): void {
+    this.#graftAt = Number.POSITIVE_INFINITY;
+    for (const [id, missing] of this.#missing) {
+      if (missing.at <= now) {
+        if (missing.grafts === graftsPerMember * missing.announcers.length) {
+          this.#missing.delete(id);
+          continue;
+        }
+        const name = missing.announcers[missing.grafts % missing.announcers.length]!;
+        missing.grafts++;
+        missing.at = now + this.#delays.retry;
+        const link = this.#links.get(name);
+        if (link) link.isEager = true;
+        this.#outboxOf(name).graft.push(id);
+        this.#pushSoon(now);
+      }
+      this.#graftAt = Math.min(this.#graftAt, missing.at);
+    }
+  }
+
+  /** Asks the neighbours that have not announced a broadcast. */
+  #ask(now: number): void {
+    this.#askAt = Number.POSITIVE_INFINITY;
+    let all = 0;
+    for (const { bit } of this.#links.values()) all |= bit;
+    for (const [id, kept] of this.#open) {
+      if ((kept.holders & all) === all || kept.asks === mostAsks) {
+        this.#open.delete(id);
+        continue;
+      }
+      if (kept.askAt <= now) {
+        for (const [name, { bit }] of this.#links) if ((kept.holders & bit) === 0) this.#outboxOf(name).ask.push(id);
+        if (kept.asks >= asksAlone) {
+          const living = this.#living;
+          const other = living[this.#context.rng.below(living.length)];
+          if (other !== undefined) {
+            this.#outboxOf(other).ask.push(id);
+            kept.askedOthers.push(other);
+          }
+        }
+        kept.askAt = now + this.#context.gossipIntervalMs * 2 ** ++kept.asks;
+        this.#announceSoon(now);
+      }
+      this.#askAt = Math.min(this.#askAt, kept.askAt);
+    }
+  }
+
+  #announce(): void {
+    this.#announceAt = Number.POSITIVE_INFINITY;
+    for (const [name, outbox] of this.#outboxes) this.#send(name, outbox);
+  }
+
+  /** Sends the second half of the copies some time after the first one, as gossip does: a connection may fail for a moment. */
+  #sendOutsideAgain(now: number): void {
+    const all = this.#outsideAgain;
+    this.#outsideAgain = all.filter(({ at }) => at > now);
+    this.#outsideAt = this.#outsideAgain.reduce((first, { at }) => Math.min(first, at), Number.POSITIVE_INFINITY);
+    for (const { at, broadcasts } of all) if (at <= now) this.#context.sendOutside(broadcasts);
+  }
+
+  // Links
+
+  get #living(): readonly string[] {
+    return this.#context.peers.living(Capability.tree);
+  }
+
+  get #eagerCount(): number {
+    let count = 0;
+    for (const { isEager } of this.#links.values()) if (isEager) count++;
+    return count;
+  }
+
+  #connect(): void {
+    if (this.#neighbours !== undefined) return;
+    const { name, zone } = this.#context;
+    this.#neighbours = new Neighbours(
+      name,
+      (member) => zone.of(member),
+      () => this.#living,
+    );
+    this.#relink(0);
+  }
+
+  /** Sets the links to the present neighbours. */
+  #relink(now: number): void {
+    const { names } = this.#neighbours!;
+    let used = 0;
+    for (const [name, { bit }] of this.#links) {
+      if (names.has(name)) used |= bit;
+      else this.#links.delete(name);
+    }
+    for (const name of names) {
+      if (this.#links.has(name)) continue;
+      const bit = ~used & -~used;
+      used |= bit;
+      this.#links.set(name, { bit, isEager: true });
+      for (const [id, kept] of this.#kept) {
+        if (kept.at < now - recentMs) kept.holders |= bit;
+        else {
+          kept.holders &= ~bit;
+          this.#reopen(id, kept, now);
+        }
+      }
+    }
+  }
+
+  /** Begins to ask the neighbours that do not announce a broadcast. */
+  #reopen(id: number, kept: Kept, now: number): void {
+    kept.asks = 0;
+    kept.askAt = now + this.#context.gossipIntervalMs;
+    this.#open.set(id, kept);
+    this.#askAt = Math.min(this.#askAt, kept.askAt);
+  }
+
+  // Sending
+
+  #outboxOf(name: string): Outbox {
+    let outbox = this.#outboxes.get(name);
+    if (outbox === undefined) {
+      outbox = new Outbox();
+      this.#outboxes.set(name, outbox);
+    }
+    return outbox;
+  }
+
+  #pushSoon(now: number, delayMs = 0): void {
+    this.#pushAt = Math.min(this.#pushAt, Math.max(now + delayMs, this.#lastPushAt + this.#delays.push));
+  }
+
+  #announceSoon(now: number): void {
+    this.#announceAt = Math.min(this.#announceAt, now + this.#delays.announce);
+  }
+
+  #send(name: string, outbox: Outbox): void {
+    this.#outboxes.delete(name);
+    // The member may have been the first sender of a later broadcast.
+    if (this.#links.get(name)?.isEager) outbox.prune = false;
+    const { peers, maxBytes, send } = this.#context;
+    const peer = peers.find(name);
+    this.#encoder ??= new TreeEncoder(maxBytes);
+    if (peer?.alive) for (const message of this.#encoder.encode(outbox)) send(peer.endpoint, message);
+  }
+
+  // Memory
+
+  #keep(id: number, kept: Kept, now: number): void {
+    this.#kept.set(id, kept);
+    this.#keptBytes += kept.bytes?.length ?? 0;
+    this.#forget(now);
+  }
+
+  #forget(now: number): void {
+    for (const [id, kept] of this.#kept) {
+      const isFull = this.#kept.size > mostKept || this.#keptBytes > mostKeptBytes;
+      if (!isFull && kept.at > now - keptMs) return;
+      this.#kept.delete(id);
+      this.#open.delete(id);
+      this.#keptBytes -= kept.bytes?.length ?? 0;
+    }
+  }
+}

@@ -1,0 +1,47 @@
+/**
+ * The living members that take no part in the broadcast tree: Serf agents, and older versions. They get as many copies of each
+ * broadcast as by memberlist's gossip, which chooses its receivers at random among all members.
+ */
+import type { Rng } from "@hearsay/core";
+import type { OwnZone } from "@hearsay/mesh/own-zone";
+import { pickSome } from "@hearsay/mesh/rapid-gossip";
+
+export class Outsiders {
+  readonly #names = new Set<string>();
+  /** Cache of `#names`. */
+  #list: readonly string[] | undefined;
+  readonly #zone: OwnZone;
+  readonly #rng: Rng;
+
+  constructor(zone: OwnZone, rng: Rng) {
+    this.#zone = zone;
+    this.#rng = rng;
+  }
+
+  set(name: string, isOutsider: boolean): void {
+    if (this.#names.has(name) === isOutsider) return;
+    if (isOutsider) this.#names.add(name);
+    else this.#names.delete(name);
+    this.#list = undefined;
+  }
+
+  get count(): number {
+    return this.#names.size;
+  }
+
+  /**
+   * Chooses the receivers of half of this node's copies.
+   * @param others number of living members without this node
+   * @param copies number of copies that each member sends
+   */
+  pick(others: number, copies: number): readonly string[] {
+    const { size } = this.#names;
+    if (size === 0) return [];
+    this.#list ??= [...this.#names];
+    // In a small pool, each member sends to all others, twice.
+    if (copies >= others) return this.#list;
+    // A fraction of a copy is sent with that chance.
+    const count = Math.floor((copies * size) / (2 * others) + this.#rng.float());
+    return count === 0 ? [] : pickSome(this.#list, count, this.#rng, this.#zone);
+  }
+}

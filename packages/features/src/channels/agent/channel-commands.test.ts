@@ -1,0 +1,176 @@
+/** Channels over RPC: requests, records and slow clients. */
+
+import { type ChannelRecord, RpcClient } from "@hearsay/agent/rpc/client";
+import { RpcServer } from "@hearsay/agent/rpc/server";
+import type { MsgpackInput } from "@hearsay/wire";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { FakeHost } from "../../../../agent/test/fake-host.ts";
+import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { Peer, request } from "../../../../agent/test/peer.ts";
+
+let node: FakeNode;
+let server: RpcServer;
+const peers: Peer[] = [];
+
+beforeEach(async () => {
+  node = new FakeNode(fakeMember("a"));
+  server = await RpcServer.listen(new FakeHost(node), { host: "127.0.0.1", port: 0 });
+});
+afterEach(async () => {
+  for (const peer of peers.splice(0)) peer.socket.destroy();
+  await server.close();
+});
+
+const dial = () => RpcClient.connect({ host: "127.0.0.1", port: server.port });
+
+async function connected(): Promise<Peer> {
+  const peer = await Peer.greeted(server.port);
+  peers.push(peer);
+  return peer;
+}
+
+async function read(records: AsyncIterable<ChannelRecord>, count: number): Promise<ChannelRecord[]> {
+  const found: ChannelRecord[] = [];
+  const iterator = records[Symbol.asyncIterator]();
+  while (found.length < count) found.push((await iterator.next()).value as ChannelRecord);
+  return found;
+}
+
+test("values arrive unchanged, at all subscriptions of the channel and no other", async () => {
+  await using client = await dial();
+  await using other = await dial();
+  const subscriptions = [await client.channels.listen("x"), await other.channels.listen("x")];
+  const values = [null, "é\n", "", [1, { a: null }], Uint8Array.of(0, 255)];
+  await client.channels.publish("y", "elsewhere");
+  for (const value of values) await client.channels.publish("x", value);
+  for (const subscription of subscriptions) {
+    expect(await read(subscription, values.length)).toEqual(
+      values.map((value, i) => {
+        return { from: "a", seq: i + 1, value, missed: 0, restarted: false, position: [1, i + 1, i + 1] };
+      }),
+    );
+  }
+});
+
+test("a channel of all zones is another one than that of the zone", async () => {
+  await using client = await dial();
+  const all = await client.channels.listen("x", undefined, { scope: "all" });
+  await client.channels.publish("x", 1);
+  await client.channels.publish("x", 2, { scope: "all" });
+  expect((await read(all, 1)).map(({ value }) => value)).toEqual([2]);
+});
+
+test("a subscription gets the saved position, and reports missed messages and restarts", async () => {
+  await using client = await dial();
+  const keeper = (await client.channels.listen("x"))[Symbol.asyncIterator]();
+  for (const value of ["1", "2", "3"]) await client.channels.publish("x", value);
+  const { position } = (await keeper.next()).value as ChannelRecord;
+  const rest = await client.channels.listen("x", { a: position });
+  expect((await read(rest, 2)).map(({ value }) => value)).toEqual(["2", "3"]);
+  node.channels.fields = { from: "b", generation: 2, index: 9, seq: 8, missed: 7, restarted: true };
+  await client.channels.publish("x", 1);
+  expect(await read(rest, 1)).toMatchObject([{ from: "b", seq: 8, missed: 7, restarted: true, position: [2, 9, 8] }]);
+});
+
+test.each<[string, Record<string, MsgpackInput>, string | RegExp]>([
+  ["channel-publish", { Channel: "x" }, "The value is neither JSON nor bytes"],
+  ["channel-publish", { Channel: "x", Json: "{" }, "The value is neither JSON nor bytes"],
+  ["channel-publish", { Channel: "x", Json: "9007199254740993" }, /^The value is not exact: .* as a string$/],
+  ["channel-publish", { Channel: "", Json: "1" }, /want a name of 1 to 128 bytes/],
+  ["channel-listen", { Channel: "" }, /want a name of 1 to 128 bytes/],
+  ["channel-listen", { Channel: "x", Position: "{" }, "The position is no JSON document"],
+  ["channel-listen", { Channel: "x", Position: "null" }, /is no position/],
+  ["channel-listen", { Channel: "x", Position: '{"a":[1]}' }, /is no position/],
+])("%s %j is refused, and the connection stays open", async (command, body, error) => {
+  const peer = await connected();
+  expect(await peer.send(request(command, 7), body).header()).toEqual({ seq: 7, error: expect.stringMatching(error) });
+  expect(await peer.send(request("stop", 8), { Stop: 99 }).header()).toEqual({ seq: 8, error: "" });
+});
+
+test("a sequence number can have one subscription", async () => {
+  const peer = await connected();
+  for (const error of ["", "Watch with given sequence exists"]) {
+    expect(await peer.send(request("channel-listen", 7), { Channel: "x" }).header()).toEqual({ seq: 7, error });
+  }
+});
+
+describe("the end of a subscription", () => {
+  test("a reader that stops, and a client that disconnects, end it in the node", async () => {
+    const client = await dial();
+    const first = await client.channels.listen("x");
+    await client.channels.listen("y");
+    expect([...node.channels.subscribed]).toEqual(["x", "y"]);
+    await first[Symbol.asyncIterator]().return?.();
+    await expect.poll(() => [...node.channels.subscribed]).toEqual(["y"]);
+    await client.close();
+    await expect.poll(() => node.channels.subscribed.size).toBe(0);
+  });
+
+  test("a client can disconnect while the subscription waits for other members", async () => {
+    let resolve = () => {};
+    node.channels.ready = () => new Promise((done) => (resolve = done));
+    const peer = await connected();
+    peer.send(request("channel-listen", 1), { Channel: "x" });
+    await expect.poll(() => node.channels.subscribed.size).toBe(1);
+    peer.socket.destroy();
+    resolve();
+    await expect.poll(() => [node.channels.subscribed.size, server.connections]).toEqual([0, 0]);
+  });
+
+  test("a subscription beyond the limit is refused, and leaves nothing", async () => {
+    await using client = await dial();
+    for (let i = 0; i < 16; i++) await client.channels.listen("x");
+    const message = "too many watches at once: 16 are open on this connection";
+    await expect(client.channels.listen("y")).rejects.toMatchObject({ message });
+    expect([...node.channels.subscribed]).toEqual(["x"]);
+  });
+
+  test("a subscription that fails is answered with the error, and does not count", async () => {
+    node.channels.ready = () => Promise.reject(new Error("left"));
+    const peer = await connected();
+    for (let i = 0; i <= 16; i++) {
+      const header = await peer.send(request("channel-listen", i), { Channel: "x" }).header();
+      expect(header).toEqual({ seq: i, error: "left" });
+    }
+  });
+
+  test("when the node stops, the stream ends and the connection stays open", async () => {
+    await using client = await dial();
+    const messages = await client.channels.listen("x");
+    node.channels.end();
+    for await (const message of messages) expect(message).toBeUndefined();
+    expect(await client.members()).toHaveLength(1);
+  });
+});
+
+test("an agent without replicated state", async () => {
+  node.stateOff = true;
+  await using client = await dial();
+  const off = { message: "Replicated state is off on this agent" };
+  await expect(client.channels.publish("x", 1)).rejects.toMatchObject(off);
+  await expect(client.channels.listen("x")).rejects.toMatchObject(off);
+});
+
+test("a client that does not read loses the oldest messages, gets their number, and does not delay others", async () => {
+  const lazy = await connected();
+  await lazy.send(request("channel-listen", 1), { Channel: "x" }).header();
+  lazy.socket.pause();
+  await using keen = await dial();
+  // More than the node keeps for its readers.
+  const value = new Uint8Array(1_000_000);
+  const total = 60;
+  for (let seq = 1; seq <= total; seq++) {
+    await node.channel("x").publish(value);
+    expect(await keen.members()).toHaveLength(1);
+  }
+  lazy.socket.resume();
+  let seen = 0;
+  let missed = 0;
+  while (seen + missed < total) {
+    const record = await lazy.record();
+    seen++;
+    missed += record.Missed as number;
+    expect(record.Seq).toBe(seen + missed);
+  }
+  expect(missed).toBeGreaterThan(0);
+});

@@ -1,0 +1,53 @@
+/** `hearsay channel listen`: prints each message of a channel on a line, until Ctrl-C. */
+
+import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { Interruption } from "@hearsay/agent/cli/interruption";
+import { jsonLine, parseFormat, printable } from "@hearsay/agent/cli/output";
+import { scopeOf } from "@hearsay/agent/cli/scope";
+import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
+import type { ChannelRecord, RpcError } from "@hearsay/agent/rpc/client";
+import { cut, jsonValue, named, valueText } from "../../state/cli/state-text.ts";
+import { PositionFile } from "./position-file.ts";
+import { noChannels } from "./publish.ts";
+
+export async function run(call: Call): Promise<number> {
+  const { flags, io } = call;
+  const [name] = call.args as [string];
+  const format = parseFormat(flags.text("format"));
+  const scope = scopeOf(flags.text("scope"));
+  const path = flags.text("position");
+  const file = path === undefined ? undefined : await PositionFile.open(path);
+  return await withHearsayAgent(call, `Error listening to ${named(name)}`, noChannels(scope), async (client) => {
+    using interruption = new Interruption();
+    const { signal } = interruption;
+    let started = false;
+    await file?.begin();
+    try {
+      const messages = await client.channels.listen(name, file?.position, { scope, signal });
+      started = true;
+      for await (const message of messages) {
+        if (format === "json") io.out(jsonLine(jsonMessage(message)));
+        else show(io, message);
+        await file?.save(message.from, message.position);
+      }
+    } catch (error) {
+      // Ctrl-C is the normal end.
+      if (signal.aborted) return 0;
+      if (!started || (error as RpcError).code !== "CLOSED") throw error;
+    }
+    throw new CommandError("The agent ended the subscription: it has left its pool, was stopped, or crashed");
+  });
+}
+
+function show(io: Io, { from, value, missed, restarted }: ChannelRecord): void {
+  if (restarted) io.err(`${printable(from)} has restarted\n`);
+  if (missed > 0) {
+    const [messages, were] = missed === 1 ? ["message", "was"] : ["messages", "were"];
+    io.err(`${missed} earlier ${messages} of ${printable(from)} ${were} missed: no member keeps them any more\n`);
+  }
+  io.out(`${cut(`${printable(from)}  ${valueText(value)}`, io.columns)}\n`);
+}
+
+function jsonMessage({ from, seq, value, missed, restarted }: ChannelRecord): unknown {
+  return { from, seq, ...jsonValue(value), missed, restarted };
+}

@@ -1,0 +1,31 @@
+/** `hearsay channel publish`: sends a message to all subscribers of a channel. */
+import { isUtf8 } from "node:buffer";
+import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { scopeOf } from "@hearsay/agent/cli/scope";
+import { type Call, UsageError } from "@hearsay/agent/cli/spec";
+import { readBytes, typedValue } from "@hearsay/agent/cli/typed-value";
+import type { Scope, StateValue } from "@hearsay/node";
+import { named } from "../../state/cli/state-text.ts";
+
+/** What an agent lacks that refuses the commands for channels. */
+export function noChannels(scope: Scope): string {
+  return scope === "zone" ? "has no channels" : "knows no other zones";
+}
+
+export async function run(call: Call): Promise<number> {
+  const [name, text = ""] = call.args as [string, string?];
+  const isJson = call.flags.on("json");
+  const value = text === "-" ? await readInput(isJson) : typedValue(text, isJson);
+  const failing = `Error publishing to ${named(name)}`;
+  const scope = scopeOf(call.flags.text("scope"));
+  await withHearsayAgent(call, failing, noChannels(scope), (client) => client.channels.publish(name, value, { scope }));
+  return 0;
+}
+
+/** Standard input, treated like a typed VALUE. */
+async function readInput(isJson: boolean): Promise<StateValue> {
+  const bytes = await readBytes("-", "255 KiB");
+  if (isUtf8(bytes)) return typedValue(new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes), isJson);
+  if (isJson) throw new UsageError("VALUE is no JSON: it is not UTF-8");
+  return bytes;
+}

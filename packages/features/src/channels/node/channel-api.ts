@@ -1,0 +1,69 @@
+/** The public API of channels. */
+
+import type { CallOptions } from "@hearsay/node/cancellation";
+import type { Scope } from "../../levels/node/levels-api.ts";
+import type { StateValue } from "../../state/node/state-api.ts";
+
+/** A message of a channel. */
+export interface ChannelMessage<T = StateValue> {
+  /** Name of the member that published it. */
+  readonly from: string;
+  /** Number of the message among those of the sender's process in this channel, from 1. */
+  readonly seq: number;
+  readonly value: T;
+  /** Messages of this sender before this one that the subscription did not receive, because they are no longer kept. */
+  readonly missed: number;
+  /** Whether this is the first message of a new process of the sender. */
+  readonly restarted: boolean;
+}
+
+/** In a saved position: when the first of these subscriptions began, in ms since 1970. No member has this name. */
+export const BEGIN = "";
+
+/** Where a subscription continues. Can be stored as JSON. By sender: generation, index and number of the last message. */
+export type SavedPosition = Readonly<Record<string, readonly [generation: number, index: number, seq: number]>>;
+
+export interface ChannelOptions {
+  /**
+   * Members that the channel connects: those of this pool (`zone`, default), of all zones in this node's region (`region`), or of all
+   * zones (`all`). They are different channels, also if their names are equal. With `region` and `all`, the sender of a message is
+   * `name.zone`.
+   */
+  readonly scope?: Scope;
+}
+
+export interface SubscribeOptions {
+  /** `ChannelSubscription.position` of an earlier subscription. Default: begin with the messages published from now on. */
+  readonly position?: SavedPosition;
+  /** Ends the subscription. */
+  readonly signal?: AbortSignal;
+}
+
+export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterator<ChannelMessage<T>> {
+  /**
+   * Resolves when all living members know of the subscription: it then receives every message that is published. Rejects with CHANNEL_FULL if
+   * this node or its zone uses too many channels.
+   */
+  readonly ready: Promise<void>;
+  /** The position after the last message that was read. */
+  readonly position: SavedPosition;
+  /** Ends the subscription, and its loops. */
+  close(): void;
+}
+
+/** Messages to all subscribers, in the order of each sender, once. */
+export interface Channel<T = StateValue> extends AsyncIterable<ChannelMessage<T>> {
+  readonly name: string;
+  /**
+   * Publishes a message. Resolves when a subscriber on another member has it, or when there is none. In a burst the call waits
+   * until earlier messages have arrived.
+   * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE (over 4 MiB), CHANNEL_FULL, ABORTED, LEFT, CLOSED
+   */
+  publish(value: T, options?: CallOptions): Promise<void>;
+  /**
+   * Receives the messages of all members, this node included. `for await (… of channel)` does the same. A reader that is slower
+   * than the messages costs no memory: `missed` counts the messages that it lost.
+   * @throws NodeError BAD_OPTION, LEFT, CLOSED
+   */
+  subscribe(options?: SubscribeOptions): ChannelSubscription<T>;
+}

@@ -1,0 +1,49 @@
+/** Warns when messages for other zones wait: while no bridge of this zone takes them, `publish` does not resolve. */
+
+import type { Logger } from "@hearsay/node/api";
+import { ConditionLog } from "@hearsay/node/condition-log";
+import type { TimeSource } from "@hearsay/node/scheduler";
+
+/** Longer than bridges wait for a zone that does not answer: ms. */
+const PATIENCE_MS = 15_000;
+
+export class PublishWatch {
+  readonly #time: TimeSource;
+  readonly #log: ConditionLog;
+  #waiting = 0;
+  /** When the last message was taken, or the first one began to wait: ms. */
+  #progressAt = 0;
+  #timer: unknown;
+
+  constructor(time: TimeSource, logger: Logger | undefined) {
+    this.#time = time;
+    this.#log = new ConditionLog(logger, () => time.now());
+  }
+
+  /** Settles as `publishing` does. */
+  async watch(publishing: Promise<void>): Promise<void> {
+    if (this.#waiting++ === 0) {
+      this.#progressAt = this.#time.now();
+      this.#check();
+    }
+    try {
+      await publishing;
+    } finally {
+      this.#progressAt = this.#time.now();
+      if (--this.#waiting === 0) this.#time.clearTimer(this.#timer);
+    }
+  }
+
+  readonly #check = (): void => {
+    const idleMs = this.#time.now() - this.#progressAt;
+    if (idleMs >= PATIENCE_MS) {
+      this.#log.warn(
+        "publish-waits",
+        "",
+        { messages: this.#waiting },
+        `${this.#waiting} messages to channels of other zones wait: no bridge of this zone has taken any for ${PATIENCE_MS / 1000} s`,
+      );
+    }
+    this.#timer = this.#time.setTimer(this.#check, PATIENCE_MS);
+  };
+}

@@ -1,0 +1,69 @@
+/** `hearsay counter add`, `get`, `delete` and `list`. */
+
+import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { json, parseFormat, table } from "@hearsay/agent/cli/output";
+import { scopeOf } from "@hearsay/agent/cli/scope";
+import { type Call, UsageError } from "@hearsay/agent/cli/spec";
+import { readTtl } from "@hearsay/agent/cli/ttl";
+import type { CounterRecord, RpcClient } from "@hearsay/agent/rpc/client";
+import { named } from "../../state/cli/state-text.ts";
+
+const NO_COUNTERS = "has no counters";
+
+export async function add(call: Call): Promise<number> {
+  const [name, amount = "1"] = call.args as [string, string?];
+  const n = /^[+-]?\d+$/.test(amount) ? Number(amount) : Number.NaN;
+  if (!Number.isSafeInteger(n)) {
+    throw new UsageError(
+      `${amount} is no whole number between -${Number.MAX_SAFE_INTEGER} and ${Number.MAX_SAFE_INTEGER}`,
+    );
+  }
+  const ttl = readTtl(call.flags.text("ttl"));
+  const scope = scopeOf(call.flags.text("scope"));
+  return one(call, `Error counting ${named(name)}`, (client) =>
+    client.counters.add(name, n, { scope, ...(ttl === undefined ? {} : { ttl }) }),
+  );
+}
+
+export async function remove(call: Call): Promise<number> {
+  const name = call.args[0]!;
+  const scope = scopeOf(call.flags.text("scope"));
+  await withHearsayAgent(call, `Error deleting ${named(name)}`, NO_COUNTERS, (client) =>
+    client.counters.delete(name, { scope }),
+  );
+  return 0;
+}
+
+export async function get(call: Call): Promise<number> {
+  const name = call.args[0]!;
+  const scope = scopeOf(call.flags.text("scope"));
+  return one(call, `Error reading ${named(name)}`, (client) => client.counters.get(name, { scope }));
+}
+
+export async function list(call: Call): Promise<number> {
+  const format = parseFormat(call.flags.text("format"));
+  const scope = scopeOf(call.flags.text("scope"));
+  const counters = await withHearsayAgent(call, "Error listing counters", NO_COUNTERS, (client) =>
+    client.counters.list({ scope }),
+  );
+  if (format === "json") call.io.out(json({ counters: counters.map(jsonCounter) }));
+  else call.io.out(table(counters.map(({ name, value, own }) => [name, String(value), `own ${own}`])));
+  return 0;
+}
+
+async function one(call: Call, failing: string, ask: (client: RpcClient) => Promise<CounterRecord>): Promise<number> {
+  const format = parseFormat(call.flags.text("format"));
+  const counter = await withHearsayAgent(call, failing, NO_COUNTERS, ask);
+  call.io.out(format === "json" ? json(jsonCounter(counter)) : `${counter.value}\n`);
+  return 0;
+}
+
+/** A number if every JSON parser reads it exactly, else a text. */
+function jsonCounter({ name, value, own }: CounterRecord): unknown {
+  return { name, value: jsonWhole(value), own: jsonWhole(own) };
+}
+
+function jsonWhole(value: bigint): number | string {
+  const number = Number(value);
+  return Number.isSafeInteger(number) ? number : String(value);
+}

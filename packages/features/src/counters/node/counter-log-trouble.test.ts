@@ -1,0 +1,208 @@
+/**
+ * Tests the counter log with full disks and with other processes that change the file: no addition that was reported as written
+ * may be missing.
+ */
+
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import { CounterTable } from "../protocol/counter-table.ts";
+import { CounterLog, readCounterLog } from "./counter-log.ts";
+
+/** The free bytes of the disk, and the rules of its system. */
+const disk = vi.hoisted(() => ({ left: Number.POSITIVE_INFINITY, isWindows: false }));
+
+vi.mock("node:fs", async (original) => {
+  const real = await original<typeof fs>();
+  const writeFileSync = (to: number | string, content: Buffer | string) => {
+    if (typeof to === "string") return real.writeFileSync(to, content);
+    const bytes = Buffer.from(content);
+    const remainingBytes = Math.min(disk.left, bytes.length);
+    disk.left -= remainingBytes;
+    real.writeFileSync(to, bytes.subarray(0, remainingBytes));
+    if (remainingBytes < bytes.length) throw Object.assign(new Error("full"), { code: "ENOSPC" });
+  };
+  const { windowsFs } = await import("../../../../node/src/testing/windows-fs.ts");
+  const windows = windowsFs(real);
+  const chosen =
+    (call: "openSync" | "closeSync" | "renameSync" | "ftruncateSync") =>
+    (...args: unknown[]) =>
+      ((disk.isWindows ? windows : real)[call] as (...all: unknown[]) => unknown)(...args);
+  return {
+    ...real,
+    writeFileSync,
+    openSync: chosen("openSync"),
+    closeSync: chosen("closeSync"),
+    renameSync: chosen("renameSync"),
+    ftruncateSync: chosen("ftruncateSync"),
+  };
+});
+
+const folder = fs.mkdtempSync(join(tmpdir(), "hearsay-counts-"));
+afterAll(() => fs.rmSync(folder, { recursive: true, force: true }));
+/** A long name, which fills files quickly. */
+const name = "n".repeat(128);
+let files = 0;
+let problems: string[] = [];
+let now = performance.now();
+
+beforeEach(() => {
+  problems = [];
+  vi.spyOn(performance, "now").mockImplementation(() => now);
+});
+afterEach(() => {
+  disk.left = Number.POSITIVE_INFINITY;
+  disk.isWindows = false;
+  vi.restoreAllMocks();
+});
+
+async function begin() {
+  const path = join(folder, `${++files}`);
+  const table = new CounterTable({ writer: "a", counterGeneration: files });
+  const log = new CounterLog(path, table, {
+    problem: ({ message }) => problems.push(message),
+    requireOwnership: () => {},
+  });
+  const add = (amount = 1) => {
+    table.add(name, amount);
+    return log.commit();
+  };
+  return { path, log, add };
+}
+
+/** The counters according to the file alone. */
+async function restored(path: string): Promise<bigint> {
+  const { generations } = await readCounterLog(path);
+  const table = new CounterTable({ writer: "reader", counterGeneration: 1 });
+  for (const generation of generations) expect(["news", "known"]).toContain(table.merge(generation));
+  return table.value(name);
+}
+
+/** A folder has the path of the temporary file. */
+function block(path: string): () => void {
+  fs.mkdirSync(`${path}.new/x`, { recursive: true });
+  return () => fs.rmSync(`${path}.new`, { recursive: true });
+}
+
+const openFiles = () => fs.readdirSync("/proc/self/fd").length;
+
+test("a line that does not fit on the disk leaves no part behind, and is written with the next one", async () => {
+  const { path, log, add } = await begin();
+  await add();
+  const before = fs.readFileSync(path);
+  disk.left = 20;
+  await expect(add()).rejects.toMatchObject({ code: "ENOSPC" });
+  expect(fs.readFileSync(path)).toEqual(before);
+  await expect(add()).rejects.toMatchObject({ code: "ENOSPC" });
+  expect(problems).toEqual([expect.stringContaining("the disk is full")]);
+  disk.left = Number.POSITIVE_INFINITY;
+  await add();
+  expect(await restored(path)).toBe(4n);
+  log.close();
+});
+
+test("a full disk during compaction: the old file remains complete", async () => {
+  const { path, log, add } = await begin();
+  await add();
+  fs.truncateSync(path, 5);
+  now += 2000;
+  disk.left = 20;
+  await expect(add()).rejects.toMatchObject({ code: "ENOSPC" });
+  // Nothing counts as written before the file is complete again.
+  await expect(add()).rejects.toMatchObject({ code: "ENOSPC" });
+  expect(fs.existsSync(`${path}.new`)).toBe(false);
+  disk.left = Number.POSITIVE_INFINITY;
+  await add();
+  expect(await restored(path)).toBe(4n);
+  await add();
+  expect(await restored(path)).toBe(5n);
+  expect(problems).toHaveLength(2);
+  log.close();
+});
+
+test("if a removed log cannot be created again, writes fail and no file stays open", async () => {
+  const { path, log, add } = await begin();
+  await add();
+  const unblock = block(path);
+  fs.rmSync(path);
+  now += 2000;
+  const open = openFiles();
+  for (let i = 0; i < 5; i++) await expect(add()).rejects.toThrow();
+  expect(openFiles()).toBe(open - 1);
+  expect(fs.existsSync(path)).toBe(false);
+  unblock();
+  await add();
+  expect([await restored(path), openFiles()]).toEqual([7n, open]);
+  log.close();
+  expect(openFiles()).toBe(open - 1);
+});
+
+test("if compaction fails, the log grows, the problem is reported, and it is compacted later", async () => {
+  const { path, log, add } = await begin();
+  const unblock = block(path);
+  while (fs.statSync(path).size < 1024 * 1024 + 1000) await add();
+  expect(problems).toEqual([expect.stringContaining("grows, since it cannot be written anew")]);
+  const counted = await restored(path);
+  unblock();
+  while (fs.statSync(path).size > 1000) await add();
+  expect((await restored(path)) > counted).toBe(true);
+  const size = fs.statSync(path).size;
+  await add();
+  expect(fs.statSync(path).size).toBeGreaterThan(size);
+  log.close();
+});
+
+test("if the log is moved or replaced, a new one is created; the other file is not changed", async () => {
+  const { path, log, add } = await begin();
+  await add();
+  fs.renameSync(path, `${path}.old`);
+  now += 2000;
+  await add();
+  expect([await restored(path), await restored(`${path}.old`)]).toEqual([2n, 1n]);
+  fs.writeFileSync(`${path}.other`, "another's\n");
+  fs.renameSync(`${path}.other`, path);
+  now += 2000;
+  await add();
+  expect(await restored(path)).toBe(3n);
+  expect(problems).toEqual([expect.stringContaining("was removed"), expect.stringContaining("was replaced")]);
+  log.close();
+});
+
+test("by the rules of Windows: created again, truncated after a full disk, and compacted", async () => {
+  disk.isWindows = true;
+  const { path, log, add } = await begin();
+  await add();
+  disk.left = 20;
+  await expect(add()).rejects.toMatchObject({ code: "ENOSPC" });
+  disk.left = Number.POSITIVE_INFINITY;
+  await add();
+  expect([await restored(path), problems]).toEqual([
+    3n,
+    [expect.stringContaining("the disk is full"), expect.stringContaining("ends in a broken line")],
+  ]);
+  const large = 1024 * 1024;
+  while (fs.statSync(path).size < large - 1000) await add();
+  const counted = await restored(path);
+  while (fs.statSync(path).size > 1000) await add();
+  expect((await restored(path)) > counted).toBe(true);
+  log.close();
+  // The next run begins with the same file.
+  new CounterLog(path, new CounterTable({ writer: "a", counterGeneration: 1 }), {
+    problem: () => {},
+    requireOwnership: () => {},
+  }).close();
+  expect([fs.statSync(path).size, problems.length]).toEqual([0, 2]);
+});
+
+test("a symbolic link at the path of the temporary file is not followed", async () => {
+  const { path, log, add } = await begin();
+  const victim = join(folder, "victim");
+  fs.writeFileSync(victim, "precious");
+  fs.symlinkSync(victim, `${path}.new`);
+  fs.rmSync(path);
+  now += 2000;
+  await add();
+  expect([fs.readFileSync(victim, "utf8"), await restored(path)]).toEqual(["precious", 1n]);
+  log.close();
+});

@@ -1,0 +1,212 @@
+/** Tests the counter log on a real disk: one write for each turn, no addition lost or counted twice. */
+
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test, vi } from "vitest";
+import { CounterTable } from "../protocol/counter-table.ts";
+import { CounterLog, type CounterLogOwner, readCounterLog } from "./counter-log.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "hearsay-counts-"));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+let files = 0;
+const problems: string[] = [];
+const owner: CounterLogOwner = { problem: ({ message }) => problems.push(message), requireOwnership: () => {} };
+
+async function begin(path = join(folder, `${++files}`)) {
+  const table = new CounterTable({ writer: "a", counterGeneration: files });
+  const before = await readCounterLog(path);
+  const log = new CounterLog(path, table, owner);
+  return { path, table, before, log, lines: () => readFileSync(path, "utf8").split("\n").slice(0, -1) };
+}
+
+/** The counters according to the file alone. */
+async function restored(path: string): Promise<CounterTable> {
+  const { generations } = await readCounterLog(path);
+  const table = new CounterTable({ writer: "reader", counterGeneration: 1 });
+  for (const generation of generations) table.merge(generation);
+  return table;
+}
+
+test("the additions of one turn are written as one line, before their calls resolve", async () => {
+  const { path, table, log, lines } = await begin();
+  const commits = Array.from({ length: 100 }, (_, i) => {
+    table.add(i % 2 ? "odd" : "even", 1);
+    return log.commit();
+  });
+  await Promise.all(commits);
+  expect(lines()).toHaveLength(1);
+  table.add("odd", -7);
+  await log.commit();
+  expect(lines()).toHaveLength(2);
+  const seen = await restored(path);
+  expect([seen.value("odd"), seen.value("even")]).toEqual([43n, 50n]);
+  log.close();
+  expect(lines()).toHaveLength(2);
+});
+
+test("closing writes pending additions; a new run begins with an empty log", async () => {
+  const { path, table, log } = await begin();
+  table.add("n", 3);
+  log.close();
+  expect((await restored(path)).value("n")).toBe(3n);
+  const next = await begin(path);
+  expect([next.before.generations.length, next.lines()]).toEqual([1, []]);
+  next.log.close();
+});
+
+test("a log truncated at any point has the state of its complete lines", async () => {
+  const { path, table, log } = await begin();
+  for (let i = 0; i < 4; i++) {
+    table.add("n", 1);
+    await log.commit();
+  }
+  log.close();
+  const whole = readFileSync(path);
+  const ends = [...whole.keys()].filter((i) => whole[i] === 10);
+  for (let length = 0; length <= whole.length; length += 7) {
+    const cut = join(folder, "cut");
+    writeFileSync(cut, whole.subarray(0, length));
+    const { generations, lostBytes, isDamaged } = await readCounterLog(cut);
+    const complete = ends.filter((end) => end < length);
+    expect([generations.length, lostBytes]).toEqual([complete.length, length - (complete.at(-1) ?? -1) - 1]);
+    expect(isDamaged).toBe(false);
+  }
+  // Damage in the middle only loses its own line.
+  for (let i = 0; i < whole.length; i += 7) {
+    const changed = Buffer.from(whole);
+    changed[i] = 0;
+    writeFileSync(join(folder, "cut"), changed);
+    const { generations, lostBytes, isDamaged } = await readCounterLog(join(folder, "cut"));
+    const hit = ends.includes(i) && i !== ends.at(-1) ? 2 : 1;
+    expect(generations.length, `byte ${i}`).toBe(4 - hit);
+    expect([lostBytes > 0, isDamaged]).toEqual([true, i !== whole.length - 1]);
+  }
+});
+
+test("additions are written before any other turn of the event loop can send them", async () => {
+  const { table, log, lines } = await begin();
+  const seen: number[] = [];
+  setImmediate(() => seen.push(lines().length));
+  process.nextTick(() => seen.push(lines().length));
+  table.add("n", 1);
+  const done = log.commit();
+  await new Promise((resolve) => setImmediate(resolve));
+  await done;
+  // A microtask of the same turn may come first; a packet or a timer may not.
+  expect(seen.at(-1)).toBe(1);
+  log.close();
+});
+
+test("if another process has used the same generation, the new one is written completely", async () => {
+  const { path, table, log } = await begin();
+  table.add("n", 1);
+  await log.commit();
+  const former = table.ownId;
+  const tallies = [{ counter: "n", plus: 50, minus: 0, version: 9 }];
+  table.merge({ id: former, writer: "a", from: 0, to: 9, tallies });
+  table.add("n", 1);
+  await log.commit();
+  log.close();
+  expect(table.ownId).not.toBe(former);
+  expect((await restored(path)).contribution("a", "n")).toBe(table.contribution("a", "n"));
+});
+
+test("a million small additions do not make a large file", async () => {
+  const { path, table, log } = await begin();
+  for (let i = 0; i < 12_000; i++) {
+    table.add("some counter of a longer name", 1);
+    await log.commit();
+  }
+  log.close();
+  expect(statSync(path).size).toBeLessThan(1_100_000);
+  expect((await restored(path)).value("some counter of a longer name")).toBe(12_000n);
+});
+
+/** Whether this process has the file open. Only Linux lists open files. */
+function isOpen(path: string): boolean {
+  const targetOf = (fd: string) => {
+    try {
+      return readlinkSync(`/proc/self/fd/${fd}`);
+    } catch {
+      return undefined;
+    }
+  };
+  return readdirSync("/proc/self/fd").some((fd) => targetOf(fd) === realpathSync(path));
+}
+
+test("a problem that lasts is reported once, although each write fails", async () => {
+  const home = join(folder, "home");
+  mkdirSync(home);
+  const { table, log } = await begin(join(home, "log"));
+  rmSync(home, { recursive: true });
+  const before = problems.length;
+  vi.spyOn(performance, "now").mockReturnValue(performance.now() + 2000);
+  for (let i = 0; i < 3; i++) {
+    table.add("n", 1);
+    await expect(log.commit()).rejects.toThrow();
+  }
+  vi.restoreAllMocks();
+  expect(problems.slice(before)).toEqual([
+    expect.stringContaining("was removed while in use"),
+    expect.stringContaining("cannot be written"),
+  ]);
+  expect(() => log.close()).toThrow();
+});
+
+test("a folder, and a file that is too large for a log, are refused", async () => {
+  const large = join(folder, "large");
+  writeFileSync(large, "");
+  truncateSync(large, 64 * 1024 * 1024 + 1);
+  await expect(readCounterLog(large)).rejects.toThrow("is larger than 64 MiB; is it a log?");
+  rmSync(large);
+  await expect(readCounterLog(folder)).rejects.toThrow("is no regular file");
+});
+
+test("each time that a log is removed is reported, and nothing is written after the close", async () => {
+  const { path, table, log } = await begin();
+  const before = problems.length;
+  const now = vi.spyOn(performance, "now");
+  for (let i = 1; i <= 2; i++) {
+    rmSync(path);
+    now.mockReturnValue(performance.now() + 2000);
+    table.add("n", 1);
+    await log.commit();
+  }
+  vi.restoreAllMocks();
+  expect(problems.slice(before)).toHaveLength(2);
+  if (process.platform === "linux") expect(isOpen(path)).toBe(true);
+  log.close();
+  log.close();
+  if (process.platform === "linux") expect(isOpen(path)).toBe(false);
+  const written = readFileSync(path);
+  table.add("n", 1);
+  await log.commit();
+  expect(readFileSync(path)).toEqual(written);
+});
+
+test("a removed log is written again completely", async () => {
+  const { path, table, log } = await begin();
+  table.add("n", 1);
+  await log.commit();
+  rmSync(path);
+  // The file is checked once a second.
+  vi.spyOn(performance, "now").mockReturnValue(performance.now() + 2000);
+  table.add("n", 1);
+  await log.commit();
+  vi.restoreAllMocks();
+  expect((await restored(path)).value("n")).toBe(2n);
+  expect(problems.join()).toContain("was removed while in use");
+  log.close();
+});

@@ -1,0 +1,278 @@
+/**
+ * The counter log, `stateFile` with `.log` appended: the additions to counters of this run. Each line contains the totals up to
+ * a version, so lines can be read twice, and a truncated file is readable.
+ *
+ * All additions of one turn of the event loop are written as one line, synchronously and before the turn ends, so before any
+ * other member can receive them. Otherwise a process that was killed in between would restart with lower totals than the other
+ * members have received, and could count the same things again. Additions thus survive the end of the process. They survive a
+ * power cut after the next save of the state file.
+ */
+
+import { closeSync, constants, fstatSync, fsyncSync, ftruncateSync, openSync, statSync, writeFileSync } from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
+import { fileProblem } from "@hearsay/node/disk/file-problem";
+import { replaceFileSync } from "@hearsay/node/disk/replace-file";
+import { NodeError, systemCode } from "@hearsay/node/errors";
+import { stateFileError } from "../../state/node/state-file.ts";
+import type { GenerationDelta } from "../protocol/counter-generation.ts";
+import type { CounterTable } from "../protocol/counter-table.ts";
+import { generationLine, parseGenerationLine } from "./generation-lines.ts";
+
+/** Largest file: bytes. */
+const MAX_FILE_BYTES = 64 * 1024 * 1024;
+/**
+ * The log is compacted, with one total for each counter, when it has this size and twice the size after the last compaction:
+ * bytes.
+ */
+const COMPACT_AT_BYTES = 1024 * 1024;
+/** Time between two checks whether the file was replaced or changed by another process: ms. */
+const LOOK_EVERY_MS = 1000;
+
+/** The log of an earlier run. */
+export interface LoadedLog {
+  readonly path: string;
+  readonly generations: readonly GenerationDelta[];
+  /** Number of bytes that are not valid records. */
+  readonly lostBytes: number;
+  /** Whether more is damaged than an incomplete last line, or the file is not a log. */
+  readonly isDamaged: boolean;
+}
+
+/** @throws NodeError STATE_FILE */
+export async function readCounterLog(path: string): Promise<LoadedLog> {
+  let file: FileHandle | undefined;
+  try {
+    file = await open(path, "r");
+    const stats = await file.stat();
+    if (!stats.isFile()) throw stateFileError(path, "is no regular file; the log of what was counted has to be there");
+    if (stats.size > MAX_FILE_BYTES)
+      throw stateFileError(path, `is larger than ${MAX_FILE_BYTES >> 20} MiB; is it a log?`);
+    return { path, ...readGenerations(await file.readFile()) };
+  } catch (error) {
+    if (systemCode(error) === "ENOENT") return { path, generations: [], lostBytes: 0, isDamaged: false };
+    throw error instanceof NodeError ? error : stateFileError(path, `cannot be read: ${fileProblem(error)}`, error);
+  } finally {
+    await file?.close();
+  }
+}
+
+/** The lines are independent: those before and after a damaged part are read. */
+function readGenerations(bytes: Buffer): Omit<LoadedLog, "path"> {
+  const generations: GenerationDelta[] = [];
+  let lostBytes = 0;
+  let badLines = 0;
+  for (let at = 0; at < bytes.length; ) {
+    const end = bytes.indexOf(10, at);
+    const next = end < 0 ? bytes.length : end + 1;
+    const generation = end < 0 ? undefined : parseGenerationLine(bytes.toString("utf8", at, end));
+    if (generation) generations.push(generation);
+    else lostBytes += next - at;
+    if (!generation && end >= 0) badLines++;
+    at = next;
+  }
+  return { generations, lostBytes, isDamaged: badLines > 0 };
+}
+
+export interface CounterLogOwner {
+  problem(error: NodeError): void;
+  /** Throws if another node has taken over the files. */
+  requireOwnership(): void;
+}
+
+export class CounterLog {
+  readonly #path: string;
+  readonly #table: CounterTable;
+  readonly #owner: CounterLogOwner;
+  /**
+   * Opened for appending, so that the write position does not depend on other processes. Undefined: the file could not be
+   * opened.
+   */
+  #fd: number | undefined;
+  /** Size of the complete lines in the file: bytes. An incomplete line can follow after a failed write. */
+  #bytes = 0;
+  /**
+   * Version of each counter generation of this node in the file. There is more than one if another process has used the same
+   * identity.
+   */
+  #written = new Map<string, number>();
+  #compactAt = COMPACT_AT_BYTES;
+  #lookAt = 0;
+  /** The write that is planned for the end of this turn. */
+  #gathering: Promise<void> | undefined;
+  /** Problems reported since the last successful write. */
+  readonly #troubles = new Set<string>();
+  /** Whether the file ends with an incomplete line. */
+  #isTorn = false;
+  #closed = false;
+
+  /**
+   * Begins an empty log. The caller has saved the content of the old one in the state file.
+   * @throws the system's error
+   */
+  constructor(path: string, table: CounterTable, owner: CounterLogOwner) {
+    this.#path = path;
+    this.#table = table;
+    this.#owner = owner;
+    this.#rewrite();
+  }
+
+  /**
+   * Resolves when all additions of this turn of the event loop were passed to the system, which is before the turn ends.
+   * @throws the system's error
+   */
+  commit(): Promise<void> {
+    this.#gathering ??= Promise.resolve().then(() => {
+      this.#gathering = undefined;
+      this.#append();
+    });
+    return this.#gathering;
+  }
+
+  /**
+   * Writes and syncs the remaining additions, then closes the file.
+   * @throws the system's error
+   */
+  close(): void {
+    if (this.#closed) return;
+    try {
+      this.#append();
+      if (this.#fd !== undefined) fsyncSync(this.#fd);
+    } finally {
+      this.#closed = true;
+      this.#closeFile();
+    }
+  }
+
+  #append(): void {
+    if (this.#closed) return;
+    try {
+      this.#keepName();
+      this.#write();
+    } catch (error) {
+      this.#report(`cannot be written: ${fileProblem(error)}`, error);
+      throw error;
+    }
+    this.#troubles.clear();
+    if (this.#bytes >= this.#compactAt) this.#compact();
+  }
+
+  /** Appends the additions since the last write. */
+  #write(): void {
+    const lines = this.#lines(this.#written);
+    if (this.#fd === undefined) throw new Error("it cannot be opened again");
+    try {
+      if (this.#bytes + lines.length > MAX_FILE_BYTES) throw new Error("it is full, and could not be written anew");
+      writeFileSync(this.#fd, lines);
+    } catch (error) {
+      this.#cutBack(this.#fd);
+      throw error;
+    }
+    this.#bytes += lines.length;
+    this.#note();
+  }
+
+  /**
+   * Removes an incomplete line after a failed write. If that is impossible, as on Windows with a handle for appending, the next
+   * check finds the line before anything is appended to it.
+   */
+  #cutBack(fd: number): void {
+    this.#lookAt = 0;
+    try {
+      ftruncateSync(fd, this.#bytes);
+    } catch {
+      this.#isTorn = true;
+    }
+  }
+
+  /** Creates the file again if another process has removed, replaced or changed it. */
+  #keepName(): void {
+    const now = performance.now();
+    if (now < this.#lookAt && this.#fd !== undefined) return;
+    const problem = this.#nameProblem();
+    if (problem !== undefined) {
+      this.#owner.requireOwnership();
+      // If the file could not be opened again, that was reported already.
+      if (this.#fd !== undefined) this.#report(problem);
+      this.#rewrite();
+    }
+    // Set only after success: until then additions must not count as written.
+    this.#lookAt = now + LOOK_EVERY_MS;
+  }
+
+  #nameProblem(): string | undefined {
+    if (this.#fd === undefined) return "could not be opened again";
+    const ours = fstatSync(this.#fd);
+    const named = statSync(this.#path, { throwIfNoEntry: false });
+    if (!named) return "was removed while in use";
+    if (named.ino !== ours.ino || named.dev !== ours.dev) return "was replaced while in use";
+    if (ours.size === this.#bytes) return undefined;
+    return this.#isTorn ? "ends in a broken line, and is written anew" : "was changed by another process while in use";
+  }
+
+  /**
+   * Compacts the log. After a failure the old file is complete; the problem is reported, and the next attempt follows later.
+   */
+  #compact(): void {
+    try {
+      this.#rewrite();
+    } catch (error) {
+      this.#compactAt = 2 * this.#bytes;
+      this.#report(`grows, since it cannot be written anew: ${fileProblem(error)}`, error);
+    }
+  }
+
+  /** Replaces the log by a compacted one. The old file remains until the new one is complete. */
+  #rewrite(): void {
+    const lines = this.#lines(new Map());
+    const before = this.#fd === undefined ? undefined : fstatSync(this.#fd);
+    // Closed first, because Windows does not replace an open file.
+    this.#closeFile();
+    try {
+      replaceFileSync(this.#path, [lines]);
+    } catch (error) {
+      this.#fd = openForAppending(this.#path);
+      // Do not append to a different file or after an incomplete line.
+      const now = this.#fd === undefined ? undefined : fstatSync(this.#fd);
+      if (now?.ino !== before?.ino || now?.size !== this.#bytes) this.#closeFile();
+      throw error;
+    }
+    this.#fd = openForAppending(this.#path);
+    this.#bytes = lines.length;
+    this.#compactAt = Math.max(COMPACT_AT_BYTES, 2 * lines.length);
+    this.#isTorn = false;
+    this.#note();
+  }
+
+  #closeFile(): void {
+    if (this.#fd !== undefined) closeSync(this.#fd);
+    this.#fd = undefined;
+  }
+
+  /** Records that all additions until now are in the file. */
+  #note(): void {
+    this.#written.clear();
+    for (const id of this.#table.ownIds) this.#written.set(id, this.#table.versionOf(id));
+  }
+
+  /** The lines with all additions since these versions. */
+  #lines(known: ReadonlyMap<string, number>): Buffer {
+    const deltas = this.#table.ownIds.map((id) => this.#table.deltaOf(id, known.get(id) ?? 0));
+    return Buffer.from(deltas.map((delta) => (delta ? generationLine(delta) : "")).join(""));
+  }
+
+  /** Reports a problem. A lasting one is reported once. */
+  #report(problem: string, error?: unknown): void {
+    if (this.#troubles.has(problem)) return;
+    this.#troubles.add(problem);
+    this.#owner.problem(stateFileError(this.#path, problem, error));
+  }
+}
+
+/** Undefined if the file cannot be opened. A missing file is not created, because an empty one would look complete. */
+function openForAppending(path: string): number | undefined {
+  try {
+    return openSync(path, constants.O_WRONLY | constants.O_APPEND);
+  } catch {
+    return undefined;
+  }
+}

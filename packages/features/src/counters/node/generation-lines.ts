@@ -1,0 +1,55 @@
+/**
+ * The counter totals of one generation (run of a process) as a line of text: a checksum and JSON. Lines can be read in any
+ * order and more than once.
+ *
+ *     1c291ca3 {"id":"…","writer":"web-1","from":0,"to":3,"tallies":[["hits",3,0,3]]}
+ */
+
+import zlib from "node:zlib";
+import type { GenerationDelta } from "../protocol/counter-generation.ts";
+
+export function generationLine({ id, writer, from, to, tallies }: GenerationDelta): string {
+  const rows = tallies.map(({ counter, plus, minus, version }) => [counter, plus, minus, version]);
+  const json = JSON.stringify({ id, writer, from, to, tallies: rows });
+  return `${checksum(json)} ${json}\n`;
+}
+
+/**
+ * Undefined for a damaged line or another format.
+ * @param line without its line feed
+ */
+export function parseGenerationLine(line: string): GenerationDelta | undefined {
+  const json = line.slice(9);
+  if (line[8] !== " " || line.slice(0, 8) !== checksum(json)) return undefined;
+  try {
+    return generationOf(JSON.parse(json));
+  } catch {
+    return undefined;
+  }
+}
+
+function checksum(text: string): string {
+  return zlib.crc32(text).toString(16).padStart(8, "0");
+}
+
+function generationOf(value: unknown): GenerationDelta | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  const { id, writer, from, to, tallies } = value as Partial<Record<keyof GenerationDelta, unknown>>;
+  if (typeof id !== "string" || !/^[0-9a-f]{16}$/.test(id) || typeof writer !== "string" || writer.length > 255)
+    return undefined;
+  if (!isCount(from) || !isCount(to) || from > to || !Array.isArray(tallies)) return undefined;
+  const rows = tallies.map((row: unknown) => tallyOf(row, to));
+  return rows.includes(undefined) ? undefined : { id, writer, from, to, tallies: rows as GenerationDelta["tallies"] };
+}
+
+function tallyOf(row: unknown, to: number): GenerationDelta["tallies"][number] | undefined {
+  if (!Array.isArray(row)) return undefined;
+  const [counter, plus, minus, version] = row as unknown[];
+  if (typeof counter !== "string" || !isCount(plus) || !isCount(minus) || !isCount(version)) return undefined;
+  const bytes = Buffer.byteLength(counter);
+  return bytes >= 1 && bytes <= 128 && version <= to ? { counter, plus, minus, version } : undefined;
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}

@@ -1,0 +1,94 @@
+/**
+ * Counters that can be deleted, or expire after a time to live. This part carries out their operations and drops void counters
+ * (deleted or expired ones) from the table. Members of the first release do not support this and would keep the counters. While
+ * such a member is alive, both operations are refused.
+ */
+
+import { Capability } from "@hearsay/mesh/capabilities";
+import type { CapablePeers } from "@hearsay/mesh/capable-peers";
+import type { ReplicatedState } from "../../state/protocol/replicated-state.ts";
+import { CounterError } from "./counter-errors.ts";
+import { CounterInstances, deletionKeptMs, deletionKey, encodeDeletion } from "./counter-instances.ts";
+import { firstReleaseCounters } from "./counter-limits.ts";
+import type { CounterTable } from "./counter-table.ts";
+
+/**
+ * Interval between drops of void counters: ms. All members drop them when their wall clocks pass a multiple of it, and so at
+ * about the same time.
+ */
+const dropEveryMs = 60_000;
+
+export class EndingCounters {
+  readonly instances: CounterInstances;
+  readonly #state: ReplicatedState;
+  readonly #peers: CapablePeers;
+  #now = 0;
+  /** Number of the wall-clock interval of the last drop. */
+  #droppedIn = 0;
+
+  constructor(table: CounterTable, state: ReplicatedState, peers: CapablePeers) {
+    this.#state = state;
+    this.#peers = peers;
+    this.instances = new CounterInstances(
+      table,
+      (key) => state.getShared(key)?.value,
+      () => state.wallAt(this.#now),
+    );
+    // If one member kept void counters and others dropped them, every exchange would find a difference.
+    table.isVoid = (name) => this.#oldMember === undefined && this.instances.isVoid(name);
+  }
+
+  /** Sets the time for the methods below: monotonic ms. To be called first on every input. */
+  setTime(now: number): void {
+    this.#now = now;
+  }
+
+  /**
+   * Adds to a counter. Throws CounterError.
+   * @param ttlMs ms; applies if this call creates the counter
+   */
+  add(counter: string, amount: number, ttlMs: number | undefined): void {
+    const { table } = this.instances;
+    if (ttlMs !== undefined) this.#requireNew("give a counter a time to live");
+    const name = this.instances.target(counter, ttlMs);
+    if (!table.has(name) && table.size >= firstReleaseCounters && this.#oldMember !== undefined)
+      throw new CounterError(
+        "counters-full",
+        `no room for "${counter}": member "${this.#oldMember}" takes ${firstReleaseCounters} counters; upgrade it`,
+      );
+    table.add(name, amount);
+  }
+
+  /** Deletes a counter. Returns whether it existed. Throws CounterError, StateError. */
+  delete(counter: string): boolean {
+    this.#requireNew("delete a counter");
+    const ms = this.instances.deletionFor(counter);
+    if (ms === undefined) return false;
+    this.#state.setShared(deletionKey(counter), encodeDeletion(ms), this.#now, deletionKeptMs);
+    return true;
+  }
+
+  /** Drops void counters, at most once in each interval of the wall clock. */
+  sweep(): void {
+    const interval = Math.floor(this.#state.wallAt(this.#now) / dropEveryMs);
+    if (interval === this.#droppedIn) return;
+    this.#droppedIn = interval;
+    this.instances.table.drop();
+  }
+
+  /** A live member that supports counters but not their deletion and expiry. */
+  get #oldMember(): string | undefined {
+    const all = this.#peers.living(Capability.counters);
+    const able = this.#peers.living(Capability.counterEnds);
+    return all.length === able.length ? undefined : all.find((name) => !able.includes(name));
+  }
+
+  #requireNew(what: string): void {
+    const old = this.#oldMember;
+    if (old === undefined) return;
+    throw new CounterError(
+      "counter-old-member",
+      `cannot ${what} while member "${old}" runs a version that would keep it; upgrade that member first`,
+    );
+  }
+}

@@ -1,0 +1,103 @@
+/** Devices that sleep most of the time: the public types of `createDevice`. */
+import type { PoolOptions } from "@hearsay/node/api";
+import type { CallOptions } from "@hearsay/node/cancellation";
+import type { TypedEmitter } from "@hearsay/node/emitter-api";
+import type { FetchOptions, FileOptions, PoolFile, RemoveOptions } from "../../files/node/file-api.ts";
+import type { RolloutOptions } from "../../rollouts/node/rollout-api.ts";
+
+/** `battery`: the device answers no requests, opens no port, and sleeps as soon as it has nothing to do. */
+export type DevicePower = "mains" | "battery";
+
+export interface DeviceOptions
+  extends Pick<
+    PoolOptions,
+    "keys" | "verifyIncoming" | "verifyOutgoing" | "label" | "cidrsAllowed" | "compression" | "logger"
+  > {
+  /** Unique name of this device: 1 to 255 bytes. Default: a random one, which is kept in `files.folder`. */
+  readonly name?: string;
+  /**
+   * Addresses of some gateways (members with the option `devices`): `host[:port]` or `srv:_service._proto.domain`. The device learns of
+   * the others.
+   */
+  readonly seeds: readonly string[];
+  /** On mains power: address for requests of other devices. Default `0.0.0.0:0`, a free port. */
+  readonly bind?: string;
+  /** As those of a node. `folder` also keeps the name of the device, and the gateways and devices that it knows. */
+  readonly files?: FileOptions;
+  /** Longest time awake in each period: ms. Default 60000. */
+  readonly awakeMs?: number;
+  /**
+   * Time from one wake-up to the next: ms. Default 600000. With `awakeMs` or less, the device never sleeps. 0: it is awake only during
+   * `wake()`.
+   */
+  readonly periodMs?: number;
+  /** Default `mains`. */
+  readonly power?: DevicePower;
+  /**
+   * The staged roll-outs that this device takes part in, by name. As with `node.rollout`, but `apply` and `isHealthy` are called during a
+   * time awake, and `apply` goes on while the device sleeps.
+   */
+  readonly rollouts?: Readonly<Record<string, Omit<RolloutOptions, "signal">>>;
+  /**
+   * Public keys of the operators whose roll-outs this device obeys. `files.folder` keeps the newest signed plan. Default: the device obeys
+   * its gateways.
+   */
+  readonly rolloutOperators?: readonly string[];
+  /** Aborted, the device closes at once. */
+  readonly signal?: AbortSignal;
+}
+
+export interface DeviceStats {
+  /** Times awake since the start, the present one included. */
+  readonly wakeUps: number;
+  /** Known gateways, and known devices that answer others. */
+  readonly gateways: number;
+  readonly peers: number;
+  /** When a gateway has answered last. */
+  readonly lastContact: Date | undefined;
+  /** Requests that this device has sent, and those that it has answered. */
+  readonly requestsSent: number;
+  readonly requestsAnswered: number;
+  /** Number of refused messages by reason. */
+  readonly drops: Readonly<Record<string, number>>;
+}
+
+export interface DeviceEventMap {
+  /** The device has woken up. */
+  awake: [];
+  /** The device sleeps: it has no open socket. */
+  asleep: [];
+  /** A file is being fetched, or is complete. */
+  "file-progress": [file: PoolFile];
+}
+
+/** A device that fetches files from gateways and other devices. It is not a member of the pool. */
+export interface Device extends TypedEmitter<DeviceEventMap>, AsyncDisposable {
+  readonly name: string;
+  readonly power: DevicePower;
+  readonly isAwake: boolean;
+  /** Takes effect at once, except that a device on mains power opens its port at the next wake-up. */
+  setPower(power: DevicePower): void;
+  /**
+   * Wakes the device up, if it sleeps. Resolves when it sleeps again. A device that never sleeps greets a gateway.
+   * @throws NodeError CLOSED, ABORTED (the device stays awake)
+   */
+  wake(options?: CallOptions): Promise<void>;
+  /**
+   * Fetches a file while the device is awake, if need be over several periods. Resolves when it is complete and checked. Continues after a
+   * restart.
+   * @throws NodeError UNKNOWN_FILE (a gateway does not know it, or its publisher is not in `files.publishers`), FILE_STORAGE (the disk is
+   * full), CLOSED, ABORTED
+   */
+  fetchFile(name: string, options?: FetchOptions): Promise<PoolFile>;
+  /** The files that this device has, and the published ones that it knows. Asks a gateway if the device is awake. */
+  files(options?: CallOptions): Promise<PoolFile[]>;
+  /**
+   * Deletes this device's copy of a file.
+   * @throws NodeError UNKNOWN_FILE, CLOSED, ABORTED
+   */
+  removeFile(name: string, options?: Pick<RemoveOptions, "version" | "signal">): Promise<void>;
+  stats(): DeviceStats;
+  /** Stops at once. Unfinished files continue after the next start with the same folder. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,264 @@
+/** A running device: checks the calls of the program, and owns the parts that do the work. */
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+import { emptyBytes, Rng } from "@hearsay/core";
+import type { Logger } from "@hearsay/node/api";
+import { callOptions } from "@hearsay/node/call-options";
+import type { CallOptions } from "@hearsay/node/cancellation";
+import { abortable, closedError, throwIfAborted } from "@hearsay/node/errors";
+import { SafeEmitter } from "@hearsay/node/safe-emitter";
+import type { FetchOptions, PoolFile, RemoveOptions } from "../../files/node/file-api.ts";
+import { checkFetch, checkRemove } from "../../files/node/file-checks.ts";
+import { FileService } from "../../files/node/file-service.ts";
+import { DeviceRollouts } from "../../rollouts/node/devices/device-rollouts.ts";
+import { stateFiles } from "../../rollouts/node/devices/state-files.ts";
+import { Guard } from "../../rollouts/node/guard.ts";
+import { warnOfAnyOperator } from "../../rollouts/node/option-checks.ts";
+import { PeerBook } from "../protocol/peer-book.ts";
+import type { ConnectionParts } from "./connection.ts";
+import type { Device, DeviceEventMap, DevicePower, DeviceStats } from "./device-api.ts";
+import type { DeviceContext } from "./device-context.ts";
+import { readDevice, saveDevice } from "./device-file.ts";
+import { deviceFileNetwork } from "./device-file-network.ts";
+import { DeviceNetwork } from "./device-network.ts";
+import { checkPower, type DeviceSettings } from "./device-options.ts";
+import { DeviceRequests } from "./device-requests.ts";
+import type { DeviceDuty, OrdersContext } from "./duties.ts";
+import { FileLookup } from "./file-lookup.ts";
+import { Greetings } from "./greetings.ts";
+import { type Hardware, isOtherMachine, joined, nameOfCopy } from "./hardware.ts";
+import { SleepCycle } from "./sleep-cycle.ts";
+import { SleepSchedule } from "./sleep-schedule.ts";
+
+/** Shortest time between two writes of the known peers, because flash memory wears out: ms. */
+const saveMs = 3_600_000;
+
+export interface DeviceParts extends ConnectionParts {
+  readonly logger: Logger | undefined;
+  readonly signal: AbortSignal | undefined;
+}
+
+export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device {
+  readonly name: string;
+  readonly #hardware: Hardware;
+  readonly #context: DeviceContext;
+  readonly #signal: AbortSignal | undefined;
+  readonly #lifetime = new AbortController();
+  readonly #greetings: Greetings;
+  readonly #lookup: FileLookup;
+  #files!: FileService;
+  #cycle!: SleepCycle;
+  #duty: DeviceDuty | undefined;
+  #wakeUps = 0;
+  /** The sum of the times awake that have ended, and the start of the present one: ms. */
+  #awake: { readonly ms: number; readonly since?: number } = { ms: 0 };
+  #savedAt = Number.NEGATIVE_INFINITY;
+  #closing: Promise<void> | undefined;
+
+  /** @throws NodeError FILE_STORAGE, ROLLOUT, ABORTED */
+  static async start(settings: DeviceSettings, parts: DeviceParts): Promise<RunningDevice> {
+    const { platform, logger, signal } = parts;
+    const { time } = platform.scheduler;
+    const { folder } = settings.files;
+    const saved = folder === undefined ? undefined : await readDevice(folder, time.wallNow() - time.now());
+    const found = await platform.hardware();
+    const isCopy = saved?.hardware !== undefined && isOtherMachine(saved.hardware, found);
+    const savedName = isCopy ? nameOfCopy(saved.name, found) : saved?.name;
+    const hardware = saved?.hardware && !isCopy ? joined(saved.hardware, found) : found;
+    const name = settings.isNamed ? settings.name : (savedName ?? `device-${randomBytes(8).toString("hex")}`);
+    if (isCopy && !settings.isNamed) {
+      const text = `${folder} was copied from another machine, which has the name ${saved.name}: this device is now ${name}`;
+      logger?.warn({ device: name }, text);
+    }
+    const device = new RunningDevice(name, saved?.port ?? 0, hardware, settings, parts);
+    await device.#openFiles();
+    try {
+      const { rolloutOperators: operators, files } = settings;
+      const path = folder && join(folder, "signed-rollouts.state");
+      const guard = await new Guard({ operators: () => operators, path, logger }).load();
+      if (!operators) for (const rollout of Object.keys(settings.rollouts)) warnOfAnyOperator(logger, rollout);
+      device.#duty = await DeviceRollouts.open(settings.rollouts, {
+        ...{ periodMs: settings.periodMs, time, logger, files: stateFiles(folder), guard },
+        awakeMs: () => device.#awakeMs,
+        fetch: async (rollout, version, aborted) => {
+          return guard.pathOf(await device.fetchFile(rollout, { version, signal: aborted }), files.publishers);
+        },
+      });
+      throwIfAborted(signal, "starting");
+    } catch (error) {
+      await device.#files.close();
+      throw error;
+    }
+    for (const manifest of device.#files.stored()) device.#lookup.learn(manifest);
+    const { book, schedule } = device.#context;
+    // The gateway that has answered last is the last one in the file, and the first one to be asked.
+    book.merge(saved?.peers.toReversed() ?? [], schedule.announced);
+    signal?.addEventListener("abort", device.#onAbort, { once: true });
+    const isKnown = saved?.name === name && JSON.stringify(saved.hardware) === JSON.stringify(hardware);
+    if (!isKnown) await device.#save();
+    if (settings.periodMs > 0 && !device.#isClosed) void device.#cycle.wake();
+    return device;
+  }
+
+  private constructor(name: string, port: number, hardware: Hardware, settings: DeviceSettings, parts: DeviceParts) {
+    super();
+    this.#hardware = hardware;
+    const { platform, logger, signal } = parts;
+    const rng = new Rng(platform.newRng().uint32());
+    const schedule = new SleepSchedule(name, settings);
+    this.name = name;
+    this.#signal = signal;
+    this.#context = {
+      ...{ name, settings, platform, time: platform.scheduler.time, logger, rng, schedule },
+      book: new PeerBook(rng),
+      network: new DeviceNetwork(name, port, settings, parts, schedule),
+      closed: this.#lifetime.signal,
+    };
+    this.#greetings = new Greetings(this.#context, {
+      report: () => this.#duty?.report() ?? emptyBytes,
+      onOrders: (orders, exchange) => this.#obey(orders, exchange),
+      onEarlier: () => this.#cycle.onChange(),
+    });
+    this.#lookup = new FileLookup(this.#context, this.#greetings, (file) => this.#files.publications.list(file));
+  }
+
+  async #openFiles(): Promise<void> {
+    const network = deviceFileNetwork(this.#context, {
+      published: () => this.#lookup.known(),
+      isNeeded: (file, version) => this.#duty?.needs(file, version) ?? false,
+    });
+    this.#files = await FileService.open(network, this.#context.settings.files, (file) => {
+      this.emit("file-progress", file);
+      this.#cycle.onChange();
+    });
+    this.#files.pause();
+    this.#cycle = new SleepCycle(this.#context, {
+      greetings: this.#greetings,
+      files: this.#files,
+      requests: new DeviceRequests(this.#context, this.#greetings, this.#files),
+      onAwake: () => {
+        this.#wakeUps++;
+        this.#awake = { ms: this.#awakeMs, since: this.#context.time.now() };
+        this.emit("awake");
+      },
+      onAsleep: async () => {
+        this.#awake = { ms: this.#awakeMs };
+        if (this.#context.time.now() - this.#savedAt > saveMs) await this.#save();
+        this.emit("asleep");
+      },
+    });
+  }
+
+  get power(): DevicePower {
+    return this.#context.schedule.power;
+  }
+
+  get isAwake(): boolean {
+    return this.#context.network.isOpen;
+  }
+
+  setPower(power: DevicePower): void {
+    this.#context.schedule.power = checkPower(power);
+    this.#cycle.onChange();
+  }
+
+  async wake(options?: CallOptions): Promise<void> {
+    const { signal } = callOptions("device.wake", options);
+    this.#requireOpen();
+    await abortable(this.#cycle.wake(), signal, "waking up");
+  }
+
+  async fetchFile(name: string, options?: FetchOptions): Promise<PoolFile> {
+    const { version, pin, signal } = checkFetch(name, options);
+    return this.#cycle.stayAwakeFor(async () => {
+      await this.#lookup.find(name, version, signal);
+      return this.#files.fetch(name, version, pin, signal);
+    });
+  }
+
+  async files(options?: CallOptions): Promise<PoolFile[]> {
+    const { signal } = callOptions("files", options);
+    this.#requireOpen();
+    if (this.isAwake) await abortable(this.#lookup.lookUp("", undefined), signal, "listing files");
+    this.#requireOpen();
+    return this.#files.list();
+  }
+
+  async removeFile(name: string, options?: Pick<RemoveOptions, "version" | "signal">): Promise<void> {
+    const { version } = checkRemove(name, options);
+    this.#requireOpen();
+    await this.#files.remove(name, version, false);
+  }
+
+  stats(): DeviceStats {
+    const { book, network } = this.#context;
+    const { drops, ...requests } = network.stats;
+    const { lastContact } = this.#greetings;
+    return {
+      wakeUps: this.#wakeUps,
+      ...requests,
+      lastContact,
+      gateways: book.gateways().length,
+      peers: book.size,
+      drops,
+    };
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    this.#signal?.removeEventListener("abort", this.#onAbort);
+    this.#lifetime.abort();
+    await this.#cycle.close();
+    await this.#files.close();
+    await this.#save();
+  }
+
+  readonly #onAbort = (): void => void this.close();
+
+  get #awakeMs(): number {
+    const { ms, since } = this.#awake;
+    return since === undefined ? ms : ms + this.#context.time.now() - since;
+  }
+
+  get #isClosed(): boolean {
+    return this.#lifetime.signal.aborted;
+  }
+
+  #requireOpen(): void {
+    if (this.#isClosed) throw closedError();
+  }
+
+  #obey(orders: Uint8Array, exchange: OrdersContext["exchange"]): void {
+    const context = { exchange, signal: this.#lifetime.signal };
+    this.#cycle
+      .stayAwakeFor(async () => this.#duty?.onOrders(orders, context))
+      .catch((error: unknown) => {
+        if (!this.#isClosed) this.#context.logger?.error({ err: error }, `orders of the gateway: ${String(error)}`);
+      });
+  }
+
+  async #save(): Promise<void> {
+    const { book, logger, network, settings, time } = this.#context;
+    const { folder } = settings.files;
+    if (folder === undefined) return;
+    this.#savedAt = time.now();
+    const offsetMs = time.wallNow() - time.now();
+    try {
+      await saveDevice(folder, offsetMs, {
+        ...{ name: this.name, port: network.port, hardware: this.#hardware },
+        peers: book.all(),
+      });
+    } catch (error) {
+      const text = `${folder}: the name of this device and the gateways are not saved: ${String(error)}`;
+      logger?.warn({ err: error }, text);
+    }
+  }
+}

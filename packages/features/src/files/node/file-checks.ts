@@ -1,0 +1,55 @@
+/** Checks the arguments of the methods for files. No code of `@hearsay/content` is loaded for that. */
+import { basename, resolve } from "node:path";
+import { checkZoneOrAll } from "@hearsay/node/call-checks";
+import { callOptions } from "@hearsay/node/call-options";
+import { optionError } from "@hearsay/node/errors";
+import { checkPath } from "@hearsay/node/option-checks";
+import type { FetchOptions, PublishOptions, RemoveOptions } from "./file-api.ts";
+
+const maxNameBytes = 128;
+const maxVersionBytes = 64;
+
+/** `path` becomes absolute: a worker may have another working directory. */
+export function checkPublish(path: unknown, options: PublishOptions | undefined) {
+  const { name, version, scope, signal } = callOptions("publishFile", options);
+  const checked = checkPath("path", path);
+  if (checked === undefined) throw optionError("path", path, "is not a path; want the name of a file");
+  return {
+    path: resolve(checked),
+    name: checkText("name", name ?? basename(checked), maxNameBytes),
+    version: checkVersion(version),
+    scope: checkZoneOrAll(scope),
+    signal,
+  };
+}
+
+export function checkFetch(name: unknown, options: FetchOptions | undefined) {
+  const { version, pin = false, signal } = callOptions("fetchFile", options);
+  checkText("name", name, maxNameBytes);
+  if (typeof pin !== "boolean") throw optionError("pin", pin, "is neither true nor false");
+  return { version: checkVersion(version), pin, signal };
+}
+
+export function checkRemove(name: unknown, options: RemoveOptions | undefined) {
+  const { version, everywhere = false, signal } = callOptions("removeFile", options);
+  checkText("name", name, maxNameBytes);
+  if (typeof everywhere !== "boolean") throw optionError("everywhere", everywhere, "is neither true nor false");
+  return { version: checkVersion(version), everywhere, signal };
+}
+
+const checkVersion = (version: unknown) =>
+  version === undefined ? undefined : checkText("version", version, maxVersionBytes);
+
+function checkText(option: string, text: unknown, maxBytes: number): string {
+  const isFine =
+    typeof text === "string" &&
+    text !== "" &&
+    Buffer.byteLength(text) <= maxBytes &&
+    !/[\p{Cc}\p{Surrogate}]/u.test(text);
+  if (isFine) return text;
+  throw optionError(
+    option,
+    text,
+    `is not a valid ${option} of a file; want 1 to ${maxBytes} bytes of text without control characters`,
+  );
+}

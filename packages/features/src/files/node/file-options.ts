@@ -1,0 +1,54 @@
+/** Checks the option `files`, and converts it to plain data that can be sent to a worker thread. */
+import { resolve } from "node:path";
+import { optionError } from "@hearsay/node/errors";
+import { checkNames, checkPath, checkSetting } from "@hearsay/node/option-checks";
+import type { FileOptions } from "./file-api.ts";
+
+export interface FileSettings {
+  /** Undefined: a temporary folder. */
+  readonly folder: string | undefined;
+  readonly maxBytes: number;
+  /** Bytes a second; Infinity: no limit. */
+  readonly uploadRate: number;
+  readonly downloadRate: number;
+  readonly maxUploads: number;
+  readonly maxRequests: number;
+  /** Undefined: any member may publish. */
+  readonly publishers: readonly string[] | undefined;
+}
+
+const optionNames: readonly (keyof FileOptions)[] = [
+  "folder",
+  "maxBytes",
+  "uploadRate",
+  "downloadRate",
+  "maxUploads",
+  "maxRequests",
+  "publishers",
+];
+
+/** @throws NodeError BAD_OPTION */
+export function fileSettings(options: unknown = {}): FileSettings {
+  const given = checkNames("files", options, optionNames) as FileOptions;
+  const folder = checkPath("files.folder", given.folder);
+  const { publishers } = given;
+  if (publishers !== undefined && !(Array.isArray(publishers) && publishers.every(isPublicKey)))
+    throw optionError("files.publishers", publishers, "is not a list of public keys; want 43 characters each");
+  const number = (name: "maxBytes" | "uploadRate" | "downloadRate", fallback: number) =>
+    given[name] === undefined
+      ? fallback
+      : Number(checkSetting(`files.${name}`, given[name], [1, Number.MAX_SAFE_INTEGER]));
+  const few = (name: "maxUploads" | "maxRequests", least: number) =>
+    Number(checkSetting(`files.${name}`, given[name] ?? 8, [least, 64, true]));
+  return {
+    folder: folder === undefined ? undefined : resolve(folder),
+    maxBytes: number("maxBytes", 10 * 1024 ** 3),
+    uploadRate: number("uploadRate", Number.POSITIVE_INFINITY),
+    downloadRate: number("downloadRate", Number.POSITIVE_INFINITY),
+    maxUploads: few("maxUploads", 0),
+    maxRequests: few("maxRequests", 1),
+    publishers,
+  };
+}
+
+export const isPublicKey = (key: unknown): key is string => typeof key === "string" && /^[A-Za-z0-9_-]{43}$/.test(key);

@@ -1,0 +1,298 @@
+/** The folder of a node with published and fetched files. Deletes files when they exceed their limit. */
+import { type FileHandle, mkdir, mkdtemp, open, readdir, rm, statfs } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { FolderLock, lockName } from "@hearsay/node/disk/folder-lock";
+import { NodeError, systemCode } from "@hearsay/node/errors";
+import { chunkBytesFor, chunkLength, type Manifest, maxFileBytes } from "../protocol/manifest.ts";
+import { hashBytes, leafHash, merkleRoot } from "../protocol/merkle.ts";
+import { sha256 } from "./hash.ts";
+import { isScratch, removeLeftovers, scratchFile, temporaryPrefix } from "./leftovers.ts";
+import { idOf, StoredFile } from "./stored-file.ts";
+import { changedError, requireUnchanged } from "./true-content.ts";
+
+/** The content of a file to publish, as far as it does not depend on the publisher. */
+export type Content = Pick<Manifest, "size" | "chunkBytes" | "root">;
+
+/** Whether a roll-out needs the file with this name and version. */
+type IsNeeded = (name: string, version: string) => boolean;
+
+export class FileStore {
+  readonly folder: string;
+  readonly #isTemporary: boolean;
+  readonly #maxBytes: number;
+  readonly #isNeeded: IsNeeded;
+  readonly #lock: FolderLock;
+  readonly #files = new Map<string, StoredFile>();
+  /** Files that are being created, by their id. */
+  readonly #creating = new Map<string, Promise<StoredFile>>();
+  /** Files that are being deleted, by their id. A new one with the same id must wait. */
+  readonly #removing = new Map<string, Promise<void>>();
+  /** Space of files that are about to be created: bytes. */
+  #reserved = 0;
+  /** The last call that makes space. They run one after the other, so that each one knows what the others have reserved. */
+  #makingSpace: Promise<unknown> = Promise.resolve();
+
+  private constructor(folder: string, lock: FolderLock, isTemporary: boolean, maxBytes: number, isNeeded: IsNeeded) {
+    this.folder = folder;
+    this.#lock = lock;
+    this.#isTemporary = isTemporary;
+    this.#maxBytes = maxBytes;
+    this.#isNeeded = isNeeded;
+  }
+
+  /**
+   * Creates the folder if it is missing, and reads the files of earlier runs.
+   * @param folder undefined: a temporary one
+   * @throws NodeError FILE_STORAGE
+   */
+  static async open(folder: string | undefined, maxBytes: number, isNeeded: IsNeeded): Promise<FileStore> {
+    try {
+      if (folder !== undefined) await mkdir(folder, { recursive: true, mode: 0o700 });
+      if (folder === undefined) void removeLeftovers();
+      const path = folder ?? (await mkdtemp(join(tmpdir(), temporaryPrefix)));
+      const lock = await FolderLock.take(path);
+      if (lock === undefined)
+        throw new NodeError("FILE_STORAGE", `${path} is in use by another node; give each node a folder of its own`);
+      const store = new FileStore(path, lock, folder === undefined, maxBytes, isNeeded);
+      await store.#load().catch(async (error: unknown) => {
+        await lock.release();
+        throw error;
+      });
+      return store;
+    } catch (error) {
+      throw storageError(folder ?? tmpdir(), error);
+    }
+  }
+
+  files(): readonly StoredFile[] {
+    return [...this.#files.values()];
+  }
+
+  find(manifest: Manifest): StoredFile | undefined {
+    return this.#files.get(idOf(manifest));
+  }
+
+  /** A file with this content, one that has the chunk if there is one. */
+  withRoot(root: Uint8Array): StoredFile | undefined {
+    const same = this.files().filter(({ manifest }) => Buffer.compare(manifest.root, root) === 0);
+    return same.find(({ isComplete }) => isComplete) ?? same[0];
+  }
+
+  /** Begins a download. Throws the system's error, or FILE_STORAGE if the file is too large for the folder. */
+  create(manifest: Manifest, pinned: boolean, wallMs: number): Promise<StoredFile> {
+    const id = idOf(manifest);
+    let file = this.#creating.get(id);
+    if (file === undefined) {
+      file = this.#create(manifest, pinned, wallMs).finally(() => this.#creating.delete(id));
+      this.#creating.set(id, file);
+    }
+    return file;
+  }
+
+  #create(manifest: Manifest, pinned: boolean, wallMs: number): Promise<StoredFile> {
+    return this.#withSpace(manifest.size, manifest, async () => {
+      await this.#removing.get(idOf(manifest));
+      const file = await StoredFile.create(this.folder, manifest, pinned, wallMs);
+      this.#files.set(file.id, file);
+      return file;
+    });
+  }
+
+  /**
+   * Continues a download that was stopped.
+   * @throws NodeError FILE_STORAGE
+   */
+  async resume(file: StoredFile): Promise<void> {
+    if (file.isComplete || file.wanted) return;
+    await this.#withSpace(file.manifest.size - file.bytes, file.manifest, async () => {});
+    await file.set({ wanted: true });
+  }
+
+  /** Makes space for a file, and reserves it until `add` has added the file. */
+  async #withSpace<T>(bytes: number, manifest: Manifest | undefined, add: () => Promise<T>): Promise<T> {
+    const made = this.#makingSpace.then(async () => {
+      await this.#makeSpace(bytes, bytes, manifest);
+      this.#reserved += bytes;
+    });
+    this.#makingSpace = made.catch(() => {});
+    await made;
+    try {
+      return await add();
+    } finally {
+      this.#reserved -= bytes;
+    }
+  }
+
+  /**
+   * Copies a file into the folder, and calls `sign` for its manifest.
+   * @throws NodeError FILE_STORAGE, and the errors of `sign`
+   */
+  async import(
+    path: string,
+    sign: (content: Content) => Promise<Manifest>,
+    signal: AbortSignal | undefined,
+    wallMs: number,
+  ): Promise<StoredFile> {
+    const copy = await scratchFile(this.folder);
+    try {
+      const source = await open(path, "r").catch((error: unknown) => {
+        throw new NodeError("FILE_STORAGE", `${path} cannot be read (${systemCode(error) ?? String(error)})`, {
+          cause: error,
+        });
+      });
+      try {
+        const stats = await source.stat({ bigint: true });
+        const size = Number(stats.size);
+        if (!stats.isFile()) throw new NodeError("FILE_STORAGE", `${path} is not a regular file`);
+        if (size > maxFileBytes) throw new NodeError("FILE_STORAGE", `${path} is larger than 64 GiB`);
+        return await this.#withSpace(size, undefined, async () => {
+          const { content, hashes } = await copyFile(source, copy.path, size, path, signal);
+          requireUnchanged(path, stats, await source.stat({ bigint: true }));
+          return await this.#adopt(await sign(content), hashes, copy.path, wallMs);
+        });
+      } finally {
+        await source.close();
+      }
+    } catch (error) {
+      throw storageError(this.folder, error);
+    } finally {
+      await copy.remove();
+    }
+  }
+
+  /** Adds a copy with its manifest. It takes the place of an unfinished or damaged copy. */
+  async #adopt(manifest: Manifest, hashes: Uint8Array, copy: string, wallMs: number): Promise<StoredFile> {
+    await this.#creating.get(idOf(manifest))?.catch(() => {});
+    await this.find(manifest)?.check();
+    const known = this.find(manifest);
+    if (known) {
+      await known.set({ pinned: true, manifest });
+      if (!known.isComplete) await known.fill(hashes, copy);
+      return known;
+    }
+    await this.#removing.get(idOf(manifest));
+    const file = await StoredFile.adopt(this.folder, manifest, hashes, copy, wallMs);
+    this.#files.set(file.id, file);
+    return file;
+  }
+
+  async remove(file: StoredFile): Promise<void> {
+    if (this.#files.get(file.id) === file) this.#files.delete(file.id);
+    const removed = file.remove();
+    const done = removed.catch(() => {}).then(() => void this.#removing.delete(file.id));
+    this.#removing.set(file.id, done);
+    await removed;
+  }
+
+  /**
+   * Makes space on a full disk for a part of a file that is being fetched.
+   * @throws NodeError FILE_STORAGE
+   */
+  makeSpace(bytes: number): Promise<void> {
+    return this.#makeSpace(bytes, 0, undefined);
+  }
+
+  /**
+   * Deletes files until the disk has `free` bytes and `maxBytes` allows `added` further ones: the least recently used first, never a
+   * pinned one or one that is being fetched. Files that a roll-out needs are deleted last, and only for another file of a roll-out.
+   * @param wanted the file that needs the space
+   * @throws NodeError FILE_STORAGE if that would not be enough; no file is deleted then
+   */
+  async #makeSpace(free: number, added: number, wanted: Manifest | undefined): Promise<void> {
+    const isNeeded = ({ name, version }: Manifest) => this.#isNeeded(name, version);
+    const mayTakeNeeded = wanted !== undefined && isNeeded(wanted);
+    const evictable = this.files()
+      .filter((file) => isEvictable(file) && !(wanted && file === this.find(wanted)))
+      .map((file) => ({ file, needed: isNeeded(file.manifest) }))
+      .filter(({ needed }) => !needed || mayTakeNeeded)
+      .sort((a, b) => Number(a.needed) - Number(b.needed) || a.file.usedAt - b.file.usedAt);
+    const sum = (files: readonly StoredFile[]) => files.reduce((total, file) => total + spaceOf(file), 0);
+    const beyondLimit = () => sum(this.files()) + this.#reserved + added - this.#maxBytes;
+    const missing = async () => Math.max(beyondLimit(), free - (await this.#freeBytes()));
+    if ((await missing()) > sum(evictable.map(({ file }) => file))) {
+      const reason = beyondLimit() > 0 ? `files.maxBytes is ${this.#maxBytes}` : "the disk is full";
+      throw new NodeError(
+        "FILE_STORAGE",
+        `${this.folder} has no space for ${free} bytes: ${reason}; remove files that are not needed`,
+      );
+    }
+    for (const { file } of evictable) {
+      if ((await missing()) <= 0) return;
+      // Pinned or fetched while others were deleted.
+      if (isEvictable(file)) await this.remove(file);
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.files().map((file) => file.close()));
+    if (this.#isTemporary) {
+      // The lock goes last: if the process ends meanwhile, the next one deletes the rest.
+      const names = (await readdir(this.folder)).filter((name) => name !== lockName);
+      await Promise.all(names.map((name) => rm(join(this.folder, name), { recursive: true, force: true })));
+    }
+    await this.#lock.release();
+    if (this.#isTemporary) await rm(this.folder, { recursive: true, force: true });
+  }
+
+  async #freeBytes(): Promise<number> {
+    const { bavail, bsize } = await statfs(this.folder);
+    return bavail * bsize;
+  }
+
+  async #load(): Promise<void> {
+    const names = await readdir(this.folder);
+    // Copies that a crash has interrupted.
+    for (const name of names) if (isScratch(name)) await rm(join(this.folder, name), { force: true });
+    for (const name of names) {
+      const id = /^([0-9a-f]{40})\.json$/.exec(name)?.[1];
+      const file = id === undefined ? undefined : await StoredFile.read(this.folder, id);
+      if (file) this.#files.set(file.id, file);
+    }
+  }
+}
+
+/** Pinned files, files that are being checked for a caller, and downloads that run or will continue, are kept. */
+function isEvictable({ pinned, isChecking, isComplete, wanted }: StoredFile): boolean {
+  return !pinned && !isChecking && (isComplete || !wanted);
+}
+
+/** The space that a file takes, or will take when its download has ended: bytes. */
+function spaceOf(file: StoredFile): number {
+  return file.wanted ? file.manifest.size : file.bytes;
+}
+
+/** Copies a file and computes its hashes. Fails if the file becomes shorter meanwhile. */
+async function copyFile(source: FileHandle, copy: string, size: number, path: string, signal: AbortSignal | undefined) {
+  const chunkBytes = chunkBytesFor(size);
+  const target = await open(copy, "wx", 0o600);
+  const hashes: Uint8Array[] = [];
+  try {
+    for (let at = 0; at < size || hashes.length === 0; at += chunkBytes) {
+      signal?.throwIfAborted();
+      const chunk = Buffer.allocUnsafe(chunkLength({ size, chunkBytes }, hashes.length));
+      for (let filled = 0; filled < chunk.length; ) {
+        const { bytesRead } = await source.read(chunk, filled, chunk.length - filled, at + filled);
+        if (bytesRead === 0) throw changedError(path);
+        filled += bytesRead;
+      }
+      hashes.push(leafHash(chunk, sha256));
+      await target.writeFile(chunk);
+    }
+    await target.sync();
+  } finally {
+    await target.close();
+  }
+  const all = new Uint8Array(hashes.length * hashBytes);
+  for (const [i, hash] of hashes.entries()) all.set(hash, i * hashBytes);
+  return { content: { size, chunkBytes, root: merkleRoot(all, sha256) }, hashes: all };
+}
+
+/** Converts an error of the system. */
+export function storageError(folder: string, error: unknown): unknown {
+  const code = systemCode(error);
+  if (code === undefined || error instanceof NodeError) return error;
+  const isFull = code === "ENOSPC" || code === "EDQUOT";
+  const problem = isFull ? "the disk is full; free some space" : `cannot be read or written (${code})`;
+  return new NodeError("FILE_STORAGE", `${folder}: ${problem}`, { cause: error });
+}

@@ -1,0 +1,166 @@
+/**
+ * The distribution of files among members. Publications are shared keys of the zone or of all zones. Parts travel as requests in the pool of
+ * the zone; a bridge also exchanges them with the bridges of other zones.
+ */
+import { join } from "node:path";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { Logger } from "@hearsay/node/api";
+import type { Platform } from "@hearsay/node/platform";
+import type { TimeSource } from "@hearsay/node/scheduler";
+import type { CommandRunner } from "@hearsay/node/serf-calls";
+import { openIdentity } from "../../identity/node/identity-file.ts";
+import type { Signer } from "../../identity/protocol/signer.ts";
+import { zoneOf } from "../../levels/protocol/names.ts";
+import { filePrefix } from "../../state/node/reserved-keys.ts";
+import type { StateCalls } from "../../state/node/state-calls.ts";
+import type { StoredKey } from "../../state/node/state-port.ts";
+import type { FileNetwork } from "./file-network.ts";
+import type { SendReply } from "./uploads.ts";
+
+/** A pool in which this node requests and sends parts of files. */
+export interface FilePool {
+  readonly machine: ExtendedSerf;
+  run<T>(command: (now: number) => T): T;
+}
+
+export interface MemberNetworkOptions {
+  readonly machine: ExtendedSerf;
+  readonly commands: CommandRunner;
+  readonly platform: Platform;
+  readonly state: StateCalls;
+  readonly signer: Signer | undefined;
+  readonly logger: Logger | undefined;
+  /** The pool of the bridges. Undefined while this node is no bridge. */
+  readonly bridges: () => FilePool | undefined;
+  readonly isNeeded: FileNetwork["isNeeded"];
+}
+
+interface OpenRequest {
+  resolve(body: Uint8Array | undefined): void;
+  /** Timer of its time limit, if it has one. */
+  readonly limit: unknown;
+}
+
+/** The key pair of a node without signed claims, in the folder of files. */
+export const keyFile = "publisher.json";
+
+export class MemberNetwork implements FileNetwork {
+  readonly name: string;
+  readonly time: TimeSource;
+  readonly logger: Logger | undefined;
+  readonly seed: number;
+  readonly isNeeded: FileNetwork["isNeeded"];
+  readonly #options: MemberNetworkOptions;
+  readonly #zone: FilePool;
+  readonly #requests = new Map<string, OpenRequest>();
+  #isClosed = false;
+
+  constructor(options: MemberNetworkOptions) {
+    const { machine, commands, platform, logger, isNeeded } = options;
+    this.#options = options;
+    this.#zone = { machine, run: (command) => commands.run(command) };
+    this.name = machine.name;
+    this.time = platform.scheduler.time;
+    this.logger = logger;
+    this.seed = platform.newRng().uint32();
+    this.isNeeded = isNeeded;
+  }
+
+  servers(): readonly string[] {
+    return [...this.#zone.machine.fileServers(), ...this.remote()];
+  }
+
+  remote(): readonly string[] {
+    return this.#options.bridges()?.machine.fileServers() ?? [];
+  }
+
+  isNear(member: string): boolean {
+    return this.#zone.machine.isInZone(member) && !this.remote().includes(member);
+  }
+
+  request(member: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined> {
+    return new Promise((resolve) => {
+      const isSent = (pool: FilePool | undefined) =>
+        pool?.run((now) => {
+          const id = pool.machine.requestFile(member, body, timeoutMs, now);
+          if (id === undefined) return false;
+          const key = this.#keyOf(pool, id);
+          // A pool of bridges that has closed replies no more.
+          const limitMs = pool === this.#zone ? undefined : 2 * timeoutMs + 1000;
+          const limit = limitMs && this.time.setTimer(() => this.#settle(key, undefined), limitMs);
+          this.#requests.set(key, { resolve, limit });
+          return true;
+        });
+      if (this.#isClosed || this.#options.commands.closed) resolve(undefined);
+      else if (!isSent(this.#zone) && !isSent(this.#options.bridges())) resolve(undefined);
+    });
+  }
+
+  answer(id: number, head: Uint8Array | undefined, data: Uint8Array): Promise<void> {
+    return this.answerIn(this.#zone, id)(head, data);
+  }
+
+  /** Replies to a request of a pool. */
+  answerIn(pool: FilePool, id: number): SendReply {
+    return (head, data) =>
+      new Promise((resolve) => {
+        if (this.#isClosed || this.#options.commands.closed) resolve();
+        else pool.run((now) => pool.machine.answerFile(id, head, data, resolve, now));
+      });
+  }
+
+  onReply({ id, body }: Extract<ExtendedEvent, { readonly type: "file-reply" }>, pool = this.#zone): void {
+    this.#settle(this.#keyOf(pool, id), body);
+  }
+
+  published(): readonly StoredKey[] {
+    const { state } = this.#options;
+    return [...state.sharedEntries(), ...(state.wide?.all?.sharedEntries() ?? [])].filter(({ key }) =>
+      key.startsWith(filePrefix),
+    );
+  }
+
+  isWide(key: string): boolean {
+    return this.#options.state.wide?.all?.getShared(key) !== undefined;
+  }
+
+  isOwnZone(key: string): boolean {
+    const wide = this.#options.state.wide?.all;
+    const writer = wide?.getShared(key)?.writer;
+    return writer !== undefined && zoneOf(writer) === zoneOf(wide!.name);
+  }
+
+  async publish(key: string, value: Uint8Array, ttlMs: number | undefined, isWide: boolean): Promise<void> {
+    const { state } = this.#options;
+    await ((isWide && state.wide?.all) || state).setShared(key, value, ttlMs, undefined);
+  }
+
+  async unpublish(key: string): Promise<void> {
+    const { state } = this.#options;
+    await state.deleteShared(key, undefined);
+    if (this.isWide(key)) await state.wide?.all?.deleteShared(key, undefined);
+  }
+
+  async signer(folder: string): Promise<Signer> {
+    const { signer, logger } = this.#options;
+    return signer ?? openIdentity(join(folder, keyFile), this.time.wallNow(), logger);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const key of [...this.#requests.keys()]) this.#settle(key, undefined);
+  }
+
+  #keyOf(pool: FilePool, id: number): string {
+    return pool === this.#zone ? `${id}` : `bridges ${id}`;
+  }
+
+  #settle(key: string, body: Uint8Array | undefined): void {
+    const request = this.#requests.get(key);
+    if (request === undefined) return;
+    this.#requests.delete(key);
+    if (request.limit !== undefined) this.time.clearTimer(request.limit);
+    request.resolve(body);
+  }
+}

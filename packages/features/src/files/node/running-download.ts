@@ -1,0 +1,287 @@
+/** Carries out one download: sends the requests that `Download` chooses, checks and stores what arrives. */
+
+import { Rng } from "@hearsay/core";
+import { hasChunk } from "../protocol/chunk-set.ts";
+import { Download, type WantedRequest } from "../protocol/download.ts";
+import { chunkLength } from "../protocol/manifest.ts";
+import { type ChunkReply, decodeReply, encodeRequest } from "../protocol/messages.ts";
+import type { Pacer } from "../protocol/pacer.ts";
+import type { FileNetwork } from "./file-network.ts";
+import type { StoredFile } from "./stored-file.ts";
+
+/** Time limit for connecting to a peer, and again for its reply: ms. */
+const requestMs = 30_000;
+/** Interval between looks for further peers: ms. */
+const searchMs = 2000;
+/** Further peers are looked for while fewer are known. */
+const enoughPeers = 16;
+/** Members added at each look, and while no chunk arrives. */
+const peersAdded = 4;
+const peersAddedWhenStuck = 16;
+/** A member that fetches the file itself, and does not have its hashes yet, is not asked again for this time: ms. */
+const noHashesMs = 2000;
+/** A member without the file is not asked again for this time: ms. */
+const strangerMs = 30_000;
+/** Time without a new chunk after which a warning is logged, and members beyond `enoughPeers` and of other zones are asked: ms. */
+const stuckMs = 30_000;
+
+export interface DownloadHooks {
+  readonly maxRequests: number;
+  /** Shared by all downloads. */
+  readonly pacer: Pacer;
+  /** Called after each stored chunk. */
+  onProgress(): void;
+  /** Called for each member that has replied. */
+  onPeer(peer: string): void;
+  /** Whether to go on while no member has the missing parts. Default: yes. */
+  isAwaited?(): boolean;
+  /** Makes space on a full disk. Rejects if there is none. */
+  makeSpace(bytes: number): Promise<void>;
+}
+
+export class RunningDownload {
+  /** Settles when the file is complete, or cannot be stored. */
+  readonly done: Promise<void>;
+  readonly #file: StoredFile;
+  readonly #network: FileNetwork;
+  readonly #hooks: DownloadHooks;
+  readonly #download: Download;
+  readonly #rng: Rng;
+  /** Members that do not have the file, with the time at which they may be asked again. */
+  readonly #strangers = new Map<string, number>();
+  #resolve!: () => void;
+  #reject!: (error: unknown) => void;
+  #timer: unknown;
+  #searchedAt = Number.NEGATIVE_INFINITY;
+  #progressAt: number;
+  #warnedAt: number;
+  #ended = false;
+  #isPaused = false;
+  /** Chunks that are being written. */
+  readonly #writing = new Set<number>();
+
+  constructor(file: StoredFile, network: FileNetwork, hooks: DownloadHooks) {
+    this.#file = file;
+    this.#network = network;
+    this.#hooks = hooks;
+    this.#rng = new Rng(network.seed);
+    this.#progressAt = network.time.now();
+    this.#warnedAt = this.#progressAt;
+    this.#download = new Download({
+      chunks: file.chunks,
+      own: file.have,
+      hasHashes: file.hashes !== undefined,
+      rng: this.#rng,
+      isNear: (peer) => network.isNear(peer),
+      maxRequests: hooks.maxRequests,
+      ...(network.maxRefreshMs && { maxRefreshMs: network.maxRefreshMs }),
+    });
+    this.done = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+    this.done.catch(() => {});
+  }
+
+  get peers(): readonly string[] {
+    return this.#download.peers;
+  }
+
+  start(): void {
+    this.#pump();
+  }
+
+  /** Requests nothing more until `resume`. What is on its way is still stored. */
+  pause(): void {
+    this.#isPaused = true;
+    this.#clearTimer();
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.#searchedAt = Number.NEGATIVE_INFINITY;
+    this.#progressAt = this.#network.time.now();
+    this.#pump();
+  }
+
+  /** Ends the download. What has arrived stays on the disk. */
+  stop(reason: Error): void {
+    this.#end();
+    this.#reject(reason);
+  }
+
+  /** Ends the download of a file whose content this node has got in another way. */
+  succeed(): void {
+    this.#end();
+    this.#resolve();
+  }
+
+  #end(): void {
+    this.#ended = true;
+    this.#clearTimer();
+  }
+
+  /** Notes the have-map of a member that has asked for a chunk. */
+  onMap(peer: string, have: Uint8Array): void {
+    // A member that only fetches sends nothing: its chunks must not count as available in the zone.
+    if (this.#network.servers().includes(peer)) this.#download.onMap(peer, have, this.#network.time.now());
+  }
+
+  #clearTimer(): void {
+    if (this.#timer !== undefined) this.#network.time.clearTimer(this.#timer);
+  }
+
+  /** A chunk is damaged on the disk, and is fetched again. */
+  onLost(chunk: number): void {
+    this.#download.onLost(chunk);
+    this.#pump();
+  }
+
+  /** Sends all requests that are possible now. */
+  #pump(): void {
+    if (this.#ended || this.#isPaused) return;
+    const { time } = this.#network;
+    const now = time.now();
+    if (now - this.#searchedAt >= searchMs) this.#search(now);
+    if (this.#ended) return;
+    let waitMs = 0;
+    while ((waitMs = this.#hooks.pacer.waitMs(now)) === 0) {
+      const wanted = this.#download.next(now);
+      if (wanted === undefined) break;
+      if (wanted.wants === "chunk") this.#hooks.pacer.take(chunkLength(this.#file.manifest, wanted.chunk), now);
+      void this.#send(wanted);
+    }
+    const wakeAt = Math.min(waitMs > 0 ? now + waitMs : this.#download.nextDeadline(now), this.#searchedAt + searchMs);
+    this.#clearTimer();
+    this.#timer = time.setTimer(() => this.#pump(), Math.max(1, Math.ceil(wakeAt - now)));
+  }
+
+  #search(now: number): void {
+    this.#searchedAt = now;
+    const isStuck = now - this.#progressAt > stuckMs;
+    if (isStuck && this.#hooks.isAwaited?.() === false) {
+      this.stop(new Error("no member has the missing parts"));
+      return;
+    }
+    if (now - Math.max(this.#progressAt, this.#warnedAt) > stuckMs) {
+      this.#warnedAt = now;
+      const { name } = this.#file.manifest;
+      this.#network.logger?.warn(
+        { file: name },
+        `fetching ${name}: no member with the missing parts has answered; trying on`,
+      );
+    }
+    if (isStuck) this.#download.dropUseless(peersAddedWhenStuck + 1);
+    // The publisher may have returned after a restart.
+    const source = this.#network.source ? this.#network.source() : this.#file.manifest.publisher;
+    if (source !== undefined && source !== this.#network.name) this.#download.addPeer(source, now);
+    for (const bridge of this.#network.remote?.().slice(0, peersAdded) ?? []) {
+      if (!this.#strangers.has(bridge)) this.#download.addPeer(bridge, now);
+    }
+    if (this.#download.peers.length >= enoughPeers && !isStuck) return;
+    for (const [name, until] of this.#strangers) if (until <= now) this.#strangers.delete(name);
+    const known = new Set(this.#download.peers);
+    const others = this.#network.servers().filter((name) => !known.has(name) && !this.#strangers.has(name));
+    const near = others.filter((name) => this.#network.isNear(name));
+    const from = near.length > 0 && !isStuck ? near : others;
+    const count = isStuck ? peersAddedWhenStuck : peersAdded;
+    for (let i = 0; i < count && from.length > 0; i++) {
+      this.#download.addPeer(from.splice(this.#rng.below(from.length), 1)[0]!, now);
+    }
+  }
+
+  async #send(wanted: WantedRequest): Promise<void> {
+    const { peer, wants, chunk } = wanted;
+    const { root } = this.#file.manifest;
+    const body = encodeRequest({ root, wants, chunk, have: this.#file.have });
+    const sentAt = this.#network.time.now();
+    const bytes = await this.#network.request(peer, body, requestMs).catch(() => undefined);
+    if (this.#ended) return;
+    if (bytes === undefined && this.#network.time.now() - sentAt >= requestMs) this.#download.onTimeout();
+    const reply = bytes && decodeReply(bytes);
+    // Only what has arrived counts towards the limit.
+    if (wants === "chunk" && reply?.status !== "ok") {
+      this.#hooks.pacer.take(-chunkLength(this.#file.manifest, chunk), this.#network.time.now());
+    }
+    try {
+      await this.#onReply(wanted, reply, bytes !== undefined);
+      if (this.#download.isComplete && !this.#ended) {
+        this.#end();
+        await this.#file.finish();
+        this.#resolve();
+      }
+    } catch (error) {
+      this.#end();
+      // This node may have published the same content meanwhile.
+      if (this.#file.isComplete) this.#resolve();
+      else this.#reject(error);
+    }
+    this.#pump();
+  }
+
+  async #onReply(wanted: WantedRequest, reply: ChunkReply | undefined, hasAnswered: boolean): Promise<void> {
+    const { peer, wants, chunk } = wanted;
+    const now = this.#network.time.now();
+    if (reply === undefined) {
+      if (hasAnswered) this.#onWrongData(wanted);
+      else this.#download.onRefusal(wanted, undefined, now);
+      return;
+    }
+    if (reply.status === "unknown") {
+      this.#download.onRefusal(wanted, strangerMs, now);
+      this.#download.removePeer(peer);
+      this.#strangers.set(peer, now + strangerMs);
+      return;
+    }
+    this.#hooks.onPeer(peer);
+    this.#download.onMap(peer, reply.have, now);
+    for (const other of reply.peers) if (other !== this.#network.name) this.#download.addPeer(other, now);
+    if (reply.status !== "ok") {
+      const waitMs = wants === "hashes" ? Math.max(reply.waitMs, noHashesMs) : reply.waitMs;
+      this.#download.onRefusal(wanted, waitMs, now);
+    } else if (wants === "map") this.#download.onAnswer(wanted);
+    else if (wants === "hashes") await this.#onHashes(wanted, reply.data);
+    else if (!this.#file.isChunk(chunk, reply.data)) this.#onWrongData(wanted);
+    else await this.#onChunk(wanted, reply.data);
+  }
+
+  async #onHashes(wanted: WantedRequest, hashes: Uint8Array): Promise<void> {
+    if (!(await this.#file.setHashes(hashes))) {
+      this.#onWrongData(wanted);
+      return;
+    }
+    this.#download.onAnswer(wanted);
+    this.#download.setHashes();
+  }
+
+  async #onChunk(wanted: WantedRequest, data: Uint8Array): Promise<void> {
+    const { chunk } = wanted;
+    // Another peer was faster. A second write could end after the file was finished. The chunk still counts as requested, or it would be
+    // fetched again and again while the disk is slow.
+    if (this.#writing.has(chunk)) return this.#download.onAnswer(wanted);
+    if (!hasChunk(this.#file.have, chunk)) {
+      this.#writing.add(chunk);
+      try {
+        await this.#file.write(chunk, data);
+      } catch {
+        await this.#hooks.makeSpace(data.length);
+        await this.#file.write(chunk, data);
+      } finally {
+        this.#writing.delete(chunk);
+      }
+    }
+    this.#download.onChunk(wanted);
+    this.#progressAt = this.#network.time.now();
+    this.#hooks.onProgress();
+  }
+
+  #onWrongData(wanted: WantedRequest): void {
+    this.#download.onWrongData(wanted, this.#network.time.now());
+    const { name } = this.#file.manifest;
+    this.#network.logger?.warn(
+      { file: name, peer: wanted.peer },
+      `refused wrong data for ${name} from ${wanted.peer}; fetching it from other members`,
+    );
+  }
+}

@@ -1,0 +1,376 @@
+/**
+ * One file in the folder of a node. Its parts have names made of a hash, never of a text from the network:
+ *
+ *     ID.json     manifest, whether it is pinned, whether it is being fetched
+ *     ID.hashes   hashes of all chunks
+ *     ID.part     content of an unfinished file; chunks are written at their places
+ *     ID.have     numbers of the chunks in ID.part, in order of arrival, u32 each
+ *     ID.data     content of a finished file
+ *
+ * A number is appended after its chunk was written. After a crash each listed chunk is checked again, and only these.
+ */
+import { constants } from "node:fs";
+import { chmod, type FileHandle, lstat, open, readFile, rename, rm, stat, truncate, utimes } from "node:fs/promises";
+import { join } from "node:path";
+import { replaceFile } from "@hearsay/node/disk/replace-file";
+import { systemCode } from "@hearsay/node/errors";
+import { addChunk, allChunks, chunkSetBytes, countChunks, deleteChunk, hasChunk } from "../protocol/chunk-set.ts";
+import { chunkCount, chunkLength, decodeManifest, encodeManifest, type Manifest } from "../protocol/manifest.ts";
+import { hashBytes, leafHash, merkleRoot } from "../protocol/merkle.ts";
+import { sha256 } from "./hash.ts";
+
+interface Record {
+  manifest: string;
+  pinned: boolean;
+  wanted: boolean;
+}
+
+/** The name of a file in the folder: the same content may have several names and versions. */
+export function idOf({ name, version, root }: Pick<Manifest, "name" | "version" | "root">): string {
+  return Buffer.from(sha256(root, Buffer.from(`${name}\0${version}`))).toString("hex", 0, 20);
+}
+
+export class StoredFile {
+  readonly id: string;
+  /** The latest known publication of this version and content. */
+  manifest: Manifest;
+  readonly chunks: number;
+  /** The chunks that are on the disk. */
+  readonly have: Uint8Array;
+  hashes: Uint8Array | undefined;
+  /** Wall-clock ms. */
+  usedAt: number;
+  isComplete = false;
+  #isClosed = false;
+  #isRemoved = false;
+  /** The last replacement of one of the small files. */
+  #replacing: Promise<unknown> = Promise.resolve();
+  #checking: Promise<boolean> | undefined;
+  readonly #base: string;
+  readonly #record: Record;
+  #content: Promise<FileHandle> | undefined;
+  #listHandle: Promise<FileHandle> | undefined;
+  /** Number of chunks in the list. */
+  #listed = 0;
+
+  private constructor(folder: string, manifest: Manifest, record: Record, usedAt: number) {
+    this.id = idOf(manifest);
+    this.manifest = manifest;
+    this.#base = join(folder, this.id);
+    this.#record = record;
+    this.usedAt = usedAt;
+    this.chunks = chunkCount(manifest);
+    this.have = new Uint8Array(chunkSetBytes(this.chunks));
+  }
+
+  /** Begins a file of which nothing is stored. */
+  static async create(folder: string, manifest: Manifest, pinned: boolean, usedAt: number): Promise<StoredFile> {
+    const record = { manifest: textOf(manifest), pinned, wanted: true };
+    const file = new StoredFile(folder, manifest, record, usedAt);
+    await file.#save();
+    return file;
+  }
+
+  /**
+   * Adds a file whose content this node has.
+   * @param content path of the content, which is moved
+   */
+  static async adopt(
+    folder: string,
+    manifest: Manifest,
+    hashes: Uint8Array,
+    content: string,
+    usedAt: number,
+  ): Promise<StoredFile> {
+    const file = await StoredFile.create(folder, manifest, true, usedAt);
+    await file.fill(hashes, content);
+    return file;
+  }
+
+  /** Reads a file of an earlier run. Undefined if it is damaged. */
+  static async read(folder: string, id: string): Promise<StoredFile | undefined> {
+    const record = parsed(await readFile(join(folder, `${id}.json`), "utf8"));
+    const manifest = record && decodeManifest(Buffer.from(record.manifest, "base64"));
+    if (manifest === undefined || idOf(manifest) !== id) return undefined;
+    const file = new StoredFile(folder, manifest, record!, 0);
+    await file.#restore();
+    return file;
+  }
+
+  get pinned(): boolean {
+    return this.#record.pinned;
+  }
+
+  /** Whether the download continues after a restart. */
+  get wanted(): boolean {
+    return this.#record.wanted;
+  }
+
+  get isChecking(): boolean {
+    return this.#checking !== undefined;
+  }
+
+  get path(): string {
+    return `${this.#base}.${this.isComplete ? "data" : "part"}`;
+  }
+
+  /** Bytes that this node has. */
+  get bytes(): number {
+    if (this.isComplete) return this.manifest.size;
+    const last = this.chunks - 1;
+    const missing = hasChunk(this.have, last) ? this.manifest.chunkBytes - chunkLength(this.manifest, last) : 0;
+    return countChunks(this.have) * this.manifest.chunkBytes - missing;
+  }
+
+  async set(change: { pinned?: boolean; wanted?: boolean; manifest?: Manifest }): Promise<void> {
+    const { pinned = this.pinned, wanted = this.wanted, manifest = this.manifest } = change;
+    const text = textOf(manifest);
+    if (pinned === this.pinned && wanted === this.wanted && text === this.#record.manifest) return;
+    this.manifest = manifest;
+    Object.assign(this.#record, { pinned, wanted, manifest: text });
+    await this.#save();
+  }
+
+  /** Returns false if these are not the hashes of the file. */
+  async setHashes(hashes: Uint8Array): Promise<boolean> {
+    if (!this.#areHashes(hashes)) return false;
+    await this.#inTurn(async () => {
+      if (this.hashes) return;
+      const copy = hashes.slice();
+      await replaceFile(`${this.#base}.hashes`, [copy]);
+      this.hashes = copy;
+    });
+    return true;
+  }
+
+  /** Whether this is the content of the chunk. */
+  isChunk(chunk: number, data: Uint8Array): boolean {
+    if (this.hashes === undefined || data.length !== chunkLength(this.manifest, chunk)) return false;
+    const wanted = this.hashes.subarray(chunk * hashBytes, (chunk + 1) * hashBytes);
+    return Buffer.compare(leafHash(data, sha256), wanted) === 0;
+  }
+
+  /**
+   * Stores a chunk that was checked. The caller adds it to `have`.
+   * @throws the system's error
+   */
+  async write(chunk: number, data: Uint8Array): Promise<void> {
+    if (this.#isClosed || this.isComplete) throw new Error(`${this.path} is closed`);
+    const content = await this.#open();
+    await writeAll(content, data, chunk * this.manifest.chunkBytes);
+    const number = Buffer.alloc(4);
+    number.writeUInt32BE(chunk);
+    const position = 4 * this.#listed++;
+    await writeAll(await this.#list(), number, position);
+  }
+
+  /**
+   * Reads and checks a chunk. Undefined if it is damaged, or the file was deleted.
+   * @throws the system's error if it cannot be read now: too many files are open, for example
+   */
+  async chunk(chunk: number): Promise<Uint8Array | undefined> {
+    // The second attempt is for a file that was finished, and so renamed, during the first one.
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const data = await this.#read(chunk).catch((error: unknown) => {
+        if (systemCode(error) !== "ENOENT") throw error;
+      });
+      if (data && this.isChunk(chunk, data)) return data;
+    }
+    return undefined;
+  }
+
+  /** @throws the system's error; the file is then unfinished as before */
+  async finish(): Promise<void> {
+    await (await this.#open()).sync();
+    await this.#closeHandles();
+    await rename(`${this.#base}.part`, `${this.#base}.data`);
+    this.isComplete = true;
+    await rm(`${this.#base}.have`, { force: true });
+  }
+
+  /**
+   * Finishes the file with its whole content.
+   * @param content path of the content, which is moved
+   */
+  async fill(hashes: Uint8Array, content: string): Promise<void> {
+    await this.setHashes(hashes);
+    await rename(content, `${this.#base}.data`);
+    this.isComplete = true;
+    this.have.set(allChunks(this.chunks));
+    await this.#closeHandles();
+    for (const part of ["part", "have"]) await rm(`${this.#base}.${part}`, { force: true });
+    // This syncs the folder, and with it the new name.
+    await this.#save();
+  }
+
+  /**
+   * Reads the whole file, and resolves to whether it is finished and has the published content. A damaged file becomes unfinished and
+   * keeps its sound chunks: it may be the only copy.
+   * @throws the system's error
+   */
+  check(): Promise<boolean> {
+    if (!this.isComplete) return Promise.resolve(false);
+    this.#checking ??= this.#check().finally(() => {
+      this.#checking = undefined;
+    });
+    return this.#checking;
+  }
+
+  async #check(): Promise<boolean> {
+    const sound: number[] = [];
+    for (let chunk = 0; chunk < this.chunks && !this.#isClosed; chunk++) {
+      const data = await this.chunk(chunk).catch((error: unknown) => {
+        if (systemCode(error) !== "EIO") throw error;
+      });
+      if (data) sound.push(chunk);
+    }
+    const size = (await stat(this.path).catch(() => undefined))?.size;
+    if (sound.length === this.chunks && size === this.manifest.size) return true;
+    if (!this.#isClosed) await this.#inTurn(() => this.#reopen(sound));
+    return this.isComplete && !this.#isClosed;
+  }
+
+  /** Makes a damaged file an unfinished one with these chunks. A file whose only damage is appended bytes stays finished. */
+  async #reopen(sound: number[]): Promise<void> {
+    const stats = await lstat(this.path).catch(() => undefined);
+    // A program may have linked the file to another place, which a repair must not change.
+    const isOwn = stats?.isFile() === true && stats.nlink === 1;
+    const kept = isOwn ? sound : [];
+    if (isOwn) {
+      await chmod(this.path, 0o600);
+      if (stats.size > this.manifest.size) await truncate(this.path, this.manifest.size);
+      if (kept.length === this.chunks) return;
+    }
+    const list = Buffer.alloc(4 * kept.length);
+    for (const [i, chunk] of kept.entries()) list.writeUInt32BE(chunk, 4 * i);
+    await replaceFile(`${this.#base}.have`, [list]);
+    await (isOwn ? rename(this.path, `${this.#base}.part`) : rm(this.path, { force: true }));
+    this.isComplete = false;
+    this.#listed = kept.length;
+    this.have.fill(0);
+    for (const chunk of kept) addChunk(this.have, chunk);
+  }
+
+  async use(wallMs: number): Promise<void> {
+    this.usedAt = wallMs;
+    if (this.isComplete) await utimes(this.path, wallMs / 1000, wallMs / 1000).catch(() => {});
+  }
+
+  /** Closes the file for good: a chunk that arrives later is not written. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#closeHandles();
+  }
+
+  async #closeHandles(): Promise<void> {
+    const handles = [this.#content, this.#listHandle];
+    this.#content = undefined;
+    this.#listHandle = undefined;
+    for (const handle of handles) await handle?.then((one) => one.close()).catch(() => {});
+  }
+
+  async remove(): Promise<void> {
+    this.#isRemoved = true;
+    await this.close();
+    await this.#replacing;
+    for (const part of ["json", "part", "data", "have", "hashes"]) await rm(`${this.#base}.${part}`, { force: true });
+  }
+
+  async #restore(): Promise<void> {
+    const hashes = await readFile(`${this.#base}.hashes`).catch(() => undefined);
+    if (hashes && this.#areHashes(hashes)) this.hashes = hashes;
+    const data = await stat(`${this.#base}.data`).catch(() => undefined);
+    if (this.hashes && data?.size === this.manifest.size) {
+      this.isComplete = true;
+      this.usedAt = data.mtimeMs;
+      this.have.set(allChunks(this.chunks));
+      return;
+    }
+    this.usedAt = (await stat(this.path).catch(() => undefined))?.mtimeMs ?? 0;
+    const listed = await readFile(`${this.#base}.have`).catch(() => Buffer.alloc(0));
+    this.#listed = Math.ceil(listed.length / 4);
+    for (let at = 0; at + 4 <= listed.length; at += 4) {
+      const chunk = listed.readUInt32BE(at);
+      if (chunk >= this.chunks || hasChunk(this.have, chunk)) continue;
+      addChunk(this.have, chunk);
+      const content = await this.#read(chunk).catch(() => undefined);
+      if (content === undefined || !this.isChunk(chunk, content)) deleteChunk(this.have, chunk);
+    }
+  }
+
+  #areHashes(hashes: Uint8Array): boolean {
+    if (hashes.length !== this.chunks * hashBytes) return false;
+    return Buffer.compare(merkleRoot(hashes, sha256), this.manifest.root) === 0;
+  }
+
+  async #read(chunk: number): Promise<Uint8Array | undefined> {
+    const length = chunkLength(this.manifest, chunk);
+    const buffer = Buffer.allocUnsafe(length);
+    const content = await open(this.path, "r");
+    try {
+      for (let at = 0; at < length; ) {
+        const { bytesRead } = await content.read(buffer, at, length - at, chunk * this.manifest.chunkBytes + at);
+        if (bytesRead === 0) return undefined;
+        at += bytesRead;
+      }
+      return buffer;
+    } finally {
+      await content.close();
+    }
+  }
+
+  /** The unfinished file, for writing. */
+  #open(): Promise<FileHandle> {
+    if (this.#content === undefined) {
+      this.#content = openForWriting(this.path);
+      this.#content.catch(() => {
+        this.#content = undefined;
+      });
+    }
+    return this.#content;
+  }
+
+  #list(): Promise<FileHandle> {
+    if (this.#listHandle === undefined) {
+      this.#listHandle = openForWriting(`${this.#base}.have`);
+      this.#listHandle.catch(() => {
+        this.#listHandle = undefined;
+      });
+    }
+    return this.#listHandle;
+  }
+
+  #save(): Promise<void> {
+    return this.#inTurn(() => replaceFile(`${this.#base}.json`, [`${JSON.stringify(this.#record)}\n`]));
+  }
+
+  /** Replaces files one after the other: two replacements of one file at the same time would fail. */
+  async #inTurn(replace: () => Promise<unknown>): Promise<void> {
+    const turn = this.#replacing.then(() => (this.#isRemoved ? undefined : replace()));
+    this.#replacing = turn.catch(() => {});
+    await turn;
+  }
+}
+
+const textOf = (manifest: Manifest) => Buffer.from(encodeManifest(manifest)).toString("base64");
+
+/** Unlike the flag `w`, keeps the content of the file; unlike `r+`, creates it. */
+function openForWriting(path: string): Promise<FileHandle> {
+  return open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
+}
+
+async function writeAll(file: FileHandle, data: Uint8Array, position: number): Promise<void> {
+  for (let at = 0; at < data.length; ) {
+    const { bytesWritten } = await file.write(data, at, data.length - at, position + at);
+    at += bytesWritten;
+  }
+}
+
+function parsed(text: string): Record | undefined {
+  try {
+    const { manifest, pinned, wanted } = JSON.parse(text) as Partial<Record>;
+    return typeof manifest === "string" ? { manifest, pinned: pinned === true, wanted: wanted === true } : undefined;
+  } catch {
+    return undefined;
+  }
+}

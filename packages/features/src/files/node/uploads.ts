@@ -1,0 +1,115 @@
+/** Answers the requests of other members for parts of files, within the limits for rate and number. */
+
+import { leastSent } from "../protocol/choose-chunk.ts";
+import { hasChunk } from "../protocol/chunk-set.ts";
+import { chunkLength } from "../protocol/manifest.ts";
+import { type ChunkReply, decodeRequest, encodeReplyHead, maxPeersSent } from "../protocol/messages.ts";
+import { Pacer } from "../protocol/pacer.ts";
+import type { FileNetwork } from "./file-network.ts";
+import type { FileSettings } from "./file-options.ts";
+import type { StoredFile } from "./stored-file.ts";
+
+/** Longest wait of a request. Otherwise the reply is `busy`, and the member asks again: ms. */
+const maxWaitMs = 500;
+/** Shortest and longest time that a member waits while all uploads are taken: ms. Between them, as long as the last upload took. */
+const busyMs = 100;
+const longestBusyMs = 5000;
+
+const nothing: Uint8Array = new Uint8Array(0);
+
+/** The files as one kind of requesters sees them: members, or devices. */
+export interface UploadFiles {
+  find(root: Uint8Array): StoredFile | undefined | Promise<StoredFile | undefined>;
+  /** Called for each request, with the have-map of its sender. Returns other members that exchange the file. */
+  onPeer(file: StoredFile, peer: string, have: Uint8Array): readonly string[];
+  /** The have-map for a requester that has the chunks `have`. */
+  offer(file: StoredFile, have: Uint8Array): Uint8Array;
+  /** Whether a chunk may be sent now. Called before each upload. */
+  grant(file: StoredFile, chunk: number): boolean;
+  /** Called for a chunk that is missing or damaged on the disk. */
+  onLost(file: StoredFile, chunk: number): void;
+}
+
+/** Sends a reply. Undefined: there is none. Resolves when it was sent, or cannot be. */
+export type SendReply = (head: Uint8Array | undefined, data: Uint8Array) => Promise<void>;
+
+export class Uploads {
+  readonly #network: FileNetwork;
+  readonly #maxUploads: number;
+  readonly #pacer: Pacer;
+  /** Times at which the open uploads may begin, by request. */
+  readonly #open = new Map<Uint8Array, number>();
+  /** How long the last upload took: ms. */
+  #lastMs = 0;
+
+  constructor(network: FileNetwork, { maxUploads, uploadRate }: FileSettings) {
+    this.#network = network;
+    this.#maxUploads = maxUploads;
+    this.#pacer = new Pacer(uploadRate, network.time.now());
+  }
+
+  /** Never rejects. */
+  async answer(from: string, body: Uint8Array, files: UploadFiles, send: SendReply): Promise<void> {
+    let reply: ChunkReply | undefined;
+    try {
+      // The machine that has reported the request must have returned.
+      await undefined;
+      reply = await this.#replyTo(from, body, files);
+    } catch (error) {
+      this.#network.logger?.warn({ err: error }, `sending a part of a file to ${from}: ${String(error)}`);
+    }
+    // A chunk counts until the member has it. Otherwise a slow link would collect more chunks in memory than it can send in time.
+    await send(reply && encodeReplyHead(reply), reply?.data ?? nothing).catch(() => {});
+    const since = this.#open.get(body);
+    if (since === undefined) return;
+    this.#open.delete(body);
+    this.#lastMs = this.#network.time.now() - since;
+  }
+
+  async #replyTo(from: string, body: Uint8Array, files: UploadFiles): Promise<ChunkReply | undefined> {
+    const request = decodeRequest(body);
+    if (request === undefined) return undefined;
+    const { root, wants, chunk, have } = request;
+    const file = await files.find(root);
+    if (file === undefined) return { status: "unknown", waitMs: 0, peers: [], have: nothing, data: nothing };
+    const peers = files.onPeer(file, from, have).slice(0, maxPeersSent);
+    const reply = (status: ChunkReply["status"], data = nothing, waitMs = 0): ChunkReply => {
+      return { status, waitMs, peers, have: files.offer(file, have), data };
+    };
+    if (wants === "map") return reply("ok");
+    if (wants === "hashes") return file.hashes ? reply("ok", file.hashes) : reply("missing");
+    if (chunk >= file.chunks) return undefined;
+    const { time } = this.#network;
+    const waitMs = this.#pacer.waitMs(time.now());
+    if (waitMs > maxWaitMs) return reply("busy", nothing, waitMs);
+    if (this.#open.size >= this.#maxUploads)
+      return reply("busy", nothing, Math.max(busyMs, Math.min(this.#lastMs, longestBusyMs)));
+    if (!files.grant(file, chunk)) return reply("missing");
+    this.#pacer.take(chunkLength(file.manifest, chunk), time.now());
+    this.#open.set(body, time.now() + waitMs);
+    if (waitMs > 0) await new Promise<void>((resolve) => time.setTimer(resolve, Math.ceil(waitMs)));
+    if (!hasChunk(file.have, chunk)) return reply("missing");
+    const data = await file.chunk(chunk);
+    if (data) return reply("ok", data);
+    files.onLost(file, chunk);
+    return reply("missing");
+  }
+}
+
+/** The chunks that this node has sent as the publisher of a file. */
+export class SentChunks {
+  /** Number of times by chunk. */
+  readonly #sent = new WeakMap<StoredFile, Uint16Array>();
+
+  /** The chunks that were sent least often, see `leastSent`. */
+  offer(file: StoredFile, have: Uint8Array): Uint8Array {
+    let sent = this.#sent.get(file);
+    if (sent === undefined) this.#sent.set(file, (sent = new Uint16Array(8 * file.have.length)));
+    return leastSent(file.have, have, sent);
+  }
+
+  count(file: StoredFile, chunk: number): void {
+    const sent = this.#sent.get(file);
+    if (sent) sent[chunk]!++;
+  }
+}

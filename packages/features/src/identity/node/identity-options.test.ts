@@ -1,0 +1,35 @@
+import type { NodeOptions } from "@hearsay/node/api";
+import { nodeSettings } from "@hearsay/node/options";
+import { describe, expect, test } from "vitest";
+
+const key = "A".repeat(43);
+
+test("off by default, and then without settings", () => {
+  expect(nodeSettings({}).signedClaims).toBeUndefined();
+  expect(nodeSettings({ identityFile: "x", memberKeys: { a: key } }).signedClaims).toBeUndefined();
+  expect(nodeSettings({ signedClaims: "observe" }).signedClaims).toMatchObject({ mode: "observe", file: undefined });
+});
+
+describe("refuses", () => {
+  test.each<readonly [option: string, options: unknown]>([
+    ["signedClaims", { signedClaims: "on" }],
+    ["signedClaims", { signedClaims: "enforce", state: false }],
+    ["signedClaims", { signedClaims: "enforce", protocol: 2 }],
+    ["memberKeys", { memberKeys: [key] }],
+    ["memberKeys.a", { memberKeys: { a: "short" } }],
+    ["authorityKey", { authorityKey: "short" }],
+    ["listedMembersOnly", { authorityKey: key, listedMembersOnly: true }],
+    ["admissionTicket", { admissionTicket: "short" }],
+    ["revokedKeys", { revokedKeys: key }],
+    ["unsignedMembers", { unsignedMembers: "a" }],
+    ["unsignedMembers", { unsignedMembers: ["a"], memberKeys: { a: key } }],
+    ["identityFile", { signedClaims: "observe", identityFile: "x", stateFile: "x" }],
+    ["tags.hk", { signedClaims: "observe", tags: { hk: "x" } }],
+  ])("a wrong %s: %j", (option, options) => {
+    expect(() => nodeSettings(options as NodeOptions)).toThrow(expect.objectContaining({ code: "BAD_OPTION", option }));
+  });
+});
+
+test("without signed claims, the tag hk is free", () => {
+  expect(nodeSettings({ tags: { hk: "x" } }).tags).toEqual({ hk: "x" });
+});

@@ -1,0 +1,106 @@
+/** Checks the options for signed claims, and converts them to plain data that can be sent to a worker thread. */
+
+import type { Logger } from "@hearsay/node/api";
+import { optionError } from "@hearsay/node/errors";
+import { checkBoolean, checkPath } from "@hearsay/node/option-checks";
+import { warnOnce } from "@hearsay/node/process-warning";
+import { ticketBytes, validUntil } from "../protocol/ticket.ts";
+import type { TrustSettings } from "../protocol/trust.ts";
+import type { IdentityOptions } from "./identity-api.ts";
+
+export interface SignedClaimSettings {
+  readonly mode: "observe" | "enforce";
+  readonly file: string | undefined;
+  readonly ticket: Uint8Array | undefined;
+  readonly trust: TrustSettings;
+  /** See `IdentitySettings.zone`. */
+  readonly zone?: string | undefined;
+}
+
+export const identityOptionNames: readonly (keyof IdentityOptions)[] = [
+  "signedClaims",
+  "identityFile",
+  "memberKeys",
+  "authorityKey",
+  "admissionTicket",
+  "revokedKeys",
+  "listedMembersOnly",
+  "unsignedMembers",
+];
+
+/**
+ * Undefined: signed claims are off.
+ * @param isExtended whether the node has replicated state, which the signatures travel with
+ * @throws NodeError BAD_OPTION
+ */
+export function identitySettings(options: IdentityOptions, isExtended: boolean): SignedClaimSettings | undefined {
+  const { signedClaims: mode = "off", memberKeys = {}, unsignedMembers = [], listedMembersOnly = false } = options;
+  const { revokedKeys = [] } = options;
+  if (!Array.isArray(revokedKeys) || !revokedKeys.every(isPublicKey))
+    throw optionError("revokedKeys", revokedKeys, "is no list of public keys");
+  if (mode !== "off" && mode !== "observe" && mode !== "enforce")
+    throw optionError("signedClaims", mode, "is no mode; want off, observe or enforce");
+  checkBoolean(options, "listedMembersOnly");
+  const file = checkPath("identityFile", options.identityFile);
+  const { authorityKey } = options;
+  if (authorityKey !== undefined && !isPublicKey(authorityKey))
+    throw optionError("authorityKey", authorityKey, "is no public key; want 43 characters");
+  if (authorityKey !== undefined && listedMembersOnly)
+    throw optionError("listedMembersOnly", true, "excludes authorityKey, which admits members that are not listed");
+  const ticket = checkTicket(options.admissionTicket);
+  const trust = {
+    keys: checkMemberKeys(memberKeys),
+    authority: authorityKey,
+    firstUse: !listedMembersOnly,
+    revoked: revokedKeys,
+    unsigned: checkUnsigned(unsignedMembers, memberKeys),
+  };
+  if (mode === "off") return undefined;
+  if (!isExtended) throw optionError("signedClaims", mode, "needs replicated state, and Serf protocol 3 or more");
+  return { mode, file, ticket, trust };
+}
+
+/** Time until the end of the node's ticket: ms; Infinity without one. */
+export function ticketLeftMs(settings: SignedClaimSettings | undefined, wallMs: number): number {
+  return settings?.ticket ? validUntil(settings.ticket) - wallMs : Number.POSITIVE_INFINITY;
+}
+
+/** Warns of checked options that have no effect because signed claims are off. */
+export function warnOfIgnoredOptions(options: IdentityOptions, logger: Logger | undefined): void {
+  if ((options.signedClaims ?? "off") !== "off") return;
+  const isSet = (value: unknown) => (value && typeof value === "object" ? Object.keys(value).length > 0 : !!value);
+  for (const option of identityOptionNames.filter((name) => name !== "signedClaims" && isSet(options[name]))) {
+    const text = `${option} has no effect without signedClaims: set signedClaims, or remove ${option}`;
+    if (logger) logger.warn({ event: "option-ignored", option }, text);
+    else warnOnce("HEARSAY_IGNORED_OPTION", text);
+  }
+}
+
+const isPublicKey = (key: unknown): key is string => typeof key === "string" && /^[A-Za-z0-9_-]{43}$/.test(key);
+
+function checkTicket(ticket: unknown): Uint8Array | undefined {
+  if (ticket === undefined) return undefined;
+  const bytes = typeof ticket === "string" ? new Uint8Array(Buffer.from(ticket, "base64url")) : undefined;
+  if (bytes?.length !== ticketBytes)
+    throw optionError("admissionTicket", ticket, "is no ticket; want the text that hearsay identity issue prints");
+  return bytes;
+}
+
+function checkMemberKeys(keys: unknown): Readonly<Record<string, string>> {
+  if (typeof keys !== "object" || keys === null || Array.isArray(keys))
+    throw optionError("memberKeys", keys, "is no object; want public keys by member name");
+  for (const [name, key] of Object.entries(keys)) {
+    if (!isPublicKey(key))
+      throw optionError(`memberKeys.${name}`, key, "is no public key; want the 43 characters of the member's tag hk");
+  }
+  return keys as Readonly<Record<string, string>>;
+}
+
+function checkUnsigned(names: unknown, keys: Readonly<Record<string, string>>): readonly string[] {
+  if (!Array.isArray(names) || names.some((name) => typeof name !== "string" || name === ""))
+    throw optionError("unsignedMembers", names, "is no list of member names");
+  const both = names.find((name: string) => Object.hasOwn(keys, name));
+  if (both !== undefined)
+    throw optionError("unsignedMembers", both, "has a key in memberKeys; remove it from one of them");
+  return names as readonly string[];
+}

@@ -1,0 +1,27 @@
+/** Implements `node.identity` for a node in this thread and for the mirror of an isolated node: checks the arguments. */
+
+import { callOptions } from "@hearsay/node/call-options";
+import { optionError, unlessAborted } from "@hearsay/node/errors";
+import type { NodeCalls } from "@hearsay/node/node-port";
+import { revocationBytesOf } from "./authority.ts";
+import type { NodeIdentity } from "./identity-api.ts";
+
+export function nodeIdentity(port: Pick<NodeCalls, "showIdentity" | "revokeKey" | "forgetKey">): NodeIdentity {
+  return {
+    async show(options) {
+      const { signal } = callOptions("identity.show", options);
+      return unlessAborted(signal, "identity.show", () => port.showIdentity(signal));
+    },
+    async revoke(revocation, options) {
+      const { signal } = callOptions("identity.revoke", options);
+      const bytes = revocationBytesOf(revocation);
+      if (!bytes) throw optionError("revocation", revocation, "is no text of hearsay identity revoke -print");
+      await unlessAborted(signal, "identity.revoke", () => port.revokeKey(bytes, signal));
+    },
+    async forget(name, options) {
+      const { signal } = callOptions("identity.forget", options);
+      if (typeof name !== "string" || name === "") throw optionError("name", name, "is no member's name");
+      await unlessAborted(signal, "identity.forget", () => port.forgetKey(name, signal));
+    },
+  };
+}

@@ -1,0 +1,76 @@
+/**
+ * File with the revocations that a node has learnt, so that a pool whose members all stop at once still refuses the revoked keys.
+ * It has the form in which `hearsay identity revoke` prints them, as a JSON array. The signatures are checked when they are used.
+ */
+
+import { readFile } from "node:fs/promises";
+import type { Logger } from "@hearsay/node/api";
+import { JsonFile } from "@hearsay/node/disk/json-file";
+import { replaceFile } from "@hearsay/node/disk/replace-file";
+import { systemCode } from "@hearsay/node/errors";
+import { revocationBytesOf, revocationText } from "./authority.ts";
+
+export class RevocationFile {
+  /** The revocations of earlier runs. */
+  readonly saved: readonly Uint8Array[];
+  readonly #path: string;
+  readonly #logger: Logger | undefined;
+  #running: Promise<void> = Promise.resolve();
+  #next: Promise<void> | undefined;
+
+  private constructor(path: string, saved: readonly Uint8Array[], logger: Logger | undefined) {
+    this.#path = path;
+    this.saved = saved;
+    this.#logger = logger;
+  }
+
+  /** Reads the file if it exists. A file that cannot be read is reported, and replaced by the next revocation. */
+  static async open(path: string, logger?: Logger): Promise<RevocationFile> {
+    let texts: unknown = [];
+    try {
+      texts = (await JsonFile.parse(await readFile(path), path)).value;
+      if (!Array.isArray(texts)) throw new Error("want a list");
+    } catch (error) {
+      const reason = systemCode(error) ?? (error as Error).message;
+      if (reason !== "ENOENT")
+        logger?.warn(
+          { path, err: error },
+          `${path} cannot be read (${reason}); this node learns the revoked keys again`,
+        );
+    }
+    const saved = Array.isArray(texts) ? texts.flatMap((text) => revocationBytesOf(text) ?? []) : [];
+    return new RevocationFile(path, saved, logger);
+  }
+
+  /**
+   * Writes the file. Resolves when the present revocations are saved, or when that has failed and was reported: other members
+   * have them, too.
+   */
+  save(read: () => readonly Uint8Array[]): Promise<void> {
+    // A write that has not begun yet includes this change.
+    this.#next ??= this.#running.then(() => {
+      this.#next = undefined;
+      this.#running = this.#write(read());
+      return this.#running;
+    });
+    return this.#next;
+  }
+
+  /** Waits for the last write. */
+  async close(): Promise<void> {
+    await this.#next;
+    await this.#running;
+  }
+
+  async #write(revocations: readonly Uint8Array[]): Promise<void> {
+    try {
+      await replaceFile(this.#path, [`${JSON.stringify(revocations.map(revocationText), undefined, 2)}\n`]);
+    } catch (error) {
+      const reason = systemCode(error) ?? String(error);
+      this.#logger?.warn(
+        { path: this.#path, err: error },
+        `${this.#path} cannot be written (${reason}); after a restart this node learns the revoked keys from other members`,
+      );
+    }
+  }
+}

@@ -1,0 +1,654 @@
+/**
+ * Signed claims: "only A speaks for A". Each member signs what it says about itself, and proves it to the other members:
+ *
+ *   - A change of a living member (a refutation, new tags, a new address, its leave) is spread by rapid gossip. It counts if it
+ *     is newer than all earlier ones.
+ *   - A member that is not alive here has to answer a challenge first. So the old claims of a member that has left or failed
+ *     prove nothing, also to a node that has just started.
+ *   - Acks have no signature. A living member is challenged if only a relay answers for it, or if it answers pings but refutes no
+ *     suspicion. Without a proof it becomes suspect.
+ *
+ * As `ClaimGuard` this class judges the claims that arrive in memberlist's messages. In the mode `observe` it accepts all of them
+ * and reports those without a proof. In the mode `enforce` it refuses these, and applies the signed ones instead.
+ */
+import {
+  type Alive,
+  addressText,
+  type ClaimGuard,
+  type Dead,
+  type Endpoint,
+  emptyBytes,
+  formatEndpoint,
+  type Member,
+  type MemberView,
+  MessageType,
+  RateLimiter,
+  type Rng,
+  type Zone,
+} from "@hearsay/core";
+import { Capability, revisionOf } from "@hearsay/mesh/capabilities";
+import { pickSome, RapidGossip } from "@hearsay/mesh/rapid-gossip";
+import { decodeTags, type Tags, TokenBucket } from "@hearsay/serf";
+import { upperName } from "../../levels/protocol/names.ts";
+import { Challenges } from "./challenges.ts";
+import { publicKeyIn, publicKeyOf } from "./identity-tag.ts";
+import { type ClaimMessage, decodeClaimMessage, encodeClaimMessage, type RefusalReason } from "./messages.ts";
+import { isRevocation, revokedKey } from "./revocation.ts";
+import { type RevocationOutcome, Revocations } from "./revocations.ts";
+import {
+  type ClaimAge,
+  compareAge,
+  encodeClaim,
+  noNonce,
+  nonceBytes,
+  type SignedClaim,
+  signedBytes,
+  signedLength,
+  statementBytes,
+} from "./signed-claim.ts";
+import type { Signer } from "./signer.ts";
+import { ticketProblem, validUntil } from "./ticket.ts";
+import { type KnownKey, Trust, type TrustSettings } from "./trust.ts";
+
+export interface IdentitySettings {
+  readonly signer: Signer;
+  readonly mode: "observe" | "enforce";
+  /** Label of the pool. A signature for another pool is not valid here. */
+  readonly label: string;
+  /** Zone of this pool, if bridges connect it with others. Tickets can then also name its members `name.zone`. */
+  readonly zone?: string | undefined;
+  readonly trust?: Partial<TrustSettings>;
+  /** This node's ticket from the authority of the pool. Default none. */
+  readonly ticket?: Uint8Array | undefined;
+  /** Revocations that an earlier run of this node has learnt. Default none. */
+  readonly revocations?: readonly Uint8Array[];
+}
+
+/** Why a claim has no proof: the member is refused, did not answer (`no-answer`), or says that the claim is not its own (`denied`). */
+export type UnprovenReason = RefusalReason | "no-answer" | "denied";
+
+/** The keys that a node knows: plain data. */
+export interface IdentityView {
+  /** This node's own key. */
+  readonly publicKey: string;
+  /** See `Signer.start`. */
+  readonly start: number;
+  readonly mode: IdentitySettings["mode"];
+  /** Public key of the authority. */
+  readonly authority: string | undefined;
+  /** End of the validity of this node's ticket: ms since 1970; 0 without a ticket. */
+  readonly ticketUntil: number;
+  readonly revoked: readonly string[];
+  /** The keys of the other members. */
+  readonly known: readonly KnownKey[];
+}
+
+/**
+ * The result of releasing a name: this node has not learnt a key for it (`unknown`), its key is configured (`listed`), or the
+ * member is alive (`alive`).
+ */
+export type ReleaseOutcome = "released" | "unknown" | "listed" | "alive";
+
+/** The functions of the node that signed claims need. */
+export interface ClaimContext {
+  readonly name: string;
+  readonly rng: Rng;
+  readonly zone: Zone;
+  /** Names of the living members with a capability; default: those that sign their claims. */
+  living(capability?: string): readonly string[];
+  /** Largest message without its envelope: bytes. */
+  readonly maxBytes: number;
+  /** This node as a member. */
+  local(): MemberView;
+  /** ms since 1970. */
+  wallNow(): number;
+  /** An unhealthy node does not say that it is alive. */
+  isHealthy(): boolean;
+  member(name: string): MemberView | undefined;
+  /** Sends a message to a member, or to an address that a claim names. */
+  send(to: Endpoint, message: Uint8Array): void;
+  /** Changes the member list; see `Swim.applyProven`. */
+  apply(claim: Alive | Dead): void;
+  /** Suspects a member, as after a failed probe of this node. */
+  suspect(member: MemberView): void;
+  onProven(name: string): void;
+  onUnproven(name: string, reason: UnprovenReason): void;
+  /**
+   * The authority has revoked a key.
+   * @param names the names that belonged to it
+   * @param excluded the members that this node has declared left for that reason
+   */
+  onRevoked(key: string, names: readonly string[], excluded: readonly MemberView[]): void;
+}
+
+/** Time for gossip to bring the proof of a living member's change, before the member is asked: ms. */
+const gossipMs = 500;
+/** Limits for work that any peer can cause: signatures checked, and signed answers, per second. */
+const checksPerSecond = 2000;
+const answersPerSecond = 2000;
+/** Limits for telling processes that they are refused: the time between two messages to one of them (ms), and all per second. */
+const refusalIntervalMs = 5000;
+const refusalsPerSecond = 32;
+
+export class SignedClaims implements ClaimGuard {
+  readonly #settings: IdentitySettings;
+  readonly #context: ClaimContext;
+  readonly #trust: Trust;
+  readonly #challenges: Challenges;
+  readonly #gossip: RapidGossip<SignedClaim>;
+  readonly #revocations: Revocations;
+  /** The latest proven claim of each member. */
+  readonly #latest = new Map<string, ClaimAge>();
+  readonly #checks = new TokenBucket(checksPerSecond, checksPerSecond);
+  readonly #answers = new TokenBucket(answersPerSecond, answersPerSecond);
+  readonly #told = new RateLimiter(refusalIntervalMs);
+  readonly #refusals = new TokenBucket(refusalsPerSecond, refusalsPerSecond);
+  /** This node as it was when it last signed a claim for all members. */
+  #signed: MemberView | undefined;
+  /** The member whose proven claim is being applied. */
+  #applying: string | undefined;
+  #now = 0;
+  /** Sender of the packet or stream that is being handled. */
+  #from: Endpoint | undefined;
+  /** Number of claims without a proof, by reason; of invalid signatures; and of messages beyond the limits. */
+  readonly #drops = {
+    ...{
+      "no-key": 0,
+      "other-key": 0,
+      revoked: 0,
+      "not-listed": 0,
+      "no-ticket": 0,
+      "ticket-expired": 0,
+      "ticket-invalid": 0,
+    },
+    ...{ "no-answer": 0, denied: 0, invalid: 0, surplus: 0 },
+  };
+
+  constructor(settings: IdentitySettings, context: ClaimContext) {
+    this.#settings = settings;
+    this.#context = context;
+    this.#trust = new Trust(settings.trust);
+    this.#trust.bind(context.name, settings.signer.publicKey);
+    this.#challenges = new Challenges(
+      () => settings.signer.randomBytes(nonceBytes),
+      (to, name, nonce) => this.#send(to, { type: "challenge", nonce, name }),
+      (name, isRefused) => this.#onSilent(name, isRefused),
+    );
+    this.#gossip = new RapidGossip<SignedClaim>(
+      {
+        headBytes: 2,
+        length: signedLength,
+        encode: (claims) => encodeClaimMessage({ type: "claims", claims }),
+      },
+      context.maxBytes,
+      (count) => pickSome(context.living(), count, context.rng, context.zone),
+      (to, message) => this.#sendTo(to, message),
+    );
+    this.#revocations = new Revocations({
+      rng: context.rng.fork("revocations"),
+      maxBytes: context.maxBytes,
+      peers: () => context.living(Capability.revocations),
+      send: (to, message) => this.#sendTo(to, message),
+      isValid: (revocation) => this.#isRevocation(revocation),
+      onRevoked: (key) => this.#onRevoked(key),
+    });
+    for (const revocation of settings.revocations ?? []) this.#restore(revocation);
+  }
+
+  /** Whether the member has proven its present state, or a later one, to this node. */
+  hasProven({ name, incarnation }: Pick<MemberView, "name" | "incarnation">): boolean {
+    const latest = this.#latest.get(name);
+    return latest !== undefined && latest.incarnation >= incarnation;
+  }
+
+  /** Number of refused claims and messages by reason. */
+  drops(): Readonly<Record<string, number>> {
+    return this.#drops;
+  }
+
+  /** Whether members have been asked for a proof and have not answered yet. */
+  get hasChallenges(): boolean {
+    return this.#challenges.nextDeadline() !== Number.POSITIVE_INFINITY;
+  }
+
+  /** Time of the present input: monotonic ms. */
+  get now(): number {
+    return this.#now;
+  }
+
+  /** The peer that causes the present work. Undefined: this node itself. */
+  get source(): string | undefined {
+    return this.#from && formatEndpoint(this.#from);
+  }
+
+  /** Whether a member of this name needs no key. */
+  isUnsigned(name: string): boolean {
+    return this.#trust.isUnsigned(name);
+  }
+
+  /** The key that this name belongs to. */
+  keyOf(name: string): string | undefined {
+    return this.#trust.keyOf(name);
+  }
+
+  /** Number of the latest proven start of a member. 0: none is known. */
+  startOf(name: string): number {
+    return this.#latest.get(name)?.start ?? 0;
+  }
+
+  /** Signs a statement of this node about another member. */
+  signStatement(statement: Uint8Array): Uint8Array {
+    const { signer, label } = this.#settings;
+    return signer.sign(statementBytes(label, statement));
+  }
+
+  /** Whether a member has signed a statement. False for members whose key is not known. */
+  hasSigned(name: string, statement: Uint8Array, signature: Uint8Array): boolean {
+    const { signer, label } = this.#settings;
+    const key = this.#trust.keyOf(name);
+    return key !== undefined && this.#mayCheck() && signer.verify(statementBytes(label, statement), signature, key);
+  }
+
+  /** The revocations that this node knows. */
+  revocations(): readonly Uint8Array[] {
+    return this.#revocations.all();
+  }
+
+  /** Accepts a revocation from a caller of this node, and spreads it. */
+  revoke(revocation: Uint8Array): RevocationOutcome {
+    const names = this.#trust.namesOf(revokedKey(revocation) ?? "");
+    const outcome = this.#revocations.add(revocation, true, this.#now);
+    // The others exclude these members before gossip reaches them.
+    const message = encodeClaimMessage({ type: "revocations", revocations: [revocation] });
+    if (outcome === "new") for (const name of names) this.#sendTo(name, message);
+    // The first round at once: the caller may close this node next.
+    this.#revocations.handleTimeout(this.#now);
+    return outcome;
+  }
+
+  view(): IdentityView {
+    const { signer, mode, ticket } = this.#settings;
+    const { authority } = this.#trust;
+    return {
+      publicKey: signer.publicKey,
+      start: signer.start,
+      mode,
+      authority,
+      ticketUntil: ticket ? validUntil(ticket) : 0,
+      revoked: this.#trust.revoked(),
+      known: this.#trust.known().filter(({ name }) => name !== this.#context.name),
+    };
+  }
+
+  /**
+   * Replaces the lists of keys and names. In the mode `enforce`, living members that the new lists do not admit are declared left.
+   * Returns their names.
+   */
+  setTrust(trust: TrustSettings, members: readonly MemberView[]): readonly string[] {
+    const { name: own } = this.#context;
+    const isTrusted = ({ name, meta }: MemberView) =>
+      this.#trust.isUnsigned(name) || (this.#trust.keyOf(name) ?? "") === publicKeyIn(meta);
+    const trusted = members.filter((member) => member.name !== own && isTrusted(member));
+    this.#trust.setLists(trust, (name) => this.#living(name) !== undefined);
+    this.#trust.bind(own, this.#settings.signer.publicKey);
+    const excluded: string[] = [];
+    for (const { name, meta, incarnation, endpoint } of trusted.filter((member) => !isTrusted(member))) {
+      this.#latest.delete(name);
+      this.#challenges.drop(name);
+      if (!this.#living(name)) continue;
+      const key = publicKeyIn(meta);
+      const reason = key === undefined ? "no-key" : this.#trust.refusalOf(name, key, undefined);
+      // The member's answer shows whether it has a valid ticket, or binds its key.
+      if (reason === "not-listed" && this.#trust.admitsUnlisted)
+        this.#challenge(name, endpoint, { kind: "alive", incarnation }, 0);
+      else this.#onUnproven(name, reason);
+      if (this.#settings.mode !== "enforce") continue;
+      this.#apply({ type: MessageType.dead, incarnation, node: name, from: name });
+      excluded.push(name);
+    }
+    return excluded;
+  }
+
+  /** Releases the name of a member that is gone, so that a process with another key can use it. */
+  releaseName(name: string): ReleaseOutcome {
+    const known = this.#trust.known().find((one) => one.name === name);
+    if (known === undefined) return "unknown";
+    if (known.isListed) return "listed";
+    if (name === this.#context.name || this.#living(name)) return "alive";
+    this.forget(name);
+    return "released";
+  }
+
+  // ClaimGuard
+
+  judgeAlive(claim: Alive, known: Member | undefined): "refused" | "accepted" | "proven" {
+    const { node, incarnation, addr, port, meta } = claim;
+    if (node === this.#applying) return "proven";
+    if (this.#trust.isUnsigned(node)) return "accepted";
+    const wanted = { kind: "alive", incarnation } as const;
+    const isBound = this.#trust.keyOf(node) !== undefined;
+    if (known && isBound && this.#living(node)) this.#challenge(node, known.endpoint, wanted, gossipMs);
+    else this.#challengeNew(node, meta, { address: addressText(addr!), port }, wanted);
+    return this.#verdict;
+  }
+
+  believesLeave({ name, incarnation, endpoint }: Member): boolean {
+    if (name === this.#applying || this.#latest.get(name)?.kind === "left") return true;
+    if (this.#trust.keyOf(name) !== undefined) {
+      this.#challenge(name, endpoint, { kind: "left", incarnation }, gossipMs);
+    }
+    return this.#settings.mode === "observe";
+  }
+
+  isProtected(name: string): boolean {
+    return this.#settings.mode === "enforce" && (name === this.#applying || this.#trust.keyOf(name) !== undefined);
+  }
+
+  needsProof(name: string): boolean {
+    return this.#settings.mode === "enforce" && !this.#trust.isUnsigned(name);
+  }
+
+  onDoubt({ name, endpoint, incarnation }: Member): void {
+    if (this.isProtected(name) && this.#living(name))
+      this.#challenges.start(name, endpoint, { kind: "alive", incarnation }, 0, undefined, this.#now);
+  }
+
+  // Input
+
+  /**
+   * Sets the time for the guard's methods: monotonic ms. To be called first on every input.
+   * @param from sender of a packet or of an accepted stream
+   */
+  setTime(now: number, from: Endpoint | undefined): void {
+    this.#now = now;
+    this.#from = from;
+  }
+
+  /** Adopts a member of the initial member list, which this node has not checked itself. */
+  adopt(name: string, tags: Tags): void {
+    const key = publicKeyOf(tags);
+    if (key !== undefined && !this.#trust.isUnsigned(name)) this.#trust.bind(name, key);
+  }
+
+  /** The member is removed from the member list. */
+  forget(name: string): void {
+    this.#trust.release(name);
+    this.#latest.delete(name);
+    this.#challenges.drop(name);
+  }
+
+  /** A member with the capability `revocations` has joined or returned. */
+  onPeer(name: string): void {
+    this.#revocations.onPeer(name, this.#now);
+  }
+
+  /**
+   * Handles a message of another node, which need not be a member. Returns false if it is malformed.
+   * @param sender its name, which is not authenticated
+   */
+  handleMessage(body: Uint8Array, from: Endpoint | undefined, sender: string): boolean {
+    const message = decodeClaimMessage(body);
+    switch (message?.type) {
+      case "claims":
+        for (const claim of message.claims) this.#onClaim(claim);
+        break;
+      case "challenge":
+        if (from !== undefined) this.#onChallenge(message.name, message.nonce, from);
+        break;
+      case "answer":
+        this.#onAnswer(message.claim, message.nonce, message.ticket);
+        break;
+      case "revocations":
+      case "old-revocations":
+        for (const revocation of message.revocations) this.#onRevocation(revocation, message.type === "revocations");
+        break;
+      case "revocation-request":
+        this.#revocations.answer(sender, message, this.#now);
+        break;
+      default:
+        return false;
+    }
+    return true;
+  }
+
+  /** Signs and spreads this node's own state if it has changed. To be called after every input. */
+  review(): void {
+    const local = this.#context.local();
+    const signed = this.#signed;
+    if (
+      signed?.incarnation === local.incarnation &&
+      signed.state === local.state &&
+      signed.meta === local.meta &&
+      signed.addr === local.addr
+    ) {
+      return;
+    }
+    this.#signed = local;
+    if (this.#context.living().length === 0) return;
+    const claim = this.#sign(local, noNonce);
+    this.#gossip.add(local.name, () => claim, this.#now);
+  }
+
+  nextDeadline(): number {
+    return Math.min(this.#challenges.nextDeadline(), this.#gossip.nextDeadline(), this.#revocations.nextDeadline());
+  }
+
+  handleTimeout(now: number): void {
+    this.#challenges.handleTimeout(now);
+    this.#gossip.handleTimeout(now);
+    this.#revocations.handleTimeout(now);
+  }
+
+  // Internal
+
+  get #verdict(): "refused" | "accepted" {
+    return this.#settings.mode === "enforce" ? "refused" : "accepted";
+  }
+
+  /** The member if it is alive or suspect here. */
+  #living(name: string): MemberView | undefined {
+    const member = this.#context.member(name);
+    return member?.state === "alive" || member?.state === "suspect" ? member : undefined;
+  }
+
+  /** Asks a process that claims the name of a member which is unknown or gone here. */
+  #challengeNew(
+    name: string,
+    meta: Uint8Array | null,
+    to: Endpoint,
+    wanted: Pick<ClaimAge, "kind" | "incarnation">,
+  ): void {
+    const key = publicKeyIn(meta);
+    if (key === undefined) this.#refuse(name, meta, to, "no-key");
+    else if (this.#trust.isRevoked(key)) this.#refuse(name, meta, to, "revoked");
+    else this.#challenge(name, to, wanted, 0);
+  }
+
+  #challenge(name: string, to: Endpoint, wanted: Pick<ClaimAge, "kind" | "incarnation">, delayMs: number): void {
+    const latest = this.#latest.get(name);
+    // The proof came first.
+    if (delayMs > 0 && latest && (latest.kind === "left" || latest.incarnation >= wanted.incarnation)) return;
+    this.#challenges.start(name, to, wanted, delayMs, this.source, this.#now);
+  }
+
+  /** A challenge has ended without a proof. Acks do not end the suspicion that follows: only a signed refutation does. */
+  #onSilent(name: string, isRefused: boolean): void {
+    if (!isRefused) this.#onUnproven(name, "no-answer");
+    const member = this.#living(name);
+    if (member && this.isProtected(name)) this.#context.suspect(member);
+  }
+
+  #onChallenge(name: string, nonce: Uint8Array, from: Endpoint): void {
+    if (name !== this.#context.name || !this.#context.isHealthy()) return;
+    if (!this.#answers.takeFor(this.source, this.#now)) {
+      this.#drops.surplus++;
+      return;
+    }
+    const { ticket = emptyBytes } = this.#settings;
+    this.#send(from, { type: "answer", nonce, claim: this.#sign(this.#context.local(), nonce), ticket });
+  }
+
+  #onAnswer(claim: SignedClaim, nonce: Uint8Array, ticket: Uint8Array): void {
+    const { name } = claim;
+    const wanted = this.#challenges.wantedBy(name, nonce);
+    if (wanted === undefined || !this.#mayCheck()) return;
+    const key = this.#signerOf(claim, nonce);
+    if (key === undefined) return;
+    const refusal = this.#admit(name, key, ticket);
+    if (refusal) {
+      this.#challenges.onRefused(name);
+      this.#refuse(name, claim.meta, { address: addressText(claim.addr), port: claim.port }, refusal);
+      return;
+    }
+    this.#challenges.drop(name);
+    const latest = this.#latest.get(name);
+    // A newer claim has overtaken the answer.
+    if (latest?.start === claim.start && compareAge(claim, latest) < 0) return;
+    // A member that has restarted may have made the claim before.
+    const isSameStart = latest?.start === claim.start && claim.kind === "alive";
+    if (isSameStart && (wanted.kind === "left" || claim.incarnation < wanted.incarnation)) {
+      this.#onUnproven(name, "denied");
+    }
+    this.#latest.set(name, { kind: claim.kind, start: claim.start, incarnation: claim.incarnation });
+    this.#onAccepted(claim);
+  }
+
+  #onClaim(claim: SignedClaim): void {
+    const { name, kind, incarnation, addr, port, meta } = claim;
+    const latest = this.#latest.get(name);
+    if (name === this.#context.name || this.#trust.isUnsigned(name)) return;
+    if (latest && compareAge(claim, latest) <= 0) return;
+    const known = this.#trust.keyOf(name);
+    if (known === undefined || !this.#living(name)) {
+      if (kind === "alive") this.#challengeNew(name, meta, { address: addressText(addr), port }, { kind, incarnation });
+      return;
+    }
+    if (!this.#mayCheck() || this.#signerOf(claim, noNonce) !== known) return;
+    this.#latest.set(name, { kind, start: claim.start, incarnation });
+    this.#challenges.onProven(name, claim);
+    this.#gossip.add(name, () => claim, this.#now);
+    this.#onAccepted(claim);
+  }
+
+  /** The authority has revoked a key: in the mode `enforce`, the members that have it are declared left. */
+  #onRevoked(key: string): void {
+    const names = this.#trust.namesOf(key);
+    const excluded: MemberView[] = [];
+    for (const name of names) {
+      const member = name === this.#context.name ? undefined : this.#living(name);
+      this.#latest.delete(name);
+      this.#challenges.drop(name);
+      if (member && this.#settings.mode === "enforce") {
+        this.#apply({ type: MessageType.dead, incarnation: member.incarnation, node: name, from: name });
+        excluded.push(member);
+      }
+    }
+    this.#trust.revoke(key);
+    this.#context.onRevoked(key, names, excluded);
+  }
+
+  /** Adds a saved revocation. The file may be from a time when the pool had another authority. */
+  #restore(revocation: Uint8Array): void {
+    const key = revokedKey(revocation);
+    if (key === undefined || !this.#isRevocation(revocation)) return;
+    this.#revocations.restore(key, revocation);
+    this.#trust.revoke(key);
+    if (key === this.#settings.signer.publicKey) this.#context.onRevoked(key, [this.#context.name], []);
+  }
+
+  #onRevocation(revocation: Uint8Array, passOn: boolean): void {
+    if (this.#revocations.has(revocation) || !this.#mayCheck()) return;
+    const outcome = this.#revocations.add(revocation, passOn, this.#now);
+    if (outcome === "invalid") this.#drops.invalid++;
+    else if (outcome === "full") this.#drops.surplus++;
+  }
+
+  #isRevocation(revocation: Uint8Array): boolean {
+    const { authority } = this.#trust;
+    return authority !== undefined && isRevocation(this.#settings.signer, revocation, authority);
+  }
+
+  /** Limits the signatures that are checked: any peer can send some. */
+  #mayCheck(): boolean {
+    if (this.#checks.takeFor(this.source, this.#now)) return true;
+    this.#drops.surplus++;
+    return false;
+  }
+
+  /** The key of a claim, if the signature is valid. */
+  #signerOf({ meta, body, signature }: SignedClaim, nonce: Uint8Array): string | undefined {
+    const { signer, label } = this.#settings;
+    const key = publicKeyIn(meta);
+    if (key !== undefined && signer.verify(signedBytes(label, nonce, body), signature, key)) return key;
+    this.#drops.invalid++;
+    return undefined;
+  }
+
+  /** Decides whether the process that has proven this key may use the name. Returns the reason if it may not. */
+  #admit(name: string, key: string, ticket: Uint8Array): RefusalReason | undefined {
+    const { authority } = this.#trust;
+    const { signer, zone } = this.#settings;
+    const names = zone === undefined ? [name] : [upperName(name, zone), name];
+    const problem =
+      authority === undefined
+        ? undefined
+        : ticketProblem(signer, ticket, authority, names, key, this.#context.wallNow());
+    // A ticket admits a member. Its end does not remove one.
+    const isMember = this.#trust.keyOf(name) === key && this.#living(name) !== undefined;
+    const until = authority === undefined || problem ? 0 : validUntil(ticket);
+    return this.#trust.admit(name, key, until) || isMember ? undefined : this.#trust.refusalOf(name, key, problem);
+  }
+
+  /** Reports a refused process. In the mode `enforce` the process is told, at a limited rate. */
+  #refuse(name: string, meta: Uint8Array | null, to: Endpoint, reason: RefusalReason): void {
+    this.#onUnproven(name, reason);
+    if (this.#settings.mode !== "enforce" || revisionOf(decodeTags(meta ?? emptyBytes)) < 2) return;
+    if (
+      this.#told.take(`${formatEndpoint(to)} ${name}`, this.#now) > 0 &&
+      this.#refusals.takeFor(this.source, this.#now)
+    )
+      this.#send(to, { type: "refusal", reason, key: publicKeyIn(meta) ?? "", name });
+  }
+
+  #onAccepted({ kind, name, incarnation, addr, port, vsn, meta }: SignedClaim): void {
+    if (this.#settings.mode === "enforce") {
+      this.#apply(
+        kind === "alive"
+          ? { type: MessageType.alive, incarnation, node: name, addr, port, meta, vsn }
+          : { type: MessageType.dead, incarnation, node: name, from: name },
+      );
+    }
+    // The member list is full, or the member had left before this node knew it.
+    if (this.#context.member(name) === undefined) this.forget(name);
+    else this.#context.onProven(name);
+  }
+
+  /** Changes the member list. */
+  #apply(claim: Alive | Dead): void {
+    this.#applying = claim.node;
+    this.#context.apply(claim);
+    this.#applying = undefined;
+  }
+
+  #onUnproven(name: string, reason: UnprovenReason): void {
+    this.#drops[reason]++;
+    this.#context.onUnproven(name, reason);
+  }
+
+  #sign({ name, state, incarnation, addr, port, vsn, meta }: MemberView, nonce: Uint8Array): SignedClaim {
+    const { signer, label } = this.#settings;
+    const kind = state === "left" ? "left" : "alive";
+    const claim = { kind, name, start: signer.start, incarnation, addr, port, vsn, meta } as const;
+    const body = encodeClaim(claim);
+    return { ...claim, body, signature: signer.sign(signedBytes(label, nonce, body)) };
+  }
+
+  #sendTo(member: string, message: Uint8Array): void {
+    const endpoint = this.#context.member(member)?.endpoint;
+    if (endpoint) this.#context.send(endpoint, message);
+  }
+
+  #send(to: Endpoint, message: ClaimMessage): void {
+    this.#context.send(to, encodeClaimMessage(message));
+  }
+}

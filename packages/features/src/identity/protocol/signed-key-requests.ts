@@ -1,0 +1,43 @@
+/**
+ * Signed key requests: in the mode `enforce`, a node changes or lists its encryption keys only for a living member that has signed the
+ * request. Members that cannot sign are the exception, so any holder of the encryption key can send a request in their name.
+ */
+import type { MemberView } from "@hearsay/core";
+import { revisionOf } from "@hearsay/mesh/capabilities";
+import { decodeTags, type KeyGuard, type KeyVerdict } from "@hearsay/serf";
+import { encodeUtf8 } from "@hearsay/wire";
+import type { IdentitySettings, SignedClaims } from "./signed-claims.ts";
+
+/** Distinguishes these signatures from those of other statements. */
+const prefix = encodeUtf8("key request");
+
+export class SignedKeyRequests implements KeyGuard {
+  readonly #claims: SignedClaims;
+  readonly #isEnforced: boolean;
+  readonly #living: (name: string) => MemberView | undefined;
+
+  /** @param living the member if it is alive or suspect. In the mode `enforce` it has proven its address and tags, if it has a key */
+  constructor(claims: SignedClaims, mode: IdentitySettings["mode"], living: (name: string) => MemberView | undefined) {
+    this.#claims = claims;
+    this.#isEnforced = mode === "enforce";
+    this.#living = living;
+  }
+
+  sign(request: Uint8Array): Uint8Array {
+    return this.#claims.signStatement(Uint8Array.of(...prefix, ...request));
+  }
+
+  judge(sender: string, request: Uint8Array, signature: Uint8Array | undefined): KeyVerdict {
+    if (!this.#isEnforced) return "unchecked";
+    const member = this.#living(sender);
+    if (member === undefined) return "refused";
+    if (this.isExempt(member)) return member;
+    const isSigned = signature && this.#claims.hasSigned(sender, Uint8Array.of(...prefix, ...request), signature);
+    return isSigned ? member : "refused";
+  }
+
+  /** Whether requests in this member's name need no signature, although the mode is `enforce`. */
+  isExempt({ name, meta }: MemberView): boolean {
+    return this.#isEnforced && (this.#claims.isUnsigned(name) || revisionOf(decodeTags(meta)) < 2);
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * Changes the encryption keys of all zones in one step: first every zone lists its keys, which shows whether all are ready, then one zone
+ * after another carries out the change. It ends at the first zone in which a member fails.
+ */
+
+import { NodeError } from "@hearsay/node/errors";
+import type { KeyResult, KeyResultOfZone } from "@hearsay/node/serf-api";
+import type { KeyOperation } from "@hearsay/serf";
+import type { ReachableZone, ZoneKeyReply, ZoneKeyRequest, ZoneKeyResult } from "../protocol/key-messages.ts";
+
+/** Number of zones that list their keys at the same time. */
+const LISTED_AT_ONCE = 32;
+/** How often a zone does an operation if members have not answered. Answers are single packets: of thousands, one is sometimes lost. */
+const ATTEMPTS = 3;
+/** Number of zones that an error names. */
+const MAX_NAMED = 10;
+
+export interface ZonesToChange {
+  /** The zone of this node. */
+  readonly own: string;
+  /** Number of zones of which this node knows by the notices of the bridges, its own included. */
+  readonly known: number;
+  /** Runs a key operation in the pool of this node. */
+  change(operation: KeyOperation, key: Uint8Array | undefined): Promise<KeyResult>;
+  /** Has a request carried out by a bridge. Undefined: no bridge has replied. */
+  ask(request: ZoneKeyRequest): Promise<ZoneKeyReply | undefined>;
+}
+
+/** The counts of a zone that has not answered. */
+const nothing = { nodes: 0, responses: 0, errors: 0, messages: {}, silent: [], keys: {}, primaryKeys: {} };
+
+interface Outcome {
+  readonly zone: string;
+  /** Undefined: the zone has not carried out the operation, or its result is not known. */
+  readonly result?: ZoneKeyResult;
+  /** Empty: all members of the zone have succeeded. */
+  readonly problem: string;
+}
+
+/**
+ * Repeating it does no harm: members that have done the operation already are not affected.
+ * @throws NodeError ZONES_NOT_READY (nothing was changed), and the errors of `change`
+ */
+export async function changeKeysOfAll(
+  zones: ZonesToChange,
+  operation: KeyOperation,
+  key: Uint8Array | undefined,
+): Promise<KeyResult> {
+  const all = [{ zone: zones.own, problem: "" }, ...(await findOthers(zones))];
+  const listed: Outcome[] = [];
+  while (listed.length < all.length) {
+    const next = all.slice(listed.length, listed.length + LISTED_AT_ONCE);
+    listed.push(...(await Promise.all(next.map((zone) => runIn(zones, zone, "list", undefined)))));
+  }
+  if (operation === "list") return combined(zones.own, listed);
+
+  const name = Buffer.from(key!).toString("base64");
+  const obstacles = listed.flatMap((outcome) => obstacleIn(outcome, operation, name) ?? []);
+  if (obstacles.length > 0) throw notReady(few(obstacles, "; "));
+
+  const outcomes: Outcome[] = [];
+  for (const zone of all) {
+    const isStopped = outcomes.some(({ problem }) => problem !== "");
+    outcomes.push(isStopped ? { zone: zone.zone, problem: "not begun" } : await runIn(zones, zone, operation, key));
+  }
+  return combined(zones.own, outcomes);
+}
+
+async function findOthers({ known, ask }: ZonesToChange): Promise<readonly ReachableZone[]> {
+  const reply = await ask(listOf(""));
+  if (reply?.type !== "zones") {
+    const reason = "no bridge of this zone can change keys: it is being replaced, or has an older version";
+    throw notReady(reply?.type === "refusal" ? reply.reason : reason);
+  }
+  // A bridge that has lost its links, or has just started, must not pass for a pool of few zones.
+  if (reply.zones.length === 0) throw notReady("the bridges of this zone have not found another zone yet");
+  if (reply.zones.length + 1 < known)
+    throw notReady(`the bridge knows only ${reply.zones.length + 1} of ${known} zones; try again in some seconds`);
+  return reply.zones;
+}
+
+async function runIn(
+  zones: ZonesToChange,
+  zone: ReachableZone,
+  operation: KeyOperation,
+  key: Uint8Array | undefined,
+): Promise<Outcome> {
+  const first = await runOnce(zones, zone, operation, key);
+  const { silent = [], errors = 0, nodes = 0 } = first.result ?? {};
+  const attempts = silent.length > 0 && errors === 0 ? ATTEMPTS : 1;
+  for (let attempt = 2; attempt <= attempts; attempt++) {
+    const next = await runOnce(zones, zone, operation, key);
+    // If a silent member has failed meanwhile, the zone is complete without it. The caller should know of it.
+    if (next.problem === "" && next.result!.nodes >= nodes) return next;
+  }
+  return first;
+}
+
+async function runOnce(
+  { own, change, ask }: ZonesToChange,
+  { zone, problem }: ReachableZone,
+  operation: KeyOperation,
+  key: Uint8Array | undefined,
+): Promise<Outcome> {
+  if (problem !== "") return { zone, problem };
+  if (zone === own) {
+    const result = await change(operation, key);
+    return { zone, result, problem: result.error };
+  }
+  const reply = key ? await changeIn(zone, operation, key, ask) : await ask(listOf(zone));
+  if (reply?.type === "result") return { zone, result: reply.result, problem: reply.result.error };
+  return { zone, problem: reply?.type === "refusal" ? reply.reason : "no answer" };
+}
+
+async function changeIn(zone: string, operation: KeyOperation, key: Uint8Array, ask: ZonesToChange["ask"]) {
+  const begun = await ask({ ...listOf(zone), operation: "begin" });
+  return begun?.type === "token" ? ask({ zone, operation, key, token: begun.token }) : begun;
+}
+
+function listOf(zone: string): ZoneKeyRequest {
+  return { zone, operation: "list", key: new Uint8Array(0), token: 0 };
+}
+
+/** Why the operation must not begin, or undefined. @param key in base64 */
+function obstacleIn({ zone, result, problem }: Outcome, operation: KeyOperation, key: string): string | undefined {
+  if (problem !== "" || !result) {
+    const silent = result?.silent.length ? `; no answer from ${few(result.silent, ", ")}` : "";
+    return `${zone}: ${problem}${silent}`;
+  }
+  const lacking = result.nodes - (result.keys[key] ?? 0);
+  if (operation === "use" && lacking > 0) {
+    // A member with many keys lists only some of them, and says so.
+    const remarks = Object.entries(result.messages).map(([member, text]) => `; ${member}: ${text}`);
+    return `${zone}: ${lacking} of ${result.nodes} members do not list the key; install it first${remarks[0] ?? ""}`;
+  }
+  const using = result.primaryKeys[key] ?? 0;
+  if (operation === "remove" && using > 0)
+    return `${zone}: ${using} of ${result.nodes} members encrypt with the key; use another one first`;
+  return undefined;
+}
+
+/** The sums over all zones, and the result of each. */
+function combined(own: string, outcomes: readonly Outcome[]): KeyResult {
+  const zones = outcomes.map(({ zone, result, problem }) => ({
+    ...(result ?? nothing),
+    ...{ zone, ok: problem === "", error: problem },
+  }));
+  const messages: Record<string, string> = {};
+  const silent: string[] = [];
+  const keys: Record<string, number> = {};
+  const primaryKeys: Record<string, number> = {};
+  for (const { zone, ...result } of zones) {
+    const named = (member: string) => (zone === own ? member : `${member}.${zone}`);
+    for (const [member, text] of Object.entries(result.messages)) messages[named(member)] = text;
+    silent.push(...result.silent.map(named));
+    add(keys, result.keys);
+    add(primaryKeys, result.primaryKeys);
+  }
+  const sum = (field: "nodes" | "responses" | "errors") => zones.reduce((total, zone) => total + zone[field], 0);
+  const counts = { nodes: sum("nodes"), responses: sum("responses"), errors: sum("errors") };
+  const error = errorOf(zones);
+  return { ok: error === "", error, ...counts, messages, silent: silent.sort(), keys, primaryKeys, zones };
+}
+
+function errorOf(zones: readonly KeyResultOfZone[]): string {
+  const done = zones.filter(({ ok }) => ok).map(({ zone }) => zone);
+  const others = zones.filter(({ ok }) => !ok).map(({ zone, error }) => `${zone} (${error})`);
+  if (others.length === 0) return "";
+  return `complete in ${done.length === 0 ? "no zone" : few(done, ", ")}; not complete in ${few(others, ", ")}`;
+}
+
+function add(totals: Record<string, number>, counts: Readonly<Record<string, number>>): void {
+  for (const [key, count] of Object.entries(counts)) totals[key] = (totals[key] ?? 0) + count;
+}
+
+/** The first of the texts, and the number of the others. */
+function few(texts: readonly string[], separator: string): string {
+  const more = texts.length - MAX_NAMED;
+  return `${texts.slice(0, MAX_NAMED).join(separator)}${more > 0 ? `${separator}and ${more} more` : ""}`;
+}
+
+function notReady(reason: string): NodeError {
+  return new NodeError("ZONES_NOT_READY", `no key was changed: ${reason}`);
+}

@@ -1,0 +1,89 @@
+/** The summary of a zone: which failures and which changes of aggregates other zones learn of. */
+
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { SerfMember } from "@hearsay/serf";
+import { expect, test } from "vitest";
+import type { AggregateEstimate } from "../../aggregates/protocol/aggregate-config.ts";
+import { ZoneReport } from "./zone-report.ts";
+
+const estimates = new Map<string, Partial<AggregateEstimate>>();
+const machine = {
+  state: { wallAt: (now: number) => 1_000_000 + now },
+  swim: { aliveCount: 7 },
+  estimate: (name: string) => estimates.get(name),
+} as unknown as ExtendedSerf;
+const member = (name: string, incarnation = 1) => ({ name, incarnation }) as SerfMember;
+const accurate = { epoch: 1, finished: false, meanError: 0, countError: 0 };
+const value = { ...accurate, count: 100, mean: 10, variance: 1, min: 0, max: 20 };
+
+test("a summary has the latest 16 failures, and says which members have returned", () => {
+  const report = new ZoneReport(machine, "eu");
+  for (let i = 0; i < 20; i++) report.onFailed(member(`n${i}`, i), i);
+  report.onJoined(member("n18"));
+  report.onJoined(member("n0"));
+  const { members, failures } = report.summary(0);
+  expect([members, failures.length]).toEqual([7, 16]);
+  expect(failures.slice(0, 3)).toEqual(
+    [19, 18, 17].map((i) => ({
+      ...{ zone: "eu", name: `n${i}`, incarnation: i, wallMs: 1_000_000 + i, hasReturned: i === 18 },
+    })),
+  );
+});
+
+test("an aggregate is read every five seconds, and reported when it has changed by half a percent", () => {
+  const report = new ZoneReport(machine, "eu");
+  expect(report.hasAggregates).toBe(false);
+  report.addAggregate("load", "all");
+  expect([report.hasAggregates, report.summary(0).aggregates]).toEqual([true, []]);
+  let now = 0;
+  const meanAfter = (changes: Partial<AggregateEstimate>, ms = 5000) => {
+    estimates.set("load", { ...value, ...changes });
+    return report.summary((now += ms)).aggregates[0]!;
+  };
+  expect(meanAfter({})).toEqual({ name: "load", count: 100, mean: 10, variance: 1, min: 0, max: 20 });
+  expect([meanAfter({ mean: 99 }, 4999).mean, meanAfter({ mean: 10.04 }, 1).mean]).toEqual([10, 10]);
+  expect(meanAfter({ mean: 10.06 }).mean).toBe(10.06);
+  expect([meanAfter({ mean: 10.06, count: 100.4 }).count, meanAfter({ mean: 10.06, count: 102 }).count]).toEqual([
+    ...[100, 102],
+  ]);
+  // Around zero, the change is relative to the standard deviation.
+  meanAfter({ epoch: 2, mean: 0, variance: 100 });
+  expect(meanAfter({ epoch: 2, mean: 0.04, variance: 100 }).mean).toBe(0);
+  expect(meanAfter({ epoch: 2, mean: 0.06, variance: 100 }).mean).toBe(0.06);
+  // The end of an epoch is reported in any case.
+  expect(meanAfter({ epoch: 2, mean: 0.061, variance: 100, finished: true }).mean).toBe(0.061);
+  expect(meanAfter({ epoch: 3, mean: 0.062, variance: 100, finished: true }).mean).toBe(0.062);
+  estimates.clear();
+  expect(report.summary(now + 9000).aggregates[0]!.mean).toBe(0.062);
+  report.removeAggregate("load");
+  expect([report.hasAggregates, report.summary(now + 9000).aggregates]).toEqual([false, []]);
+});
+
+test("an estimate is not reported while its error is above 5 %, unless its epoch has ended", () => {
+  const report = new ZoneReport(machine, "eu");
+  report.addAggregate("load", "all");
+  let now = 0;
+  const meanOf = (changes: Partial<AggregateEstimate>) => {
+    estimates.set("load", { ...value, ...changes });
+    return report.summary((now += 5000)).aggregates[0]?.mean;
+  };
+  expect([meanOf({ meanError: 0.051 }), meanOf({ countError: 0.051 })]).toEqual([undefined, undefined]);
+  expect(meanOf({ meanError: 0.05, countError: 0.05 })).toBe(10);
+  // The last accurate value stays until there is a better one.
+  expect([meanOf({ mean: 50, countError: 1 }), meanOf({ mean: 50, countError: 1, finished: true })]).toEqual([10, 50]);
+});
+
+test("at most eight aggregates for all zones, and eight for the region", () => {
+  const report = new ZoneReport(machine, "eu");
+  for (let i = 0; i < 20; i++) {
+    estimates.set(`a${i}`, value);
+    report.addAggregate(`a${i}`, i % 2 === 0 ? "all" : "region");
+  }
+  const { aggregates, regional } = report.summary(0);
+  const names = (start: number) => Array.from({ length: 8 }, (_, i) => `a${start + 2 * i}`);
+  expect([aggregates, regional].map((list) => list.map(({ name }) => name))).toEqual([names(0), names(1)]);
+  expect([report.isRegional("a1"), report.isRegional("a0")]).toEqual([true, false]);
+  report.removeAggregate("a1");
+  report.addAggregate("a1", "all");
+  expect(report.isRegional("a1")).toBe(false);
+});

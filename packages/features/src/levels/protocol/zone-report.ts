@@ -1,0 +1,97 @@
+/** The summary of this node's own zone. Every member keeps it, because it may become a bridge after the others have failed. */
+
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { SerfMember } from "@hearsay/serf";
+import { type AggregateSummary, maxAggregates, maxFailures, type RemoteFailure, type ZoneSummary } from "./messages.ts";
+import type { WideScope } from "./types.ts";
+
+/** A smaller change of an estimate within an epoch is not reported: relative to the value, or to the standard deviation. */
+const leastChange = 0.005;
+/**
+ * An estimate with a larger error is not reported, except that of a whole epoch: in the first rounds of an aggregate it can be
+ * arbitrary, and each change of it would go to all zones.
+ */
+const mostError = 0.05;
+/** How often a value is read: ms. */
+export const aggregateMs = 5000;
+
+interface ReportedAggregate {
+  readonly epoch: number;
+  readonly finished: boolean;
+  readonly readAt: number;
+  readonly summary: AggregateSummary;
+}
+
+export class ZoneReport {
+  readonly #machine: ExtendedSerf;
+  readonly #zone: string;
+  /** Latest first. */
+  #failures: readonly RemoteFailure[] = [];
+  /** The aggregates over other zones by name. Undefined: no value yet. */
+  readonly #aggregates = new Map<string, ReportedAggregate | undefined>();
+  /** Names of those over the region. */
+  readonly #regional = new Set<string>();
+
+  constructor(machine: ExtendedSerf, zone: string) {
+    this.#machine = machine;
+    this.#zone = zone;
+  }
+
+  onFailed({ name, incarnation }: SerfMember, now: number): void {
+    const wallMs = this.#machine.state.wallAt(now);
+    const failure = { zone: this.#zone, name, incarnation, wallMs, hasReturned: false };
+    this.#failures = [failure, ...this.#failures].slice(0, maxFailures);
+  }
+
+  onJoined({ name }: SerfMember): void {
+    if (!this.#failures.some((failure) => failure.name === name && !failure.hasReturned)) return;
+    this.#failures = this.#failures.map((one) => (one.name === name ? { ...one, hasReturned: true } : one));
+  }
+
+  get hasAggregates(): boolean {
+    return this.#aggregates.size > 0;
+  }
+
+  isRegional(aggregate: string): boolean {
+    return this.#regional.has(aggregate);
+  }
+
+  addAggregate(name: string, scope: WideScope): void {
+    this.#aggregates.set(name, undefined);
+    if (scope === "region") this.#regional.add(name);
+  }
+
+  removeAggregate(name: string): void {
+    this.#aggregates.delete(name);
+    this.#regional.delete(name);
+  }
+
+  summary(now: number): ZoneSummary {
+    const aggregates = [...this.#aggregates.keys()].flatMap((name) => this.#aggregate(name, now) ?? []);
+    return {
+      members: this.#machine.swim.aliveCount,
+      failures: this.#failures,
+      aggregates: aggregates.filter(({ name }) => !this.isRegional(name)).slice(0, maxAggregates),
+      regional: aggregates.filter(({ name }) => this.isRegional(name)).slice(0, maxAggregates),
+    };
+  }
+
+  #aggregate(name: string, now: number): AggregateSummary | undefined {
+    const before = this.#aggregates.get(name);
+    if (before !== undefined && now < before.readAt + aggregateMs) return before.summary;
+    const estimate = this.#machine.estimate(name, now);
+    if (estimate === undefined) return before?.summary;
+    const { epoch, finished, meanError, countError, count, mean, variance, min, max } = estimate;
+    if (!finished && Math.max(meanError, countError) > mostError) return before?.summary;
+    const summary = { name, count, mean, variance, min, max };
+    if (before?.epoch === epoch && before.finished === finished && isNear(before.summary, summary))
+      return before.summary;
+    this.#aggregates.set(name, { epoch, finished, readAt: now, summary });
+    return summary;
+  }
+}
+
+function isNear(a: AggregateSummary, b: AggregateSummary): boolean {
+  const scale = Math.max(Math.abs(b.mean), Math.sqrt(b.variance));
+  return Math.abs(a.count - b.count) <= leastChange * b.count && Math.abs(a.mean - b.mean) <= leastChange * scale;
+}

@@ -1,0 +1,225 @@
+/** `hearsay rollout`: calls to the agent, and output. */
+import { readFileSync } from "node:fs";
+import type { RolloutStatus } from "@hearsay/node";
+import { NodeError } from "@hearsay/node";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { CliStand } from "../../../../agent/test/cli.ts";
+
+let stand: CliStand;
+beforeEach(async () => {
+  stand = await CliStand.open();
+});
+afterEach(() => stand[Symbol.asyncDispose]());
+
+const status: RolloutStatus = {
+  name: "app",
+  version: "1.5",
+  from: "1.4",
+  phase: "running",
+  time: new Date(2026, 0, 2, 10, 0, 0),
+  stages: [0.025, 1],
+  stage: 1,
+  healthy: 0.99,
+  forMs: 300_000,
+  atLeast: 1,
+  applyTimeoutMs: 1_800_000,
+  members: { healthy: 1, unhealthy: 1, pending: 0, failed: 0 },
+  versions: [
+    { version: "1.4", members: 78, healthy: 78 },
+    { version: "1.5", members: 2, healthy: 1 },
+  ],
+  problems: [{ member: "web-7", problem: "1.5: exit status 1: no space" }],
+};
+
+test("start passes its flags on", async () => {
+  await stand.ok("rollout", "start", "app", "1.5");
+  await stand.ok(
+    "rollout",
+    "start",
+    "-stages=2.5%,100%",
+    "-healthy=95%",
+    "-for=10m",
+    "-at-least=3",
+    "-most=errors=0.5",
+    "-apply-timeout=1h",
+    "app",
+    "1.5",
+  );
+  expect(stand.node.calls.filter(([name]) => name === "rollouts.start")).toEqual([
+    ["rollouts.start", "app", "1.5", {}],
+    [
+      "rollouts.start",
+      "app",
+      "1.5",
+      {
+        ...{ stages: [0.025, 1], healthy: 0.95, forMs: 600_000, atLeast: 3, aggregate: { name: "errors", most: 0.5 } },
+        applyTimeoutMs: 3_600_000,
+      },
+    ],
+  ]);
+});
+
+test("changes", async () => {
+  for (const verb of ["pause", "resume", "stop", "back"]) await stand.ok("rollout", verb, "app");
+  expect(stand.node.calls.map(([name]) => name)).toEqual(
+    expect.arrayContaining(["rollouts.pause", "rollouts.resume", "rollouts.stop", "rollouts.back"]),
+  );
+  stand.node.failures.set("rollouts.stop", new NodeError("ROLLOUT", "the roll-out of app was taken back"));
+  expect(await stand.fails("rollout", "stop", "app")).toContain("the roll-out of app was taken back");
+});
+
+test("status of one and of all", async () => {
+  expect(await stand.ok("rollout", "status")).toBe("No roll-outs\n");
+  expect(await stand.fails("rollout", "status", "app")).toContain("There is no roll-out of app");
+  stand.node.rolloutStatus = status;
+  expect(await stand.ok("rollout", "status")).toBe(
+    "NAME  VERSION  STATE\napp   1.5      running, stage 1 of 2 (2.5 %)\n",
+  );
+  expect(await stand.ok("rollout", "status", "app")).toBe(`roll-out    app 1.5, before 1.4
+started     2026-01-02 10:00:00
+state       running, stage 1 of 2 (2.5 %)
+gate        99 % healthy for 5m
+time limit  30m to fetch and apply the version
+this stage  1 healthy, 1 unhealthy, 0 pending, 0 failed
+
+VERSION  MEMBERS  HEALTHY
+1.4      78       78
+1.5      2        1
+
+web-7  1.5: exit status 1: no space
+`);
+  const read = JSON.parse(await stand.ok("rollout", "status", "-format=json", "app"));
+  expect(read).toEqual({ ...status, time: status.time.toISOString() });
+  stand.node.rolloutStatus = { ...status, phase: "back", reason: "by an operator" };
+  expect(await stand.ok("rollout", "status")).toContain("taken back, stage 1 of 2 (2.5 %): by an operator");
+});
+
+test("the states of a roll-out", async () => {
+  const state = async (fields: Partial<RolloutStatus>) => {
+    stand.node.rolloutStatus = { ...status, ...fields };
+    return (await stand.ok("rollout", "status")).split("\n")[1]!.slice(15);
+  };
+  expect(await state({ phase: "complete", stage: 2 })).toBe("complete");
+  expect(await state({ phase: "paused", stage: 2 })).toBe("paused, stage 2 of 2 (100 %)");
+  expect(await state({ phase: "stopped", reason: "by an operator" })).toBe(
+    "stopped, stage 1 of 2 (2.5 %): by an operator",
+  );
+  // Its first stage begins in a moment.
+  expect(await state({ stage: 0 })).toBe("running, stage 1 of 2 (2.5 %)");
+  expect(JSON.parse(await stand.ok("rollout", "status", "-format=json")).rollouts).toMatchObject([{ stage: 0 }]);
+});
+
+test("members and devices, a limit, and no earlier version", async () => {
+  const { applyTimeoutMs: _, ...rest } = status;
+  stand.node.rolloutStatus = {
+    ...{ ...rest, from: "1.5", atLeast: 2, aggregate: { name: "errors", most: 0.5 }, problems: [] },
+    devices: {
+      ...{ healthy: 19, unhealthy: 1, pending: 2, failed: 3, away: 4, isLearning: true },
+      ...{
+        versions: [{ version: "1.5", devices: 20, healthy: 19 }],
+        problems: [{ device: "d-7", problem: "no radio" }],
+      },
+    },
+  };
+  expect(await stand.ok("rollout", "status", "app")).toBe(`roll-out    app 1.5
+started     2026-01-02 10:00:00
+state       running, stage 1 of 2 (2.5 %)
+gate        99 % healthy for 5m, at least 2 members, errors at most 0.5
+this stage  1 healthy, 1 unhealthy, 0 pending, 0 failed
+devices     19 healthy, 1 unhealthy, 2 pending, 3 failed
+waiting     until all devices have reported to their gateways, which have changed
+
+VERSION  MEMBERS  HEALTHY
+1.4      78       78
+1.5      2        1
+
+VERSION  DEVICES  HEALTHY
+1.5      20       19
+
+d-7  no radio
+`);
+  const { devices } = stand.node.rolloutStatus;
+  stand.node.rolloutStatus = { ...stand.node.rolloutStatus, phase: "paused", devices: devices! };
+  expect(await stand.ok("rollout", "status", "app")).not.toContain("waiting");
+});
+
+test("the output in docs/rollouts.md", async () => {
+  const page = readFileSync(new URL("../../../../../docs/rollouts.md", import.meta.url), "utf8");
+  const [, start, started, shown] =
+    /^\$ hearsay (rollout start .*?)\n(.*?)\$ hearsay rollout status app\n(.*?)^```/ms.exec(page)!;
+  await stand.ok(...start!.split(" "));
+  const [, name, version, { stages, forMs }] = stand.node.calls[0] as [string, string, string, RolloutStatus];
+  const members = { healthy: 1, unhealthy: 0, pending: 1, failed: 0 };
+  const versions = [
+    { version: "1.4", members: 39, healthy: 39 },
+    { version, members: 1, healthy: 1 },
+  ];
+  const time = new Date(2026, 11, 24, 10, 0, 0);
+  const findings = { count: 1, first: [{ name: "web-7", state: "pending", text: "applying 1.5" }] } as const;
+  stand.node.rolloutStatus = {
+    ...status,
+    name,
+    version,
+    stages,
+    forMs,
+    members,
+    versions,
+    time,
+    problems: [],
+    findings,
+  };
+  expect(await stand.ok(...start!.split(" "))).toBe(started);
+  expect(await stand.ok("rollout", "status", "app")).toBe(shown);
+});
+
+test("start prints its warnings, and key says if the key is not kept", async () => {
+  stand.node.rolloutStatus = { ...status, warnings: ["no file \u001b[2J"] };
+  expect(await stand.run(["rollout", "start", "-require-files", "app", "1.5"])).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/^Warning: no file \\.*\[2J\n$/),
+  });
+  expect(stand.node.calls[0]).toEqual(["rollouts.start", "app", "1.5", { requireFiles: true }]);
+  const key = { code: 0, out: `${"k".repeat(43)}\n`, err: expect.stringContaining("give it -files-dir") };
+  expect(await stand.run(["rollout", "key"])).toMatchObject(key);
+});
+
+test("a rollback shows what is left, and its causes", async () => {
+  const first = [{ name: "d-7", isDevice: true, state: "unhealthy", text: "1.5: no radio" }] as const;
+  const findings = { count: 0, first: [] };
+  stand.node.rolloutStatus = { ...status, phase: "back", findings, causes: { count: 21, first } };
+  const shown = await stand.ok("rollout", "status", "app");
+  expect(shown).toContain("rollback    2 still on 1.5\n");
+  expect(shown).toMatch(
+    /\nAT THE ROLLBACK {2}STATE {6}REASON\nd-7 \(device\) +unhealthy {2}1.5: no radio\nand 20 more\n$/,
+  );
+});
+
+test.each<[Partial<RolloutStatus>, number]>([
+  [{ phase: "complete" }, 0],
+  [{ phase: "back", returning: 0 }, 3],
+  [{ phase: "back", returning: 1, applyTimeoutMs: 1 }, 3],
+  [{ phase: "stopped" }, 4],
+  [{ version: "1.6" }, 4],
+])("wait ends after the change %j with the exit code %i", async (change, code) => {
+  const steps = [status, { ...status, ...change }];
+  stand.node.rollouts.status = async () => (steps.length > 1 ? steps.shift() : steps[0]);
+  expect(await stand.run(["rollout", "wait", "app"])).toMatchObject({
+    code,
+    out: expect.stringMatching(/^\d\d:\d\d:\d\d {2}running, stage 1 of 2 \(2.5 %\); 2 of 80 have 1.5; 1 unhealthy\n/),
+  });
+});
+
+test.each([
+  [["start", "-stages=10", "app", "2"], '-stages: "10" is no share; write a percentage such as 10%'],
+  [["start", "-healthy=0%", "app", "2"], '-healthy: "0%" is no share'],
+  [["start", "-for=soon", "app", "2"], "-for must be a duration such as 5m, not soon"],
+  [["start", "-at-least=0", "app", "2"], "-at-least must be a whole number from 1, not 0"],
+  [
+    ["start", "-most=errors", "app", "2"],
+    "-most must be an aggregate and a number, such as error-rate=0.01, not errors",
+  ],
+  [["start", "app"], "VERSION is missing"],
+])("refused: %j", async (words, message) => {
+  expect(await stand.fails("rollout", ...words)).toContain(message);
+  expect(stand.node.calls).toEqual([]);
+});

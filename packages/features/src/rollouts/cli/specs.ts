@@ -1,0 +1,123 @@
+/** Descriptions of the commands for staged roll-outs. Only Hearsay agents support them. */
+import { RPC_FLAGS } from "@hearsay/agent/cli/rpc-connection";
+import type { CommandSpec } from "@hearsay/agent/cli/spec";
+import { FORMAT, family } from "@hearsay/agent/cli/specs/shared";
+
+const load = async () => import("./rollout.ts");
+
+const change = (name: string, summary: string, about: string): CommandSpec => ({
+  name: `rollout ${name}`,
+  args: "NAME",
+  minArgs: 1,
+  maxArgs: 1,
+  summary,
+  about,
+  flags: RPC_FLAGS,
+  load: async () => ({ run: (await load()).change }),
+});
+
+export const ROLLOUT_SPEC: CommandSpec = family(
+  "rollout",
+  [
+    {
+      name: "rollout start",
+      args: "NAME VERSION",
+      minArgs: 2,
+      maxArgs: 2,
+      summary: "Starts the roll-out of a version",
+      about: `Gives a new version to a small share of the members first, and to more of them while they stay healthy. If
+too many are unhealthy, all members go back to the version that they had. Members take part with agent
+-rollout, or with the library.`,
+      flags: [
+        {
+          name: "stages",
+          value: "LIST",
+          help: "Share of the members in each stage. Default 1%,10%,100%.",
+        },
+        {
+          name: "healthy",
+          value: "SHARE",
+          help: "Share of a stage's members that must be healthy on the new version. Default 99%.",
+        },
+        {
+          name: "for",
+          value: "DURATION",
+          help: "How long they must be healthy before the next stage begins. If too many are unhealthy for as long, all members go back. Default 5m.",
+        },
+        { name: "at-least", value: "N", help: "Fewest members of a stage. Default 1." },
+        {
+          name: "most",
+          value: "AGGREGATE=NUMBER",
+          help: "Also take the version back if the mean of this aggregate is higher, such as error-rate=0.01.",
+        },
+        {
+          name: "apply-timeout",
+          value: "DURATION",
+          help: "How long a member may fetch and apply the version. Its command is then ended, and it counts as unhealthy. Default 30m.",
+        },
+        {
+          name: "require-files",
+          help: "Refuse to start unless the new version and the versions of a rollback are published files. No member then applies a version without its file.",
+        },
+        ...RPC_FLAGS,
+      ],
+      load: async () => ({ run: (await load()).start }),
+    },
+    {
+      name: "rollout wait",
+      args: "NAME",
+      minArgs: 1,
+      maxArgs: 1,
+      summary: "Follows a roll-out to its end",
+      about: `Prints a line for each step of a roll-out, and its status at the end. After a rollback it also waits for the
+members, at most for twice the time limit of the roll-out. The exit code is 0 if the roll-out is complete, 3
+if it was rolled back, and 4 if it was stopped or replaced by another one.`,
+      flags: RPC_FLAGS,
+      load: async () => ({ run: (await load()).wait }),
+    },
+    {
+      name: "rollout status",
+      args: "[NAME]",
+      minArgs: 0,
+      maxArgs: 1,
+      summary: "Shows roll-outs",
+      about: `Shows the stage of a roll-out, the versions of the members, and the members with problems. Without NAME:
+all roll-outs, a line each. The exit code is 1 if NAME has no roll-out.`,
+      flags: [FORMAT, ...RPC_FLAGS],
+      load: async () => ({ run: (await load()).status }),
+    },
+    change("pause", "Pauses a roll-out", "No further member gets the new version until the roll-out is resumed."),
+    change("resume", "Continues a paused roll-out", "Continues a paused roll-out in the stage that it had reached."),
+    change(
+      "stop",
+      "Ends a roll-out",
+      "Ends a roll-out for good. The members keep the version that they have. A new start is a new roll-out.",
+    ),
+    change(
+      "back",
+      "Takes a roll-out back",
+      "Ends a roll-out for good. All members go back to the version that they had before it.",
+    ),
+    change(
+      "rollback",
+      "The same as back",
+      "Ends a roll-out for good. All members go back to the version that they had before it.",
+    ),
+    {
+      name: "rollout key",
+      minArgs: 0,
+      maxArgs: 0,
+      summary: "Prints the key with which the agent signs",
+      about: `Prints the public key with which the agent signs roll-outs and files: for -rollout-operator, -publisher
+and files_publishers. The key outlasts a restart if the agent has -files-dir, or -identity-file with
+signed claims.`,
+      flags: RPC_FLAGS,
+      load: async () => ({ run: (await load()).key }),
+    },
+  ],
+  {
+    summary: "Rolls out versions in stages",
+    about: `Rolls out a version of a program, a configuration or a file in stages: to a few members first, and to the
+others if those stay healthy.`,
+  },
+);

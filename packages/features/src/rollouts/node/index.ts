@@ -1,0 +1,220 @@
+/** Implements `RolloutApi`: checks the arguments, and loads the code of roll-outs when a program first uses it. */
+
+import { resolve } from "node:path";
+import type { Logger } from "@hearsay/node/api";
+import { callOptions } from "@hearsay/node/call-options";
+import type { CallOptions } from "@hearsay/node/cancellation";
+import { NodeError, optionError, show, throwIfAborted } from "@hearsay/node/errors";
+import type { MetricFamily } from "@hearsay/node/metrics/metric-api";
+import { readMetrics } from "@hearsay/node/metrics/metric-table";
+import type { NodePort } from "@hearsay/node/node-port";
+import type { NodeSettings } from "@hearsay/node/options";
+import { rolloutPrefix } from "../../state/node/reserved-keys.ts";
+import type { StatePort } from "../../state/node/state-port.ts";
+import { requireRightClock } from "./clock-check.ts";
+import type { Guard } from "./guard.ts";
+import { MAX_MEASURED, rolloutMetricSpecs } from "./metrics.ts";
+import type { OperatorContext } from "./operator.ts";
+import { checkProgram, isRolloutName, warnOfAnyOperator } from "./option-checks.ts";
+import type { RolloutParticipant } from "./participant.ts";
+import type { Records } from "./records.ts";
+import type { DeviceOverview, RolloutApi, RolloutOptions, RolloutPart, Rollouts } from "./rollout-api.ts";
+
+/** The loaded code, with the records as this node obeys them. */
+type Loaded = typeof import("./parts.ts") & { readonly records: Records; readonly guard: Guard };
+
+export class RolloutsImplementation implements RolloutApi {
+  readonly rollouts: Rollouts;
+  readonly #port: NodePort;
+  readonly #logger: Logger | undefined;
+  readonly #stateFile: string | undefined;
+  readonly #participants = new Map<string, RolloutParticipant>();
+  #settings: NodeSettings;
+  #loading: Promise<Loaded> | undefined;
+  #loaded: Loaded | undefined;
+
+  constructor(port: NodePort, logger: Logger | undefined, settings: NodeSettings) {
+    this.#port = port;
+    this.#logger = logger;
+    this.#settings = settings;
+    const stateFile = settings.state?.file;
+    // The process may change its working directory.
+    this.#stateFile = stateFile && resolve(stateFile);
+    this.rollouts = this.#operations();
+  }
+
+  /** Loads the code if the pool has roll-outs or the node has operators: for the metrics, and to keep what operators sign. */
+  async start(): Promise<void> {
+    const { state } = this.#port;
+    if (!state) return;
+    let isUsed = this.#settings.rolloutOperators !== undefined;
+    for (const { key } of state.sharedEntries()) isUsed ||= key.startsWith(rolloutPrefix);
+    if (isUsed) (await this.#load()).records.names();
+  }
+
+  reconfigure(settings: NodeSettings): void {
+    this.#settings = settings;
+    this.start().catch(() => {});
+    for (const participant of this.#participants.values()) participant.changed("");
+  }
+
+  async rollout(name: string, options: RolloutOptions): Promise<RolloutPart> {
+    const checked = checkName(name);
+    const given = callOptions("rollout", options);
+    if (typeof given.version !== "function") checkVersion(given.version);
+    checkProgram(given);
+    throwIfAborted(given.signal, "rollout");
+    const { RolloutParticipant, records, guard } = await this.#load();
+    if (this.#participants.has(checked))
+      throw new NodeError("ALREADY_OPEN", `this node takes part in the roll-outs of ${checked} already`);
+    const participant = new RolloutParticipant(checked, options, {
+      self: this.#state.name,
+      records,
+      scheduler: this.#port.scheduler,
+      logger: this.#logger,
+      stateFile: this.#stateFile,
+      meanOf: (aggregate) => this.#state.reading(aggregate)?.mean,
+      hasJoined: () => this.#port.joinProblem === undefined,
+      clockRefusals: () => this.#port.measures().clockRefusals,
+      fetch: async (wanted, aborted) =>
+        guard.pathOf(await this.#port.fetchFile(checked, wanted, false, aborted), this.#settings.files.publishers),
+      onClose: () => this.#participants.delete(checked),
+    });
+    this.#participants.set(checked, participant);
+    try {
+      await participant.start();
+    } catch (error) {
+      participant.close();
+      throwIfAborted(given.signal, "rollout");
+      this.#state.requireOpen();
+      throw error;
+    }
+    if (guard.operators === undefined) warnOfAnyOperator(this.#logger, checked);
+    return participant;
+  }
+
+  metrics(): readonly MetricFamily[] {
+    const { records, statusOf } = this.#loaded ?? {};
+    const names = records?.names().slice(0, MAX_MEASURED) ?? [];
+    return readMetrics(
+      rolloutMetricSpecs,
+      names.flatMap((name) => statusOf!(records!, name) ?? []),
+    );
+  }
+
+  async devices(options?: CallOptions): Promise<DeviceOverview> {
+    throwIfAborted(callOptions("devices", options).signal, "devices");
+    const { deviceOverview, records } = await this.#load();
+    return deviceOverview(records);
+  }
+
+  /** Called for each change of a shared key. */
+  sharedChanged({ key }: { readonly key: string }): void {
+    if (!key.startsWith(rolloutPrefix)) return;
+    const name = key.slice(rolloutPrefix.length).split("/")[0]!;
+    this.#participants.get(name)?.changed(key);
+    // At once if possible, so that the guard has seen each signed key before a member deletes it.
+    if (this.#loaded?.guard.operators) this.#loaded.records.rollout(name);
+    else if (!this.#loading) this.#load().catch(() => {});
+  }
+
+  /** Called when the node has stopped. Resolves when the signed roll-outs are saved. */
+  async end(): Promise<void> {
+    for (const participant of [...this.#participants.values()]) participant.close();
+    await this.#loaded?.guard.saved();
+  }
+
+  get #state(): StatePort {
+    const { state } = this.#port;
+    if (state) return state;
+    throw new NodeError("UNSUPPORTED", "roll-outs need replicated state: this node was started without it");
+  }
+
+  async #load(): Promise<Loaded> {
+    const state = this.#state;
+    state.requireOpen();
+    this.#loading ??= import("./parts.ts").then(async (parts) => {
+      const path = this.#stateFile && `${this.#stateFile}.signed-rollouts`;
+      const operators = () => this.#settings.rolloutOperators;
+      const guard = await new parts.Guard({ operators, path, logger: this.#logger }).load();
+      const records = parts.guardedRecords(
+        parts.recordsOf(state, () => this.#port.members()),
+        guard,
+      );
+      this.#loaded = { ...parts, records, guard };
+      return this.#loaded;
+    });
+    return this.#loading;
+  }
+
+  #operator(records: Records, signal: AbortSignal | undefined): OperatorContext {
+    return {
+      records,
+      logger: this.#logger,
+      checkClock: () => requireRightClock(this.#port, this.#state.name, signal),
+      sign: async (bytes) => {
+        const signed = await this.#port.signAsPublisher(bytes, false, signal).catch((error: unknown) => {
+          if (!(error instanceof NodeError) || error.code !== "FILE_STORAGE") throw error;
+          // Pools without operators need no signature.
+          this.#logger?.warn({ err: error }, `the change of the roll-out is not signed: ${error.message}`);
+        });
+        return signed ? { key: signed.key, signature: signed.signature } : undefined;
+      },
+    };
+  }
+
+  #operations(): Rollouts {
+    const change = (kind: "pause" | "resume" | "stop" | "back") => async (name: string, options?: object) => {
+      const { signal } = callOptions(`rollouts.${kind}`, options) as { signal?: AbortSignal };
+      const checked = checkName(name);
+      throwIfAborted(signal, `rollouts.${kind}`);
+      const { changeRollout, records } = await this.#load();
+      await changeRollout(this.#operator(records, signal), checked, kind, signal);
+    };
+    return {
+      start: async (name, version, options) => {
+        const given = callOptions("rollouts.start", options);
+        const checked = checkName(name);
+        checkVersion(version);
+        throwIfAborted(given.signal, "rollouts.start");
+        const { startRollout, records } = await this.#load();
+        await startRollout(this.#operator(records, given.signal), checked, version, given);
+      },
+      key: async (options) => {
+        const { signal } = callOptions("rollouts.key", options);
+        throwIfAborted(signal, "rollouts.key");
+        this.#state.requireOpen();
+        const { key, isKept } = (await this.#port.signAsPublisher(new Uint8Array(0), true, signal))!;
+        return { publicKey: key, isKept };
+      },
+      status: async (name, options) => {
+        const { signal } = callOptions("rollouts.status", options);
+        const checked = checkName(name);
+        throwIfAborted(signal, "rollouts.status");
+        const { statusOf, records } = await this.#load();
+        return statusOf(records, checked);
+      },
+      names: async (options) => {
+        throwIfAborted(callOptions("rollouts.names", options).signal, "rollouts.names");
+        return (await this.#load()).records.names();
+      },
+      pause: change("pause"),
+      resume: change("resume"),
+      stop: change("stop"),
+      back: change("back"),
+    };
+  }
+}
+
+function checkName(name: unknown): string {
+  if (isRolloutName(name)) return name;
+  throw new NodeError(
+    "BAD_KEY_NAME",
+    `${show(name)} is no name of a roll-out: want 1 to 64 letters, digits, ".", "_" and "-"`,
+  );
+}
+
+function checkVersion(version: unknown): void {
+  if (typeof version === "string" && version !== "" && version.length <= 255) return;
+  throw optionError("version", version, "is no text of 1 to 255 characters");
+}

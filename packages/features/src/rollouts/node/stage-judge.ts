@@ -1,0 +1,158 @@
+/**
+ * Decides when the stage of a roll-out ends, and writes the next mark. Members that take part do this, and gateways for their devices.
+ * All of them decide by the same rules and take turns at writing, so no node coordinates a roll-out.
+ */
+
+import type { Logger } from "@hearsay/node/api";
+import { NodeError } from "@hearsay/node/errors";
+import { addCounts, countDevices, type DeviceCount } from "../protocol/device-count.ts";
+import type { Findings } from "../protocol/findings.ts";
+import { GateWatch, judge, type StageCount, type Verdict } from "../protocol/gate.ts";
+import { countStage, type Participant, targetOf } from "../protocol/member.ts";
+import { applyTimeoutOf, type Marks, type Plan } from "../protocol/plan.ts";
+import { shareOf } from "../protocol/share.ts";
+import { cutoffOver } from "../protocol/stage.ts";
+import type { Records } from "./records.ts";
+import { allFindings } from "./status.ts";
+
+/** Each judge waits this long for the one before it to write a mark: ms. */
+const TURN_MS = 2000;
+/** Wake-ups that the devices of a stage can miss after a change of the gateways, until they count as broken. */
+const MISSED_WAKE_UPS = 3;
+/** Most judges that one waits for. Those before it may be unable to decide. */
+const MOST_TURNS = 10;
+/** Time after the limit of `apply` until a member that reports neither the version nor an error counts as unhealthy: ms. */
+const STUCK_MS = 60_000;
+
+export interface JudgeContext {
+  readonly self: string;
+  readonly records: Records;
+  readonly logger: Logger | undefined;
+  /** The mean of an aggregate. Undefined while this node has no result of it. */
+  readonly meanOf: (aggregate: string) => number | undefined;
+}
+
+export class StageJudge {
+  readonly #name: string;
+  readonly #context: JudgeContext;
+  /** `since`: when the gate first demanded the present action. */
+  #gate: { readonly stage: string; readonly watch: GateWatch; verdict: Verdict; since: number } | undefined;
+  /** Since when each member of the stage has been without the version. */
+  #waiting = new Map<string, number>();
+  /** Number of members that take part, at the last look. */
+  participants = 0;
+
+  constructor(name: string, context: JudgeContext) {
+    this.#name = name;
+    this.#context = context;
+  }
+
+  /** Forgets how long the stage has been healthy. To be called while the roll-out does not run. */
+  reset(): void {
+    this.#gate = undefined;
+    this.#waiting.clear();
+  }
+
+  /** Looks at all reports of a running roll-out. */
+  look(plan: Plan, marks: Marks, now: number): void {
+    const stage = `${plan.id}/${marks.stage}`;
+    if (this.#gate?.stage !== stage) {
+      this.#gate = { stage, watch: new GateWatch(plan.gate), verdict: "wait", since: now };
+      this.#waiting.clear();
+    }
+    const gate = this.#gate;
+    const { records } = this.#context;
+    const participants = records.participants(this.#name);
+    this.participants = participants.length;
+    const gateways = records.gateways().filter((one) => one.isReachable);
+    const devices = gateways.flatMap(({ count: { rollouts } }) => rollouts[this.#name] ?? []);
+    const deviceStage = countDevices(plan, marks, devices);
+    if (deviceStage === undefined || (devices.length > 0 && !records.reachesMost())) return;
+    const stuck = this.#stuck(plan, marks, participants, now);
+    const members = countStage(plan, marks.cutoff, participants);
+    const late = { pending: members.pending - stuck.size, unhealthy: members.unhealthy + stuck.size };
+    const count = addCounts([{ ...members, ...late }, deviceStage]);
+    const { aggregate } = plan.gate;
+    const mean = aggregate && this.#context.meanOf(aggregate.name);
+    // Members with a value in the aggregate decide for the others.
+    if (aggregate && mean === undefined && marks.stage >= 0) return;
+    const isExceeded = aggregate !== undefined && Number(mean) > aggregate.most;
+    const isFirst = marks.stage < 0 && judge(plan.gate, count) === "small";
+    const observed = isFirst ? "widen" : gate.watch.observe(count, now, isExceeded);
+    // Devices that have not reported to a new gateway yet may be unhealthy.
+    const isLearning = devices.length > 0 && gateways.some((one) => one.count.isLearning);
+    // Broken devices report to no new gateway. Without this, each change of the gateways would give the version to further devices.
+    const hasVanished = devices.length > 0 && insideOf(deviceStage) === 0 && records.hasBegun(this.#name, plan);
+    const settled = hasVanished ? "fail" : observed;
+    const verdict = isLearning && observed !== "fail" ? "wait" : settled;
+    if (verdict !== gate.verdict) Object.assign(gate, { verdict, since: now });
+    const longestPeriodMs = Math.max(0, ...gateways.map(({ count: { longestPeriodMs: ms } }) => ms));
+    if (hasVanished && now - gate.since < Math.max(plan.gate.forMs, MISSED_WAKE_UPS * longestPeriodMs)) return;
+    const counting = gateways.filter((one) => one.count.rollouts[this.#name] !== undefined);
+    const judges = [...participants.filter((one) => one.isReachable), ...counting].map(({ name }) => name);
+    if (verdict === "wait" || now - gate.since < TURN_MS * this.#turn(stage, new Set(judges))) return;
+    const failed = count.unhealthy + count.lost;
+    const subjects = devices.length === 0 ? "members" : participants.length === 0 ? "devices" : "members and devices";
+    const reason = hasVanished
+      ? `the devices in stage ${marks.stage + 1} have not reported since they began to install it`
+      : isExceeded
+        ? `the mean of ${aggregate.name} was ${Number(mean).toPrecision(3)} in stage ${marks.stage + 1}`
+        : `${failed} of ${failed + count.healthy + count.pending} ${subjects} in stage ${marks.stage + 1} are unhealthy`;
+    if (verdict === "fail")
+      void records.noteCauses(this.#name, plan, withStuck(allFindings(records, this.#name, plan, marks), stuck));
+    this.#act(verdict, plan, marks, participants, devices, reason).catch((error: unknown) => {
+      if (error instanceof NodeError && (error.code === "LEFT" || error.code === "CLOSED")) return;
+      const fields = { err: error, rollout: this.#name };
+      this.#context.logger?.warn(fields, `roll-out of ${this.#name}: the next step could not be written: ${error}`);
+    });
+  }
+
+  /** The pending members of the stage whose time limit has passed: they miss the plan, or wait for its file without a limit. */
+  #stuck(plan: Plan, { cutoff }: Marks, participants: readonly Participant[], now: number): ReadonlySet<string> {
+    const waiting = participants.filter(({ name, isReachable, report }) => {
+      const isPending =
+        targetOf(report) !== plan.version || (report.health === "applying" && report.version !== plan.version);
+      return isReachable && isPending && shareOf(plan.id, name) < cutoff;
+    });
+    this.#waiting = new Map(waiting.map(({ name }) => [name, this.#waiting.get(name) ?? now]));
+    const limitMs = applyTimeoutOf(plan) + STUCK_MS;
+    return new Set([...this.#waiting].flatMap(([name, since]) => (now - since > limitMs ? name : [])));
+  }
+
+  /** Number of reachable judges that write the next mark before this one. */
+  #turn(stage: string, judges: Iterable<string>): number {
+    const own = shareOf(stage, this.#context.self);
+    const before = Array.from(judges).filter((name) => shareOf(stage, name) < own);
+    return Math.min(before.length, MOST_TURNS);
+  }
+
+  async #act(
+    verdict: Verdict,
+    plan: Plan,
+    marks: Marks,
+    participants: readonly Participant[],
+    devices: readonly DeviceCount[],
+    reason: string,
+  ) {
+    const { records } = this.#context;
+    if (verdict === "fail") return records.mark(this.#name, plan, "back", reason);
+    const stage = verdict === "pass" ? marks.stage + 1 : Math.max(marks.stage, 0);
+    const share = plan.stages[stage];
+    if (share === undefined) return records.mark(this.#name, plan, "complete", true);
+    const positions = participants.filter((one) => one.isReachable).map(({ name }) => shareOf(plan.id, name));
+    const cutoff = cutoffOver(positions, devices, share, plan.gate, marks.cutoff);
+    return records.mark(this.#name, plan, `stage-${stage}`, cutoff);
+  }
+}
+
+function withStuck({ count, first }: Findings, stuck: ReadonlySet<string>): Findings {
+  return {
+    count,
+    first: first.map((one) => (!one.isDevice && stuck.has(one.name) ? { ...one, state: "stuck" } : one)),
+  };
+}
+
+/** The devices of a stage that the gateways know. */
+function insideOf({ healthy, unhealthy, pending, lost, away }: StageCount): number {
+  return healthy + unhealthy + pending + lost + away;
+}

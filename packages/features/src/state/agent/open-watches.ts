@@ -1,0 +1,121 @@
+/**
+ * Watches of replicated state, and subscriptions to channels, that one RPC client has open. Changes and messages are sent as fast
+ * as the client reads them. Until then they wait in the node's buffer, which has a limit and drops the oldest. The next record
+ * contains the number dropped.
+ */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Answer } from "@hearsay/agent/rpc/answer";
+import type { BackpressureWriter } from "@hearsay/agent/rpc/backpressure-writer";
+import { encode } from "@hearsay/agent/rpc/messages";
+import type { MsgpackInput } from "@hearsay/wire";
+import { WATCH_DONE } from "./state-messages.ts";
+
+/**
+ * Watches per connection, and for all connections of a server. Each can buffer a thousand changes with up to 4 MiB of values.
+ */
+const MAX_WATCHES = 16;
+const MAX_WATCHES_OF_ALL = 256;
+
+/** How often to check whether a client that reads nothing is still connected: ms. */
+const STALL_CHECK_MS = 60_000;
+/** Longest time of work for one watch before other tasks get a turn: ms. A watch may begin with thousands of keys. */
+const SLICE_MS = 2;
+
+/** Number of open watches of the whole server. */
+export interface WatchCount {
+  open: number;
+}
+
+export class OpenWatches {
+  readonly #writer: BackpressureWriter;
+  readonly #count: WatchCount;
+  readonly #watches = new Map<bigint, AbortController>();
+
+  constructor(writer: BackpressureWriter, count: WatchCount) {
+    this.#writer = writer;
+    this.#count = count;
+  }
+
+  has(seq: bigint): boolean {
+    return this.#watches.has(seq);
+  }
+
+  /**
+   * @param open starts the watch, which must end when the signal aborts. Its exceptions are passed to the caller.
+   * @param bodyOf returns the record for a change or a message; undefined if the client should not receive it
+   */
+  open<T>(
+    seq: bigint,
+    open: (signal: AbortSignal) => AsyncIterable<T>,
+    bodyOf: (item: T) => MsgpackInput | undefined,
+  ): Answer {
+    if (this.#watches.size >= MAX_WATCHES) {
+      return { error: `too many watches at once: ${MAX_WATCHES} are open on this connection` };
+    }
+    if (this.#count.open >= MAX_WATCHES_OF_ALL) {
+      return { error: `too many watches at once: ${MAX_WATCHES_OF_ALL} are open on this agent` };
+    }
+    const controller = new AbortController();
+    const items = open(controller.signal);
+    this.#watches.set(seq, controller);
+    this.#count.open++;
+    return { after: () => void this.#pump(seq, controller, items, bodyOf) };
+  }
+
+  /** Never rejects. */
+  async #pump<T>(
+    seq: bigint,
+    controller: AbortController,
+    items: AsyncIterable<T>,
+    bodyOf: (item: T) => MsgpackInput | undefined,
+  ): Promise<void> {
+    const { signal } = controller;
+    let sliceBegan = performance.now();
+    try {
+      for await (const item of items) {
+        const body = bodyOf(item);
+        if (body === undefined) continue;
+        if (!(await this.#send(seq, signal, body))) return;
+        if (performance.now() - sliceBegan < SLICE_MS) continue;
+        await nextTurn();
+        sliceBegan = performance.now();
+      }
+      await this.#send(seq, signal, WATCH_DONE);
+    } catch {
+      // The node has closed its state: send the last record.
+      await this.#send(seq, signal, WATCH_DONE);
+    } finally {
+      this.#end(seq, controller);
+    }
+  }
+
+  /** False if the watch has ended or the client is gone. */
+  async #send(seq: bigint, signal: AbortSignal, body: MsgpackInput): Promise<boolean> {
+    const record = { header: encode({ Error: "", Seq: seq }), body: encode(body) };
+    // Slow clients are not disconnected: they only lose changes. The loop ends when the connection closes.
+    while (!signal.aborted && !this.#writer.closed) {
+      // Other queries and watches of this connection also wait for space in the socket, so retry until this record is written.
+      if (this.#writer.record(record)) return true;
+      await this.#writer.waitForSpace(STALL_CHECK_MS);
+    }
+    return false;
+  }
+
+  /** Ends the watch with this sequence number, if it exists, without sending a last record. */
+  stop(seq: bigint): void {
+    const controller = this.#watches.get(seq);
+    if (controller !== undefined) this.#end(seq, controller);
+  }
+
+  /** Call this when the client has disconnected. */
+  clear(): void {
+    for (const seq of this.#watches.keys()) this.stop(seq);
+  }
+
+  #end(seq: bigint, controller: AbortController): void {
+    controller.abort();
+    if (this.#watches.get(seq) !== controller) return;
+    this.#watches.delete(seq);
+    this.#count.open--;
+  }
+}

@@ -1,0 +1,39 @@
+import { expect, test } from "vitest";
+import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { isUnknownMember, readPage, recordsAfter } from "./state-records.ts";
+
+const records = (count: number) =>
+  Array.from({ length: count }, (_, i) => ({ member: "a", key: `k${i}`, value: i, time: undefined }));
+
+test.each([
+  [4096, 1, 4096, false],
+  [4097, 1, 4096, true],
+  // The page ends after the entry with which it is longer than 1 MiB.
+  [4, 512 * 1024, 3, true],
+  [3, 512 * 1024, 3, false],
+  [2, 5_000_000, 1, true],
+])("of %d entries with %d bytes each, a page has %d", async (count, size, expected, more) => {
+  const page = await readPage(records(count), ({ key }) => ({ item: key, size }));
+  expect([page.items.length, page.more]).toEqual([expected, more]);
+});
+
+test("the keys of a member that has gone can still be read", async () => {
+  const node = new FakeNode(fakeMember("b"));
+  await node.state.set("k", 1);
+  node.writeAs("a", "k", 2);
+  node.writeAs("c", "k", 3);
+  const unknown = (member: string, shared = false) => isUnknownMember(node, { shared, member });
+  expect(["a", "b", "", "d"].map((name) => unknown(name))).toEqual([false, false, false, true]);
+  expect(unknown("d", true)).toBe(false);
+  const after = (afterMember: string, afterKey: string) => {
+    const request = { shared: false, member: "", prefix: "", afterMember, afterKey };
+    return [...recordsAfter(node, request)].map(({ member, value }) => [member, value]);
+  };
+  expect(after("", "")).toEqual([
+    ["a", 2],
+    ["b", 1],
+    ["c", 3],
+  ]);
+  expect(after("b", "k")).toEqual([["c", 3]]);
+  expect(after("a", "")).toHaveLength(3);
+});

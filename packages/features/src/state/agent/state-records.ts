@@ -1,0 +1,88 @@
+/** Reads entries of replicated state for clients of the agent: single ones, and long lists in pages. */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { HearsayNode, Scope } from "@hearsay/node";
+import type { StateRecord } from "./state-messages.ts";
+
+/**
+ * A page ends when its entries have more bytes than this. A single value may be longer. A page of this size takes about 20 ms to
+ * write.
+ */
+const PAGE_BYTES = 1024 * 1024;
+/** Entries in one page. */
+const PAGE_ENTRIES = 4096;
+/** Longest time of work on a page before other tasks get a turn: ms. */
+const SLICE_MS = 2;
+
+interface Owner {
+  /** Shared keys instead of a member's own. */
+  readonly shared: boolean;
+  /** Of shared keys. Default "zone". */
+  readonly scope?: Scope;
+  /** Owner of the keys. Empty: the agent itself, or all members in a list. */
+  readonly member: string;
+}
+
+/** True if the name is not a member and has no keys left from an earlier membership. */
+export function isUnknownMember(node: HearsayNode, { shared, member }: Owner): boolean {
+  return !shared && member !== "" && node.member(member) === undefined && !node.state.members().includes(member);
+}
+
+export function recordOf(
+  node: HearsayNode,
+  { shared, scope = "zone", member, key }: Owner & { readonly key: string },
+): StateRecord | undefined {
+  if (shared) {
+    // Uses `scan`, since `get` does not return the writer. The key itself comes first among the keys that begin with it.
+    const { value: first } = node.shared.scan(key, undefined, { scope }).next();
+    return first?.key === key ? { ...first, member: first.writer } : undefined;
+  }
+  const owner = member === "" ? node.name : member;
+  const value = node.state.of(owner).get(key);
+  return value === undefined ? undefined : { member: owner, key, value, time: undefined };
+}
+
+export interface ListRequest extends Owner {
+  readonly prefix: string;
+  /** The last entry of the previous page. Empty for the first page. */
+  readonly afterMember: string;
+  readonly afterKey: string;
+}
+
+/** Records after the last one of the previous page. The order is fixed, so paging works even if keys change in between. */
+export function* recordsAfter(node: HearsayNode, request: ListRequest): Generator<StateRecord> {
+  const { shared, scope = "zone", member, prefix, afterMember, afterKey } = request;
+  if (shared) {
+    // Values are read one by one until the page is full. Reading them all could take a second.
+    for (const entry of node.shared.scan(prefix, afterKey, { scope })) yield { ...entry, member: entry.writer };
+    return;
+  }
+  for (const owner of member === "" ? node.state.members().sort(order) : [member]) {
+    if (owner < afterMember) continue;
+    const behind = owner === afterMember ? afterKey : "";
+    for (const { key, value } of node.state.of(owner).scan(prefix, behind)) {
+      yield { member: owner, key, value, time: undefined };
+    }
+  }
+}
+
+const order = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+
+/** Reads records until the page is full. `more`: there are further ones. */
+export async function readPage<T>(
+  records: Iterable<StateRecord>,
+  encode: (record: StateRecord) => { readonly item: T; readonly size: number },
+): Promise<{ readonly items: T[]; readonly more: boolean }> {
+  const items: T[] = [];
+  let bytes = 0;
+  let sliceBegan = performance.now();
+  for (const record of records) {
+    if (bytes > PAGE_BYTES || items.length >= PAGE_ENTRIES) return { items, more: true };
+    const { item, size } = encode(record);
+    bytes += size;
+    items.push(item);
+    if (performance.now() - sliceBegan < SLICE_MS) continue;
+    await nextTurn();
+    sliceBegan = performance.now();
+  }
+  return { items, more: false };
+}

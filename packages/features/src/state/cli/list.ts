@@ -1,0 +1,41 @@
+/** `hearsay state list`: prints keys and values as a table. */
+
+import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { json, parseFormat, table } from "@hearsay/agent/cli/output";
+import type { Call } from "@hearsay/agent/cli/spec";
+import { clockText, dateText } from "@hearsay/agent/cli/time-text";
+import type { StateChoice, StateRecord } from "@hearsay/agent/rpc/client";
+import { NO_STATE } from "./keys.ts";
+import { readPlace } from "./place.ts";
+import { cut, jsonValue, valueText } from "./state-text.ts";
+
+export async function run(call: Call): Promise<number> {
+  const { flags, io } = call;
+  const format = parseFormat(flags.text("format"));
+  const choice = readPlace(flags);
+  const entries: StateRecord[] = [];
+  await withHearsayAgent(call, "Error listing keys", NO_STATE, async (client) => {
+    for await (const entry of client.state.list(choice)) entries.push(entry);
+  });
+  if (format === "json") io.out(json({ entries: entries.map((entry) => jsonEntry(entry, choice)) }));
+  else io.out(text(entries, choice, io.columns));
+  return 0;
+}
+
+function jsonEntry({ member, key, value, time }: StateRecord, { shared }: StateChoice): unknown {
+  if (shared) return { key, ...jsonValue(value), writer: member, time: time?.toISOString() };
+  return { member, key, ...jsonValue(value) };
+}
+
+/** The value is in the last column, since only the end of a line may be cut at the edge of the terminal. */
+function text(entries: readonly StateRecord[], { shared, member }: StateChoice, columns: number | undefined): string {
+  const rows = entries.map((entry) => {
+    const value = valueText(entry.value);
+    if (shared) return [entry.key, whenText(entry.time), entry.member, value];
+    return member === undefined ? [entry.member, entry.key, value] : [entry.key, value];
+  });
+  const lines = table(rows).split("\n");
+  return lines.map((line) => cut(line, columns)).join("\n");
+}
+
+const whenText = (time: Date | undefined): string => (time === undefined ? "" : `${dateText(time)} ${clockText(time)}`);

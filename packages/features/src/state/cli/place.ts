@@ -1,0 +1,16 @@
+/** Reads the flags that select keys: `-shared`, `-scope`, `-member`, `-prefix`. */
+
+import { scopeOf } from "@hearsay/agent/cli/scope";
+import { type Flags, UsageError } from "@hearsay/agent/cli/spec";
+import type { StateChoice } from "@hearsay/agent/rpc/client";
+
+/** Throws UsageError. */
+export function readPlace(flags: Flags): StateChoice {
+  const scope = scopeOf(flags.text("scope"));
+  const shared = flags.on("shared") || scope !== "zone";
+  const member = flags.text("member");
+  const prefix = flags.text("prefix");
+  if (shared && member !== undefined) throw new UsageError("-shared keys belong to no member: leave -member out");
+  if (member === "") throw new UsageError("-member is empty: which one?");
+  return { shared, scope, ...(member === undefined ? {} : { member }), ...(prefix === undefined ? {} : { prefix }) };
+}

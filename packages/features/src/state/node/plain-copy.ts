@@ -1,0 +1,136 @@
+/**
+ * Copies a value that is to be stored as JSON, or reports the part that JSON cannot hold. Every property is read once, so that
+ * the stored value is the one that was checked: a getter can return another value at the second read, and an inherited `toJSON`
+ * could replace the value.
+ */
+
+import { NodeError } from "@hearsay/node/errors";
+
+/** Deepest nesting of arrays and objects. A deeper one is a mistake, or would exhaust the stack. */
+export const MAX_DEPTH = 200;
+
+/**
+ * @param mostBytes largest size as stored. Copying stops when the value certainly exceeds it, also for an object that contains
+ * one part many times.
+ * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE
+ */
+export function plainCopy(value: unknown, mostBytes: number): unknown {
+  const copier = new Copier(mostBytes);
+  try {
+    return copier.copy(value);
+  } catch (error) {
+    if (error instanceof NodeError) throw error;
+    // An exception of a getter or a proxy.
+    throw copier.refusal(`cannot be read: ${error instanceof Error ? error.message : String(error)}`, error);
+  }
+}
+
+export function tooLarge(mostBytes: number): NodeError {
+  return new NodeError("VALUE_TOO_LARGE", `the value takes more than the ${mostBytes} bytes that it may`);
+}
+
+class Copier {
+  readonly #mostBytes: number;
+  /** Lower limit of the stored size: a byte for each part, and the length of the texts. */
+  #bytes = 0;
+  /** Path of the part that is being copied. */
+  readonly #path: (string | number)[] = [];
+  /** The arrays and objects that contain this part. */
+  readonly #around: object[] = [];
+
+  constructor(mostBytes: number) {
+    this.#mostBytes = mostBytes;
+  }
+
+  copy(value: unknown): unknown {
+    this.#count(1);
+    switch (typeof value) {
+      case "string":
+        this.#count(value.length);
+        return value;
+      case "boolean":
+        return value;
+      case "number":
+        if (!Number.isFinite(value)) throw this.refusal(`is ${value}`);
+        return value;
+      case "object":
+        return value === null ? null : this.#copyParts(value);
+      default:
+        throw this.refusal(`is ${typeof value === "undefined" ? "undefined" : `a ${typeof value}`}`);
+    }
+  }
+
+  refusal(problem: string, cause?: unknown): NodeError {
+    const message = `${oneLine(placeOf(this.#path))} ${oneLine(problem)}`;
+    const details = cause === undefined ? { option: "value" } : { option: "value", cause };
+    return new NodeError("BAD_VALUE", `${message}; want bytes (a Uint8Array), or what JSON can hold`, details);
+  }
+
+  #copyParts(value: object): unknown {
+    if (this.#around.includes(value)) throw this.refusal("contains itself");
+    if (this.#around.length >= MAX_DEPTH) throw this.refusal(`is nested more than ${MAX_DEPTH} deep`);
+    this.#around.push(value);
+    const copy = Array.isArray(value) ? this.#copyList(value) : this.#copyObject(value);
+    this.#around.pop();
+    return copy;
+  }
+
+  /** By index, so that holes in the array are found: JSON would silently store them as null. */
+  #copyList(list: readonly unknown[]): unknown[] {
+    const copy: unknown[] = [];
+    for (let i = 0; i < list.length; i++) copy.push(this.#copyPart(i, list[i]));
+    return copy;
+  }
+
+  #copyObject(value: object): object {
+    if (!isPlain(value)) throw this.refusal(`is ${nameOf(value)}, no plain object`);
+    if (Object.getOwnPropertySymbols(value).length > 0) throw this.refusal("has a symbol for a key");
+    // Without a prototype, `__proto__` is an ordinary key.
+    const copy = Object.create(null) as Record<string, unknown>;
+    for (const key of Object.keys(value)) {
+      this.#count(key.length);
+      this.#path.push(key);
+      const part = (value as Record<string, unknown>)[key];
+      // JSON leaves out properties that are undefined, such as optional ones of an interface.
+      if (part !== undefined) copy[key] = this.copy(part);
+      this.#path.pop();
+    }
+    return copy;
+  }
+
+  #copyPart(index: number, part: unknown): unknown {
+    this.#path.push(index);
+    const copy = this.copy(part);
+    this.#path.pop();
+    return copy;
+  }
+
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    if (this.#bytes > this.#mostBytes) throw tooLarge(this.#mostBytes);
+  }
+}
+
+/** Whether the object was created by `{}` in any realm, or has no prototype. */
+function isPlain(value: object): boolean {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return (
+    prototype === null ||
+    (Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype as object, "isPrototypeOf"))
+  );
+}
+
+function nameOf(value: object): string {
+  const { name } = value.constructor ?? {};
+  return typeof name === "string" && name !== "" ? `of the class ${name}` : "of a class";
+}
+
+function placeOf(path: readonly (string | number)[]): string {
+  return `value${path.map((step) => (typeof step === "number" ? `[${step}]` : `.${step}`)).join("")}`;
+}
+
+/** Shortens a text to one readable line. */
+function oneLine(text: string): string {
+  const line = text.replace(/[\p{Cc}\u2028\u2029]/gu, " ");
+  return line.length > 60 ? `${line.slice(0, 40)}…${line.slice(-16)}` : line;
+}

@@ -1,0 +1,118 @@
+/**
+ * Checks the arguments of the methods of replicated state. The protocol machine makes the checks that depend on the state
+ * itself.
+ */
+
+import { checkScope } from "@hearsay/node/call-checks";
+import { callOptions, type Method } from "@hearsay/node/call-options";
+import { NodeError, optionError, show } from "@hearsay/node/errors";
+import { checkSetting } from "@hearsay/node/option-checks";
+import { maxCounterNameBytes } from "../../counters/protocol/counter-limits.ts";
+import type { Scope } from "../../levels/node/levels-api.ts";
+import { reservedPrefixOf } from "./reserved-keys.ts";
+import type { AggregateOptions, ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
+import type { AggregateTerms } from "./state-port.ts";
+
+const MAX_KEY_BYTES = 255;
+const MAX_AGGREGATE_NAME_BYTES = 64;
+/** The longest time to live: ms, over a hundred years. */
+const MAX_TTL_MS = 2 ** 42;
+
+export function checkKeyName(key: unknown): string {
+  return checkName("the key", key, MAX_KEY_BYTES);
+}
+
+export function checkCounterName(name: unknown): string {
+  return checkName("the counter's name", name, maxCounterNameBytes);
+}
+
+export function checkAggregateName(name: unknown): string {
+  return checkName("the aggregate's name", name, MAX_AGGREGATE_NAME_BYTES);
+}
+
+/** @throws NodeError BAD_OPTION */
+export function checkWrite(
+  method: "state.set" | "shared.set" | "counter.add",
+  options: SetOptions | undefined,
+): SetOptions {
+  const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options);
+  const written = ttl === ttlMs ? "ttlMs" : "ttl";
+  return {
+    ...(ttl === undefined ? {} : { ttl: Number(checkSetting(written, ttl, [1, MAX_TTL_MS, true])) }),
+    ...(signal ? { signal } : {}),
+  };
+}
+
+/** Keys that hold deletions of counters cannot be written as shared keys. @throws NodeError BAD_KEY_NAME */
+export function checkSharedKey(key: unknown): string {
+  const name = checkKeyName(key);
+  const prefix = reservedPrefixOf(name);
+  if (prefix === undefined) return name;
+  throw new NodeError("BAD_KEY_NAME", `the key ${show(key)} begins with ${show(prefix)}, which is reserved`);
+}
+
+/** The scope in the options of a call about shared keys or counters. @throws NodeError BAD_OPTION */
+export function scopeIn(method: Method, options: ScopeOptions | undefined): Scope {
+  return options === undefined ? "zone" : checkScope(callOptions(method, options).scope);
+}
+
+/** @throws NodeError BAD_OPTION */
+export function checkPrefix(prefix: unknown): string {
+  if (typeof prefix === "string") return prefix;
+  throw optionError("prefix", prefix, "is no text");
+}
+
+/** @throws NodeError BAD_OPTION */
+export function checkAmount(amount: unknown): number {
+  if (Number.isSafeInteger(amount)) return amount as number;
+  throw optionError("amount", amount, "is out of range; want a whole number from -(2^53 - 1) to 2^53 - 1");
+}
+
+/** @throws NodeError BAD_OPTION */
+export function checkTerms(options: AggregateOptions): AggregateTerms {
+  const { roundMs = 1000, epochRounds = 50, least, greatest, scope } = options;
+  return {
+    roundMs: Number(checkSetting("roundMs", roundMs, [1, 3_600_000])),
+    epochRounds: Number(checkSetting("epochRounds", epochRounds, [10, 1000, true])),
+    ...checkBounds(least, greatest),
+    scope: checkScope(scope),
+  };
+}
+
+function checkBounds(
+  least: unknown = Number.NEGATIVE_INFINITY,
+  greatest: unknown = Number.POSITIVE_INFINITY,
+): Pick<AggregateTerms, "least" | "greatest"> {
+  for (const [option, value] of Object.entries({ least, greatest }))
+    if (typeof value !== "number" || Number.isNaN(value)) throw optionError(option, value, "is no number");
+  const bounds = { least: Number(least), greatest: Number(greatest) };
+  if (bounds.least < bounds.greatest) return bounds;
+  throw optionError("least", least, `is not below greatest, ${show(greatest)}`);
+}
+
+/** @throws NodeError BAD_OPTION */
+export function checkWatch(
+  method: "state.watch" | "shared.watch",
+  prefix: unknown,
+  options: WatchOptions | undefined,
+): WatchOptions & { readonly prefix: string } {
+  const checked = checkPrefix(prefix);
+  const { initial = false, signal } = callOptions(method, options);
+  if (typeof initial !== "boolean") throw optionError("initial", initial, "is neither true nor false");
+  return { prefix: checked, initial, ...(signal ? { signal } : {}) };
+}
+
+function checkName(what: string, name: unknown, mostBytes: number): string {
+  const problem = nameProblem(name, mostBytes);
+  if (problem !== undefined) {
+    throw new NodeError("BAD_KEY_NAME", `${what} ${show(name)} ${problem}; want 1 … ${mostBytes} bytes of text`);
+  }
+  return name as string;
+}
+
+function nameProblem(name: unknown, mostBytes: number): string | undefined {
+  if (typeof name !== "string") return "is no text";
+  if (/\p{Surrogate}/u.test(name)) return "is not well-formed Unicode";
+  const bytes = Buffer.byteLength(name);
+  return bytes >= 1 && bytes <= mostBytes ? undefined : `is ${bytes} bytes long`;
+}

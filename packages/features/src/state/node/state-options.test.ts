@@ -1,0 +1,51 @@
+/** The options for replicated state: defaults, ranges, and which of them need it. */
+import { expect, test } from "vitest";
+import { filePrefix, reservedPrefixOf, rolloutPrefix } from "./reserved-keys.ts";
+import type { StateNodeOptions } from "./state-api.ts";
+import { stateSettings } from "./state-options.ts";
+
+test("without options, a node has state and writes no file", () => {
+  const defaults = { detector: "swim", crashGraceMs: 250, saveIntervalMs: 10_000, file: undefined };
+  expect(stateSettings({}, 5)).toEqual({ ...defaults, config: {}, phi: {}, channels: {} });
+  expect([stateSettings({}, 3), stateSettings({}, 2), stateSettings({ state: false }, 5)]).toEqual([
+    expect.objectContaining(defaults),
+    undefined,
+    undefined,
+  ]);
+  const given = { state: { syncNodes: 2 }, phi: { raisePhi: 2 }, channels: { maxMessages: 5 } };
+  expect(stateSettings(given, 5)).toMatchObject({ config: given.state, phi: given.phi, channels: given.channels });
+});
+
+const wrong: [StateNodeOptions, option: string][] = [
+  [{ detector: "cut", state: false }, "detector"],
+  [{ stateFile: "/x", state: false }, "stateFile"],
+  [{ detector: "gossip" as "swim" }, "detector"],
+  [{ stateSaveIntervalMs: 99 }, "stateSaveIntervalMs"],
+  [{ crashGraceMs: 60_001 }, "crashGraceMs"],
+  [{ crashGraceMs: -1 }, "crashGraceMs"],
+  [{ state: { syncNodes: 0 } }, "state"],
+  [{ phi: { raisePhi: -1 } }, "phi"],
+  [{ channels: { maxMessages: 0 } }, "channels.maxMessages"],
+  [{ channels: { maxMessages: 1.5 } }, "channels.maxMessages"],
+  [{ channels: { maxMessages: 1_000_001 } }, "channels.maxMessages"],
+  [{ channels: { maxBytes: 1023 } }, "channels.maxBytes"],
+  [{ channels: { maxAgeMs: 999 } }, "channels.maxAgeMs"],
+  [{ channels: { maxTotalBytes: 1023 } }, "channels.maxTotalBytes"],
+];
+
+test.each(wrong)("%o is refused", (options, option) => {
+  expect(() => stateSettings(options, 5)).toThrow(expect.objectContaining({ code: "BAD_OPTION", option }));
+});
+
+test("a protocol without tags has neither a state file nor another detector", () => {
+  for (const [options, option] of [
+    [{ stateFile: "/x" }, "stateFile"],
+    [{ detector: "phi" }, "detector"],
+  ] as const)
+    expect(() => stateSettings(options, 2)).toThrow(expect.objectContaining({ code: "BAD_OPTION", option }));
+});
+
+test("keys of Hearsay itself are known by their prefix", () => {
+  const keys = ["\0counter/hits", `${filePrefix}app`, `${rolloutPrefix}app`, "\0other", "counter/hits", ""];
+  expect(keys.map(reservedPrefixOf)).toEqual(["\0counter/", "\0file/", "\0rollout/", undefined, undefined, undefined]);
+});

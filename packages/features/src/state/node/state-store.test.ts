@@ -1,0 +1,335 @@
+/** Tests the state file with protocol machines without a network: restored before the start, and saved after changes. */
+
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Rng } from "@hearsay/core";
+import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { fileVersion } from "../../../../node/src/testing/file-version.ts";
+import { CounterTable } from "../../counters/protocol/counter-table.ts";
+import { ReplicatedState } from "../protocol/replicated-state.ts";
+import { readStateFile, writeStateFile } from "./state-file.ts";
+import type { StateSettings } from "./state-options.ts";
+import { StateStore, type StoredMachine } from "./state-store.ts";
+
+const disk = vi.hoisted(() => ({ isFull: false }));
+
+/** Simulates a full disk: no file can be created, existing files can be read. */
+vi.mock("node:fs/promises", async (original) => {
+  const real = await original<typeof import("node:fs/promises")>();
+  const open: typeof real.open = async (path, flags, mode) => {
+    if (disk.isFull && flags !== "r") throw Object.assign(new Error("full"), { code: "ENOSPC" });
+    return real.open(path, flags, mode);
+  };
+  return { ...real, open };
+});
+
+const folder = mkdtempSync(join(tmpdir(), "hearsay-store-"));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterEach(() => vi.restoreAllMocks());
+let files = 0;
+const freshPath = () => join(folder, `${++files}`);
+let lives = 1;
+const value = Uint8Array.of(1);
+
+/** The parts of a protocol machine that the store uses. */
+function machine() {
+  const state = new ReplicatedState({ name: "a", generation: ++lives, rng: new Rng(1) });
+  const counters = new CounterTable({ writer: "a", counterGeneration: lives });
+  const made: StoredMachine = {
+    state,
+    counters,
+    restoreShared: (bytes, now) => state.restoreShared(bytes, now),
+    setWallClock: (wallMs, now) => state.setWallClock(wallMs, now),
+  };
+  return { ...made, state, counters };
+}
+
+async function begin(path: string, saveIntervalMs = 3_600_000, lines: string[] = []) {
+  const settings: StateSettings = {
+    config: {},
+    phi: {},
+    detector: "swim",
+    crashGraceMs: 250,
+    channels: {},
+    file: path,
+    saveIntervalMs,
+  };
+  const log = (_: object, line: string) => void lines.push(line);
+  const store = (await StateStore.open(settings, { trace: log, debug: log, info: log, warn: log, error: log }))!;
+  const made = machine();
+  await store.begin(made, 0);
+  return { store, ...made };
+}
+
+test("shared keys, counters and the generation are restored", async () => {
+  const path = freshPath();
+  const first = await begin(path);
+  expect(first.store.lastGeneration).toBe(0);
+  first.state.setShared("k", value, 5);
+  first.counters.add("n", 2);
+  await first.store.counted();
+  await first.store.close();
+  const second = await begin(path);
+  expect([second.state.getShared("k")?.writer, second.counters.value("n")]).toEqual(["a", 2n]);
+  expect(second.store.lastGeneration).toBe(first.state.inspect().generation);
+  await second.store.close();
+});
+
+test("a clock behind the time of the last save loses no data", async () => {
+  const path = freshPath();
+  const first = await begin(path);
+  first.state.setShared("k", value, 5);
+  await first.store.close();
+  vi.spyOn(Date, "now").mockReturnValue(0);
+  for (let generation = 0; generation < 2; generation++) {
+    const second = await begin(path);
+    second.state.setWallClock(0, 1);
+    expect(second.state.getShared("k")?.value).toEqual(value);
+    await second.store.close();
+  }
+  vi.restoreAllMocks();
+  const third = await begin(path);
+  expect(third.state.getShared("k")?.value).toEqual(value);
+  await third.store.close();
+});
+
+test("without changes nothing is written; a failure is reported, and the save repeated", async () => {
+  const path = freshPath();
+  const lines: string[] = [];
+  const { store, state, counters } = await begin(path, 100, lines);
+  const version = fileVersion(path);
+  await new Promise((resolve) => setTimeout(resolve, 250));
+  expect(fileVersion(path)).toBe(version);
+  counters.add("n", 1);
+  await expect.poll(() => fileVersion(path)).not.toBe(version);
+  // A removed file is written again without a change.
+  rmSync(path);
+  await expect.poll(() => existsSync(path)).toBe(true);
+  // A folder has the path of the temporary file.
+  mkdirSync(`${path}.new/x`, { recursive: true });
+  state.setShared("k", value, 5);
+  await expect(store.save()).rejects.toMatchObject({ code: "STATE_FILE", option: "stateFile" });
+  await expect.poll(() => lines.join("\n")).toContain("cannot be written");
+  expect((await readStateFile(path))!.shared!.length).toBeLessThan(state.saveShared().length);
+  rmSync(`${path}.new`, { recursive: true });
+  await expect.poll(async () => (await readStateFile(path))!.shared).toEqual(state.saveShared());
+  await store.close();
+});
+
+test("simultaneous saves are combined; a save requested during another one follows it", async () => {
+  const { store, state } = await begin(freshPath());
+  const saves = [store.save(), store.save()];
+  expect(saves[0]).toBe(saves[1]);
+  await Promise.resolve();
+  state.setShared("late", value, 6);
+  await store.save();
+  expect((await readStateFile(join(folder, `${files}`)))!.shared).toEqual(state.saveShared());
+  const closing = store.close();
+  expect(store.close()).toBe(closing);
+  await Promise.all([...saves, closing]);
+});
+
+const counted = (counter: string, id: string) => ({
+  id,
+  writer: "a",
+  from: 0,
+  to: 1,
+  tallies: [{ counter, plus: 1, minus: 0, version: 1 }],
+});
+
+test("the intact parts of a truncated or changed file are read, and the loss is reported", async () => {
+  const path = freshPath();
+  const lives = [counted("n", "0123456789abcdef"), counted("m", "0123456789abcde0")];
+  const shared = Uint8Array.of(1, 10, 3);
+  await writeStateFile(path, { generation: 1, savedMs: 2, shared, lives });
+  expect(await readStateFile(path)).toEqual({ generation: 1, savedMs: 2, shared, lives, damage: undefined });
+  const whole = readFileSync(path);
+  const body = whole.indexOf(10) + 1;
+  const firstLine = body + shared.length;
+  const secondLine = whole.indexOf(10, firstLine) + 1;
+  for (let length = body; length < whole.length; length++) {
+    writeFileSync(path, whole.subarray(0, length));
+    const read = (await readStateFile(path))!;
+    expect(read.damage, `${length} bytes`).toContain("is damaged");
+    expect(read.shared !== undefined).toBe(length >= firstLine);
+    expect(read.lives).toEqual(lives.slice(0, length < secondLine ? 0 : 1));
+  }
+  for (let i = body; i < whole.length; i++) {
+    const changed = Buffer.from(whole);
+    changed[i]! ^= 4;
+    writeFileSync(path, changed);
+    const read = (await readStateFile(path))!;
+    expect(read.damage, `byte ${i}`).toContain("is damaged");
+    expect((read.shared === undefined ? 0 : 1) + read.lives.length).toBeLessThan(3);
+    expect(read.shared === undefined).toBe(i < firstLine);
+  }
+});
+
+test("a file of another program or a later release is refused", async () => {
+  const path = freshPath();
+  await writeStateFile(path, { generation: 1, savedMs: 2, shared: new Uint8Array(), lives: [] });
+  const whole = readFileSync(path, "utf8");
+  // A generation that no run can have: the header has no checksum.
+  const contents = [
+    whole.slice(0, 20),
+    "text\n",
+    "null\n",
+    whole.replace('"savedMs":2', '"savedMs":-2'),
+    whole.replace('"generation":1', `"generation":${2 ** 52}`),
+  ];
+  for (const content of contents) {
+    writeFileSync(path, content);
+    await expect(readStateFile(path)).rejects.toMatchObject({ code: "STATE_FILE" });
+  }
+  writeFileSync(path, whole.replace('"version":1', '"version":2'));
+  await expect(readStateFile(path)).rejects.toThrow("later release (format 2)");
+});
+
+test("after a power cut a node starts with the remaining data, and keeps the damaged files", async () => {
+  const path = freshPath();
+  const first = await begin(path);
+  first.counters.add("n", 1);
+  await first.store.counted();
+  first.counters.add("n", 1);
+  await first.store.counted();
+  // The process is killed here. The state file was not on the disk yet; the log has one line.
+  writeFileSync(path, new Uint8Array(4096));
+  const log = readFileSync(`${path}.log`);
+  log.fill(0, log.indexOf(10) + 1);
+  writeFileSync(`${path}.log`, log);
+  const lines: string[] = [];
+  const second = await begin(path, 3_600_000, lines);
+  expect(second.counters.value("n")).toBe(1n);
+  expect(lines).toEqual([
+    expect.stringContaining(`${JSON.stringify(path)} begins with NUL bytes, as after a power cut: the shared keys`),
+    expect.stringMatching(/\.log" lacks its end: the last \d+ bytes were not written whole/),
+    expect.stringContaining(`is kept as ${JSON.stringify(`${path}.damaged`)}`),
+  ]);
+  expect(readFileSync(`${path}.damaged`)).toEqual(Buffer.alloc(4096));
+  await second.store.close();
+  const third = await begin(path, 3_600_000, lines);
+  expect([third.counters.value("n"), lines.length]).toEqual([1n, 3]);
+  await third.store.close();
+});
+
+test("a log of another program is kept under a second name", async () => {
+  const path = freshPath();
+  writeFileSync(`${path}.log`, "10:00 started\n10:01 ready\n");
+  const lines: string[] = [];
+  const { store } = await begin(path, 3_600_000, lines);
+  expect(lines[0]).toMatch(/\.log" is damaged: 26 bytes of it are no records/);
+  expect(readFileSync(`${path}.log.damaged`, "utf8")).toBe("10:00 started\n10:01 ready\n");
+  await store.close();
+});
+
+test("on a full disk a node starts with the data that it can read, and saves reject", async () => {
+  const path = freshPath();
+  const first = await begin(path);
+  first.counters.add("n", 1);
+  await first.store.counted();
+  const before = [readFileSync(path), readFileSync(`${path}.log`)];
+  const lines: string[] = [];
+  disk.isFull = true;
+  const second = await begin(path, 100, lines);
+  second.counters.add("n", 1);
+  const refused = { code: "STATE_FILE", message: expect.stringContaining("the disk is full") };
+  await expect(second.store.counted()).rejects.toMatchObject(refused);
+  await expect(second.store.save()).rejects.toMatchObject(refused);
+  expect([readFileSync(path), readFileSync(`${path}.log`)]).toEqual(before);
+  expect(lines[0]).toContain("the disk is full");
+  disk.isFull = false;
+  await expect.poll(async () => (await readStateFile(path))!.lives).toHaveLength(2);
+  second.counters.add("n", 1);
+  await second.store.counted();
+  // The files as a kill would leave them. The store itself goes on saving.
+  const killed = freshPath();
+  for (const end of ["", ".log"]) copyFileSync(path + end, killed + end);
+  const third = await begin(killed);
+  expect(third.counters.value("n")).toBe(3n);
+  await Promise.all([third.store.close(), second.store.close(), first.store.close()]);
+});
+
+test("additions that do not fit in the log when the node closes are saved in the state file", async () => {
+  const path = freshPath();
+  const lines: string[] = [];
+  const { store, counters } = await begin(path, 3_600_000, lines);
+  counters.add("n", 1);
+  await store.counted();
+  // The file was removed, and a folder has the path of the new one.
+  mkdirSync(`${path}.log.new/x`, { recursive: true });
+  rmSync(`${path}.log`);
+  vi.spyOn(performance, "now").mockReturnValue(performance.now() + 2000);
+  counters.add("n", 2);
+  await store.close();
+  expect((await readStateFile(path))!.lives.map(({ to }) => to)).toEqual([2]);
+  expect(lines.join("\n")).toContain("was not brought to the disk");
+});
+
+test("a node that is closed during its start sets no timer", async () => {
+  const path = freshPath();
+  const settings = { config: {}, phi: {}, detector: "swim", crashGraceMs: 250, channels: {}, file: path } as const;
+  const store = (await StateStore.open({ ...settings, saveIntervalMs: 100 }, undefined))!;
+  const setTimer = vi.spyOn(globalThis, "setInterval");
+  const beginning = store.begin(machine(), 0);
+  await store.close();
+  await beginning;
+  expect(setTimer).not.toHaveBeenCalled();
+});
+
+test("a relative path means the same file after the process has changed its working directory", async () => {
+  const home = process.cwd();
+  const name = `relative-${++files}`;
+  try {
+    process.chdir(folder);
+    const { store, counters } = await begin(name);
+    process.chdir(home);
+    counters.add("n", 1);
+    await store.close();
+    expect((await readStateFile(join(folder, name)))!.lives).toHaveLength(1);
+  } finally {
+    process.chdir(home);
+    rmSync(name, { force: true });
+  }
+});
+
+test("if two nodes have the same file, the later one keeps it, and the earlier one reports an error", async () => {
+  const path = freshPath();
+  const lines: string[] = [];
+  const first = await begin(path, 3_600_000, lines);
+  first.counters.add("n", 1);
+  await first.store.counted();
+  const second = await begin(path);
+  expect(second.counters.value("n")).toBe(1n);
+  second.counters.add("n", 10);
+  await second.store.counted();
+  vi.spyOn(performance, "now").mockReturnValue(performance.now() + 2000);
+  first.counters.add("n", 100);
+  const refused = {
+    code: "STATE_FILE",
+    message: expect.stringContaining("a node that started later has taken it over"),
+  };
+  await expect(first.store.counted()).rejects.toMatchObject(refused);
+  await expect(first.store.save()).rejects.toMatchObject(refused);
+  await first.store.close();
+  expect(lines.join("\n")).toContain("has taken it over");
+  second.counters.add("n", 10);
+  await second.store.counted();
+  // Killed: only the files are left.
+  const third = await begin(path);
+  expect(third.counters.value("n")).toBe(21n);
+  await Promise.all([second.store.close(), third.store.close()]);
+});
+
+test("saved values over a lowered size limit are an error, not lost silently", async () => {
+  const path = freshPath();
+  const shared = new ReplicatedState({ name: "a", generation: 1, rng: new Rng(1), config: { maxValueBytes: 100_000 } });
+  shared.setShared("large", new Uint8Array(90_000), 5);
+  await writeStateFile(path, { generation: 1, savedMs: 5, shared: shared.saveShared(), lives: [] });
+  const whole = readFileSync(path);
+  await expect(begin(path)).rejects.toMatchObject({
+    code: "STATE_FILE",
+    message: expect.stringContaining("over state.maxValueBytes (65536)?"),
+  });
+  expect(readFileSync(path)).toEqual(whole);
+});

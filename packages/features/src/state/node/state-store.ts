@@ -1,0 +1,294 @@
+/**
+ * Saves the shared keys and counters of a node across restarts: reads `stateFile` (state-file.ts) and its log (counter-log.ts)
+ * at the start, and updates them.
+ */
+
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { Logger } from "@hearsay/node/api";
+import { ConditionLog } from "@hearsay/node/condition-log";
+import { fileProblem } from "@hearsay/node/disk/file-problem";
+import { isDiskTrouble } from "@hearsay/node/disk/replace-file";
+import { NodeError } from "@hearsay/node/errors";
+import { MAX_DELAY_MS } from "@hearsay/node/scheduler";
+import { CounterLog, readCounterLog } from "../../counters/node/counter-log.ts";
+import type { GenerationDelta } from "../../counters/protocol/counter-generation.ts";
+import { StateError } from "../protocol/errors.ts";
+import { keepDamagedFile, readStateFile, stateFileError, writerOfStateFile, writeStateFile } from "./state-file.ts";
+import type { StateSettings } from "./state-options.ts";
+
+/** Longest time that closing a node waits for the disk: ms. */
+const DISK_TIMEOUT_MS = 5000;
+
+/** The functions of the protocol machine that this file uses. */
+export type StoredMachine = Pick<ExtendedSerf, "state" | "counters" | "restoreShared" | "setWallClock">;
+
+interface SavedData {
+  /** Time of the save: wall-clock ms. */
+  readonly savedMs: number;
+  readonly shared: Uint8Array | undefined;
+  readonly lives: readonly GenerationDelta[];
+  /** Damaged files, which are kept under a second name before they are replaced. */
+  readonly damaged: readonly string[];
+}
+
+export class StateStore {
+  /** Generation of the run that saved the file. Each later run of this node has a higher one. */
+  readonly lastGeneration: number;
+  #highestGeneration = 0;
+  readonly #path: string;
+  readonly #intervalMs: number;
+  readonly #logger: Logger | undefined;
+  readonly #conditions: ConditionLog;
+  readonly #logPath: string;
+  #savedData: SavedData | undefined;
+  #machine: StoredMachine | undefined;
+  /** Undefined until the state file was written for the first time. If the disk is full, that can be long after the start. */
+  #log: CounterLog | undefined;
+  #beginning: Promise<void> | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #savedChecksum = "";
+  /** Time of the last save in all runs of this node: wall-clock ms. */
+  #savedMs = 0;
+  #chain: Promise<void> = Promise.resolve();
+  #queued: Promise<void> | undefined;
+  #closed: Promise<void> | undefined;
+
+  /**
+   * Reads the files. Undefined without `stateFile`.
+   * @throws NodeError STATE_FILE; nothing was changed
+   */
+  static async open(settings: StateSettings | undefined, logger: Logger | undefined): Promise<StateStore | undefined> {
+    if (settings?.file === undefined) return undefined;
+    // An absolute path, because the process may change its working directory.
+    const path = resolve(settings.file);
+    const saved = await readStateFile(path);
+    const log = await readCounterLog(`${path}.log`);
+    const damaged: string[] = [];
+    if (saved?.damage !== undefined) {
+      logger?.warn({ file: path }, `stateFile: ${JSON.stringify(path)} ${saved.damage}`);
+      damaged.push(path);
+    }
+    if (log.lostBytes > 0) {
+      const what = log.isDamaged
+        ? `is damaged: ${log.lostBytes} bytes of it are no records, and are lost here`
+        : `lacks its end: the last ${log.lostBytes} bytes were not written whole, and are cut off`;
+      logger?.warn({ file: log.path, lostBytes: log.lostBytes }, `stateFile: ${JSON.stringify(log.path)} ${what}`);
+      if (log.isDamaged) damaged.push(log.path);
+    }
+    const savedData = {
+      savedMs: saved?.savedMs ?? 0,
+      shared: saved?.shared,
+      lives: [...(saved?.lives ?? []), ...log.generations],
+      damaged,
+    };
+    return new StateStore(path, settings.saveIntervalMs, savedData, saved?.generation ?? 0, logger);
+  }
+
+  private constructor(
+    path: string,
+    intervalMs: number,
+    savedData: SavedData,
+    lastGeneration: number,
+    logger: Logger | undefined,
+  ) {
+    this.lastGeneration = lastGeneration;
+    this.#path = path;
+    this.#logPath = `${path}.log`;
+    this.#intervalMs = intervalMs;
+    this.#savedData = savedData;
+    this.#logger = logger;
+    this.#conditions = new ConditionLog(logger);
+  }
+
+  /**
+   * Restores the saved data in the protocol machine before the machine starts, then writes the files of this run.
+   * @throws NodeError STATE_FILE
+   */
+  async begin(machine: StoredMachine, now: number): Promise<void> {
+    this.#machine = machine;
+    const { damaged } = this.#savedData!;
+    this.#restore(machine, now);
+    for (const path of damaged) await this.#keepDamaged(path);
+    try {
+      await this.#beginFiles();
+    } catch (error) {
+      // Until the disk can be written again, the old files remain, and `counted` and `save` reject.
+      if (!isDiskTrouble(error)) throw error;
+      this.#report(error);
+    }
+    if (this.#closed) return;
+    this.#timer = setInterval(() => this.#saveChanges(), Math.min(this.#intervalMs, MAX_DELAY_MS)).unref();
+  }
+
+  /** Writes the state file first: it includes the log of the last run, which is then emptied. */
+  #beginFiles(): Promise<void> {
+    this.#beginning ??= this.#doBegin().finally(() => {
+      this.#beginning = undefined;
+    });
+    return this.#beginning;
+  }
+
+  async #doBegin(): Promise<void> {
+    await this.save();
+    if (this.#log !== undefined) return;
+    try {
+      this.#log = new CounterLog(this.#logPath, this.#machine!.counters, {
+        problem: (error) => this.#report(error),
+        requireOwnership: () => this.#requireOwnership(),
+      });
+    } catch (error) {
+      throw stateFileError(this.#logPath, `cannot be written: ${fileProblem(error)}`, error);
+    }
+  }
+
+  async #keepDamaged(path: string): Promise<void> {
+    try {
+      const kept = await keepDamagedFile(path);
+      this.#logger?.warn({ file: kept }, `stateFile: the damaged file is kept as ${JSON.stringify(kept)}`);
+    } catch (error) {
+      this.#report(stateFileError(path, `cannot be kept under a second name: ${fileProblem(error)}`, error));
+    }
+  }
+
+  /**
+   * Resolves when all additions to counters until now survive the end of this process.
+   * @throws NodeError STATE_FILE
+   */
+  async counted(): Promise<void> {
+    if (this.#log === undefined && this.#machine !== undefined) return this.#beginFiles();
+    try {
+      await this.#log?.commit();
+    } catch (error) {
+      throw stateFileError(
+        this.#logPath,
+        `lacks what was counted: ${fileProblem(error)}; it counts all the same, so do not repeat it`,
+        error,
+      );
+    }
+  }
+
+  /**
+   * Resolves when the present state, or a slightly later one, is on the disk.
+   * @throws NodeError STATE_FILE
+   */
+  save(): Promise<void> {
+    this.#queued ??= this.#do(() => {
+      this.#queued = undefined;
+      return this.#write();
+    });
+    return this.#queued;
+  }
+
+  /** Saves the state and closes the files. Resolves when that is done or has failed. Further calls return the same promise. */
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close(): Promise<void> {
+    clearInterval(this.#timer);
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise<never>((_, reject) => {
+      const problem = `was not brought to the disk: that took longer than ${DISK_TIMEOUT_MS} ms`;
+      timer = setTimeout(() => reject(stateFileError(this.#path, problem)), DISK_TIMEOUT_MS);
+    });
+    try {
+      // The log comes first, because it is short and its additions were confirmed to callers. If that fails, the state file may
+      // still save them.
+      this.#closeLog();
+      await Promise.race([this.#machine && this.save(), late]);
+    } catch (error) {
+      this.#report(error instanceof NodeError ? error : stateFileError(this.#path, String(error), error));
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #closeLog(): void {
+    try {
+      this.#log?.close();
+    } catch (error) {
+      this.#report(stateFileError(this.#logPath, `was not brought to the disk: ${fileProblem(error)}`, error));
+    }
+  }
+
+  #restore(machine: StoredMachine, now: number): void {
+    const { savedMs, shared, lives } = this.#savedData!;
+    this.#savedData = undefined;
+    this.#savedMs = savedMs;
+    // Some computers have a wrong clock until they have contacted a time server. This node's own keys would then seem to come
+    // from the future, and would be refused and lost. The protocol machine receives the actual time when it starts.
+    machine.setWallClock(Math.max(Date.now(), savedMs), now);
+    try {
+      if (shared) machine.restoreShared(shared, now);
+    } catch (error) {
+      if (!(error instanceof StateError)) throw error;
+      // The checksum is correct, so the file was written with other settings.
+      const { maxValueBytes } = machine.state.config;
+      const problem = `cannot be taken over: ${error.message}; does it hold values over state.maxValueBytes (${maxValueBytes})?`;
+      throw stateFileError(this.#path, problem, error);
+    }
+    const refused = lives.filter((generation) => ["gap", "full"].includes(machine.counters.merge(generation))).length;
+    const cause = "earlier records of the same run are missing, or the counter table is full";
+    if (refused > 0) this.#logger?.warn({ refused }, `stateFile: skipped ${refused} saved counter records: ${cause}`);
+  }
+
+  #saveChanges(): void {
+    if (this.#log && this.#checksum() === this.#savedChecksum && existsSync(this.#path)) return;
+    const saved = this.#log ? this.save() : this.#beginFiles();
+    saved.catch((error: unknown) => this.#report(error));
+  }
+
+  #do(step: () => Promise<void>): Promise<void> {
+    const done = this.#chain.then(step);
+    this.#chain = done.catch(() => {});
+    return done;
+  }
+
+  /**
+   * Throws if a node that started later uses the same files. If both wrote, each would overwrite data that the other has
+   * confirmed as saved.
+   */
+  #requireOwnership(): void {
+    const writer = writerOfStateFile(this.#path) ?? 0;
+    if (writer > this.#generation())
+      throw new Error("a node that started later has taken it over; give each node its own");
+  }
+
+  /** The number of this run in the file. It never decreases, although the generation does when a fast clock is corrected. */
+  #generation(): number {
+    const { generation } = this.#machine!.state;
+    this.#highestGeneration = Math.max(this.#highestGeneration, this.lastGeneration + 1, generation);
+    return this.#highestGeneration;
+  }
+
+  async #write(): Promise<void> {
+    try {
+      this.#requireOwnership();
+    } catch (error) {
+      throw stateFileError(this.#path, `cannot be written: ${fileProblem(error)}`, error);
+    }
+    const { state, counters } = this.#machine!;
+    const checksum = this.#checksum();
+    const generation = this.#generation();
+    const lives = counters.deltas();
+    // The time never decreases, so that saved keys do not seem to come from the future after the next start.
+    this.#savedMs = Math.max(Date.now(), this.#savedMs);
+    await writeStateFile(this.#path, { generation, savedMs: this.#savedMs, shared: state.saveShared(), lives });
+    this.#savedChecksum = checksum;
+  }
+
+  /** A checksum of the data to save. */
+  #checksum(): string {
+    const { state, counters } = this.#machine!;
+    return `${state.roots[1]} ${counters.checksums().join(" ")}`;
+  }
+
+  /** Logs an error, and the node continues. A repeated error is logged seldom. */
+  #report(error: unknown): void {
+    const message = error instanceof Error ? error.message : String(error);
+    this.#conditions.error("state-file", message, { err: error }, message);
+  }
+}

@@ -1,0 +1,120 @@
+/** Streams of changed keys for `watch`, each with its own prefix and buffer. */
+
+import { EVENT_BUFFER, EventStream } from "@hearsay/node/event-stream";
+
+/** Largest size of the values that wait for one reader: bytes as stored. A single change may exceed it. */
+export const WATCH_BUFFER_BYTES = 4 * 1024 * 1024;
+
+/** The fields of a stored change that a watch reads. */
+interface Stored {
+  readonly key: string;
+  readonly before?: Uint8Array | undefined;
+  readonly after?: Uint8Array | undefined;
+}
+
+/** The old value is counted only for deletions: otherwise it is nearly always the new value of an earlier change. */
+const weights = { limit: WATCH_BUFFER_BYTES, of: ({ before, after }: Stored) => (after ?? before)?.length ?? 0 };
+
+/** The changes of one reader: first the existing keys if requested, then new changes. */
+class Watch<Raw extends Stored, Change extends object>
+  implements AsyncIterableIterator<Change & { readonly dropped: number }>
+{
+  readonly prefix: string;
+  readonly #first: Raw[];
+  readonly #rest: EventStream<Raw>;
+  readonly #make: (raw: Raw) => Change;
+
+  /** @param first the existing keys as changes, in reverse order */
+  constructor(prefix: string, first: Raw[], make: (raw: Raw) => Change, onEnd: () => void) {
+    this.prefix = prefix;
+    this.#first = first;
+    this.#rest = new EventStream<Raw>(onEnd, EVENT_BUFFER, weights);
+    this.#make = make;
+  }
+
+  push(raw: Raw): void {
+    this.#rest.push(raw);
+  }
+
+  skip(count: number): void {
+    this.#rest.skip(count);
+  }
+
+  end(): void {
+    this.#rest.end();
+  }
+
+  async next(): Promise<IteratorResult<Change & { readonly dropped: number }>> {
+    const first = this.#first.pop();
+    if (first) return { done: false, value: { ...this.#make(first), dropped: 0 } };
+    const { done, value } = await this.#rest.next();
+    return done ? { done, value: undefined } : { done: false, value: { ...this.#make(value), dropped: value.dropped } };
+  }
+
+  /** Called when the reader leaves its loop (`break`). */
+  async return(): Promise<IteratorResult<Change & { readonly dropped: number }>> {
+    this.#first.length = 0;
+    await this.#rest.return();
+    return { done: true, value: undefined };
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+}
+
+/**
+ * All watches of one kind of changes. Changes are kept in their stored form until they are read, so that changes that no reader
+ * takes are never decoded.
+ * @typeParam Raw a change as stored
+ * @typeParam Change its public form
+ */
+export class Watches<Raw extends Stored, Change extends object> {
+  readonly #all = new Set<Watch<Raw, Change>>();
+  readonly #make: (raw: Raw) => Change;
+  #closed = false;
+
+  constructor(make: (raw: Raw) => Change) {
+    this.#make = make;
+  }
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  /** @param first the existing keys as changes, in order. Reversed and emptied by the watch. */
+  open(
+    prefix: string,
+    first: Raw[],
+    signal: AbortSignal | undefined,
+  ): AsyncIterable<Change & { readonly dropped: number }> {
+    const abort = () => watch.end();
+    const watch = new Watch<Raw, Change>(prefix, first.reverse(), this.#make, () => {
+      this.#all.delete(watch);
+      signal?.removeEventListener("abort", abort);
+    });
+    if (signal?.aborted) first.length = 0;
+    if (this.#closed || signal?.aborted) {
+      watch.end();
+      return watch;
+    }
+    this.#all.add(watch);
+    signal?.addEventListener("abort", abort, { once: true });
+    return watch;
+  }
+
+  push(raw: Raw): void {
+    for (const watch of this.#all) if (raw.key.startsWith(watch.prefix)) watch.push(raw);
+  }
+
+  /** Counts changes that were lost before they reached the watches. Their keys are unknown, so each watch counts them. */
+  skip(count: number): void {
+    for (const watch of this.#all) watch.skip(count);
+  }
+
+  /** Ends all watches. Buffered changes can still be read. */
+  end(): void {
+    this.#closed = true;
+    for (const watch of this.#all) watch.end();
+  }
+}

@@ -1,0 +1,364 @@
+/**
+ * The map of one owner: versioned keys that only the owner writes. A copy is complete up to its highest version, so one
+ * line of a digest describes it completely (scuttlebutt reconciliation: van Renesse et al., "Efficient Reconciliation
+ * and Flow Control for Anti-Entropy Protocols", 2008). Deleted keys stay as tombstones for a while. When tombstones are
+ * dropped, the highest of their versions becomes a watermark; a copy that ends below the watermark has to be replaced
+ * completely, as in chitchat.
+ */
+import { finish, hashBytes, hashNumber, hashText } from "@hearsay/mesh/hash";
+import type { NodeWrite, OwnerDelta, OwnerLine } from "./messages.ts";
+
+export interface NodeEntry extends NodeWrite {
+  /** For a tombstone: since when it is known here, monotonic ms. Absent for live keys. */
+  readonly deadSince?: number;
+}
+
+/** Shared by all maps without entries, which may be many. Never modified. */
+const noEntries = new Map<string, NodeEntry>();
+
+/** After a map was refused as too large: number of opportunities to request it that are skipped. */
+const skippedAfterRefusal = 64;
+
+/**
+ * Result of applying a delta. "stale": it contained nothing new. "gap": it starts above the highest version held.
+ * "unproven": refused by the check. "too-many-…": the map would exceed its limit.
+ */
+export type DeltaOutcome = "applied" | "stale" | "gap" | "unproven" | "too-many-keys" | "too-many-bytes";
+
+/**
+ * Judges a delta that would be applied: see `MapProofs.check`. Returns the delta to apply, or undefined to refuse it.
+ * @param live the live keys of the map afterwards, in order of versions. Undefined: some of them have no proof
+ */
+export type DeltaCheck = (delta: OwnerDelta, live: (() => readonly NodeWrite[]) | undefined) => OwnerDelta | undefined;
+
+/** Called for each key whose value has changed. Null: no value. */
+export type OnChange = (key: string, before: Uint8Array | null, after: Uint8Array | null) => void;
+
+export class OwnerMap {
+  readonly owner: string;
+  generation: number;
+  maxVersion = 0;
+  lastGcVersion = 0;
+  /** Highest heartbeat received in this generation. */
+  heartbeat = 0;
+  /** Size of the keys and values by `entryBytes`. */
+  bytes = 0;
+  /**
+   * u32 over the live keys. Equal in all copies of the same generation and version, except for incomplete and forged
+   * ones.
+   */
+  hash = 0;
+  /** In order of versions: rewriting a key moves it to the end. */
+  #entries: Map<string, NodeEntry> = noEntries;
+  #live = 0;
+  /**
+   * Expiry times of keys with a time to live: monotonic ms. In a copy, expired keys stay until the owner deletes them.
+   */
+  #ends: Map<string, number> | undefined;
+  /** Expired keys of a copy. They are hidden here but still sent to peers, which expire them as well. */
+  #expired: Set<string> | undefined;
+  /** How many more opportunities to request the map are skipped, because a delta was refused. */
+  #requestsToSkip = 0;
+  /** The owner's proof of the map at a generation and version. */
+  #proof: { readonly generation: number; readonly version: number; readonly bytes: Uint8Array } | undefined;
+  /** The owner signs its map, but this copy has no proof. It is requested completely. */
+  #isDoubtful = false;
+
+  constructor(owner: string, generation: number) {
+    this.owner = owner;
+    this.generation = generation;
+  }
+
+  /** Whether the generation is all that is known: the owner has written no key. */
+  get isIdle(): boolean {
+    const numbers = this.maxVersion + this.lastGcVersion + this.heartbeat + this.#requestsToSkip;
+    return numbers === 0 && this.#proof === undefined && !this.#isDoubtful;
+  }
+
+  get liveCount(): number {
+    return this.#live;
+  }
+
+  get tombstoneCount(): number {
+    return this.#entries.size - this.#live;
+  }
+
+  get(key: string): Uint8Array | null {
+    return this.#expired?.has(key) ? null : (this.#entries.get(key)?.value ?? null);
+  }
+
+  /** Monotonic ms of the first expiry. Infinity: none. */
+  get endsAt(): number {
+    let first = Number.POSITIVE_INFINITY;
+    for (const [key, at] of this.#ends ?? []) if (at < first && !this.#expired?.has(key)) first = at;
+    return first;
+  }
+
+  /** Monotonic ms at which the key expires. Infinity: never. */
+  endOf(key: string): number {
+    return this.#ends?.get(key) ?? Number.POSITIVE_INFINITY;
+  }
+
+  setEnd(key: string, at: number): void {
+    this.#expired?.delete(key);
+    if (at !== Number.POSITIVE_INFINITY) {
+      this.#ends ??= new Map();
+      this.#ends.set(key, at);
+    } else if (this.#ends?.delete(key) && this.#ends.size === 0) this.#ends = undefined;
+  }
+
+  /** Keys that have expired by now and are not hidden yet. */
+  ended(now: number): string[] {
+    const keys: string[] = [];
+    for (const [key, at] of this.#ends ?? []) if (at <= now && !this.#expired?.has(key)) keys.push(key);
+    return keys;
+  }
+
+  /** Hides an expired key of a copy. Returns its value. */
+  hide(key: string): Uint8Array | null {
+    const value = this.get(key);
+    this.#expired ??= new Set();
+    this.#expired.add(key);
+    return value;
+  }
+
+  /**
+   * The write in the form in which it is sent.
+   * @param isSigned with the fields that the proof covers
+   */
+  sent(entry: NodeEntry, now: number, isSigned = false): NodeWrite {
+    const end = this.endOf(entry.key);
+    const { key, version, value, until } = entry;
+    if (end === Number.POSITIVE_INFINITY || value === null) return { key, version, value };
+    const write = { key, version, value, leftMs: Math.max(0, Math.ceil(end - now)) };
+    return isSigned ? { ...write, until } : write;
+  }
+
+  /** The owner's proof of the present version. Undefined: none is known. */
+  get proof(): Uint8Array | undefined {
+    const proof = this.#proof;
+    return proof?.version === this.maxVersion && proof.generation === this.generation ? proof.bytes : undefined;
+  }
+
+  setProof(bytes: Uint8Array | undefined): void {
+    this.#proof = bytes && { generation: this.generation, version: this.maxVersion, bytes };
+  }
+
+  entry(key: string): NodeEntry | undefined {
+    return this.#entries.get(key);
+  }
+
+  /** In order of versions, tombstones included. */
+  entries(): IterableIterator<NodeEntry> {
+    return this.#entries.values();
+  }
+
+  line(): OwnerLine {
+    const { owner, generation, maxVersion, lastGcVersion, hash } = this;
+    return { owner, generation, maxVersion: this.#isDoubtful ? 0 : maxVersion, lastGcVersion, hash };
+  }
+
+  /**
+   * Writes or deletes a key. Only for the owner's own map.
+   * @param until see `NodeWrite.until`
+   */
+  write(key: string, value: Uint8Array | null, now: number, until?: number): void {
+    const version = ++this.maxVersion;
+    const write = until === undefined ? { key, version, value } : { key, version, value, until };
+    this.#put(value === null ? { ...write, deadSince: now } : write);
+  }
+
+  /**
+   * The version above which a peer with this digest line (or none) needs the map's writes. Undefined: the peer has all
+   * of them.
+   */
+  neededFrom(line: OwnerLine | undefined): number | undefined {
+    if (line === undefined || line.generation < this.generation) return 0;
+    if (line.generation > this.generation) return undefined;
+    // The peer may hold keys whose tombstones were dropped here, unless it has replaced its copy under the same
+    // watermark.
+    if (line.maxVersion < this.lastGcVersion && line.lastGcVersion < this.lastGcVersion) return 0;
+    return line.maxVersion < this.maxVersion ? line.maxVersion : undefined;
+  }
+
+  /** In order of versions, tombstones included. */
+  entriesAbove(version: number): NodeEntry[] {
+    const above: NodeEntry[] = [];
+    for (const entry of this.#entries.values()) if (entry.version > version) above.push(entry);
+    return above;
+  }
+
+  /** Whether to request newer writes from a peer. Skips some opportunities after a delta was refused as too large. */
+  isWanted(): boolean {
+    if (this.#requestsToSkip === 0) return true;
+    this.#requestsToSkip--;
+    return false;
+  }
+
+  /**
+   * Applies a delta, completely or not at all.
+   * @param maxKeys maximum number of live keys
+   * @param maxBytes maximum number of bytes of keys and values afterwards
+   * @param check default: every delta is believed
+   */
+  apply(
+    received: OwnerDelta,
+    maxKeys: number,
+    now: number,
+    onChange: OnChange,
+    maxBytes: number = Number.POSITIVE_INFINITY,
+    check?: DeltaCheck,
+  ): DeltaOutcome {
+    if (received.generation < this.generation) return "stale";
+    const isReplacement = received.generation > this.generation || this.#mustReplace(received);
+    if (isReplacement && received.from > 0) return "gap";
+    if (!isReplacement && received.from > this.maxVersion) return "gap";
+    if (!isReplacement && received.to <= this.maxVersion) {
+      // A proof covers the times to live.
+      if (this.proof === undefined) this.#learnEnds(received, now);
+      return "stale";
+    }
+    const kept = isReplacement ? 0 : this.#entries.size;
+    const hasTooMany =
+      kept + received.writes.length > 2 * maxKeys && this.#sizeWith(received, isReplacement) > 2 * maxKeys;
+    if (hasTooMany || this.#bytesWith(received, isReplacement) > maxBytes) {
+      this.#requestsToSkip = skippedAfterRefusal;
+      return hasTooMany ? "too-many-keys" : "too-many-bytes";
+    }
+    const isProvable = isReplacement || this.maxVersion === 0 || this.proof !== undefined;
+    if (check && received.proof) this.#isDoubtful = !isProvable;
+    const live = isProvable ? () => this.#liveAfter(received, isReplacement) : undefined;
+    const delta = check ? check(received, live) : received;
+    if (delta === undefined) return "unproven";
+    const former = isReplacement ? this.#visible() : undefined;
+    if (isReplacement) this.#clear();
+    if (isReplacement) {
+      if (delta.generation > this.generation) this.heartbeat = 0;
+      this.generation = delta.generation;
+      this.lastGcVersion = delta.lastGcVersion;
+    }
+    const known = this.maxVersion;
+    for (const write of delta.writes) {
+      if (write.version <= known) continue;
+      const before = former ? (former.get(write.key)?.value ?? null) : this.get(write.key);
+      former?.delete(write.key);
+      this.#put(write.value === null ? { ...write, deadSince: now } : write);
+      this.setEnd(write.key, write.leftMs === undefined ? Number.POSITIVE_INFINITY : now + write.leftMs);
+      // The write was received only after its expiry.
+      if (write.leftMs === 0) this.hide(write.key);
+      const after = this.get(write.key);
+      if (!sameBytes(before, after)) onChange(write.key, before, after);
+    }
+    if (former) for (const { key, value } of former.values()) if (value !== null) onChange(key, value, null);
+    this.maxVersion = delta.to;
+    if (check) this.setProof(delta.proof);
+    return "applied";
+  }
+
+  /**
+   * Drops tombstones known since before `since`, and the oldest ones in excess of `most`.
+   * @returns whether any was dropped
+   */
+  collect(since: number, most: number): boolean {
+    let surplus = this.tombstoneCount - most;
+    // This is called for every write with `since` = -Infinity and little surplus: stop early instead of visiting all
+    // entries.
+    const isDone = () => surplus <= 0 && since === Number.NEGATIVE_INFINITY;
+    if (this.tombstoneCount === 0 || isDone()) return false;
+    const before = this.#entries.size;
+    for (const { key, version, value, deadSince } of this.#entries.values()) {
+      if (isDone()) break;
+      if (value !== null || (deadSince! > since && surplus <= 0)) continue;
+      this.#entries.delete(key);
+      this.bytes -= entryBytes(key, value);
+      this.lastGcVersion = Math.max(this.lastGcVersion, version);
+      surplus--;
+    }
+    return this.#entries.size !== before;
+  }
+
+  /**
+   * Adds times to live that are missing here, because a member of the first release has forwarded the write without
+   * one.
+   */
+  #learnEnds({ generation, writes }: OwnerDelta, now: number): void {
+    if (generation !== this.generation) return;
+    for (const { key, version, leftMs } of writes) {
+      if (leftMs === undefined || this.#ends?.has(key) || this.#entries.get(key)?.version !== version) continue;
+      this.setEnd(key, now + leftMs);
+    }
+  }
+
+  /** The entries that have not expired. */
+  #visible(): Map<string, NodeEntry> {
+    const entries = new Map(this.#entries);
+    for (const key of this.#expired ?? []) entries.delete(key);
+    return entries;
+  }
+
+  /** The live keys after a delta, in order of versions. */
+  #liveAfter({ writes }: OwnerDelta, isReplacement: boolean): readonly NodeWrite[] {
+    const fresh = isReplacement ? writes : writes.filter(({ version }) => version > this.maxVersion);
+    const rewritten = new Set(fresh.map(({ key }) => key));
+    const kept = isReplacement ? [] : Array.from(this.#entries.values()).filter(({ key }) => !rewritten.has(key));
+    return [...kept, ...fresh].filter(({ value }) => value !== null);
+  }
+
+  #mustReplace(delta: OwnerDelta): boolean {
+    if (this.#isDoubtful && delta.proof && delta.from === 0) return true;
+    return delta.from === 0 && this.maxVersion < delta.lastGcVersion && this.lastGcVersion < delta.lastGcVersion;
+  }
+
+  #sizeWith(delta: OwnerDelta, isReplacement: boolean): number {
+    const keys = new Set(isReplacement ? [] : this.#entries.keys());
+    for (const { key } of delta.writes) keys.add(key);
+    return keys.size;
+  }
+
+  #bytesWith({ writes }: OwnerDelta, isReplacement: boolean): number {
+    let bytes = isReplacement ? 0 : this.bytes;
+    for (const { key, value } of writes) {
+      const before = isReplacement ? undefined : this.#entries.get(key);
+      bytes += entryBytes(key, value) - (before ? entryBytes(key, before.value) : 0);
+    }
+    return bytes;
+  }
+
+  #clear(): void {
+    this.#entries = noEntries;
+    this.#ends = undefined;
+    this.#expired = undefined;
+    this.#live = 0;
+    this.hash = 0;
+    this.bytes = 0;
+    this.maxVersion = 0;
+  }
+
+  #put(entry: NodeEntry): void {
+    const before = this.#entries.get(entry.key);
+    this.hash = (this.hash + hashOf(entry) - (before ? hashOf(before) : 0)) >>> 0;
+    this.bytes += entryBytes(entry.key, entry.value) - (before ? entryBytes(before.key, before.value) : 0);
+    if (before !== undefined && before.value !== null) this.#live--;
+    if (this.#entries === noEntries) this.#entries = new Map();
+    this.#entries.delete(entry.key);
+    this.#entries.set(entry.key, entry);
+    if (entry.value !== null) this.#live++;
+  }
+}
+
+/** Approximate memory of a key, tombstones included: bytes. */
+export function entryBytes(key: string, value: Uint8Array | null): number {
+  return 64 + key.length + (value?.length ?? 0);
+}
+
+/** u32; 0 for a tombstone, since only some copies have dropped it. */
+function hashOf({ key, version, value }: NodeWrite): number {
+  return value === null ? 0 : finish(hashBytes(value, hashNumber(version, hashText(key))));
+}
+
+export function sameBytes(a: Uint8Array | null, b: Uint8Array | null): boolean {
+  if (a === null || b === null) return a === b;
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}

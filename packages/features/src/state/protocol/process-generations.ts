@@ -1,0 +1,94 @@
+/**
+ * Registry of the process generations of all owners, and of their short names in heartbeats: a u32 hash of owner and
+ * generation. If two generations have the same hash, their heartbeats are sent with the full name. A node that knows
+ * only one of the two takes the short heartbeats of the other for those of the one it knows, until it has received both
+ * maps.
+ */
+import { finish, hashNumber, hashText } from "@hearsay/mesh/hash";
+import type { OwnerMap } from "./owner-map.ts";
+
+/** One generation of an owner with the state of its heartbeats. `map.heartbeat` is the last accepted value. */
+export interface ProcessGeneration {
+  readonly map: OwnerMap;
+  readonly generation: number;
+  /** u32. */
+  readonly hash: number;
+  /** When the last heartbeat was accepted: monotonic ms; -Infinity before the first. */
+  heardAt: number;
+  /** An implausible heartbeat that was refused; 0 for none. */
+  refusedHeartbeat: number;
+  /** Position in the heartbeat queue, if its heartbeat is waiting to be sent. */
+  line: Set<ProcessGeneration> | undefined;
+}
+
+export class ProcessGenerations {
+  readonly #byOwner = new Map<string, ProcessGeneration>();
+  readonly #byHash = new Map<number, ProcessGeneration>();
+  /** Generations that share their hash with others, by hash. */
+  readonly #shared = new Map<number, Set<ProcessGeneration>>();
+
+  /** Registers the map's current generation and ends the owner's previous one. */
+  begin(map: OwnerMap): void {
+    const former = this.#byOwner.get(map.owner);
+    if (former?.map === map && former.generation === map.generation) return;
+    if (former !== undefined) this.end(map.owner);
+    const { owner, generation } = map;
+    const hash = generationHash(owner, generation);
+    const processGeneration: ProcessGeneration = {
+      map,
+      generation,
+      hash,
+      heardAt: Number.NEGATIVE_INFINITY,
+      refusedHeartbeat: 0,
+      line: undefined,
+    };
+    this.#byOwner.set(owner, processGeneration);
+    this.#addHash(processGeneration);
+  }
+
+  /** Removes an owner that was forgotten or no longer takes part in exchanges. */
+  end(owner: string): void {
+    const processGeneration = this.#byOwner.get(owner);
+    if (processGeneration === undefined) return;
+    this.#byOwner.delete(owner);
+    processGeneration.line?.delete(processGeneration);
+    processGeneration.line = undefined;
+    this.#deleteHash(processGeneration);
+  }
+
+  of(owner: string): ProcessGeneration | undefined {
+    return this.#byOwner.get(owner);
+  }
+
+  /** The generation with this hash. "ambiguous" if there are several. */
+  find(hash: number): ProcessGeneration | "ambiguous" | undefined {
+    return this.#shared.has(hash) ? "ambiguous" : this.#byHash.get(hash);
+  }
+
+  #addHash(processGeneration: ProcessGeneration): void {
+    const other = this.#byHash.get(processGeneration.hash);
+    if (other === undefined) {
+      this.#byHash.set(processGeneration.hash, processGeneration);
+      return;
+    }
+    const all = this.#shared.get(processGeneration.hash) ?? new Set([other]);
+    this.#shared.set(processGeneration.hash, all.add(processGeneration));
+  }
+
+  #deleteHash(processGeneration: ProcessGeneration): void {
+    const all = this.#shared.get(processGeneration.hash);
+    if (all === undefined) {
+      this.#byHash.delete(processGeneration.hash);
+      return;
+    }
+    all.delete(processGeneration);
+    const [left] = all;
+    this.#byHash.set(processGeneration.hash, left!);
+    if (all.size === 1) this.#shared.delete(processGeneration.hash);
+  }
+}
+
+/** u32 over the owner's name and generation. */
+export function generationHash(owner: string, generation: number): number {
+  return finish(hashNumber(generation, hashText(owner)));
+}

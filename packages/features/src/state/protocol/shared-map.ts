@@ -1,0 +1,361 @@
+/**
+ * The shared map: any node may write any key, and the last writer wins, by hybrid logical clock, then by name. Writes
+ * are totally ordered, and a merge keeps the greater one. So merges are commutative, associative and idempotent.
+ *
+ * A deletion is a write without a value, a tombstone that is kept for the grace period. When it is dropped, the
+ * watermark `gc` rises to its stamp: from then on, a key that this node lacks was deleted if its stamp is at or below
+ * the watermark. If two nodes differ below it, the node with the higher watermark is right, and the other one was away
+ * for longer than the grace period. Its leftover keys become tombstones under their own stamps, which spread like any
+ * deletion.
+ *
+ * A node may raise its watermark only if it has been in touch with others all that time (`completeFromMs`), or once had
+ * exactly the same data as a peer, whose watermark it then adopted.
+ */
+
+import { finish, hashBytes, hashNumber, hashText } from "@hearsay/mesh/hash";
+import { compareStamps, HybridClock, noStamp, type Stamp } from "./hlc.ts";
+import type { KeyLine, SharedWrite } from "./messages.ts";
+import { entryBytes } from "./owner-map.ts";
+
+export interface SharedEntry extends SharedWrite {
+  /** Deleted or expired. */
+  readonly dead: boolean;
+  /** u32 over all fields that distinguish this write from others. */
+  readonly hash: number;
+  /** A tombstone is kept at least until then, even if its grace period ended before it was received: wall-clock ms. */
+  readonly holdUntilMs: number;
+}
+
+/**
+ * Result of applying a write. "stale": it was known or older. "clock-drift": its stamp is too far ahead. "leftover":
+ * the key was deleted long ago. "too-many-…": the map would exceed its limit.
+ */
+export type SharedOutcome = "applied" | "stale" | "clock-drift" | "leftover" | "too-many-keys" | "too-many-bytes";
+
+export interface SharedLimits {
+  readonly maxSharedKeys: number;
+  readonly maxSharedBytes: number;
+  readonly tombstoneGraceMs: number;
+  readonly maxDriftMs: number;
+}
+
+/** Minimum time that a tombstone is kept: ms, or half the grace period if that is less. */
+const holdMs = 60_000;
+
+/** Maximum delay of an expiry: ms. Keys that expire within this time of each other are expired together. */
+const searchIntervalMs = 50;
+
+/** A key that arrives later than this after its end has not just expired on its way: ms. */
+export const expiryTransitMs = 500;
+
+export type OnShared = (entry: SharedEntry, before: Uint8Array | null) => void;
+
+/** Called when a write of this member is refused because its stamp is `aheadMs` ahead of this node's clock. */
+export type OnAhead = (writer: string, aheadMs: number) => void;
+
+export class SharedMap {
+  clock = new HybridClock();
+  gc: Stamp = noStamp;
+  /**
+   * Since when no deletion can have been missed: wall-clock ms. Only tombstones with later stamps raise the watermark
+   * when they are dropped. Infinity: this node was out of touch for too long to know.
+   */
+  completeFromMs = Number.POSITIVE_INFINITY;
+  readonly #entries = new Map<string, SharedEntry>();
+  readonly #limits: SharedLimits;
+  /** Called for every change of an entry. */
+  readonly #onEntry: OnShared;
+  readonly #onDropped: (key: string) => void;
+  readonly #onAhead: OnAhead;
+  #live = 0;
+  /** Size of the keys and values by `entryBytes`. */
+  #bytes = 0;
+  /** Wall-clock ms of the first expiry. */
+  #expiresAt = Number.POSITIVE_INFINITY;
+  /** Wall-clock ms of the earliest next search for expired keys, which visits all keys. */
+  #searchAt = Number.NEGATIVE_INFINITY;
+
+  constructor(limits: SharedLimits, onEntry: OnShared, onDropped: (key: string) => void, onAhead: OnAhead = () => {}) {
+    this.#limits = limits;
+    this.#onEntry = onEntry;
+    this.#onDropped = onDropped;
+    this.#onAhead = onAhead;
+  }
+
+  get liveCount(): number {
+    return this.#live;
+  }
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  /** When `expire` has to be called: wall-clock ms. Infinity when no key expires. */
+  get expiresAt(): number {
+    return Math.max(this.#expiresAt, this.#searchAt);
+  }
+
+  get(key: string): SharedEntry | undefined {
+    return this.#entries.get(key);
+  }
+
+  /** In no particular order, tombstones included. */
+  entries(): IterableIterator<SharedEntry> {
+    return this.#entries.values();
+  }
+
+  line(key: string): KeyLine | undefined {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return undefined;
+    const { ms, count, writer, dead, hash } = entry;
+    return { key, ms, count, writer, dead, hash };
+  }
+
+  /** Whether this node may write the key without exceeding a limit. */
+  hasSpaceFor(key: string, value: Uint8Array): boolean {
+    const entry = this.#entries.get(key);
+    if (this.#bytesWith(key, value) > this.#limits.maxSharedBytes) return false;
+    if (entry !== undefined && !entry.dead) return true;
+    const { maxSharedKeys } = this.#limits;
+    return this.#live < maxSharedKeys && (entry !== undefined || this.#entries.size < 2 * maxSharedKeys);
+  }
+
+  /** Writes or deletes a key for this node. The stamp is later than all known ones. */
+  write(key: string, value: Uint8Array | null, ttlMs: number, writer: string, wallMs: number): void {
+    const write = { key, ...this.clock.next(wallMs), writer, ttlMs, value };
+    this.#put(write, value === null, wallMs);
+  }
+
+  /**
+   * Merges a write of any node.
+   * @param senderGc watermark of the node that sent it
+   */
+  apply(write: SharedWrite, senderGc: Stamp, wallMs: number): SharedOutcome {
+    if (this.#isAhead(write, wallMs)) return "clock-drift";
+    const dead = write.value === null || isOver(write, wallMs);
+    const known = this.#entries.get(write.key);
+    if (known === undefined) {
+      if (dead && this.#isForgettable(write, wallMs)) return "stale";
+      if (!dead && compareStamps(write, this.gc) <= 0 && compareStamps(senderGc, this.gc) < 0) return "leftover";
+      if (this.#entries.size >= this.#mostRemote) return "too-many-keys";
+    } else if (compareWrites(write, known) <= 0) return "stale";
+    // Expired for the sender, but not by this clock. If the tombstone were accepted, the value would never be
+    // requested.
+    if (write.value === null && write.ttlMs > 0 && !isOver(write, wallMs)) return "clock-drift";
+    // A write that frees space is always accepted.
+    const bytes = this.#bytesWith(write.key, dead ? null : write.value);
+    if (bytes > this.#bytes && bytes > 2 * this.#limits.maxSharedBytes) return "too-many-bytes";
+    this.clock.witness(write);
+    this.#put(dead && write.value !== null ? { ...write, value: null } : write, dead, wallMs);
+    return "applied";
+  }
+
+  /** Whether a new write, which its sender holds as valid, has expired by this node's clock: the two clocks differ. */
+  hasExpiredUnseen(write: SharedWrite, wallMs: number): boolean {
+    if (write.value === null || !isOver(write, wallMs - expiryTransitMs)) return false;
+    const known = this.#entries.get(write.key);
+    return known === undefined || compareWrites(write, known) > 0;
+  }
+
+  /** Turns a leftover key into a tombstone under its own stamp. */
+  makeTombstone(key: string, wallMs: number): void {
+    const entry = this.#entries.get(key);
+    if (entry !== undefined && !entry.dead) this.#put({ ...entry, ttlMs: 0, value: null }, true, wallMs);
+  }
+
+  /** Whether an entry that a peer with this watermark lacks was deleted there long ago. */
+  isLeftover(entry: SharedEntry, othersGc: Stamp): boolean {
+    return !entry.dead && compareStamps(othersGc, this.gc) > 0 && compareStamps(entry, othersGc) <= 0;
+  }
+
+  /** Whether a key that a peer has and this node lacks was deleted here long ago. */
+  wasDeletedHere(line: KeyLine, othersGc: Stamp): boolean {
+    return compareStamps(this.gc, othersGc) > 0 && compareStamps(line, this.gc) <= 0;
+  }
+
+  /** Whether to request a key that a peer has and this node lacks. */
+  isWorthFetching(line: KeyLine, othersGc: Stamp, wallMs: number): boolean {
+    if (this.#isAhead(line, wallMs) || this.#entries.size >= this.#mostRemote) return false;
+    if (line.dead) return line.ms + this.#limits.tombstoneGraceMs > wallMs;
+    return !this.wasDeletedHere(line, othersGc);
+  }
+
+  /** Whether a peer's newer write of a known key would be accepted. */
+  isWorthReplacing(line: KeyLine, wallMs: number): boolean {
+    return !this.#isAhead(line, wallMs);
+  }
+
+  /** Whether a write is refused because its stamp is too far ahead of this node's clock. */
+  #isAhead({ ms, writer }: Pick<KeyLine, "ms" | "writer">, wallMs: number): boolean {
+    const aheadMs = ms - wallMs;
+    if (aheadMs <= this.#limits.maxDriftMs) return false;
+    this.#onAhead(writer, aheadMs);
+    return true;
+  }
+
+  /** A peer has exactly the same data. So its watermark is valid here, too, and no deletion has been missed. */
+  becomeComplete(othersGc: Stamp): void {
+    if (compareStamps(othersGc, this.gc) > 0) this.gc = othersGc;
+    this.completeFromMs = 0;
+  }
+
+  /**
+   * Whether a watermark is plausible: it is the stamp of a tombstone whose grace period has ended. With a watermark
+   * from a fast clock, nodes would delete the latest writes of all others as leftovers.
+   */
+  isCredible(gc: Stamp, wallMs: number): boolean {
+    const { tombstoneGraceMs, maxDriftMs } = this.#limits;
+    return gc.ms + tombstoneGraceMs <= wallMs + Math.min(maxDriftMs, tombstoneGraceMs / 2);
+  }
+
+  /**
+   * Corrects the map after the wall clock was set. A watermark that was set while the clock was fast is no longer
+   * valid. Writes with stamps too far in the future, which other nodes refuse, are written again by this node under a
+   * current stamp. Returns their keys.
+   */
+  onWallClockSet(wallMs: number, self: string): string[] {
+    this.#searchAt = Number.NEGATIVE_INFINITY;
+    if (!this.isCredible(this.gc, wallMs)) {
+      this.gc = noStamp;
+      this.completeFromMs = Number.POSITIVE_INFINITY;
+    }
+    const limit = wallMs + this.#limits.maxDriftMs;
+    if (this.clock.latest.ms <= limit) return [];
+    const ahead: SharedEntry[] = [];
+    this.clock = new HybridClock();
+    for (const entry of this.#entries.values()) {
+      if (entry.ms > limit) ahead.push(entry);
+      else this.clock.witness(entry);
+    }
+    ahead.sort(compareWrites);
+    for (const { key, value, ttlMs } of ahead) this.write(key, value, value === null ? 0 : ttlMs, self, wallMs);
+    return ahead.map(({ key }) => key);
+  }
+
+  /** Turns expired keys into tombstones. */
+  expire(wallMs: number): void {
+    if (wallMs < this.expiresAt) return;
+    this.#expiresAt = Number.POSITIVE_INFINITY;
+    this.#searchAt = wallMs + searchIntervalMs;
+    for (const entry of this.#entries.values()) {
+      if (entry.dead || entry.ttlMs === 0) continue;
+      if (isOver(entry, wallMs)) this.#put({ ...entry, value: null }, true, wallMs);
+      else this.#expiresAt = Math.min(this.#expiresAt, entry.ms + entry.ttlMs);
+    }
+  }
+
+  /**
+   * Whether a peer may have dropped this tombstone already: clocks differ, and each member collects at its own time.
+   */
+  mayBeDroppedElsewhere(key: string, wallMs: number): boolean {
+    const { tombstoneGraceMs, maxDriftMs } = this.#limits;
+    const entry = this.#entries.get(key);
+    const leadMs = Math.min(maxDriftMs, tombstoneGraceMs / 2);
+    return entry?.dead === true && this.#isForgettable(entry, wallMs + leadMs);
+  }
+
+  /**
+   * Drops tombstones whose grace period has ended.
+   * @param inTouch whether messages were received recently; if not, others may not know of the deletions, and the
+   * tombstones are kept
+   */
+  collect(wallMs: number, inTouch: boolean): void {
+    if (!inTouch || this.#entries.size === this.#live) return;
+    for (const entry of this.#entries.values()) {
+      if (!entry.dead || entry.holdUntilMs > wallMs || !this.#isForgettable(entry, wallMs)) continue;
+      this.#entries.delete(entry.key);
+      this.#bytes -= entryBytes(entry.key, entry.value);
+      this.#onDropped(entry.key);
+      // An expiry by this clock does not raise the watermark: if the clock were fast, peers would delete keys that are
+      // still valid.
+      if (entry.ttlMs === 0 && entry.ms >= this.completeFromMs && compareStamps(entry, this.gc) > 0)
+        this.gc = { ms: entry.ms, count: entry.count };
+    }
+  }
+
+  /**
+   * Limit for writes of other nodes, above this node's own. Peers may have a higher limit, or write at the same time, and a
+   * refused key would leave the maps permanently different.
+   */
+  get #mostRemote(): number {
+    return 4 * this.#limits.maxSharedKeys;
+  }
+
+  #bytesWith(key: string, value: Uint8Array | null): number {
+    const before = this.#entries.get(key);
+    return this.#bytes + entryBytes(key, value) - (before ? entryBytes(key, before.value) : 0);
+  }
+
+  #isForgettable(write: SharedWrite, wallMs: number): boolean {
+    return write.ms + write.ttlMs + this.#limits.tombstoneGraceMs <= wallMs;
+  }
+
+  #put(write: SharedWrite, dead: boolean, wallMs: number): void {
+    const { key, ms, count, writer, ttlMs, value } = write;
+    const before = this.#entries.get(key);
+    const holdUntilMs = wallMs + Math.min(holdMs, this.#limits.tombstoneGraceMs / 2);
+    const entry: SharedEntry = {
+      key,
+      ms,
+      count,
+      writer,
+      ttlMs,
+      value,
+      dead,
+      hash: hashWrite(write),
+      holdUntilMs,
+    };
+    this.#bytes = this.#bytesWith(key, value);
+    this.#entries.set(key, entry);
+    this.#live += (dead ? 0 : 1) - (before === undefined || before.dead ? 0 : 1);
+    if (ttlMs > 0 && !dead) this.#expiresAt = Math.min(this.#expiresAt, ms + ttlMs);
+    this.#onEntry(entry, before?.value ?? null);
+  }
+}
+
+/**
+ * Total order: 0 only for the same write. With equal stamp and writer, a deletion is greater. An expired write still
+ * compares as the same write, since each node expires it by its own clock; otherwise one fast clock would expire it for
+ * all.
+ */
+export function compareWrites(a: SharedWrite, b: SharedWrite): number {
+  const stamps = compareStamps(a, b);
+  if (stamps !== 0) return stamps;
+  if (a.writer !== b.writer) return a.writer < b.writer ? -1 : 1;
+  const deletions = (isDeletion(a) ? 1 : 0) - (isDeletion(b) ? 1 : 0);
+  if (deletions !== 0) return deletions;
+  // Two values under one stamp occur if a writer's clock was set back between two runs. Any order will do if all nodes
+  // use the same.
+  if (a.ttlMs !== b.ttlMs) return a.ttlMs - b.ttlMs;
+  return a.value === null || b.value === null ? 0 : compareBytes(a.value, b.value);
+}
+
+/** Whether the write is a deletion. An expired write has no value either, but it has a time to live. */
+function isDeletion(write: SharedWrite): boolean {
+  return write.value === null && write.ttlMs === 0;
+}
+
+/** Like `compareWrites`, but with the fields of a digest line: 0 also for two values under one stamp. */
+export function compareLines(a: Omit<KeyLine, "key" | "hash">, b: Omit<KeyLine, "key" | "hash">): number {
+  const stamps = compareStamps(a, b);
+  if (stamps !== 0) return stamps;
+  if (a.writer !== b.writer) return a.writer < b.writer ? -1 : 1;
+  return (a.dead ? 1 : 0) - (b.dead ? 1 : 0);
+}
+
+function compareBytes(a: Uint8Array, b: Uint8Array): number {
+  for (let i = 0; i < a.length && i < b.length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!;
+  return a.length - b.length;
+}
+
+function isOver(write: SharedWrite, wallMs: number): boolean {
+  return write.ttlMs > 0 && write.ms + write.ttlMs <= wallMs;
+}
+
+/** The hash does not change when the key expires. */
+function hashWrite(write: SharedWrite): number {
+  const { key, ms, count, writer, ttlMs, value } = write;
+  const stamp = hashNumber(ttlMs, hashText(writer, hashNumber(count, hashNumber(ms, hashText(key)))));
+  if (ttlMs > 0) return finish(hashNumber(2, stamp));
+  return finish(value === null ? hashNumber(0, stamp) : hashBytes(value, hashNumber(1, stamp)));
+}

@@ -1,0 +1,437 @@
+/** Malformed, forged and unexpected messages between capable nodes. Whole pools are in `tests/extended-pool.test.ts`. */
+import {
+  aggregateMessageType,
+  channelMessageType,
+  counterMessageType,
+  type Endpoint,
+  envelopeType,
+  Rng,
+  streamPushType,
+} from "@hearsay/core";
+import type { SignedClaims } from "@hearsay/features/identity/protocol/signed-claims";
+import { encodeClockNotice } from "@hearsay/features/state/protocol/clock-notice";
+import { describe, expect, it } from "vitest";
+import { Capability, capabilitiesOf, capabilityTag, withCapabilities } from "./capabilities.ts";
+import { openEnvelope, Sealer } from "./envelope.ts";
+import { Extensions } from "./extensions.ts";
+import { OwnZone } from "./own-zone.ts";
+import type { ExtendedEvent, ExtensionDropReason } from "./types.ts";
+
+/** Letters that only some settings add. */
+const special: readonly string[] = [
+  Capability.signatures,
+  Capability.revocations,
+  Capability.proofs,
+  Capability.cuts,
+  Capability.levels,
+  Capability.bridges,
+  Capability.files,
+  Capability.zones,
+  Capability.wideState,
+  Capability.regionState,
+  Capability.wideChannels,
+  Capability.devices,
+  Capability.extraBridge,
+  Capability.wideKeys,
+];
+/** The letters of a member with default settings. */
+const all = Object.values(Capability)
+  .filter((letter) => !special.includes(letter))
+  .join("");
+const endpointOf = (name: string): Endpoint => ({ address: "10.0.0.1", port: name.charCodeAt(0) });
+const value = Uint8Array.of(1, 2, 3);
+
+class Side {
+  readonly drops: ExtensionDropReason[] = [];
+  readonly events: ExtendedEvent[] = [];
+  readonly silent: string[] = [];
+  readonly it: Extensions;
+  readonly name: string;
+
+  constructor(name: string, maxMessageBytes = 1300, claims?: SignedClaims) {
+    this.name = name;
+    this.it = new Extensions(
+      { wallOffsetMs: 0, generation: 1, counterGeneration: name.length, usesPhi: true },
+      {
+        name,
+        rng: new Rng(name.length),
+        maxMessageBytes,
+        zone: new OwnZone(name, {}),
+        claims,
+        onDrop: (reason) => this.drops.push(reason),
+        onEvent: (event) => this.events.push(event),
+        onSilent: (who) => this.silent.push(who),
+      },
+    );
+    this.it.state.start(0, 1_790_000_000_000);
+  }
+
+  know(...others: Side[]): this {
+    for (const { name } of others) this.it.setPeer({ name, endpoint: endpointOf(name), can: all, alive: true }, 0);
+    return this;
+  }
+
+  packets(): { readonly to: Endpoint; readonly bytes: Uint8Array }[] {
+    this.it.drain();
+    const packets: { readonly to: Endpoint; readonly bytes: Uint8Array }[] = [];
+    for (let packet = this.it.pollPacket(); packet; packet = this.it.pollPacket()) packets.push(packet);
+    return packets;
+  }
+}
+
+/** Runs all deadlines of the nodes up to `ms`, and delivers their messages. Returns the message sizes. */
+function run(sides: readonly Side[], ms: number, start = 0): number[] {
+  const sizes: number[] = [];
+  for (let now = start; now < start + ms; now += 20) {
+    for (const side of sides) {
+      if (side.it.nextDeadline() <= now) side.it.handleTimeout(now);
+      for (const { to, bytes } of side.packets()) {
+        sizes.push(bytes.length);
+        const target = sides.find(({ name }) => endpointOf(name).port === to.port);
+        target?.it.handleMessage(bytes, endpointOf(side.name), now);
+        // They are only borrowed: a machine that keeps them has others now.
+        bytes.fill(0xee);
+      }
+    }
+  }
+  return sizes;
+}
+
+describe("the envelope", () => {
+  it("decodes to the sender and the body, for names up to 255 bytes", () => {
+    for (const name of ["a", "ä".repeat(127), "n".repeat(255)]) {
+      const sealer = new Sealer(name);
+      const sealed = sealer.seal(value);
+      expect(sealed.length).toBe(sealer.overhead + 3);
+      expect(openEnvelope(sealed)).toEqual({ sender: name, body: value });
+      expect(openEnvelope(sealer.seal(value, true))?.body).toEqual(Uint8Array.of(streamPushType, ...value));
+    }
+  });
+
+  it.each([
+    ["nothing", []],
+    ["its type alone", [envelopeType]],
+    ["another type", [0xe0, 1, 97, 1]],
+    ["no name", [envelopeType, 0, 1, 2]],
+    ["a name cut short", [envelopeType, 5, 97, 98]],
+    ["a name without a body", [envelopeType, 2, 97, 98]],
+    ["a name that is no UTF-8", [envelopeType, 2, 0xc3, 0x28, 1]],
+  ])("of %s is refused", (_what, bytes) => {
+    expect(openEnvelope(Uint8Array.from(bytes))).toBeUndefined();
+    const side = new Side("a");
+    side.it.handleMessage(Uint8Array.from(bytes), endpointOf("b"), 0);
+    side.it.handleStreamMessage(Uint8Array.from(bytes), endpointOf("b"), 0);
+    expect(side.drops).toEqual(["extension-malformed", "extension-malformed"]);
+  });
+});
+
+describe("a message", () => {
+  it("of a non-member, with this node's name as sender, or of an unknown type, is dropped and counted", () => {
+    const side = new Side("a").know(new Side("b"));
+    const from = endpointOf("b");
+    side.it.handleMessage(new Sealer("stranger").seal(Uint8Array.of(0xe0)), from, 0);
+    side.it.handleMessage(new Sealer("a").seal(Uint8Array.of(0xe0)), from, 0);
+    for (const type of [0x00, 0xe1, 0xe2, 0xff])
+      side.it.handleMessage(new Sealer("b").seal(Uint8Array.of(type)), from, 0);
+    side.it.handleStreamMessage(new Sealer("b").seal(Uint8Array.of(0xe8)), from, 0);
+    expect(side.drops).toEqual([
+      ...new Array(2).fill("extension-stranger"),
+      ...new Array(5).fill("extension-unknown-type"),
+    ]);
+    expect(side.packets()).toEqual([]);
+  });
+
+  it("is answered at the member's address, not at the packet's source, which may be forged", () => {
+    const [a, b] = [new Side("a"), new Side("b")];
+    a.know(b);
+    b.know(a);
+    a.it.state.set("k", value, 0);
+    b.it.handleTimeout(2000);
+    const [opening] = b.packets();
+    a.it.handleMessage(opening!.bytes, { address: "192.0.2.1", port: 9 }, 2000);
+    const answers = a.packets();
+    expect(answers.length).toBeGreaterThan(0);
+    for (const { to } of answers) expect(to).toEqual(endpointOf("b"));
+  });
+
+  it("by thousands: causes at most one answer each, and a bounded queue", () => {
+    const side = new Side("a").know(new Side("b"));
+    side.it.state.set("k", value, 0);
+    const other = new Side("b").know(side);
+    other.it.handleTimeout(2000);
+    const [opening] = other.packets();
+    for (let i = 0; i < 5000; i++) side.it.handleMessage(opening!.bytes, undefined, 0);
+    expect(side.packets().length).toBeLessThanOrEqual(1024);
+    expect(side.it.state.counters.drops.get("outbox-full")).toBeGreaterThan(3000);
+  });
+});
+
+describe("two capable members", () => {
+  it.each([
+    ["a name of 255 bytes", "n".repeat(255), 1300],
+    ["packets of 600 bytes", "b", 600],
+    ["packets too small for what a machine needs", "n".repeat(255), 300],
+  ])("with %s become equal", (_what, name, maxMessageBytes) => {
+    const a = new Side("a", maxMessageBytes);
+    const b = new Side(name, maxMessageBytes);
+    a.know(b);
+    b.know(a);
+    for (let k = 0; k < 40; k++) a.it.state.set(`key ${k}`, new Uint8Array(100).fill(k), 0);
+    for (let k = 0; k < 40; k++) b.it.state.setShared(`key ${k}`, new Uint8Array(100).fill(k), 0);
+    for (let k = 0; k < 40; k++) a.it.counters.add(`counter ${k}`, k);
+    const sizes = run([a, b], 60_000);
+    expect(b.it.state.entries("a")).toHaveLength(40);
+    expect(a.it.state.sharedEntries()).toHaveLength(40);
+    expect(b.it.counters.value("counter 39")).toBe(39n);
+    expect(Math.max(...sizes)).toBeLessThanOrEqual(Math.max(maxMessageBytes, 512 + 2 + name.length));
+    expect([...a.drops, ...b.drops]).toEqual([]);
+  });
+});
+
+describe("a member that", () => {
+  const pair = () => {
+    const [a, b] = [new Side("a"), new Side("b")];
+    a.know(b);
+    b.know(a);
+    b.it.state.set("k", value, 0);
+    run([a, b], 30_000);
+    expect(a.it.state.getOf("b", "k")).toEqual(value);
+    return [a, b] as const;
+  };
+
+  it("is no longer capable is forgotten, and treated as a non-member", () => {
+    const [a, b] = pair();
+    a.it.removePeer("b", false, 30_000);
+    expect(a.it.state.owners()).toEqual(["a"]);
+    expect(a.it.heartbeats.inspect("b", 150_000)).toBeUndefined();
+    run([a, b], 5000, 30_000);
+    expect(a.drops).toContain("extension-stranger");
+    expect(a.it.state.getOf("b", "k")).toBeUndefined();
+    expect(run([a], 5000, 35_000)).toEqual([]);
+  });
+
+  it("no longer supports replicated state sends no heartbeats, and is not suspected for that", () => {
+    const [a] = pair();
+    expect(a.it.heartbeats.inspect("b", 30_000)).toBeDefined();
+    a.silent.length = 0;
+    a.it.setPeer({ name: "b", endpoint: endpointOf("b"), can: Capability.counters, alive: true }, 30_000);
+    run([a], 120_000, 30_000);
+    expect(a.silent).toEqual([]);
+    expect(a.it.heartbeats.inspect("b", 150_000)).toBeUndefined();
+    expect(a.it.state.owners()).toEqual(["a"]);
+  });
+
+  it("takes revocations after a quick restart is asked for them", () => {
+    const asked: string[] = [];
+    const claims = { onPeer: (name: string) => asked.push(name) } as unknown as SignedClaims;
+    const { it: extensions } = new Side("a", 1300, claims);
+    for (const can of [all, all + Capability.revocations, all + Capability.revocations])
+      extensions.setPeer({ name: "b", endpoint: endpointOf("b"), can, alive: true }, 0);
+    expect(asked).toEqual(["b"]);
+  });
+
+  it("was removed while packets to it waited: those to other members are sent at once", () => {
+    const a = new Side("a").know(new Side("b"), new Side("c"));
+    for (let i = 0; i < 20; i++) a.it.aggregates.open(`load-${i}`, () => 1, 0);
+    for (let now = 0; now < 3000; now += 100) a.it.handleTimeout(now);
+    a.it.removePeer("b", false, 3000);
+    expect(a.packets().filter(({ to }) => to.port === endpointOf("c").port).length).toBeGreaterThan(10);
+    expect(a.packets()).toEqual([]);
+  });
+
+  it.each([
+    ["a key", (side: Side) => side.it.state.set("k", value, 30_000)],
+    ["a shared key", (side: Side) => side.it.state.setShared("k", value, 30_000)],
+    ["a counter", (side: Side) => side.it.counters.add("n", 1)],
+  ])("takes over %s of a leaving member does so only while it stays itself", (_, write) => {
+    for (const isLeaving of [false, true]) {
+      const [a, b] = pair();
+      write(a);
+      const handoff = a.it.beginLeaving(() => true, 30_000);
+      if (isLeaving) b.it.beginLeaving(() => true, 30_000);
+      run([a, b], 3000, 30_000);
+      expect(handoff.isDone).toBe(!isLeaving);
+    }
+  });
+
+  it("returns at another address gets messages there", () => {
+    const [a] = pair();
+    const elsewhere = { address: "10.0.0.2", port: 7 };
+    a.it.setPeer({ name: "b", endpoint: endpointOf("b"), can: all, alive: false }, 30_000);
+    a.it.setPeer({ name: "b", endpoint: elsewhere, can: all, alive: true }, 31_000);
+    a.it.handleTimeout(40_000);
+    const packets = a.packets();
+    expect(packets.length).toBeGreaterThan(0);
+    for (const { to } of packets) expect(to).toEqual(elsewhere);
+  });
+});
+
+describe("a stream", () => {
+  const large = new Uint8Array(20_000).fill(7);
+  const asked = () => {
+    const [a, b] = [new Side("a"), new Side("b")];
+    a.know(b);
+    b.know(a);
+    a.it.state.setShared("large", large, 0);
+    let request: ReturnType<Extensions["pollStream"]>;
+    for (let now = 0; request === undefined && now < 20_000; now += 500) {
+      run([a, b], 500, now);
+      request = a.it.pollStream();
+    }
+    return { a, b, request: request! };
+  };
+
+  it("carries what fits no packet, by request, reply and a final push", () => {
+    const { a, b, request } = asked();
+    expect(request.to).toEqual(endpointOf("b"));
+    const question = a.it.streamPayload(request.id)!;
+    const answer = b.it.handleStreamMessage(question, endpointOf("a"), 20_000)!;
+    const push = a.it.handleStreamReply(request.id, answer, endpointOf("b"), 20_000)!;
+    expect(b.it.handleStreamMessage(push, endpointOf("a"), 20_000)).toBeUndefined();
+    expect(b.it.state.getShared("large")?.value.length).toBe(large.length);
+    expect(a.it.streamPayload(request.id)).toBeUndefined();
+  });
+
+  it.each([
+    ["is refused", (a: Side, id: number) => a.it.handleStreamEnd(id)],
+    ["is answered with nonsense", (a: Side, id: number) => void a.it.handleStreamReply(id, value, endpointOf("b"), 0)],
+    [
+      "is answered by a stranger",
+      (a: Side, id: number) => {
+        const bytes = new Sealer("stranger").seal(Uint8Array.of(0xe0));
+        expect(a.it.handleStreamReply(id, bytes, endpointOf("b"), 0)).toBeUndefined();
+      },
+    ],
+  ])("that %s is over, and another is asked for later", (_what, end) => {
+    const { a, b, request } = asked();
+    end(a, request.id);
+    expect(a.it.streamPayload(request.id)).toBeUndefined();
+    let again: ReturnType<Extensions["pollStream"]>;
+    for (let now = 20_000; again === undefined && now < 60_000; now += 500) {
+      run([a, b], 500, now);
+      again = a.it.pollStream();
+    }
+    expect(again?.id).not.toBe(request.id);
+    expect(again?.to).toEqual(endpointOf("b"));
+  });
+});
+
+describe("the capability tag", () => {
+  it("is added to the program's tags, and cannot be overridden", () => {
+    expect(withCapabilities({ role: "web", [capabilityTag]: "9zz" })).toEqual({
+      role: "web",
+      [capabilityTag]: `2${all}`,
+    });
+  });
+
+  it("omits newer letters if the program's tags leave no space for them", () => {
+    const tags = { t: "x".repeat(512 - 1 - 1 - 2 - 3 - 8) };
+    const used = (value: typeof tags) => withCapabilities(value)[capabilityTag];
+    const long = Array.from({ length: 20 }, (_, i) => ({ t: tags.t + "x".repeat(i) })).filter(
+      (value) => used(value) === "2sca",
+    );
+    expect(used({ t: "x" })).toBe(`2${all}`);
+    expect(withCapabilities({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`2${all.replace("q", "")}`);
+    expect(withCapabilities({ t: "x" }, { usesCuts: true })[capabilityTag]).toContain(Capability.cuts);
+    expect(long.length).toBeGreaterThan(0);
+  });
+
+  it.each([
+    ["2sca", "sca"],
+    ["2scaxyz", "scaxyz"],
+    ["1", ""],
+    ["", ""],
+    ["sca", ""],
+    ["0sca", ""],
+    ["-2sca", ""],
+    ["1SCA", ""],
+    ["2sca ", ""],
+    ["1s\nca", ""],
+    ["2sca\n", ""],
+    ["1ſca", ""],
+    [`1${"s".repeat(63)}`, "s".repeat(63)],
+    [`1${"s".repeat(64)}`, ""],
+    [`${"9".repeat(60)}s`, "s"],
+  ])("%j says %j", (tag, can) => {
+    expect(capabilitiesOf({ [capabilityTag]: tag })).toBe(can);
+  });
+
+  it("is not read from the prototype of the tags object", () => {
+    expect(capabilitiesOf({})).toBe("");
+    expect(capabilitiesOf(Object.create({ [capabilityTag]: "2sca" }))).toBe("");
+  });
+});
+
+it("a member whose shared key expires before it arrives is told how far its clock is behind", () => {
+  const [a, b] = [new Side("a"), new Side("b")];
+  a.know(b);
+  b.know(a);
+  a.it.state.setWallClock(b.it.state.wallAt(0) - 40_000, 0);
+  a.it.state.setShared("leader", value, 0, 30_000);
+  run([a, b], 5000);
+  expect(b.it.drops()).toMatchObject({ "state: clock-behind": 1 });
+  expect(a.events).toContainEqual({ type: "clock-slow", name: "b", behindMs: expect.closeTo(40_000, -3) });
+});
+
+describe("a clock that is 10 minutes ahead", () => {
+  const write = (fast: Side) => {
+    fast.it.state.setWallClock(1_790_000_600_000, 0);
+    fast.it.state.setShared("leader", value, 0);
+  };
+  const clockEvents = (side: Side) => side.events.filter(({ type }) => type.startsWith("clock"));
+
+  it("is reported on both sides", () => {
+    const [a, b] = [new Side("a"), new Side("b")];
+    a.know(b);
+    b.know(a);
+    write(a);
+    run([a, b], 5000);
+    expect(clockEvents(b)).toEqual([expect.objectContaining({ type: "clock-ahead", writer: "a" })]);
+    expect(clockEvents(a)).toEqual([
+      { type: "clock-refused", name: "b", endpoint: endpointOf("b"), aheadMs: expect.closeTo(600_000, -3) },
+    ]);
+    expect([a.drops, b.drops]).toEqual([[], []]);
+  });
+
+  it("is not reported to a member without support for clock notices", () => {
+    const [a, b] = [new Side("a"), new Side("b")];
+    a.know(b);
+    b.it.setPeer({ name: "a", endpoint: endpointOf("a"), can: "sca", alive: true }, 0);
+    write(a);
+    run([a, b], 5000);
+    expect([clockEvents(a).length, clockEvents(b).length]).toEqual([0, 1]);
+  });
+
+  it("is not reported if it was corrected before the notice came, or the notice is malformed", () => {
+    const a = new Side("a").know(new Side("b"));
+    const notice = (body: Uint8Array) => a.it.handleMessage(new Sealer("b").seal(body), endpointOf("b"), 0);
+    notice(encodeClockNotice(1_790_000_000_000 - 1000));
+    expect(a.drops).toEqual([]);
+    notice(encodeClockNotice(Number.NaN));
+    notice(encodeClockNotice(0).subarray(0, 8));
+    expect(a.drops).toEqual(["extension-malformed", "extension-malformed"]);
+    expect(clockEvents(a)).toEqual([]);
+  });
+});
+
+it("the traffic of two members is the same at both, and drops are counted by machine", () => {
+  const [a, b] = [new Side("a"), new Side("b")];
+  a.know(b);
+  b.know(a);
+  a.it.state.set("k", value, 0);
+  b.it.counters.add("n", 1);
+  run([a, b], 5000);
+  for (const [one, other] of [
+    [a.it.traffic, b.it.traffic],
+    [b.it.traffic, a.it.traffic],
+  ] as const) {
+    expect(one.packetsSent).toBeGreaterThan(3);
+    expect([one.packetsSent, one.bytesSent]).toEqual([other.packetsReceived, other.bytesReceived]);
+  }
+  const before = a.it.drops();
+  for (const type of [counterMessageType, aggregateMessageType, channelMessageType])
+    a.it.handleMessage(new Sealer("b").seal(Uint8Array.of(type, 0xff, 0xff)), endpointOf("b"), 0);
+  expect(a.it.drops()).toEqual({
+    ...{ ...before, "counters: malformed": 1, "aggregates: malformed": 1, "channels: malformed": 1 },
+  });
+});

@@ -1,0 +1,172 @@
+/**
+ * The first synchronisation of a node that has joined a pool: it fetches the shared keys and the counters of a member that is ready.
+ * Until then the node is not ready itself, so that a rolling restart does not stop the last member that has the data.
+ *
+ * A member that is not ready may have data from its state file, and is asked for it, too. If all members start together, none is
+ * ready: the synchronisation then ends when this node has the data of all of them.
+ *
+ *     0xe4 0       question: is the receiver ready? Only sent to members of revision 2; older ones count as ready
+ *     0xe4 1 | 2   answer: no | yes
+ */
+import { type Rng, readinessMessageType } from "@hearsay/core";
+import type { CounterSync } from "@hearsay/features/counters/protocol/counter-sync";
+import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
+import { Capability } from "./capabilities.ts";
+import type { CapablePeer, CapablePeers } from "./capable-peers.ts";
+
+const Readiness = { question: 0, no: 1, yes: 2 } as const;
+
+/** Longest wait for the data: ms. */
+export const firstSyncLimitMs = 10_000;
+/** Interval between two requests: ms. */
+const askEveryMs = 50;
+/** After this time without all data of a member, another one is tried: ms. */
+const changeAfterMs = 3000;
+/** Pause after a member has not answered a stream, which it does if it does not know this node yet: ms. */
+const retryMs = 200;
+/** Time for a ready member to appear, before the data of members that are not ready is enough: ms. */
+const allStartingMs = 1000;
+
+/**
+ * How far the driver is with joining. `unjoined`: no seed has answered, so the time limit has not begun. `searching`: members may
+ * appear at any moment. `settled`: this node knows the members of the pool.
+ */
+export type JoinProgress = "unjoined" | "searching" | "settled";
+
+export interface FirstSyncContext {
+  readonly state: ReplicatedState;
+  readonly counters: CounterSync;
+  readonly peers: CapablePeers;
+  readonly rng: Rng;
+  revisionOf(name: string): number;
+  /** Whether members have been announced that have not proven their claims yet. */
+  hasUnproven(): boolean;
+  send(to: CapablePeer, message: Uint8Array): void;
+  onEnd(isComplete: boolean): void;
+}
+
+interface Source {
+  readonly name: string;
+  readonly isReady: boolean;
+  readonly until: number;
+  keys: "fetching" | "fetched" | "failed";
+}
+
+export class FirstSync {
+  readonly #context: FirstSyncContext;
+  /** Undefined: this node does not wait for data. */
+  #progress: (() => JoinProgress) | undefined;
+  /** When the time limit began. */
+  #since: number | undefined;
+  #askAt = Number.POSITIVE_INFINITY;
+  #source: Source | undefined;
+  #hadPeers = false;
+  /** Members that were not ready, and whose data this node has. */
+  readonly #fetched = new Set<string>();
+
+  constructor(context: FirstSyncContext) {
+    this.#context = context;
+  }
+
+  get isWaiting(): boolean {
+    return this.#progress !== undefined;
+  }
+
+  /** Begins to wait, unless this node has waited for other members before. */
+  begin(progress: () => JoinProgress, now: number): void {
+    if (this.isWaiting || this.#hadPeers) return;
+    this.#progress = progress;
+    this.#since = undefined;
+    this.review(now);
+  }
+
+  /** Handles a message of a known member. Returns false if it is malformed. */
+  handleMessage(peer: CapablePeer, body: Uint8Array, now: number): boolean {
+    const kind = body[1];
+    if (body.length !== 2 || kind! > Readiness.yes) return false;
+    if (kind === Readiness.question) this.#send(peer, this.isWaiting ? Readiness.no : Readiness.yes);
+    else if (this.isWaiting && peer.alive) this.#offer(peer, kind === Readiness.yes, now);
+    return true;
+  }
+
+  nextDeadline(): number {
+    return this.#askAt;
+  }
+
+  /** Ends the wait if it is over, and sends the requests that are due. To be called after every input. */
+  review(now: number): void {
+    const progress = this.#progress?.();
+    if (progress === undefined || (progress === "unjoined" && this.#since === undefined)) return;
+    const isComplete = this.#advance(progress, now);
+    if (isComplete !== undefined) this.#end(isComplete);
+  }
+
+  /** Returns whether this node has the data of its pool, or undefined while the wait continues. */
+  #advance(progress: JoinProgress, now: number): boolean | undefined {
+    if (this.#since === undefined) this.#askAt = now;
+    this.#since ??= now;
+    const { peers, counters, hasUnproven } = this.#context;
+    const living = peers.living(Capability.state);
+    // A member that is asked for a proof has replicated state, also if its proof never arrives.
+    this.#hadPeers ||= living.length > 0 || hasUnproven();
+    const source = this.#source;
+    if (source?.keys === "fetched" && counters.isFetched()) {
+      if (source.isReady) return true;
+      this.#fetched.add(source.name);
+      this.#setSource(undefined);
+      this.#askAt = now;
+    } else if (source && (source.keys === "failed" || now >= source.until || !peers.find(source.name)?.alive)) {
+      this.#setSource(undefined);
+      this.#askAt = now + retryMs;
+    }
+    const isSettled = progress === "settled" && !hasUnproven();
+    if (isSettled && !this.#hadPeers) return true;
+    if (now < this.#askAt) return undefined;
+    const others = living.filter((name) => !this.#fetched.has(name));
+    const hasAll = living.length > 0 && others.length === 0 && this.#source === undefined;
+    if (isSettled && hasAll && now >= this.#since + allStartingMs) return true;
+    if (now >= this.#since + firstSyncLimitMs) return !this.#hadPeers;
+    this.#askAt = now + askEveryMs;
+    counters.askFetch();
+    if (!this.#source?.isReady) this.#ask([others, others, living], now);
+    return undefined;
+  }
+
+  /** Asks a random member of each list whether it is ready. */
+  #ask(lists: readonly (readonly string[])[], now: number): void {
+    const { peers, rng, revisionOf } = this.#context;
+    for (const name of new Set(lists.flatMap((names) => (names.length > 0 ? names[rng.below(names.length)]! : [])))) {
+      const peer = peers.find(name)!;
+      if (revisionOf(name) >= 2) this.#send(peer, Readiness.question);
+      else this.#offer(peer, true, now);
+    }
+  }
+
+  /** Fetches the data of this member, unless the present source is as good. */
+  #offer({ name, endpoint }: CapablePeer, isReady: boolean, now: number): void {
+    if (isReady ? this.#source?.isReady : this.#source !== undefined || this.#fetched.has(name)) return;
+    const source: Source = { name, isReady, until: now + changeAfterMs, keys: "fetching" };
+    this.#setSource(source);
+    this.#context.counters.askFetch();
+    this.#context.state.fetchFrom(endpoint, (isComplete) => {
+      source.keys = isComplete ? "fetched" : "failed";
+    });
+  }
+
+  #setSource(source: Source | undefined): void {
+    this.#source = source;
+    this.#context.counters.fetchFrom(source?.name);
+  }
+
+  #end(isComplete: boolean): void {
+    this.#progress = undefined;
+    this.#askAt = Number.POSITIVE_INFINITY;
+    this.#setSource(undefined);
+    this.#fetched.clear();
+    this.#context.onEnd(isComplete);
+  }
+
+  #send(to: CapablePeer, kind: number): void {
+    this.#context.send(to, Uint8Array.of(readinessMessageType, kind));
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * Hands over the replicated data of a leaving node. It chooses a capable member that stays, and repeats its requests until that
+ * member has everything. If the member does not answer in time, or leaves too, another one is chosen.
+ */
+import type { CounterSync } from "@hearsay/features/counters/protocol/counter-sync";
+import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
+import type { CapablePeer } from "./capable-peers.ts";
+
+/** Interval between two requests: ms. */
+const askEveryMs = 50;
+/** Without an answer for this long, another member is tried: ms. Doubled each time, for members with a long round-trip time. */
+const firstRetryMs = 300;
+/**
+ * Minimum number of unanswered requests before another member is tried. A process that was paused has sent few, and should not
+ * blame the member.
+ */
+const leastUnanswered = 4;
+
+export class Handoff {
+  readonly #state: ReplicatedState;
+  readonly #counters: CounterSync;
+  /** Capable members that are alive and not about to leave. */
+  readonly #candidates: () => readonly CapablePeer[];
+  #peer: CapablePeer | undefined;
+  #askAt = Number.POSITIVE_INFINITY;
+  #changeAt = Number.POSITIVE_INFINITY;
+  #retryMs = firstRetryMs;
+  #unanswered = 0;
+  /** Number of members tried. */
+  #tried = 0;
+
+  constructor(state: ReplicatedState, counters: CounterSync, candidates: () => readonly CapablePeer[]) {
+    this.#state = state;
+    this.#counters = counters;
+    this.#candidates = candidates;
+  }
+
+  /** Whether any member could receive the data. */
+  get hadPeer(): boolean {
+    return this.#tried > 0;
+  }
+
+  /** Whether a member that stays holds everything. */
+  get isDone(): boolean {
+    return this.#peer !== undefined && this.#state.isHandedOff && this.#counters.isHandedOff;
+  }
+
+  /** Whether the leave need not wait any longer: the handover is complete, or no member can take the data. */
+  isOver(now: number): boolean {
+    this.#review(now);
+    return this.#peer === undefined || this.isDone;
+  }
+
+  start(now: number): void {
+    this.#state.beginLeaving();
+    this.#counters.beginLeaving();
+    this.#review(now);
+  }
+
+  nextDeadline(): number {
+    return this.isDone ? Number.POSITIVE_INFINITY : this.#askAt;
+  }
+
+  handleTimeout(now: number): void {
+    this.#review(now);
+    if (now < this.nextDeadline()) return;
+    if (now >= this.#changeAt && this.#unanswered >= leastUnanswered) {
+      this.#retryMs *= 2;
+      this.#choose(now);
+    }
+    this.#ask(now);
+  }
+
+  /** To be called when a member has sent any message. */
+  onAnswer(name: string, now: number): void {
+    if (name !== this.#peer?.name) return;
+    this.#changeAt = now + this.#retryMs;
+    this.#unanswered = 0;
+  }
+
+  /** Chooses another member if the present one is leaving or no longer alive. */
+  #review(now: number): void {
+    if (this.#peer !== undefined && this.#candidates().some(({ name }) => name === this.#peer!.name)) return;
+    this.#choose(now);
+    this.#ask(now);
+  }
+
+  #choose(now: number): void {
+    const candidates = this.#candidates();
+    this.#peer = candidates[this.#tried % candidates.length];
+    if (this.#peer === undefined) return;
+    this.#tried++;
+    this.#changeAt = now + this.#retryMs;
+    this.#unanswered = 0;
+    this.#state.handOff(this.#peer.endpoint, now);
+    this.#counters.handOff(this.#peer.name);
+  }
+
+  #ask(now: number): void {
+    this.#askAt = this.#peer === undefined ? Number.POSITIVE_INFINITY : now + askEveryMs;
+    this.#unanswered++;
+    this.#state.askHandoff();
+    this.#counters.askHandoff();
+  }
+}

@@ -1,8 +1,0 @@
-import { createHash } from "node:crypto";
-import type { Hash } from "@hearsay/content";
-
-export const sha256: Hash = (...parts) => {
-  const hash = createHash("sha256");
-  for (const part of parts) hash.update(part);
-  return hash.digest();
-};
