@@ -5,7 +5,7 @@
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { Pages } from "../packages/agent/dist/web/pages.js";
+import { Pages } from "../packages/agent/dist/http/pages.js";
 
 const PLACES = ["eu-west", "us-east", "ap-south", "sa-east"];
 const ROLES = ["web", "web", "web", "worker", "worker", "cache", "db"];

@@ -9,8 +9,8 @@ import { once } from "node:events";
 import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { RpcClient } from "@hearsay/agent";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { RpcClient } from "../packages/agent/src/rpc/client.ts";
 import { canNetns, mendedMs, Pool, program, waitFor } from "./harness.ts";
 
 /** Unit in which the disk allocates space. On a full disk, a file can still grow within its last page. */

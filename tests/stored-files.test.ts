@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createNode, type Logger } from "@hearsay/node";
 import { afterAll, expect, test } from "vitest";
-import { readTagsFile, writeTagsFile } from "../packages/agent/src/agent/tags-file.ts";
+import { readTagsFile, writeTagsFile } from "../packages/agent/src/config/tags-file.ts";
 import { openSnapshot } from "../packages/node/src/snapshot/snapshot.ts";
 
 const stored = fileURLToPath(new URL("stored-files", import.meta.url));

@@ -1,9 +1,9 @@
 /** Implements the agent's side of the RPC server for a FakeNode. Events are passed on one by one, without coalescing. */
 import type { Health, IncomingQuery, JoinResult, Logger, Member, MetricsOptions, UserEvent } from "@hearsay/node";
 import { AgentAggregates } from "../../features/src/aggregates/agent/agent-aggregates.ts";
-import type { AgentEvent, MemberEventKind } from "../src/agent/agent-event.ts";
-import { type AgentConfig, DEFAULT_CONFIG } from "../src/agent/config.ts";
 import { statGroups } from "../src/agent/stats.ts";
+import type { AgentEvent, MemberEventKind } from "../src/agent-event.ts";
+import { type AgentConfig, DEFAULT_CONFIG } from "../src/config/config.ts";
 import { HealthWatch } from "../src/health/health-watch.ts";
 import { RecentConditions } from "../src/health/recent-conditions.ts";
 import { LogRingBuffer } from "../src/log/log-ring-buffer.ts";

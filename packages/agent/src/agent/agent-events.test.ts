@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { NodeError } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
-import { parseHandlerSpec } from "../handlers/handler-spec.ts";
+import { type AgentConfig, DEFAULT_CONFIG } from "../config/config.ts";
+import { parseHandlerSpec } from "../config/handler-spec.ts";
+import { bindAddress } from "../config/node-options.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { Agent } from "./agent.ts";
-import { type AgentConfig, DEFAULT_CONFIG } from "./config.ts";
-import { bindAddress } from "./node-options.ts";
 
 let directory: string;
 let node: FakeNode;

@@ -2,9 +2,9 @@
 import { createNode } from "@hearsay/node";
 import { afterEach, expect, test } from "vitest";
 import { freePort } from "../../../../tests/loopback.ts";
+import { type AgentConfig, DEFAULT_CONFIG } from "../config/config.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { Agent } from "./agent.ts";
-import { type AgentConfig, DEFAULT_CONFIG } from "./config.ts";
 
 /** An address of these tests alone: `freePort` would find ports of 127.0.0.1 that another process takes at once. */
 const HOST = "127.61.5.1";

@@ -1,7 +1,7 @@
 import type { UserEvent } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
-import type { AgentEvent } from "./agent-event.ts";
+import type { AgentEvent } from "../agent-event.ts";
 import { EventPipeline } from "./event-pipeline.ts";
 
 let node: FakeNode;

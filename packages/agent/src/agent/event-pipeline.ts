@@ -5,7 +5,7 @@
  */
 import type { IncomingQuery, Member, SerfNode, UserEvent } from "@hearsay/node";
 import { agentCoalescing, type CoalesceSettings, EventCoalescer, MemberCoalescer } from "@hearsay/serf";
-import type { AgentEvent, MemberEventKind } from "./agent-event.ts";
+import type { AgentEvent, MemberEventKind } from "../agent-event.ts";
 
 const MEMBER_KINDS: readonly MemberEventKind[] = [
   ...(["member-join", "member-leave", "member-failed", "member-update", "member-reap"] as const),

@@ -5,12 +5,12 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
 import { withoutWaits } from "../../test/sleeps.ts";
-import { parseHandlerSpec } from "../handlers/handler-spec.ts";
+import { type ConfigLayer, mergeConfig } from "../config/config.ts";
+import { parseHandlerSpec } from "../config/handler-spec.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { RpcClient } from "../rpc/client.ts";
 import { RpcServer } from "../rpc/server.ts";
 import { Agent } from "./agent.ts";
-import { type ConfigLayer, mergeConfig } from "./config.ts";
 
 let node: FakeNode;
 let agent: Agent | undefined;

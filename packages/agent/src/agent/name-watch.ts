@@ -9,7 +9,7 @@
  */
 import { hostname } from "node:os";
 import type { Member, NameVote, NodeEventMap, SerfNode } from "@hearsay/node";
-import { type AgentConfig, ConfigError } from "./config.ts";
+import { type AgentConfig, ConfigError } from "../config/config.ts";
 
 /** A conflict counts as caused by this agent's start for this long: ms. */
 const NAME_TRIAL_MS = 60_000;

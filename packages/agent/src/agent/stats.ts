@@ -5,7 +5,7 @@ import { stateGroup } from "@hearsay/features/state/agent/state-stats";
 import type { HearsayNode } from "@hearsay/node";
 import type { StatGroups } from "../rpc/host.ts";
 import { VERSION } from "../version.ts";
-import { wireTags } from "./wire-tags.ts";
+import { wireTags } from "../wire-tags.ts";
 
 /** Go's names of the architectures and systems that have a different name in Node.js. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386" };

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { createNode } from "@hearsay/node";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Flags } from "../cli/spec.ts";
+import { loadConfig } from "../config/config-files.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { Agent } from "./agent.ts";
-import { loadConfig } from "./config-files.ts";
 import { validate } from "./validate.ts";
 
 let folder: string;

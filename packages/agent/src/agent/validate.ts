@@ -4,15 +4,15 @@
  */
 import { hostname } from "node:os";
 import type { Logger } from "@hearsay/node";
-import { parseRpcAddress } from "../cli/rpc-connection.ts";
+import { parseRpcAddress } from "../cli/client/rpc-connection.ts";
 import { UsageError } from "../cli/spec.ts";
-import { type AgentConfig, ConfigError, contradictions, mergeLayers } from "./config.ts";
-import { type ConfigFile, jsonFiles, readConfigFile } from "./config-files.ts";
-import { inFlagWords, inKeyWords, settingIn } from "./flag-words.ts";
+import { type AgentConfig, ConfigError, contradictions, mergeLayers } from "../config/config.ts";
+import { type ConfigFile, jsonFiles, readConfigFile } from "../config/config-files.ts";
+import { inFlagWords, inKeyWords, settingIn } from "../config/flag-words.ts";
+import { bindAddress, nodeOptions } from "../config/node-options.ts";
+import { settingWarnings } from "../config/setting-effects.ts";
+import { tagsAtStart } from "../config/tags-file.ts";
 import { checkNodeName } from "./name-watch.ts";
-import { bindAddress, nodeOptions } from "./node-options.ts";
-import { settingWarnings } from "./setting-effects.ts";
-import { tagsAtStart } from "./tags-file.ts";
 
 /** Each text is one line. */
 export interface Validation {

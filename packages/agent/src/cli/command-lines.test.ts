@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { loadConfig } from "../agent/config-files.ts";
+import { loadConfig } from "../config/config-files.ts";
 import { COMMAND_SPECS } from "./commands.ts";
 import { main } from "./main.ts";
 import { parseCommand } from "./parse.ts";

@@ -4,7 +4,7 @@
  */
 import { closeSync } from "node:fs";
 import { isatty } from "node:tty";
-import { outputProblem } from "../log/line-output.ts";
+import { outputProblem } from "./line-output.ts";
 
 /**
  * Call this once per process. An agent continues: its log counts the lost lines. Any other command ends, with success if the

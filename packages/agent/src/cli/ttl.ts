@@ -1,5 +1,5 @@
 /** Parses `-ttl` of the commands for replicated state. */
-import { parseDuration } from "../agent/duration.ts";
+import { parseDuration } from "../duration.ts";
 import { UsageError } from "./spec.ts";
 
 /** ms; undefined if the flag is not given. */

@@ -5,7 +5,7 @@ import type { Member } from "@hearsay/node";
 import { expect, test, vi } from "vitest";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
 import { withoutWaits } from "../../test/sleeps.ts";
-import { mergeConfig } from "../agent/config.ts";
+import { mergeConfig } from "../config/config.ts";
 import { VERSION } from "../version.ts";
 import { type DebugSource, debugFiles } from "./debug-files.ts";
 

@@ -3,8 +3,8 @@ import { availableParallelism, freemem, loadavg, release, totalmem } from "node:
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { Health, HearsayNode, Member } from "@hearsay/node";
-import type { AgentConfig } from "../agent/config.ts";
-import { REMOVED, shownConfig } from "../agent/shown-config.ts";
+import type { AgentConfig } from "../config/config.ts";
+import { REMOVED, shownConfig } from "../config/shown-config.ts";
 import type { LogRingBuffer } from "../log/log-ring-buffer.ts";
 import type { StatGroups } from "../rpc/host.ts";
 import { VERSION } from "../version.ts";

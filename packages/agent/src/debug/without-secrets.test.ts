@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { mergeConfig } from "../agent/config.ts";
-import { isSecret, settingEntries } from "../agent/settings.ts";
+import { mergeConfig } from "../config/config.ts";
+import { isSecret, settingEntries } from "../config/settings.ts";
 import { secretsOf, shownLine } from "./without-secrets.ts";
 
 test("the settings whose values are secret", () => {

@@ -3,9 +3,9 @@
  * roll-outs with their output.
  */
 import type { Member } from "@hearsay/node";
-import type { AgentConfig } from "../agent/config.ts";
-import { isSecret, settingEntries } from "../agent/settings.ts";
-import { REMOVED, withoutValues } from "../agent/shown-config.ts";
+import type { AgentConfig } from "../config/config.ts";
+import { isSecret, settingEntries } from "../config/settings.ts";
+import { REMOVED, withoutValues } from "../config/shown-config.ts";
 
 export function shownMember(member: Member): object {
   return { ...member, tags: withoutValues(member.tags) };

@@ -5,10 +5,10 @@
 import { RateLimiter } from "@hearsay/core";
 import type { IncomingQuery, Logger } from "@hearsay/node";
 import type { ConditionLog } from "@hearsay/node/condition-log";
-import type { AgentEvent } from "../agent/agent-event.ts";
+import type { AgentEvent } from "../agent-event.ts";
+import { type HandlerSpec, wantedPart } from "../config/handler-spec.ts";
 import { RPC_ERRORS, serfText } from "../rpc/errors.ts";
 import { oneLine } from "../rpc/join-error.ts";
-import { type HandlerSpec, wantedPart } from "./handler-spec.ts";
 import { KEPT_OUTPUT_BYTES, runScript, type ScriptRun } from "./run-script.ts";
 import { eventTitle, type Self, scriptEnvironment, scriptInput } from "./script-input.ts";
 

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import type { Logger } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
-import type { AgentEvent } from "../agent/agent-event.ts";
+import type { AgentEvent } from "../agent-event.ts";
+import { parseHandlerSpec } from "../config/handler-spec.ts";
 import { EventHandlers } from "./event-handlers.ts";
-import { parseHandlerSpec } from "./handler-spec.ts";
 
 let directory: string;
 let lines: string[];

@@ -1,9 +1,9 @@
 /** All event handlers of an agent. A reload can replace them: new handlers get the next event. */
 import type { Logger } from "@hearsay/node";
 import { ConditionLog } from "@hearsay/node/condition-log";
-import type { AgentEvent } from "../agent/agent-event.ts";
+import type { AgentEvent } from "../agent-event.ts";
+import type { HandlerSpec } from "../config/handler-spec.ts";
 import { EventHandler, type HandlerHost } from "./event-handler.ts";
-import type { HandlerSpec } from "./handler-spec.ts";
 import type { Self } from "./script-input.ts";
 
 /** Outputs kept open for processes that commands have left running. When there are more, the oldest is closed. */

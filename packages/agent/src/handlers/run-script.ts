@@ -12,7 +12,7 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
-import { formatDuration } from "../agent/duration.ts";
+import { formatDuration } from "../duration.ts";
 import { endProcessGroup } from "./end-process-group.ts";
 import { OutputTail } from "./output-tail.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { fakeMember } from "../../test/fake-node.ts";
-import type { AgentEvent } from "../agent/agent-event.ts";
+import type { AgentEvent } from "../agent-event.ts";
 import { scriptEnvironment, scriptInput } from "./script-input.ts";
 
 const SELF = fakeMember("me", { address: "10.0.0.1", port: 7000, tags: { role: "web", "x.y-z": "1\n2", straße: "s" } });

@@ -3,8 +3,8 @@
  * except that tags are sorted, while their order in Serf is random.
  */
 import type { Member } from "@hearsay/node";
-import type { AgentEvent } from "../agent/agent-event.ts";
-import { wireTags } from "../agent/wire-tags.ts";
+import type { AgentEvent } from "../agent-event.ts";
+import { wireTags } from "../wire-tags.ts";
 
 /** This member as it is when the command starts. */
 export type Self = Pick<Member, "name" | "address" | "port" | "tags">;

@@ -3,8 +3,8 @@ import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { isIPv6 } from "node:net";
 import { listenAddress } from "@hearsay/node/sockets";
-import { ConfigError } from "../agent/config.ts";
-import { isLoopback } from "../agent/rpc-exposure.ts";
+import { ConfigError } from "../config/config.ts";
+import { isLoopback } from "../rpc-exposure.ts";
 
 const DEFAULT_PORT = 7374;
 

@@ -3,7 +3,7 @@
  * whose page is never opened loads nothing for it.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Pages } from "../web/pages.ts";
+import type { Pages } from "./pages.ts";
 
 let pages: Promise<Pages> | undefined;
 
@@ -14,6 +14,6 @@ export function isPagePath(path: string): boolean {
 
 /** Returns whether the file exists and was sent. */
 export async function answerPage(request: IncomingMessage, response: ServerResponse, path: string): Promise<boolean> {
-  pages ??= import("../web/pages.ts").then((module) => new module.Pages("dashboard.html"));
+  pages ??= import("./pages.ts").then((module) => new module.Pages("dashboard.html"));
   return (await pages).answer(request, response, path);
 }

@@ -1,7 +1,7 @@
 /** Starts the HTTP server by the settings `http_addr` and `http_token`. */
 import { formatEndpoint } from "@hearsay/core";
-import { ConfigError } from "../agent/config.ts";
-import { listenProblem } from "../agent/listen-problem.ts";
+import { ConfigError } from "../config/config.ts";
+import { listenProblem } from "../listen-problem.ts";
 import type { RpcHost } from "../rpc/host.ts";
 import { httpEndpoint } from "./address.ts";
 import { HttpServer } from "./server.ts";

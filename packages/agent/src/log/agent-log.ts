@@ -4,11 +4,11 @@
  * terminal shows the progress of the start in another form.
  */
 import type { Logger } from "@hearsay/node";
+import { LineOutput, type LineOutputOptions } from "../cli/line-output.ts";
 import { printable } from "../cli/output.ts";
 import { RecentConditions } from "../health/recent-conditions.ts";
 import { componentOf, jsonRecord, type LogRecord } from "./json-record.ts";
 import { type LogLevel, passes } from "./level.ts";
-import { LineOutput, type LineOutputOptions } from "./line-output.ts";
 import { LogRingBuffer } from "./log-ring-buffer.ts";
 
 /** Lines held back during the start. When there are more, the oldest are kept only in the ring buffer. */

@@ -1,6 +1,6 @@
 /** Records that wait for a slow client, with a connection that the test opens and closes. */
 import { beforeEach, expect, test } from "vitest";
-import type { AgentEvent } from "../agent/agent-event.ts";
+import type { AgentEvent } from "../agent-event.ts";
 import { LogRingBuffer } from "../log/log-ring-buffer.ts";
 import type { BackpressureWriter } from "./backpressure-writer.ts";
 import { ClientStreams } from "./client-streams.ts";

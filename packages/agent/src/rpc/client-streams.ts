@@ -3,7 +3,7 @@
  * of a connection share one limit in bytes.
  */
 import type { IncomingQuery } from "@hearsay/node";
-import type { AgentEvent } from "../agent/agent-event.ts";
+import type { AgentEvent } from "../agent-event.ts";
 import { type LogLevel, passes } from "../log/level.ts";
 import type { LogLine, LogRingBuffer } from "../log/log-ring-buffer.ts";
 import type { BackpressureWriter } from "./backpressure-writer.ts";

@@ -4,7 +4,7 @@
  */
 import type { QueryRecord, UserEvent } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
-import type { AgentEvent, MemberEventKind } from "../agent/agent-event.ts";
+import type { AgentEvent, MemberEventKind } from "../agent-event.ts";
 import {
   decodeStruct,
   EncodedBody,

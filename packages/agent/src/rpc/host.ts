@@ -2,8 +2,8 @@
 
 import type { AgentAggregates } from "@hearsay/features/aggregates/agent/agent-aggregates";
 import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions } from "@hearsay/node";
-import type { AgentEvent } from "../agent/agent-event.ts";
-import type { AgentConfig } from "../agent/config.ts";
+import type { AgentEvent } from "../agent-event.ts";
+import type { AgentConfig } from "../config/config.ts";
 import type { LogRingBuffer } from "../log/log-ring-buffer.ts";
 
 /** The output of `stats` and `info`: groups of named values, all of them text. */

@@ -5,7 +5,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Member } from "@hearsay/node";
 import { Pattern } from "@hearsay/serf";
-import { wireTags } from "../agent/wire-tags.ts";
+import { wireTags } from "../wire-tags.ts";
 import { RefusedRequest } from "./errors.ts";
 import type { FilterBody } from "./messages.ts";
 

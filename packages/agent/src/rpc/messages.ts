@@ -5,7 +5,7 @@
 import { addressBytes, addressText } from "@hearsay/core";
 import type { Member } from "@hearsay/node";
 import { type MsgpackInput, Reader, Writer } from "@hearsay/wire";
-import { wireTags } from "../agent/wire-tags.ts";
+import { wireTags } from "../wire-tags.ts";
 import { RefusedRequest } from "./errors.ts";
 
 export const IPC_VERSION = 1;

@@ -1,7 +1,7 @@
 /** TCP server for Serf's RPC: accepts clients, creates a Session for each, and sends events to all of them. */
 import { createServer, type Server, type Socket } from "node:net";
 import { ConditionLog } from "@hearsay/node/condition-log";
-import type { AgentEvent } from "../agent/agent-event.ts";
+import type { AgentEvent } from "../agent-event.ts";
 import { COMMANDS } from "./commands.ts";
 import { eventBody } from "./event-messages.ts";
 import type { RpcHost } from "./host.ts";

@@ -3,8 +3,8 @@ import http from "node:http";
 import { syncBuiltinESMExports } from "node:module";
 import { connect } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";
+import * as pages from "../http/pages.ts";
 import { LabServer } from "./lab-server.ts";
-import * as pages from "./pages.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
+import { Pages } from "../http/pages.ts";
 import { problemOf } from "../http/problem.ts";
-import { Pages } from "./pages.ts";
 
 export class LabServer implements Disposable {
   readonly url: string;

@@ -1,15 +1,15 @@
 /** `hearsay agent`: starts an agent, reports the result, and stops it on a signal or when the agent ends by itself. */
 import { formatEndpoint } from "@hearsay/core";
 import { Agent, type Ending } from "../../agent/agent.ts";
-import { type AgentConfig, ConfigError, MAX_TIMER_MS } from "../../agent/config.ts";
-import { type LoadedConfig, loadConfig } from "../../agent/config-files.ts";
+import { type AgentConfig, ConfigError, MAX_TIMER_MS } from "../../config/config.ts";
+import { type LoadedConfig, loadConfig } from "../../config/config-files.ts";
 import { AgentLog } from "../../log/agent-log.ts";
 import type { StatGroups } from "../../rpc/host.ts";
 import { joinErrorText, oneLine } from "../../rpc/join-error.ts";
 import { printable } from "../output.ts";
+import { Signals } from "../signals.ts";
 import { type Call, CommandError, type Io, UsageError, WRONG_SETTINGS } from "../spec.ts";
 import { ServiceManager } from "./service-manager.ts";
-import { Signals } from "./signals.ts";
 
 /** Longest time that event handlers may run after a graceful leave: ms. */
 const HANDLERS_LIMIT_MS = 3000;

@@ -1,8 +1,8 @@
 /** `hearsay alive`: lists the alive members with certain tags, for example the backends of a load balancer. */
 import { serving } from "@hearsay/node/member-selector";
-import { ownName } from "../member-choice.ts";
+import { ownName } from "../client/member-choice.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import { parseFormat } from "../output.ts";
-import { withAgent } from "../rpc-connection.ts";
 import type { Call } from "../spec.ts";
 import { parseTags } from "../tags.ts";
 import { byName, render } from "./members.ts";

@@ -14,9 +14,9 @@ import type { Command } from "../../rpc/command.ts";
 import { COMMANDS } from "../../rpc/commands.ts";
 import { RpcConnection } from "../../rpc/connection.ts";
 import { VERSION } from "../../version.ts";
+import { RPC_FLAGS } from "../client/rpc-connection.ts";
 import { COMMAND_SPECS } from "../commands.ts";
 import { main } from "../main.ts";
-import { RPC_FLAGS } from "../rpc-connection.ts";
 
 /** `FOLDER` is a folder with the file `notes`. */
 const LINES = `

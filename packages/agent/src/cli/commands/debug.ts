@@ -4,9 +4,9 @@ import { gzipSync } from "node:zlib";
 import { tar } from "../../debug/tar.ts";
 import type { RpcClient } from "../../rpc/client.ts";
 import { RPC_ERRORS } from "../../rpc/errors.ts";
-import { withAgent } from "../rpc-connection.ts";
+import { withAgent } from "../client/rpc-connection.ts";
+import { fileProblem } from "../client/typed-value.ts";
 import { type Call, CommandError } from "../spec.ts";
-import { fileProblem } from "../typed-value.ts";
 
 const FAILING = "Error making the report";
 

@@ -1,5 +1,5 @@
 /** `hearsay event`: sends a user event to all members. */
-import { withHearsayAgent } from "../hearsay-agent.ts";
+import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { scopeOf } from "../scope.ts";
 import type { Call } from "../spec.ts";
 import { wordBytes } from "../typed-words.ts";

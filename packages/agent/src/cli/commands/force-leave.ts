@@ -1,7 +1,7 @@
 /** `hearsay force-leave`: changes the status of a failed member to left. */
 import { nearest } from "../argv.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import { printable } from "../output.ts";
-import { withAgent } from "../rpc-connection.ts";
 import type { Call } from "../spec.ts";
 
 export async function run(call: Call): Promise<number> {

@@ -3,8 +3,8 @@ import type { Health } from "@hearsay/node";
 import { type HealthFacts, judge, requireMembers } from "@hearsay/node/health";
 import { type RpcClient, RpcError } from "../../rpc/client.ts";
 import { RPC_ERRORS } from "../../rpc/errors.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import { json, parseFormat, printable } from "../output.ts";
-import { withAgent } from "../rpc-connection.ts";
 import { type Call, CommandError } from "../spec.ts";
 
 /** Scripts depend on these numbers. 1 is any other failure, as of all commands. Docker reserves 2. */

@@ -1,6 +1,6 @@
 import { RPC_ERRORS } from "../../rpc/errors.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import { json, parseFormat, printable, sorted } from "../output.ts";
-import { withAgent } from "../rpc-connection.ts";
 import { type Call, CommandError, UsageError } from "../spec.ts";
 
 const FAILING = "Error querying agent";

@@ -1,4 +1,4 @@
-import { withAgent } from "../rpc-connection.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import type { Call } from "../spec.ts";
 
 export async function run(call: Call): Promise<number> {

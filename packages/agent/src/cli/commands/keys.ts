@@ -1,7 +1,7 @@
 /** `hearsay keys`: manages the encryption keys of the whole pool. */
 import type { KeyOptions } from "@hearsay/node";
 import type { KeyBody, RpcClient, ZoneKeyBody } from "../../rpc/client.ts";
-import { withHearsayAgent } from "../hearsay-agent.ts";
+import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { json, parseFormat, printable, sorted, table } from "../output.ts";
 import { scopeOf } from "../scope.ts";
 import { type Call, CommandError, type Io, UsageError } from "../spec.ts";

@@ -5,8 +5,8 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { Pages } from "../../http/pages.ts";
 import { LabServer } from "../../web/lab-server.ts";
-import { Pages } from "../../web/pages.ts";
 import { main } from "../main.ts";
 
 let folder: string;

@@ -1,8 +1,8 @@
 /** `hearsay lab`: serves the page with the simulator until a signal. */
 import { LAB_PORT } from "../../web/lab-port.ts";
 import { LabServer } from "../../web/lab-server.ts";
+import { Signals } from "../signals.ts";
 import { type Call, CommandError, UsageError } from "../spec.ts";
-import { Signals } from "./signals.ts";
 
 export async function run({ flags, io }: Call): Promise<number> {
   const port = portOf(flags.text("port"));

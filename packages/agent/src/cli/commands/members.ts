@@ -1,8 +1,8 @@
 /** `hearsay members`: lists all members in Serf's format, sorted by name. */
 import { formatEndpoint } from "@hearsay/core";
 import type { MemberRecord } from "../../rpc/messages.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import { type Format, json, parseFormat, sorted, table } from "../output.ts";
-import { withAgent } from "../rpc-connection.ts";
 import { type Call, CommandError } from "../spec.ts";
 import { parseTags } from "../tags.ts";
 

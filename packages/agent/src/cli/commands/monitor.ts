@@ -1,9 +1,9 @@
 /** `hearsay monitor`: prints an agent's log and events as they arrive. */
 import type { RpcError } from "../../rpc/client.ts";
-import { eventText } from "../event-text.ts";
+import { eventText } from "../client/event-text.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import { Interruption } from "../interruption.ts";
 import { printableText } from "../output.ts";
-import { withAgent } from "../rpc-connection.ts";
 import { type Call, CommandError } from "../spec.ts";
 
 export async function run(call: Call): Promise<number> {

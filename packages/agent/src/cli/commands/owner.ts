@@ -1,8 +1,8 @@
 /** `hearsay owner KEY`: prints the member that owns a key, computed as in `node.owner`. */
 import { rendezvous } from "@hearsay/node";
-import { hasTags } from "../member-choice.ts";
+import { hasTags } from "../client/member-choice.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import { parseFormat } from "../output.ts";
-import { withAgent } from "../rpc-connection.ts";
 import { type Call, CommandError, UsageError } from "../spec.ts";
 import { parseTags } from "../tags.ts";
 import { render } from "./members.ts";

@@ -1,7 +1,7 @@
 /** Converts flags to the inputs of the planner. */
 import type { ProfileName, SwimConfig } from "@hearsay/core";
 import type { PlanInputs } from "@hearsay/sim";
-import { parseDuration } from "../../agent/duration.ts";
+import { parseDuration } from "../../duration.ts";
 import { type Flags, UsageError } from "../spec.ts";
 import { PLAN_INPUTS, PLAN_SETTINGS, type PlanFlag } from "./plan-settings.ts";
 

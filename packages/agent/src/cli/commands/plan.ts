@@ -1,10 +1,10 @@
 /** `hearsay plan`: predicts the cost of a pool of a given size, and can verify the prediction in the simulator. */
 import type { Plan, Progress, Report } from "@hearsay/sim";
 import { json } from "../output.ts";
+import { Signals } from "../signals.ts";
 import { type Call, type Io, UsageError } from "../spec.ts";
 import { countOf, inputsOf, profileOf } from "./plan-flags.ts";
 import { planText, verificationText } from "./plan-text.ts";
-import { Signals } from "./signals.ts";
 
 /** Shortest time between two updates of the progress line: ms. */
 const DRAW_EVERY_MS = 200;

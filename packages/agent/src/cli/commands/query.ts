@@ -1,7 +1,7 @@
 /** `hearsay query`: sends a query to all members and prints their responses. */
-import { parseDuration } from "../../agent/duration.ts";
+import { parseDuration } from "../../duration.ts";
 import type { RpcQuery, RpcQueryRecord } from "../../rpc/client.ts";
-import { withHearsayAgent } from "../hearsay-agent.ts";
+import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { Interruption } from "../interruption.ts";
 import { json, parseFormat, printable, printableText, sorted, textOf } from "../output.ts";
 import { scopeOf } from "../scope.ts";

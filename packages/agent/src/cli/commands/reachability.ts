@@ -1,8 +1,8 @@
 /** `hearsay reachability`: compares the members that answer a ping query with those listed as alive. */
 import type { RpcClient } from "../../rpc/client.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import { Interruption } from "../interruption.ts";
 import { printable } from "../output.ts";
-import { withAgent } from "../rpc-connection.ts";
 import type { Call, Io } from "../spec.ts";
 
 /** Serf's internal ping query. Members ack it without passing it to event handlers. */

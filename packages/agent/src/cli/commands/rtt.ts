@@ -1,9 +1,9 @@
 /** `hearsay rtt`: estimates the round-trip time between two members from their network coordinates. */
 import { type Coordinate, distanceMs } from "@hearsay/serf";
 import type { RpcClient } from "../../rpc/client.ts";
-import { ownName } from "../member-choice.ts";
+import { ownName } from "../client/member-choice.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import { printable } from "../output.ts";
-import { withAgent } from "../rpc-connection.ts";
 import { type Call, CommandError } from "../spec.ts";
 
 export async function run(call: Call): Promise<number> {

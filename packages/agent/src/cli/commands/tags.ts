@@ -1,5 +1,5 @@
 /** `hearsay tags`: changes the tags of a running agent. */
-import { withAgent } from "../rpc-connection.ts";
+import { withAgent } from "../client/rpc-connection.ts";
 import { type Call, UsageError } from "../spec.ts";
 import { parseTags } from "../tags.ts";
 

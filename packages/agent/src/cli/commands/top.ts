@@ -1,7 +1,7 @@
 /** `hearsay top`: the member list of an agent, live. Without a terminal, it prints each change as a line. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { DEFAULT_RPC_ADDR, withAgent } from "../client/rpc-connection.ts";
 import { printable } from "../output.ts";
-import { DEFAULT_RPC_ADDR, withAgent } from "../rpc-connection.ts";
 import { type Call, CommandError } from "../spec.ts";
 import { MemberWatch, statusOf } from "./top/member-watch.ts";
 import { changeText, clock, listRows, topLines } from "./top/screen.ts";

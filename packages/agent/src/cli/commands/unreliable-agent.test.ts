@@ -9,9 +9,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { encode } from "../../rpc/messages.ts";
+import { RPC_FLAGS } from "../client/rpc-connection.ts";
 import { COMMAND_SPECS } from "../commands.ts";
 import { main } from "../main.ts";
-import { RPC_FLAGS } from "../rpc-connection.ts";
 import type { CommandSpec } from "../spec.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-unreliable-"));

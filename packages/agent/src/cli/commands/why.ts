@@ -1,8 +1,8 @@
 /** `hearsay why NODE`: prints the evidence for a member's status. */
 import { wrap } from "@hearsay/core";
+import { evidenceText } from "../../rpc/evidence-text.ts";
 import type { ExplanationRecord } from "../../rpc/why.ts";
-import { evidenceText } from "../evidence-text.ts";
-import { withHearsayAgent } from "../hearsay-agent.ts";
+import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { json, parseFormat, printable } from "../output.ts";
 import type { Call } from "../spec.ts";
 import { clockText, dateText } from "../time-text.ts";

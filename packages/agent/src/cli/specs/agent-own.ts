@@ -1,6 +1,6 @@
 /** Descriptions of the commands about a single agent, and of those that need no agent. */
 import { LAB_PORT } from "../../web/lab-port.ts";
-import { RPC_FLAGS } from "../rpc-connection.ts";
+import { RPC_FLAGS } from "../client/rpc-connection.ts";
 import type { CommandSpec } from "../spec.ts";
 import { FORMAT } from "./shared.ts";
 

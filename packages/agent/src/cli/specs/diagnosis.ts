@@ -1,5 +1,5 @@
 /** Descriptions of the commands that check an agent and its configuration. */
-import { RPC_FLAGS } from "../rpc-connection.ts";
+import { RPC_FLAGS } from "../client/rpc-connection.ts";
 import type { CommandSpec } from "../spec.ts";
 import { FORMAT } from "./shared.ts";
 

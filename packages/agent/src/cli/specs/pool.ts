@@ -1,5 +1,5 @@
 /** Descriptions of the commands about the pool and its members. */
-import { RPC_FLAGS } from "../rpc-connection.ts";
+import { RPC_FLAGS } from "../client/rpc-connection.ts";
 import type { CommandSpec, FlagSpec } from "../spec.ts";
 import { FORMAT } from "./shared.ts";
 

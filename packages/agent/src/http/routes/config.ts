@@ -1,6 +1,6 @@
 /** The route of the agent's configuration. */
 import * as v from "valibot";
-import { shownConfig } from "../../agent/shown-config.ts";
+import { shownConfig } from "../../config/shown-config.ts";
 import { described } from "../describe.ts";
 import { jsonRoute, type Route } from "../route.ts";
 

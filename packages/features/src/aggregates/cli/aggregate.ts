@@ -1,12 +1,12 @@
 /** `hearsay aggregate set`, `unset`, `get` and `list`. */
 
-import { formatDuration, parseDuration } from "@hearsay/agent/agent/duration";
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import { type Call, CommandError, type Flags, UsageError } from "@hearsay/agent/cli/spec";
+import { named } from "@hearsay/agent/cli/value-text";
+import { formatDuration, parseDuration } from "@hearsay/agent/duration";
 import { STATE_ERRORS } from "@hearsay/agent/rpc/errors";
 import type { AggregateReading } from "@hearsay/node";
-import { named } from "../../state/cli/state-text.ts";
 import type { AggregateView } from "../agent/agent-aggregates.ts";
 
 const NO_AGGREGATES = "has no statistics";

@@ -1,12 +1,12 @@
 /** `hearsay channel listen`: prints each message of a channel on a line, until Ctrl-C. */
 
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { Interruption } from "@hearsay/agent/cli/interruption";
 import { jsonLine, parseFormat, printable } from "@hearsay/agent/cli/output";
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
+import { cut, jsonValue, named, valueText } from "@hearsay/agent/cli/value-text";
 import type { ChannelRecord, RpcError } from "@hearsay/agent/rpc/client";
-import { cut, jsonValue, named, valueText } from "../../state/cli/state-text.ts";
 import { PositionFile } from "./position-file.ts";
 import { noChannels } from "./publish.ts";
 

@@ -1,7 +1,7 @@
 /** The file of `hearsay channel listen -position`: the position after the last printed message, as JSON. */
 import { readFile } from "node:fs/promises";
+import { fileProblem } from "@hearsay/agent/cli/client/typed-value";
 import { CommandError } from "@hearsay/agent/cli/spec";
-import { fileProblem } from "@hearsay/agent/cli/typed-value";
 import type { SavedPosition } from "@hearsay/node";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 

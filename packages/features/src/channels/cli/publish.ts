@@ -1,11 +1,11 @@
 /** `hearsay channel publish`: sends a message to all subscribers of a channel. */
 import { isUtf8 } from "node:buffer";
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
+import { readBytes, typedValue } from "@hearsay/agent/cli/client/typed-value";
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
-import { readBytes, typedValue } from "@hearsay/agent/cli/typed-value";
+import { named } from "@hearsay/agent/cli/value-text";
 import type { Scope, StateValue } from "@hearsay/node";
-import { named } from "../../state/cli/state-text.ts";
 
 /** What an agent lacks that refuses the commands for channels. */
 export function noChannels(scope: Scope): string {

@@ -1,12 +1,12 @@
 /** `hearsay counter add`, `get`, `delete` and `list`. */
 
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { readTtl } from "@hearsay/agent/cli/ttl";
+import { named } from "@hearsay/agent/cli/value-text";
 import type { CounterRecord, RpcClient } from "@hearsay/agent/rpc/client";
-import { named } from "../../state/cli/state-text.ts";
 
 const NO_COUNTERS = "has no counters";
 

@@ -1,11 +1,11 @@
 /** `hearsay device`: runs a device, which is awake for a short time in each period, until it is stopped or for one wake-up. */
 
-import { ConfigError } from "@hearsay/agent/agent/config";
-import { parseDuration } from "@hearsay/agent/agent/duration";
-import { readValue } from "@hearsay/agent/agent/setting-values";
-import { agentSettings } from "@hearsay/agent/agent/settings";
-import { Signals } from "@hearsay/agent/cli/commands/signals";
+import { Signals } from "@hearsay/agent/cli/signals";
 import { type Call, CommandError, type Flags, UsageError } from "@hearsay/agent/cli/spec";
+import { ConfigError } from "@hearsay/agent/config/config";
+import { readValue } from "@hearsay/agent/config/setting-values";
+import { agentSettings } from "@hearsay/agent/config/settings";
+import { parseDuration } from "@hearsay/agent/duration";
 import { AgentLog } from "@hearsay/agent/log/agent-log";
 import { oneLine } from "@hearsay/agent/rpc/join-error";
 import type { Device, DeviceOptions, Logger, RolloutOptions } from "@hearsay/node";

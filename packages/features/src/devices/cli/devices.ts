@@ -1,6 +1,6 @@
 /** `hearsay devices`: what the gateways know about the devices of the pool. */
 
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import type { Call } from "@hearsay/agent/cli/spec";
 import type { DeviceOverview } from "@hearsay/node";

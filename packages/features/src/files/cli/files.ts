@@ -1,7 +1,7 @@
 /** `hearsay files`: lists the files of the pool, or removes one. */
 
 import { byteText } from "@hearsay/agent/cli/byte-text";
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { clockText, dateText } from "@hearsay/agent/cli/time-text";

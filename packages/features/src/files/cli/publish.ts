@@ -3,12 +3,12 @@ import { fstatSync } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { basename } from "node:path";
 import { byteText } from "@hearsay/agent/cli/byte-text";
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
+import { fileProblem } from "@hearsay/agent/cli/client/typed-value";
 import { printable } from "@hearsay/agent/cli/output";
 import { ProgressLine } from "@hearsay/agent/cli/progress-line";
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
-import { fileProblem } from "@hearsay/agent/cli/typed-value";
 import { requireUnchanged } from "../node/true-content.ts";
 
 export const NO_FILES = "does not distribute files";

@@ -1,5 +1,5 @@
 /** Descriptions of the commands for files. Only Hearsay agents support them. */
-import { RPC_FLAGS } from "@hearsay/agent/cli/rpc-connection";
+import { RPC_FLAGS } from "@hearsay/agent/cli/client/rpc-connection";
 import type { CommandSpec } from "@hearsay/agent/cli/spec";
 import { FORMAT } from "@hearsay/agent/cli/specs/shared";
 

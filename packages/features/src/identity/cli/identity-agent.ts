@@ -1,6 +1,6 @@
 /** `hearsay identity show`, `revoke` and `forget`: the keys that running agents know, and that of a file. */
 
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { dateText } from "@hearsay/agent/cli/time-text";

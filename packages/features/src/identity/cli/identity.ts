@@ -1,7 +1,7 @@
 /** `hearsay identity init` and `issue`: key pairs and admission tickets for signed claims. They need no agent. */
 
-import { parseDuration } from "@hearsay/agent/agent/duration";
 import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
+import { parseDuration } from "@hearsay/agent/duration";
 import { NodeError } from "@hearsay/node/errors";
 import { initIdentity, issueAdmission } from "../node/authority.ts";
 

@@ -1,5 +1,5 @@
 /** Descriptions of the commands for signed claims. */
-import { RPC_FLAGS } from "@hearsay/agent/cli/rpc-connection";
+import { RPC_FLAGS } from "@hearsay/agent/cli/client/rpc-connection";
 import type { CommandSpec } from "@hearsay/agent/cli/spec";
 import { FORMAT, family } from "@hearsay/agent/cli/specs/shared";
 

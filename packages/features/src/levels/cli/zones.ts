@@ -1,6 +1,6 @@
 /** `hearsay zones`: lists the zones that bridges connect with the agent's, and the bridges. */
 
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import type { Call } from "@hearsay/agent/cli/spec";
 import { formatEndpoint } from "@hearsay/core";

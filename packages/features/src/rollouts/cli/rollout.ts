@@ -1,10 +1,10 @@
 /** `hearsay rollout start`, `status`, `wait`, `pause`, `resume`, `stop`, `back` and `key`. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { formatDuration, parseDuration } from "@hearsay/agent/agent/duration";
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
 import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { clockText, dateText } from "@hearsay/agent/cli/time-text";
+import { formatDuration, parseDuration } from "@hearsay/agent/duration";
 import type { RpcClient } from "@hearsay/agent/rpc/client";
 import type { RolloutDevices, RolloutFindings, RolloutStartOptions, RolloutStatus } from "@hearsay/node";
 import type { RolloutChange } from "../agent/rollout-commands.ts";

@@ -1,13 +1,13 @@
 /** `hearsay state get`, `set` and `delete`: read or change one key. */
 
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
+import { readBytes, typedValue } from "@hearsay/agent/cli/client/typed-value";
 import { json, parseFormat } from "@hearsay/agent/cli/output";
 import { type Call, type Flags, UsageError } from "@hearsay/agent/cli/spec";
 import { readTtl } from "@hearsay/agent/cli/ttl";
-import { readBytes, typedValue } from "@hearsay/agent/cli/typed-value";
+import { jsonValue, named, writeValue } from "@hearsay/agent/cli/value-text";
 import type { StateValue } from "@hearsay/node";
 import { readPlace } from "./place.ts";
-import { jsonValue, named, writeValue } from "./state-text.ts";
 
 export const NO_STATE = "has no replicated state";
 

@@ -1,13 +1,13 @@
 /** `hearsay state list`: prints keys and values as a table. */
 
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import type { Call } from "@hearsay/agent/cli/spec";
 import { clockText, dateText } from "@hearsay/agent/cli/time-text";
+import { cut, jsonValue, valueText } from "@hearsay/agent/cli/value-text";
 import type { StateChoice, StateRecord } from "@hearsay/agent/rpc/client";
 import { NO_STATE } from "./keys.ts";
 import { readPlace } from "./place.ts";
-import { cut, jsonValue, valueText } from "./state-text.ts";
 
 export async function run(call: Call): Promise<number> {
   const { flags, io } = call;

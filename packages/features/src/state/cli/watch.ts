@@ -1,14 +1,14 @@
 /** `hearsay state watch`: prints each change of a key on a line, until Ctrl-C. */
 
-import { withHearsayAgent } from "@hearsay/agent/cli/hearsay-agent";
+import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { Interruption } from "@hearsay/agent/cli/interruption";
 import { jsonLine, parseFormat, printable } from "@hearsay/agent/cli/output";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
 import { clockText } from "@hearsay/agent/cli/time-text";
+import { cut, jsonValue, valueText } from "@hearsay/agent/cli/value-text";
 import type { RpcError, StateChangeRecord, StateChoice } from "@hearsay/agent/rpc/client";
 import { NO_STATE } from "./keys.ts";
 import { readPlace } from "./place.ts";
-import { cut, jsonValue, valueText } from "./state-text.ts";
 
 export async function run(call: Call): Promise<number> {
   const { flags, io } = call;

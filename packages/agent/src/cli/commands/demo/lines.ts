@@ -1,7 +1,8 @@
 /** The demo as lines of text, for pipes and logs. */
+
+import { EVENT_WORDS } from "../../status-words.ts";
 import type { DemoPool } from "./pool.ts";
 import type { DemoView } from "./scenario.ts";
-import { EVENT_WORDS } from "./words.ts";
 
 export class LineView implements DemoView {
   readonly #started = Date.now();

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { RpcClient } from "../../../rpc/client.ts";
-import type { Status } from "./words.ts";
+import type { Status } from "../../status-words.ts";
 
 const HOST = "127.0.0.1";
 const POLL_MS = 100;

@@ -11,10 +11,10 @@
  */
 
 import { wrap } from "@hearsay/core";
+import { EVENT_WORDS, STATUS_LOOKS } from "../../status-words.ts";
 import { type Line, type Piece, paint, rule } from "../../terminal-line.ts";
 import type { DemoAgent, DemoEvent, DemoPool } from "./pool.ts";
 import type { DemoView } from "./scenario.ts";
-import { EVENT_WORDS, STATUS_LOOKS } from "./words.ts";
 
 /** Events of one type within a short time: of one member at several agents, or of several members at one agent. */
 interface EventGroup {

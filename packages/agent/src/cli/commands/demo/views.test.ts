@@ -3,11 +3,11 @@
  * writes the new ones.
  */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { Status } from "../../status-words.ts";
 import { LineView } from "./lines.ts";
 import type { DemoEvent, DemoPool } from "./pool.ts";
 import type { DemoView } from "./scenario.ts";
 import { ScreenView } from "./screen.ts";
-import type { Status } from "./words.ts";
 
 const lab = "http://127.0.0.1:5000/";
 const names = ["alice", "bob", "carol", "dave", "erin"];

@@ -3,8 +3,8 @@
  * moments and keeps the results so far.
  */
 import type { Progress } from "@hearsay/sim";
-import type { SignalWord } from "../signals.ts";
-import { Signals } from "../signals.ts";
+import type { SignalWord } from "../../signals.ts";
+import { Signals } from "../../signals.ts";
 import type { ProgressLine } from "./progress.ts";
 
 /** Time between two turns of the event loop: ms. */

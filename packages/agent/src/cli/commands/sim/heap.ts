@@ -9,8 +9,8 @@ import { spawn } from "node:child_process";
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Setting, Settings } from "@hearsay/sim";
+import { Signals } from "../../signals.ts";
 import type { Io } from "../../spec.ts";
-import { Signals } from "../signals.ts";
 
 const MiB = 1024 * 1024;
 /** Heap for the rest of the program, and for each pair of nodes: a quarter more than measured above. */

@@ -1,6 +1,6 @@
 /** Converts the settings of an experiment to flags: names, help texts, parsing and checks. */
 import type { Setting, Settings } from "@hearsay/sim";
-import { parseDuration } from "../../../agent/duration.ts";
+import { parseDuration } from "../../../duration.ts";
 import { type FlagSpec, type Flags, UsageError } from "../../spec.ts";
 
 /** `fanOut` becomes -fan-out. Durations lose their unit, which is part of the value: `warmUpMs` becomes -warm-up=10s. */

@@ -2,8 +2,8 @@
 import { formatEndpoint } from "@hearsay/core";
 import type { MemberRecord } from "../../../rpc/messages.ts";
 import { printable } from "../../output.ts";
+import { STATUS_LOOKS, type Status } from "../../status-words.ts";
 import { type Line, type Piece, rule } from "../../terminal-line.ts";
-import { STATUS_LOOKS, type Status } from "../demo/words.ts";
 import { type MemberWatch, type StatusChange, statusOf } from "./member-watch.ts";
 
 export interface TopView {

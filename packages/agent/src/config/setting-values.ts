@@ -1,10 +1,10 @@
 /** Validates the values of settings. Files and flags use the same functions, so that a wrong value gives the same error in both. */
 import { keyBytes } from "@hearsay/node/encryption-key";
-import { HandlerSpecError, parseHandlerSpec } from "../handlers/handler-spec.ts";
+import { parseDuration } from "../duration.ts";
 import { LOG_LEVELS, parseLogLevel } from "../log/level.ts";
 import { SERF_PROTOCOL, SERF_PROTOCOL_MIN } from "../version.ts";
 import { ConfigError } from "./config.ts";
-import { parseDuration } from "./duration.ts";
+import { HandlerSpecError, parseHandlerSpec } from "./handler-spec.ts";
 import { type AgentSetting, isSecret, type SettingValues } from "./settings.ts";
 
 /** `where` names the setting in errors: `"profile"` in a file, `-profile` as a flag. */

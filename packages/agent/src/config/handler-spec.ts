@@ -9,8 +9,8 @@
  * configuration.
  */
 import { Pattern } from "@hearsay/serf";
-import type { AgentEvent } from "../agent/agent-event.ts";
-import { wireTags } from "../agent/wire-tags.ts";
+import type { AgentEvent } from "../agent-event.ts";
+import { wireTags } from "../wire-tags.ts";
 
 interface TagFilter {
   readonly tag: string;

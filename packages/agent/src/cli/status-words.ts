@@ -1,6 +1,6 @@
 /** The symbol, word and colour for each member status and event in a terminal. */
 
-import type { Style } from "../../terminal-line.ts";
+import type { Style } from "./terminal-line.ts";
 
 export type Status = "alive" | "suspect" | "leaving" | "left" | "failed" | "none";
 

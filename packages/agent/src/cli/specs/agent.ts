@@ -1,7 +1,7 @@
 /** The command description of `hearsay agent`. Its flags are those of the settings, and two for configuration files. */
-import { isRepeatable, settingEntries } from "../agent/settings.ts";
-import type { Groups } from "./groups.ts";
-import type { CommandSpec, FlagSpec } from "./spec.ts";
+import { isRepeatable, settingEntries } from "../../config/settings.ts";
+import type { Groups } from "../groups.ts";
+import type { CommandSpec, FlagSpec } from "../spec.ts";
 
 const settingFlags = settingEntries.flatMap(([, setting]): FlagSpec[] => {
   if (setting.flag === undefined) return [];
@@ -68,5 +68,5 @@ member event can be limited to members with certain tags, by regular expressions
 'member-join[role=web][dc=eu-.*]=COMMAND'.`,
   flags: settingFlags.toSpliced(logFlags, 0, ...fileFlags),
   flagGroups: FLAG_GROUPS,
-  load: () => import("./commands/agent.ts"),
+  load: () => import("../commands/agent.ts"),
 };

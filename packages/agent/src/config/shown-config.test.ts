@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { secretsOf } from "../debug/without-secrets.ts";
-import { parseHandlerSpec } from "../handlers/handler-spec.ts";
 import { mergeConfig } from "./config.ts";
 import { readConfigFile } from "./config-files.ts";
+import { parseHandlerSpec } from "./handler-spec.ts";
 import { REMOVED, shownConfig } from "./shown-config.ts";
 
 test("a configuration is shown in the form of its files", async () => {

@@ -1,7 +1,7 @@
 import type { EvidenceType } from "@hearsay/core";
 import { expect, test } from "vitest";
-import type { EvidenceRecord } from "../rpc/why.ts";
 import { evidenceText } from "./evidence-text.ts";
+import type { EvidenceRecord } from "./why.ts";
 
 const record = (type: string, details: EvidenceRecord["details"]): EvidenceRecord => ({
   type,

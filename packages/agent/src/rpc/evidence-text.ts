@@ -1,6 +1,6 @@
 /** Describes each piece of evidence in one line, for `hearsay why`. */
 import type { EvidenceType } from "@hearsay/core";
-import type { EvidenceRecord } from "../rpc/why.ts";
+import type { EvidenceRecord } from "./why.ts";
 
 type Details = EvidenceRecord["details"];
 type Wording = (d: Details) => string;

@@ -7,9 +7,9 @@
  */
 import type { SwimConfig } from "@hearsay/core";
 import type { FileOptions, LevelsOptions, NodeOptions } from "@hearsay/node";
-import type { HandlerSpec } from "../handlers/handler-spec.ts";
 import type { LogLevel } from "../log/level.ts";
 import { SERF_PROTOCOL } from "../version.ts";
+import type { HandlerSpec } from "./handler-spec.ts";
 
 /** The kinds of settings, with the types of their values. `setting-values.ts` validates the values. */
 export interface SettingValues {

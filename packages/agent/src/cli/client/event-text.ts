@@ -1,7 +1,7 @@
 /** Formats an event for `hearsay monitor`: Serf's layout, with readable fields. */
 import { formatEndpoint } from "@hearsay/core";
-import type { StreamRecord } from "../rpc/client.ts";
-import { printable, quoted, sorted, table } from "./output.ts";
+import type { StreamRecord } from "../../rpc/client.ts";
+import { printable, quoted, sorted, table } from "../output.ts";
 
 export function eventText(record: StreamRecord): string {
   return ["Event Info:", ...fields(record).map((line) => `\t${line}`)].map((line) => `${line}\n`).join("");

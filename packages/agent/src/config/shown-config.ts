@@ -1,6 +1,7 @@
 /** The configuration as the HTTP API and debug reports show it: without keys, tokens, tag values and commands. */
+
+import { formatDuration } from "../duration.ts";
 import type { AgentConfig } from "./config.ts";
-import { formatDuration } from "./duration.ts";
 import { isSecret, settingEntries } from "./settings.ts";
 
 export const REMOVED = "[removed]";

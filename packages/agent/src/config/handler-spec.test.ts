@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { fakeMember } from "../../test/fake-node.ts";
-import type { AgentEvent } from "../agent/agent-event.ts";
+import type { AgentEvent } from "../agent-event.ts";
 import { handlerStats, parseHandlerSpec, wantedPart } from "./handler-spec.ts";
 
 const user = (name: string): AgentEvent => ({

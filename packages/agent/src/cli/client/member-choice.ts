@@ -1,7 +1,7 @@
 /** Helpers for commands that select members on the client side, so that they work with every agent. */
-import type { RpcClient } from "../rpc/client.ts";
-import type { MemberRecord } from "../rpc/messages.ts";
-import { CommandError } from "./spec.ts";
+import type { RpcClient } from "../../rpc/client.ts";
+import type { MemberRecord } from "../../rpc/messages.ts";
+import { CommandError } from "../spec.ts";
 
 /** Compares exact values, unlike `hearsay members`, which matches patterns. */
 export function hasTags(member: MemberRecord, wanted: Readonly<Record<string, string>>): boolean {

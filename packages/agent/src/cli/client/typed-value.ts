@@ -2,9 +2,9 @@
 
 import { MAX_SENT_VALUE_BYTES } from "@hearsay/features/state/agent/client-state";
 import type { JsonValue, StateValue } from "@hearsay/node";
-import { roundedInteger } from "../rounded-integer.ts";
-import { CommandError, UsageError } from "./spec.ts";
-import { isText, wordBytes } from "./typed-words.ts";
+import { roundedInteger } from "../../rounded-integer.ts";
+import { CommandError, UsageError } from "../spec.ts";
+import { isText, wordBytes } from "../typed-words.ts";
 
 /** The text itself, its bytes if it is not UTF-8, or with `-json` the content of the JSON document. */
 export function typedValue(text: string, isJson: boolean): StateValue {

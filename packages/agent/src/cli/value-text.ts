@@ -1,8 +1,8 @@
 /** Formats values of replicated state for terminals and for programs. */
 
-import { printable, printableText, textOf } from "@hearsay/agent/cli/output";
-import type { Io } from "@hearsay/agent/cli/spec";
 import type { StateValue } from "@hearsay/node";
+import { printable, printableText, textOf } from "./output.ts";
+import type { Io } from "./spec.ts";
 
 /** Longest name that an error shows in full: characters. */
 const QUOTED_LETTERS = 64;
