@@ -12,7 +12,7 @@ import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { RpcClient } from "../packages/agent/dist/rpc/client.js";
+import { RpcClient } from "../packages/agent/dist/rpc/client/client.js";
 import { findPeers } from "../scripts/peers.mjs";
 
 const { values: flags } = parseArgs({

@@ -1,6 +1,6 @@
 /** A burst of user events in a pool of both kinds: every agent handles each event once. */
 import { expect, it } from "vitest";
-import { RpcClient } from "../packages/agent/src/rpc/client.ts";
+import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { type Agent, all, hasSerf, Pool, untilAllSee, waitFor } from "./harness.ts";
 
 /** Names of the user events that an agent has handled, from its log. */

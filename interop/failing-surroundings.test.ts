@@ -10,7 +10,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { RpcClient } from "../packages/agent/src/rpc/client.ts";
+import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { canNetns, mendedMs, Pool, program, waitFor } from "./harness.ts";
 
 /** Unit in which the disk allocates space. On a full disk, a file can still grow within its last page. */

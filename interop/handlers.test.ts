@@ -7,7 +7,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { RpcClient } from "../packages/agent/src/rpc/client.ts";
+import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { type Agent, hasSerf, type Kind, mendedMs, Pool, runCli, serfMembers, sleep, waitFor } from "./harness.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "hearsay-handlers-"));

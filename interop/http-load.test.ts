@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { RpcClient } from "../packages/agent/src/rpc/client.ts";
+import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { type Agent, all, hearsayMembers, Pool, patient, sees, waitFor } from "./harness.ts";
 
 const CLIENTS = 500;

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ZoneOverview } from "@hearsay/node";
 import { expect, it, onTestFinished } from "vitest";
-import { RpcClient } from "../packages/agent/src/rpc/client.ts";
+import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { dropText } from "../packages/node/src/drop-text.ts";
 import { released } from "../scripts/released.mjs";
 import { type Agent, Pool, runCli, waitFor } from "./harness.ts";

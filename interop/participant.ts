@@ -3,7 +3,7 @@
  * use it to run the same steps with members of every version.
  */
 import type { HearsayNode, StateValue } from "hearsay";
-import { RpcClient } from "../packages/agent/src/rpc/client.ts";
+import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { type Agent, mendedMs } from "./harness.ts";
 
 export interface Participant {

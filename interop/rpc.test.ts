@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import type { IncomingQuery } from "@hearsay/node";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { RpcClient, type RpcQueryRecord, type StreamRecord } from "../packages/agent/src/rpc/client.ts";
+import { RpcClient, type RpcQueryRecord, type StreamRecord } from "../packages/agent/src/rpc/client/client.ts";
 import { encode } from "../packages/agent/src/rpc/messages.ts";
 import { RpcServer } from "../packages/agent/src/rpc/server.ts";
 import { FakeHost } from "../packages/agent/test/fake-host.ts";

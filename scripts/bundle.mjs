@@ -28,7 +28,7 @@ const groups = [
     test: /(core|wire|serf|mesh)\/dist\/\w+|features\/dist\/(?!files|devices|rollouts)[\w-]+\/protocol\//,
   },
   { name: "node", test: /node\/dist\/index\.js$/ },
-  { name: "client", test: /agent\/dist\/(rpc\/client|cli\/client\/rpc-connection)\.js$/ },
+  { name: "client", test: /agent\/dist\/(rpc\/client\/client|cli\/client\/rpc-connection)\.js$/ },
   { name: "agent", test: /agent\/dist\/cli\/commands\/agent\.js$/ },
   { name: "content", test: /features\/dist\/(files|devices|rollouts)\/protocol\// },
   // The library needs these checks, too. Without a group they would be part of the HTTP server.

@@ -10,7 +10,7 @@ import { createNode } from "@hearsay/node";
 import { NameTable, type SerfOptions } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { afterEach, describe, expect, it } from "vitest";
-import { RpcClient } from "../packages/agent/src/rpc/client.ts";
+import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { RpcServer } from "../packages/agent/src/rpc/server.ts";
 import { FakeHost } from "../packages/agent/test/fake-host.ts";
 import { FakeNode, fakeMember } from "../packages/agent/test/fake-node.ts";

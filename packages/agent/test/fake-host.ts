@@ -7,7 +7,7 @@ import { type AgentConfig, DEFAULT_CONFIG } from "../src/config/config.ts";
 import { HealthWatch } from "../src/health/health-watch.ts";
 import { RecentConditions } from "../src/health/recent-conditions.ts";
 import { LogRingBuffer } from "../src/log/log-ring-buffer.ts";
-import type { RpcHost, StatGroups } from "../src/rpc/host.ts";
+import type { RpcHost, StatGroups } from "../src/operations/host.ts";
 import type { FakeNode } from "./fake-node.ts";
 
 const MEMBER_KINDS: readonly MemberEventKind[] = [

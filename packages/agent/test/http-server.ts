@@ -2,8 +2,8 @@
 
 import * as v from "valibot";
 import { expect } from "vitest";
-import { problemSchema } from "../src/http/problem.ts";
-import type { Route } from "../src/http/route.ts";
+import { problemSchema } from "../src/http/base/problem.ts";
+import type { Route } from "../src/http/base/route.ts";
 import { Router } from "../src/http/router.ts";
 import { ROUTES } from "../src/http/routes/index.ts";
 import { HttpServer } from "../src/http/server.ts";

@@ -25,7 +25,7 @@ import type { HttpServer } from "../http/server.ts";
 import { listenProblem } from "../listen-problem.ts";
 import type { AgentLog } from "../log/agent-log.ts";
 import type { LogRingBuffer } from "../log/log-ring-buffer.ts";
-import type { RpcHost, StatGroups } from "../rpc/host.ts";
+import type { RpcHost, StatGroups } from "../operations/host.ts";
 import { joinErrorText, joinFailureText, oneLine, withoutKey } from "../rpc/join-error.ts";
 import { RpcServer } from "../rpc/server.ts";
 import { exposureWarning } from "../rpc-exposure.ts";

@@ -8,7 +8,7 @@ import { withoutWaits } from "../../test/sleeps.ts";
 import { type ConfigLayer, mergeConfig } from "../config/config.ts";
 import { parseHandlerSpec } from "../config/handler-spec.ts";
 import { AgentLog } from "../log/agent-log.ts";
-import { RpcClient } from "../rpc/client.ts";
+import { RpcClient } from "../rpc/client/client.ts";
 import { RpcServer } from "../rpc/server.ts";
 import { Agent } from "./agent.ts";
 

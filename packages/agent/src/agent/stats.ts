@@ -3,7 +3,7 @@ import { availableParallelism, cpus } from "node:os";
 import type { AgentAggregates } from "@hearsay/features/aggregates/agent/agent-aggregates";
 import { stateGroup } from "@hearsay/features/state/agent/state-stats";
 import type { HearsayNode } from "@hearsay/node";
-import type { StatGroups } from "../rpc/host.ts";
+import type { StatGroups } from "../operations/host.ts";
 import { VERSION } from "../version.ts";
 import { wireTags } from "../wire-tags.ts";
 

@@ -6,7 +6,7 @@ import type { Health, HearsayNode, Member } from "@hearsay/node";
 import type { AgentConfig } from "../config/config.ts";
 import { REMOVED, shownConfig } from "../config/shown-config.ts";
 import type { LogRingBuffer } from "../log/log-ring-buffer.ts";
-import type { StatGroups } from "../rpc/host.ts";
+import type { StatGroups } from "../operations/host.ts";
 import { VERSION } from "../version.ts";
 import { secretsOf, shownLine, shownMember } from "./without-secrets.ts";
 

@@ -11,7 +11,7 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
-import { HttpProblem } from "./problem.ts";
+import { HttpProblem } from "./base/problem.ts";
 
 export interface Access {
   /** Available without a token, from everywhere: health checks, static pages. */

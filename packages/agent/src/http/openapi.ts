@@ -9,10 +9,10 @@ import { sharedEntrySchema, stateEntrySchema } from "@hearsay/features/state/age
 import { type ConversionConfig, type JsonSchema, toJsonSchema, toJsonSchemaDefs } from "@valibot/to-json-schema";
 import { type GenericSchema, object } from "valibot";
 import { VERSION } from "../version.ts";
-import { explanationSchema, memberSchema } from "./json.ts";
-import { missedSchema } from "./parameters.ts";
-import { problemSchema } from "./problem.ts";
-import type { QuerySchema, Route } from "./route.ts";
+import { explanationSchema, memberSchema } from "./base/json.ts";
+import { missedSchema } from "./base/parameters.ts";
+import { problemSchema } from "./base/problem.ts";
+import type { QuerySchema, Route } from "./base/route.ts";
 import { keyChangeSchema } from "./routes/keys.ts";
 
 /** Schemas with a name: those that several routes have. */

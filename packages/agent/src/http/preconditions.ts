@@ -3,9 +3,9 @@
  * only `*` can match: it asks whether the resource exists at this agent.
  */
 import type { IncomingMessage } from "node:http";
-import { isNotModified } from "./conditions.ts";
-import { HttpProblem, problemOf } from "./problem.ts";
-import type { Route, RouteRequest } from "./route.ts";
+import { isNotModified } from "./base/conditions.ts";
+import { HttpProblem, problemOf } from "./base/problem.ts";
+import type { Route, RouteRequest } from "./base/route.ts";
 import { ROUTES } from "./routes/index.ts";
 
 /** @throws HttpProblem 412, or 404 for the deletion of a resource that does not exist */

@@ -3,8 +3,8 @@ import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
 import { roundedInteger } from "../rounded-integer.ts";
 import { oneLine } from "../rpc/join-error.ts";
-import { HttpProblem } from "./problem.ts";
-import type { QuerySchema } from "./route.ts";
+import { HttpProblem } from "./base/problem.ts";
+import type { QuerySchema } from "./base/route.ts";
 
 /** Largest body. The largest value of replicated state fits, also in base64. */
 const MAX_BODY_BYTES = 1024 * 1024;

@@ -1,6 +1,6 @@
 /** Finds the route for a method and a path. */
-import { HttpProblem } from "./problem.ts";
-import type { Route } from "./route.ts";
+import { HttpProblem } from "./base/problem.ts";
+import type { Route } from "./base/route.ts";
 
 export interface FoundRoute {
   readonly route: Route;

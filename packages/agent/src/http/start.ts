@@ -2,7 +2,7 @@
 import { formatEndpoint } from "@hearsay/core";
 import { ConfigError } from "../config/config.ts";
 import { listenProblem } from "../listen-problem.ts";
-import type { RpcHost } from "../rpc/host.ts";
+import type { RpcHost } from "../operations/host.ts";
 import { httpEndpoint } from "./address.ts";
 import { HttpServer } from "./server.ts";
 

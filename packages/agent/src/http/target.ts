@@ -1,6 +1,6 @@
 /** Reads the target of a request (RFC 9112, section 3.2): its host, path and query string. */
 import type { IncomingMessage } from "node:http";
-import { HttpProblem } from "./problem.ts";
+import { HttpProblem } from "./base/problem.ts";
 
 export interface Target {
   /** With the port, if the client has sent one. */

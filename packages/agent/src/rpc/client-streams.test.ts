@@ -5,7 +5,7 @@ import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { FakeHost } from "../../test/fake-host.ts";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
-import { RpcClient, type RpcQueryRecord, type StreamRecord } from "./client.ts";
+import { RpcClient, type RpcQueryRecord, type StreamRecord } from "./client/client.ts";
 import { encode } from "./messages.ts";
 import { RpcServer } from "./server.ts";
 

@@ -1,10 +1,10 @@
 /** An RPC command, and the parts of a client connection that it can use. */
 
-import type { OpenWatches } from "@hearsay/features/state/agent/open-watches";
+import type { RpcHost } from "../operations/host.ts";
 import type { Answer } from "./answer.ts";
 import type { ClientStreams } from "./client-streams.ts";
-import type { RpcHost } from "./host.ts";
 import type { OpenQueries } from "./open-queries.ts";
+import type { OpenWatches } from "./open-watches.ts";
 
 export interface CommandContext {
   readonly host: RpcHost;

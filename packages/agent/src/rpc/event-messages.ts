@@ -6,6 +6,8 @@ import type { QueryRecord, UserEvent } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import type { AgentEvent, MemberEventKind } from "../agent-event.ts";
 import {
+  type Decoded,
+  DONE,
   decodeStruct,
   EncodedBody,
   encode,
@@ -15,7 +17,6 @@ import {
   readTextMap,
   readTexts,
 } from "./messages.ts";
-import { type Decoded, DONE } from "./record-stream.ts";
 
 const UINT8 = 0xff;
 const NONE: Uint8Array = new Uint8Array(0);

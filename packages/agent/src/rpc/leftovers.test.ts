@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { freePort, loopback } from "../../../../tests/loopback.ts";
 import { FakeHost } from "../../test/fake-host.ts";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
-import { RpcClient } from "./client.ts";
+import { RpcClient } from "./client/client.ts";
 import { RpcServer } from "./server.ts";
 
 let host: FakeHost;

@@ -62,6 +62,11 @@ export class EncodedBody {
   }
 }
 
+/** Returned by a decoder for the record that marks the end of a stream. */
+export const DONE = Symbol("done");
+/** The result of a decoder: a record, the end, or undefined for a record to skip. */
+export type Decoded<T> = T | typeof DONE | undefined;
+
 export type ResponseBody = MsgpackInput | EncodedBody;
 
 export function encodeResponse(seq: bigint, error: string, body?: ResponseBody): Uint8Array {

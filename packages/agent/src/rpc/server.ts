@@ -2,9 +2,9 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import type { AgentEvent } from "../agent-event.ts";
+import type { RpcHost } from "../operations/host.ts";
 import { COMMANDS } from "./commands.ts";
 import { eventBody } from "./event-messages.ts";
-import type { RpcHost } from "./host.ts";
 import type { EncodedBody } from "./messages.ts";
 import { type OpenCounts, Session } from "./session.ts";
 

@@ -6,15 +6,15 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { OpenWatches, type WatchCount } from "@hearsay/features/state/agent/open-watches";
 import type { ConditionLog } from "@hearsay/node/condition-log";
+import type { RpcHost } from "../operations/host.ts";
 import { BackpressureWriter } from "./backpressure-writer.ts";
 import { ClientStreams } from "./client-streams.ts";
 import type { Command, CommandContext } from "./command.ts";
 import { RefusedRequest, RPC_ERRORS } from "./errors.ts";
-import type { RpcHost } from "./host.ts";
 import { decodeRequestHeader, encodeResponse, type RequestHeader, type ResponseBody } from "./messages.ts";
 import { OpenQueries, type QueryCount } from "./open-queries.ts";
+import { OpenWatches, type WatchCount } from "./open-watches.ts";
 import { SplitError, ValueSplitter } from "./value-splitter.ts";
 
 /** Longest header or body of a request: bytes. Serf's own clients send less than 20 KiB. */

@@ -1,6 +1,6 @@
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";
-import { RpcClient } from "./client.ts";
+import { RpcClient } from "./client/client.ts";
 import { encodeResponse } from "./messages.ts";
 
 afterEach(() => vi.useRealTimers());

@@ -5,7 +5,7 @@ import { FakeHost } from "../../test/fake-host.ts";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
 import { Peer, request } from "../../test/peer.ts";
 import { mostInOneTurn, work } from "../../test/turns.ts";
-import { RpcClient } from "./client.ts";
+import { RpcClient } from "./client/client.ts";
 import { RpcServer } from "./server.ts";
 
 const COUNT = 100;

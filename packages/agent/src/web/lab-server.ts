@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
+import { problemOf } from "../http/base/problem.ts";
 import { Pages } from "../http/pages.ts";
-import { problemOf } from "../http/problem.ts";
 
 export class LabServer implements Disposable {
   readonly url: string;

@@ -1,6 +1,6 @@
 /** Formats an event for `hearsay monitor`: Serf's layout, with readable fields. */
 import { formatEndpoint } from "@hearsay/core";
-import type { StreamRecord } from "../../rpc/client.ts";
+import type { StreamRecord } from "../../rpc/client/client.ts";
 import { printable, quoted, sorted, table } from "../output.ts";
 
 export function eventText(record: StreamRecord): string {

@@ -1,5 +1,5 @@
 /** Connects commands that only Hearsay agents support. With a Serf agent, or an earlier version, the error explains what is missing. */
-import type { RpcClient } from "../../rpc/client.ts";
+import type { RpcClient } from "../../rpc/client/client.ts";
 import { RPC_ERRORS } from "../../rpc/errors.ts";
 import { type Call, CommandError } from "../spec.ts";
 import { withAgent } from "./rpc-connection.ts";

@@ -1,5 +1,5 @@
 /** Helpers for commands that select members on the client side, so that they work with every agent. */
-import type { RpcClient } from "../../rpc/client.ts";
+import type { RpcClient } from "../../rpc/client/client.ts";
 import type { MemberRecord } from "../../rpc/messages.ts";
 import { CommandError } from "../spec.ts";
 

@@ -1,5 +1,5 @@
 /** Finds the agent for a command and connects to it. */
-import type { RpcClient, RpcError } from "../../rpc/client.ts";
+import type { RpcClient, RpcError } from "../../rpc/client/client.ts";
 import { oneLine } from "../../rpc/join-error.ts";
 import { type Call, CommandError, type FlagSpec, UsageError } from "../spec.ts";
 
@@ -28,7 +28,7 @@ export async function withAgent<T>(call: Call, failing: string, use: (client: Rp
   const text = call.flags.text("rpc-addr") ?? (env.HEARSAY_RPC_ADDR || env.SERF_RPC_ADDR || DEFAULT_RPC_ADDR);
   const token = call.flags.text("rpc-auth") ?? (env.HEARSAY_RPC_AUTH || env.SERF_RPC_AUTH || "");
   const { host, port } = parseRpcAddress(text);
-  const { RpcClient } = await import("../../rpc/client.ts");
+  const { RpcClient } = await import("../../rpc/client/client.ts");
   let client: RpcClient;
   try {
     client = await RpcClient.connect({ host, port, token });

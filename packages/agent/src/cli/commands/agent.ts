@@ -4,7 +4,7 @@ import { Agent, type Ending } from "../../agent/agent.ts";
 import { type AgentConfig, ConfigError, MAX_TIMER_MS } from "../../config/config.ts";
 import { type LoadedConfig, loadConfig } from "../../config/config-files.ts";
 import { AgentLog } from "../../log/agent-log.ts";
-import type { StatGroups } from "../../rpc/host.ts";
+import type { StatGroups } from "../../operations/host.ts";
 import { joinErrorText, oneLine } from "../../rpc/join-error.ts";
 import { printable } from "../output.ts";
 import { Signals } from "../signals.ts";

@@ -2,7 +2,7 @@
 import { open, unlink } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import { tar } from "../../debug/tar.ts";
-import type { RpcClient } from "../../rpc/client.ts";
+import type { RpcClient } from "../../rpc/client/client.ts";
 import { RPC_ERRORS } from "../../rpc/errors.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { fileProblem } from "../client/typed-value.ts";

@@ -1,6 +1,6 @@
 /** `hearsay keys`: manages the encryption keys of the whole pool. */
 import type { KeyOptions } from "@hearsay/node";
-import type { KeyBody, RpcClient, ZoneKeyBody } from "../../rpc/client.ts";
+import type { KeyBody, RpcClient, ZoneKeyBody } from "../../rpc/client/client.ts";
 import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { json, parseFormat, printable, sorted, table } from "../output.ts";
 import { scopeOf } from "../scope.ts";

@@ -1,5 +1,5 @@
 /** `hearsay monitor`: prints an agent's log and events as they arrive. */
-import type { RpcError } from "../../rpc/client.ts";
+import type { RpcError } from "../../rpc/client/client.ts";
 import { eventText } from "../client/event-text.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { Interruption } from "../interruption.ts";

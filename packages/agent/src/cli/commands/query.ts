@@ -1,6 +1,6 @@
 /** `hearsay query`: sends a query to all members and prints their responses. */
 import { parseDuration } from "../../duration.ts";
-import type { RpcQuery, RpcQueryRecord } from "../../rpc/client.ts";
+import type { RpcQuery, RpcQueryRecord } from "../../rpc/client/client.ts";
 import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { Interruption } from "../interruption.ts";
 import { json, parseFormat, printable, printableText, sorted, textOf } from "../output.ts";

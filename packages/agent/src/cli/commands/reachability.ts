@@ -1,5 +1,5 @@
 /** `hearsay reachability`: compares the members that answer a ping query with those listed as alive. */
-import type { RpcClient } from "../../rpc/client.ts";
+import type { RpcClient } from "../../rpc/client/client.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { Interruption } from "../interruption.ts";
 import { printable } from "../output.ts";

@@ -1,6 +1,6 @@
 /** `hearsay rtt`: estimates the round-trip time between two members from their network coordinates. */
 import { type Coordinate, distanceMs } from "@hearsay/serf";
-import type { RpcClient } from "../../rpc/client.ts";
+import type { RpcClient } from "../../rpc/client/client.ts";
 import { ownName } from "../client/member-choice.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { printable } from "../output.ts";

@@ -1,8 +1,8 @@
 /** The route of the agent's configuration. */
 import * as v from "valibot";
 import { shownConfig } from "../../config/shown-config.ts";
-import { described } from "../describe.ts";
-import { jsonRoute, type Route } from "../route.ts";
+import { described } from "../base/describe.ts";
+import { jsonRoute, type Route } from "../base/route.ts";
 
 export const CONFIG_ROUTE: Route = jsonRoute({
   method: "GET",

@@ -1,8 +1,8 @@
 /** Routes for network coordinates and the round-trip times that they predict. */
 import * as v from "valibot";
-import { described, number, text } from "../describe.ts";
-import { HttpProblem } from "../problem.ts";
-import { jsonRoute, type Route } from "../route.ts";
+import { described, number, text } from "../base/describe.ts";
+import { HttpProblem } from "../base/problem.ts";
+import { jsonRoute, type Route } from "../base/route.ts";
 
 const rttMs = number("Estimated round-trip time: ms.");
 

@@ -1,6 +1,6 @@
 /** The route of the OpenAPI document, which describes all routes, this one included. */
 import * as v from "valibot";
-import { jsonRoute, type Route } from "../route.ts";
+import { jsonRoute, type Route } from "../base/route.ts";
 
 /** @param routes returns all routes */
 export function documentRoute(routes: () => readonly Route[]): Route {

@@ -1,10 +1,10 @@
 /** Routes for events: the stream of all events, and sending a user event. */
 import * as v from "valibot";
-import { described, integer, text } from "../describe.ts";
-import { type EventFeed, MEMBER_EVENTS } from "../event-feed.ts";
-import { memberSchema, payloadBytes, payloadEntries } from "../json.ts";
-import { afterParameter, missedSchema } from "../parameters.ts";
-import { emptyRoute, type Route, streamRoute } from "../route.ts";
+import { described, integer, text } from "../base/describe.ts";
+import { type EventFeed, MEMBER_EVENTS } from "../base/event-feed.ts";
+import { memberSchema, payloadBytes, payloadEntries } from "../base/json.ts";
+import { afterParameter, missedSchema } from "../base/parameters.ts";
+import { emptyRoute, type Route, streamRoute } from "../base/route.ts";
 
 /** Length from which on events are sent without waiting for further ones. */
 const BATCH_LENGTH = 16 * 1024;

@@ -5,10 +5,10 @@
 import type { Health, HealthReason } from "@hearsay/node";
 import { requireMembers } from "@hearsay/node/health";
 import * as v from "valibot";
-import { described, text } from "../describe.ts";
-import { switchParameter } from "../parameters.ts";
-import { HttpProblem } from "../problem.ts";
-import { jsonRoute, type Route } from "../route.ts";
+import { described, text } from "../base/describe.ts";
+import { switchParameter } from "../base/parameters.ts";
+import { HttpProblem } from "../base/problem.ts";
+import { jsonRoute, type Route } from "../base/route.ts";
 
 const verdictEntries = { live: v.boolean(), ready: v.boolean() };
 const codesSchema = v.object({

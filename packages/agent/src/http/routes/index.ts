@@ -7,7 +7,7 @@ import { FILE_ROUTES } from "@hearsay/features/files/agent/routes";
 import { ZONE_ROUTES } from "@hearsay/features/levels/agent/routes";
 import { ROLLOUT_ROUTES } from "@hearsay/features/rollouts/agent/routes";
 import { STATE_ROUTES } from "@hearsay/features/state/agent/routes";
-import type { Route } from "../route.ts";
+import type { Route } from "../base/route.ts";
 import { CONFIG_ROUTE } from "./config.ts";
 import { COORDINATE_ROUTES } from "./coordinates.ts";
 import { documentRoute } from "./document.ts";

@@ -6,9 +6,9 @@ import { createHash } from "node:crypto";
 import type { HearsayNode, KeyResult } from "@hearsay/node";
 import { checkKey } from "@hearsay/node/encryption-key";
 import * as v from "valibot";
-import { described, integer, text } from "../describe.ts";
-import { HttpProblem } from "../problem.ts";
-import { jsonRoute, type Route } from "../route.ts";
+import { described, integer, text } from "../base/describe.ts";
+import { HttpProblem } from "../base/problem.ts";
+import { jsonRoute, type Route } from "../base/route.ts";
 
 const counts = {
   ok: described("Whether every member that was alive has carried out the operation.", v.boolean()),

@@ -1,11 +1,11 @@
 /** Routes that read the member list. */
 import type { Member } from "@hearsay/node";
 import * as v from "valibot";
-import { described } from "../describe.ts";
-import { explanationJson, explanationSchema, memberJson, memberSchema } from "../json.ts";
-import { tagParameters, tagsOf } from "../parameters.ts";
-import { HttpProblem } from "../problem.ts";
-import { jsonRoute, type Route } from "../route.ts";
+import { described } from "../base/describe.ts";
+import { explanationJson, explanationSchema, memberJson, memberSchema } from "../base/json.ts";
+import { tagParameters, tagsOf } from "../base/parameters.ts";
+import { HttpProblem } from "../base/problem.ts";
+import { jsonRoute, type Route } from "../base/route.ts";
 
 const STATUSES = ["alive", "leaving", "left", "failed"] as const;
 

@@ -1,9 +1,9 @@
 /** `GET /metrics`, which Prometheus scrapes. */
 import { METRICS_CONTENT_TYPE } from "@hearsay/node";
 import * as v from "valibot";
-import { described } from "../describe.ts";
-import { switchParameter } from "../parameters.ts";
-import { type Route, textRoute } from "../route.ts";
+import { described } from "../base/describe.ts";
+import { switchParameter } from "../base/parameters.ts";
+import { type Route, textRoute } from "../base/route.ts";
 
 export const METRICS_ROUTES: readonly Route[] = [
   textRoute({

@@ -1,11 +1,11 @@
 /** Routes that change the agent's membership: join, leave, force-leave and tags. */
 import * as v from "valibot";
 import { joinErrorText, oneLine } from "../../rpc/join-error.ts";
-import { described, integer, valuesByName } from "../describe.ts";
-import { memberJson, memberSchema } from "../json.ts";
-import { switchParameter } from "../parameters.ts";
-import { HttpProblem } from "../problem.ts";
-import { emptyRoute, jsonRoute, type Route } from "../route.ts";
+import { described, integer, valuesByName } from "../base/describe.ts";
+import { memberJson, memberSchema } from "../base/json.ts";
+import { switchParameter } from "../base/parameters.ts";
+import { HttpProblem } from "../base/problem.ts";
+import { emptyRoute, jsonRoute, type Route } from "../base/route.ts";
 
 export const POOL_ROUTES: readonly Route[] = [
   jsonRoute({

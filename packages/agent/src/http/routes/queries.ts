@@ -1,10 +1,10 @@
 /** Routes for queries: asking members, answering a query of another member, and the test of reachability. */
 import * as v from "valibot";
 import { isReservedQuery } from "../../rpc/event-commands.ts";
-import { described, integer, text, valuesByName, whole } from "../describe.ts";
-import { payloadBytes, payloadEntries, payloadJson } from "../json.ts";
-import { HttpProblem } from "../problem.ts";
-import { emptyRoute, jsonRoute, type Route, streamRoute } from "../route.ts";
+import { described, integer, text, valuesByName, whole } from "../base/describe.ts";
+import { payloadBytes, payloadEntries, payloadJson } from "../base/json.ts";
+import { HttpProblem } from "../base/problem.ts";
+import { emptyRoute, jsonRoute, type Route, streamRoute } from "../base/route.ts";
 
 const count = (from: number, to: number) => v.pipe(v.number(), v.integer(), v.minValue(from), v.maxValue(to));
 

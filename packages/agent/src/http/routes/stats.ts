@@ -1,8 +1,8 @@
 /** The route of the agent's counters. The dashboard draws them as charts. */
 import type { HearsayNode } from "@hearsay/node";
 import * as v from "valibot";
-import { described, integer, whole } from "../describe.ts";
-import { jsonRoute, type Route } from "../route.ts";
+import { described, integer, whole } from "../base/describe.ts";
+import { jsonRoute, type Route } from "../base/route.ts";
 
 const both = v.object({ sent: whole, received: whole });
 

@@ -1,8 +1,8 @@
 /** Routes for aggregates: statistics of one number of each member that takes part. */
 
-import { described, integer, number, whole } from "@hearsay/agent/http/describe";
-import { HttpProblem } from "@hearsay/agent/http/problem";
-import { emptyRoute, jsonRoute, type Route } from "@hearsay/agent/http/route";
+import { described, integer, number, whole } from "@hearsay/agent/http/base/describe";
+import { HttpProblem } from "@hearsay/agent/http/base/problem";
+import { emptyRoute, jsonRoute, type Route } from "@hearsay/agent/http/base/route";
 import * as v from "valibot";
 import type { AggregateView } from "./agent-aggregates.ts";
 

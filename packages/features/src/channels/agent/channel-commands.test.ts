@@ -1,6 +1,6 @@
 /** Channels over RPC: requests, records and slow clients. */
 
-import { type ChannelRecord, RpcClient } from "@hearsay/agent/rpc/client";
+import { type ChannelRecord, RpcClient } from "@hearsay/agent/rpc/client/client";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";

@@ -1,8 +1,7 @@
 /** RPC messages of channels: requests, and the records of `channel-listen`. Serf has none of them. */
 
 import { RefusedRequest } from "@hearsay/agent/rpc/errors";
-import { decodeStruct } from "@hearsay/agent/rpc/messages";
-import { type Decoded, DONE } from "@hearsay/agent/rpc/record-stream";
+import { type Decoded, DONE, decodeStruct } from "@hearsay/agent/rpc/messages";
 import type { ChannelMessage, SavedPosition } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { readValue, valueBody } from "../../state/agent/state-messages.ts";

@@ -1,6 +1,6 @@
 /** Client calls for channels. Only Hearsay agents support them. */
 
-import type { Calls } from "@hearsay/agent/rpc/calls";
+import type { Calls } from "@hearsay/agent/rpc/client/calls";
 import type { CallOptions, SavedPosition, Scope, StateValue } from "@hearsay/node";
 import { sentValue } from "../../state/agent/client-state.ts";
 import { type ChannelRecord, decodeChannelRecord } from "./channel-messages.ts";

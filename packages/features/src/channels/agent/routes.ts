@@ -1,10 +1,10 @@
 /** Routes for channels: publishing a message, and the stream of messages. */
 
-import { described, integer, text } from "@hearsay/agent/http/describe";
-import { stateValue, valueEntries, valueJson } from "@hearsay/agent/http/json";
-import { afterParameter, missedSchema } from "@hearsay/agent/http/parameters";
-import { HttpProblem } from "@hearsay/agent/http/problem";
-import { emptyRoute, type Route, streamRoute } from "@hearsay/agent/http/route";
+import { described, integer, text } from "@hearsay/agent/http/base/describe";
+import { stateValue, valueEntries, valueJson } from "@hearsay/agent/http/base/json";
+import { afterParameter, missedSchema } from "@hearsay/agent/http/base/parameters";
+import { HttpProblem } from "@hearsay/agent/http/base/problem";
+import { emptyRoute, type Route, streamRoute } from "@hearsay/agent/http/base/route";
 import type { SavedPosition } from "@hearsay/node";
 import * as v from "valibot";
 

@@ -6,7 +6,7 @@ import { jsonLine, parseFormat, printable } from "@hearsay/agent/cli/output";
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
 import { cut, jsonValue, named, valueText } from "@hearsay/agent/cli/value-text";
-import type { ChannelRecord, RpcError } from "@hearsay/agent/rpc/client";
+import type { ChannelRecord, RpcError } from "@hearsay/agent/rpc/client/client";
 import { PositionFile } from "./position-file.ts";
 import { noChannels } from "./publish.ts";
 

@@ -1,6 +1,6 @@
 /** Counters and aggregates over RPC. */
 
-import { RpcClient } from "@hearsay/agent/rpc/client";
+import { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { encode } from "@hearsay/agent/rpc/messages";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import type { MsgpackInput } from "@hearsay/wire";

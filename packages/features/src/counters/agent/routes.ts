@@ -1,9 +1,9 @@
 /** Routes for counters. */
 
-import { described, text } from "@hearsay/agent/http/describe";
-import { scopeParameter } from "@hearsay/agent/http/parameters";
-import { HttpProblem } from "@hearsay/agent/http/problem";
-import { emptyRoute, jsonRoute, type Route } from "@hearsay/agent/http/route";
+import { described, text } from "@hearsay/agent/http/base/describe";
+import { scopeParameter } from "@hearsay/agent/http/base/parameters";
+import { HttpProblem } from "@hearsay/agent/http/base/problem";
+import { emptyRoute, jsonRoute, type Route } from "@hearsay/agent/http/base/route";
 import { type Counter, NodeError } from "@hearsay/node";
 import * as v from "valibot";
 

@@ -6,7 +6,7 @@ import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { readTtl } from "@hearsay/agent/cli/ttl";
 import { named } from "@hearsay/agent/cli/value-text";
-import type { CounterRecord, RpcClient } from "@hearsay/agent/rpc/client";
+import type { CounterRecord, RpcClient } from "@hearsay/agent/rpc/client/client";
 
 const NO_COUNTERS = "has no counters";
 

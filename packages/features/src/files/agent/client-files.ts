@@ -1,6 +1,6 @@
 /** Client calls for the files of the pool. Only Hearsay agents support them. */
 
-import type { Calls } from "@hearsay/agent/rpc/calls";
+import type { Calls } from "@hearsay/agent/rpc/client/calls";
 import type { CallOptions, PoolFile } from "@hearsay/node";
 import { decodeData, decodeFile, decodeFiles } from "./file-messages.ts";
 

@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import timers, { setImmediate as nextTurn } from "node:timers/promises";
-import { RpcClient } from "@hearsay/agent/rpc/client";
+import { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import type { PoolFile } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";

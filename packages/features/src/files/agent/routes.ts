@@ -1,8 +1,8 @@
 /** Routes for the files of the pool: their list, and the content of those that this agent has. */
 
-import { described, integer, text } from "@hearsay/agent/http/describe";
-import { HttpProblem } from "@hearsay/agent/http/problem";
-import { contentRoute, jsonRoute, type Route } from "@hearsay/agent/http/route";
+import { described, integer, text } from "@hearsay/agent/http/base/describe";
+import { HttpProblem } from "@hearsay/agent/http/base/problem";
+import { contentRoute, jsonRoute, type Route } from "@hearsay/agent/http/base/route";
 import type { PoolFile } from "@hearsay/node";
 import * as v from "valibot";
 import { fetchFor, latest } from "./agent-fetches.ts";

@@ -12,7 +12,7 @@ import { Interruption } from "@hearsay/agent/cli/interruption";
 import { printable } from "@hearsay/agent/cli/output";
 import { ProgressLine } from "@hearsay/agent/cli/progress-line";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
-import type { RpcClient } from "@hearsay/agent/rpc/client";
+import type { RpcClient } from "@hearsay/agent/rpc/client/client";
 import type { PoolFile } from "@hearsay/node";
 import { replaceFileFrom } from "@hearsay/node/disk/replace-file";
 import { checkedContent } from "../node/true-content.ts";

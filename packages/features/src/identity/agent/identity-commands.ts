@@ -1,7 +1,7 @@
 /** The RPC commands for the keys of signed claims, and the client's calls of them. */
 
 import type { Answer } from "@hearsay/agent/rpc/answer";
-import type { Calls } from "@hearsay/agent/rpc/calls";
+import type { Calls } from "@hearsay/agent/rpc/client/calls";
 import type { Command } from "@hearsay/agent/rpc/command";
 import { serfText } from "@hearsay/agent/rpc/errors";
 import { decodeText } from "@hearsay/agent/rpc/messages";

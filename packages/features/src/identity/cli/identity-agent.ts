@@ -4,7 +4,7 @@ import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { dateText } from "@hearsay/agent/cli/time-text";
-import type { RpcClient } from "@hearsay/agent/rpc/client";
+import type { RpcClient } from "@hearsay/agent/rpc/client/client";
 import type { IdentityInfo, KnownMemberKey } from "@hearsay/node";
 import { issueRevocationText, readExisting } from "../node/authority.ts";
 import { isPublicKey, withFile } from "./identity.ts";

@@ -1,7 +1,7 @@
 /** The route of the zones that bridges connect with the agent's. */
 
-import { described, integer, text, whole } from "@hearsay/agent/http/describe";
-import { jsonRoute, type Route } from "@hearsay/agent/http/route";
+import { described, integer, text, whole } from "@hearsay/agent/http/base/describe";
+import { jsonRoute, type Route } from "@hearsay/agent/http/base/route";
 import * as v from "valibot";
 
 const member = { zone: v.string(), name: v.string() };

@@ -10,7 +10,7 @@
  */
 
 import type { Answer } from "@hearsay/agent/rpc/answer";
-import type { Calls } from "@hearsay/agent/rpc/calls";
+import type { Calls } from "@hearsay/agent/rpc/client/calls";
 import type { Command, CommandContext } from "@hearsay/agent/rpc/command";
 import { serfText } from "@hearsay/agent/rpc/errors";
 import { decodeStruct, decodeText, readTexts } from "@hearsay/agent/rpc/messages";

@@ -1,8 +1,8 @@
 /** Routes for staged roll-outs. */
 
-import { described, integer, number, text, whole } from "@hearsay/agent/http/describe";
-import { HttpProblem } from "@hearsay/agent/http/problem";
-import { emptyRoute, jsonRoute, type Route } from "@hearsay/agent/http/route";
+import { described, integer, number, text, whole } from "@hearsay/agent/http/base/describe";
+import { HttpProblem } from "@hearsay/agent/http/base/problem";
+import { emptyRoute, jsonRoute, type Route } from "@hearsay/agent/http/base/route";
 import type { RolloutStatus } from "@hearsay/node";
 import * as v from "valibot";
 

@@ -5,7 +5,7 @@ import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
 import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { clockText, dateText } from "@hearsay/agent/cli/time-text";
 import { formatDuration, parseDuration } from "@hearsay/agent/duration";
-import type { RpcClient } from "@hearsay/agent/rpc/client";
+import type { RpcClient } from "@hearsay/agent/rpc/client/client";
 import type { RolloutDevices, RolloutFindings, RolloutStartOptions, RolloutStatus } from "@hearsay/node";
 import type { RolloutChange } from "../agent/rollout-commands.ts";
 

@@ -1,7 +1,7 @@
 /** Client calls for replicated state, counters and aggregates. Only Hearsay agents support them. */
 
-import type { Calls } from "@hearsay/agent/rpc/calls";
-import { RpcError } from "@hearsay/agent/rpc/rpc-error";
+import type { Calls } from "@hearsay/agent/rpc/client/calls";
+import { RpcError } from "@hearsay/agent/rpc/client/rpc-error";
 import type { CallOptions, Scope, ScopeOptions, StateValue } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import type { AggregateParams, AggregateView } from "../../aggregates/agent/agent-aggregates.ts";

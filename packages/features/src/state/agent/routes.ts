@@ -1,10 +1,10 @@
 /** Routes for replicated state: the keys of each member, and the keys that all members share. */
 
-import { described, text } from "@hearsay/agent/http/describe";
-import type { EventStream } from "@hearsay/agent/http/event-stream";
-import { stateValue, valueEntries, valueJson } from "@hearsay/agent/http/json";
-import { missedSchema, prefixParameter, scopeParameter, switchParameter } from "@hearsay/agent/http/parameters";
-import { HttpProblem } from "@hearsay/agent/http/problem";
+import { described, text } from "@hearsay/agent/http/base/describe";
+import type { EventStream } from "@hearsay/agent/http/base/event-stream";
+import { stateValue, valueEntries, valueJson } from "@hearsay/agent/http/base/json";
+import { missedSchema, prefixParameter, scopeParameter, switchParameter } from "@hearsay/agent/http/base/parameters";
+import { HttpProblem } from "@hearsay/agent/http/base/problem";
 import {
   emptyRoute,
   jsonRoute,
@@ -12,7 +12,7 @@ import {
   type Route,
   type RouteRequest,
   streamRoute,
-} from "@hearsay/agent/http/route";
+} from "@hearsay/agent/http/base/route";
 import type { HearsayNode, Scope, SharedChange, StateChange, Watched } from "@hearsay/node";
 import * as v from "valibot";
 import type { StateRecord } from "./state-messages.ts";

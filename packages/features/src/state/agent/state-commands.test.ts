@@ -1,8 +1,9 @@
 /** Replicated state over RPC: requests, answers and limits. */
 
 import type { BackpressureWriter } from "@hearsay/agent/rpc/backpressure-writer";
-import { RpcClient, type StateChangeRecord, type StateRecord } from "@hearsay/agent/rpc/client";
+import { RpcClient, type StateChangeRecord, type StateRecord } from "@hearsay/agent/rpc/client/client";
 import { encode } from "@hearsay/agent/rpc/messages";
+import { OpenWatches } from "@hearsay/agent/rpc/open-watches";
 import type { QueuedRecord } from "@hearsay/agent/rpc/record-queue";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import { type MsgpackInput, Reader, readValue } from "@hearsay/wire";
@@ -10,7 +11,6 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { FakeHost } from "../../../../agent/test/fake-host.ts";
 import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
-import { OpenWatches } from "./open-watches.ts";
 import { decodeStateChange, decodeStateRecord, stateChangeBody } from "./state-messages.ts";
 
 /** The limits of docs/limits.md. */

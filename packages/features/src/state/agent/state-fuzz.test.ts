@@ -3,7 +3,7 @@
  * continues.
  */
 
-import { RpcClient } from "@hearsay/agent/rpc/client";
+import { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { encode } from "@hearsay/agent/rpc/messages";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import { Rng } from "@hearsay/core";

@@ -4,8 +4,7 @@
  */
 
 import { RefusedRequest } from "@hearsay/agent/rpc/errors";
-import { decodeStruct } from "@hearsay/agent/rpc/messages";
-import { type Decoded, DONE } from "@hearsay/agent/rpc/record-stream";
+import { type Decoded, DONE, decodeStruct } from "@hearsay/agent/rpc/messages";
 import type { JsonValue, SharedChange, StateChange, StateValue, Watched } from "@hearsay/node";
 import type { MsgpackInput, Reader } from "@hearsay/wire";
 

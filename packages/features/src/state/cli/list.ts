@@ -5,7 +5,7 @@ import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import type { Call } from "@hearsay/agent/cli/spec";
 import { clockText, dateText } from "@hearsay/agent/cli/time-text";
 import { cut, jsonValue, valueText } from "@hearsay/agent/cli/value-text";
-import type { StateChoice, StateRecord } from "@hearsay/agent/rpc/client";
+import type { StateChoice, StateRecord } from "@hearsay/agent/rpc/client/client";
 import { NO_STATE } from "./keys.ts";
 import { readPlace } from "./place.ts";
 

@@ -2,7 +2,7 @@
 
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Flags, UsageError } from "@hearsay/agent/cli/spec";
-import type { StateChoice } from "@hearsay/agent/rpc/client";
+import type { StateChoice } from "@hearsay/agent/rpc/client/client";
 
 /** Throws UsageError. */
 export function readPlace(flags: Flags): StateChoice {

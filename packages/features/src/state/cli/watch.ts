@@ -6,7 +6,7 @@ import { jsonLine, parseFormat, printable } from "@hearsay/agent/cli/output";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
 import { clockText } from "@hearsay/agent/cli/time-text";
 import { cut, jsonValue, valueText } from "@hearsay/agent/cli/value-text";
-import type { RpcError, StateChangeRecord, StateChoice } from "@hearsay/agent/rpc/client";
+import type { RpcError, StateChangeRecord, StateChoice } from "@hearsay/agent/rpc/client/client";
 import { NO_STATE } from "./keys.ts";
 import { readPlace } from "./place.ts";
 

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { createInterface } from "node:readline";
-import { RpcClient } from "../../../rpc/client.ts";
+import { RpcClient } from "../../../rpc/client/client.ts";
 import type { Status } from "../../status-words.ts";
 
 const HOST = "127.0.0.1";

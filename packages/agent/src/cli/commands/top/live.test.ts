@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { FakeHost } from "../../../../test/fake-host.ts";
 import { FakeNode, fakeMember } from "../../../../test/fake-node.ts";
 import { withoutWaits } from "../../../../test/sleeps.ts";
-import { RpcClient, RpcError } from "../../../rpc/client.ts";
+import { RpcClient, RpcError } from "../../../rpc/client/client.ts";
 import { RpcServer } from "../../../rpc/server.ts";
 import { main } from "../../main.ts";
 

@@ -6,10 +6,10 @@
 import type { Socket } from "node:net";
 import type { CallOptions } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
-import { decodeResponseHeader, encode, type ResponseHeader } from "./messages.ts";
-import { type Decoded, DONE, RecordStream } from "./record-stream.ts";
+import { type Decoded, DONE, decodeResponseHeader, encode, type ResponseHeader } from "../messages.ts";
+import { ValueSplitter } from "../value-splitter.ts";
+import { RecordStream } from "./record-stream.ts";
 import { abortedError, messageOf, RpcError } from "./rpc-error.ts";
-import { ValueSplitter } from "./value-splitter.ts";
 
 /** Longest answer: bytes. Enough for 100 000 members with full tags. */
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024;

@@ -4,11 +4,11 @@
  * contains the number dropped.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Answer } from "@hearsay/agent/rpc/answer";
-import type { BackpressureWriter } from "@hearsay/agent/rpc/backpressure-writer";
-import { encode } from "@hearsay/agent/rpc/messages";
+import { WATCH_DONE } from "@hearsay/features/state/agent/state-messages";
 import type { MsgpackInput } from "@hearsay/wire";
-import { WATCH_DONE } from "./state-messages.ts";
+import type { Answer } from "./answer.ts";
+import type { BackpressureWriter } from "./backpressure-writer.ts";
+import { encode } from "./messages.ts";
 
 /**
  * Watches per connection, and for all connections of a server. Each can buffer a thousand changes with up to 4 MiB of values.

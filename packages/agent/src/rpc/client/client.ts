@@ -21,20 +21,17 @@ import type {
   ZoneOverview,
 } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
-import { Calls, readBody } from "./calls.ts";
-import { RpcConnection } from "./connection.ts";
-import { decodeCoordinate } from "./coordinate-messages.ts";
-import { decodeFiles, decodeHealth } from "./diagnosis-messages.ts";
-import { dial } from "./dial.ts";
-import { RPC_ERRORS } from "./errors.ts";
+import { decodeCoordinate } from "../coordinate-messages.ts";
+import { decodeFiles, decodeHealth } from "../diagnosis-messages.ts";
+import { RPC_ERRORS } from "../errors.ts";
 import {
   decodeLog,
   decodeQueryRecord,
   decodeStreamRecord,
   type RpcQueryRecord,
   type StreamRecord,
-} from "./event-messages.ts";
-import { decodeKeyBody, type KeyBody } from "./key-messages.ts";
+} from "../event-messages.ts";
+import { decodeKeyBody, type KeyBody } from "../key-messages.ts";
 import {
   decodeGroups,
   decodeMembers,
@@ -44,16 +41,19 @@ import {
   IPC_VERSION,
   type MemberRecord,
   type ResponseHeader,
-} from "./messages.ts";
+} from "../messages.ts";
+import { decodeExplanation, type ExplanationRecord } from "../why.ts";
+import { Calls, readBody } from "./calls.ts";
+import { RpcConnection } from "./connection.ts";
+import { dial } from "./dial.ts";
 import { RpcError } from "./rpc-error.ts";
-import { decodeExplanation, type ExplanationRecord } from "./why.ts";
 
 export type { ChannelRecord } from "@hearsay/features/channels/agent/channel-messages";
 export type { CounterRecord } from "@hearsay/features/counters/agent/counter-commands";
 export type { StateChoice, StateSelector } from "@hearsay/features/state/agent/client-state";
 export type { StateChangeRecord, StateRecord } from "@hearsay/features/state/agent/state-messages";
-export type { RpcQueryRecord, StreamRecord } from "./event-messages.ts";
-export type { KeyBody, ZoneKeyBody } from "./key-messages.ts";
+export type { RpcQueryRecord, StreamRecord } from "../event-messages.ts";
+export type { KeyBody, ZoneKeyBody } from "../key-messages.ts";
 export { RpcError, type RpcErrorCode } from "./rpc-error.ts";
 
 export interface RpcClientOptions extends CallOptions {

@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { afterEach, expect, test, vi } from "vitest";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { FakeNode, fakeMember } from "../../../test/fake-node.ts";
 import { EventFeed } from "./event-feed.ts";
 
 afterEach(() => vi.useRealTimers());

@@ -3,11 +3,11 @@
  * requests by the schemas, and the OpenAPI document is made of them.
  */
 
-import type { FileContent } from "@hearsay/features/files/agent/file-answer";
 import type { GenericSchema, InferInput, InferOutput, ObjectEntries, ObjectSchema } from "valibot";
-import type { RpcHost } from "../rpc/host.ts";
+import type { RpcHost } from "../../operations/host.ts";
 import type { EventFeed } from "./event-feed.ts";
 import type { EventStream } from "./event-stream.ts";
+import type { FileContent } from "./file-answer.ts";
 
 export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
 

@@ -1,7 +1,7 @@
 /** The JSON forms of members, evidence, payloads and values in the HTTP API, with their schemas. */
 import type { Explanation, Member, StateValue } from "@hearsay/node";
 import * as v from "valibot";
-import { evidenceText } from "../rpc/evidence-text.ts";
+import { evidenceText } from "../../rpc/evidence-text.ts";
 import { described, text, valuesByName, whole } from "./describe.ts";
 import { HttpProblem } from "./problem.ts";
 

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { createReadStream } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
-import { isNotModified, isRangeCurrent } from "@hearsay/agent/http/conditions";
+import { isNotModified, isRangeCurrent } from "./conditions.ts";
 
 export interface FileContent {
   readonly path: string;

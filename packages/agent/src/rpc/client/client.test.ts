@@ -1,10 +1,10 @@
 import { createServer, type Server } from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { FakeHost } from "../../../test/fake-host.ts";
+import { FakeNode, fakeMember } from "../../../test/fake-node.ts";
+import { encode } from "../messages.ts";
+import { RpcServer } from "../server.ts";
 import { RpcClient } from "./client.ts";
-import { encode } from "./messages.ts";
-import { RpcServer } from "./server.ts";
 
 let host: FakeHost;
 let server: RpcServer;

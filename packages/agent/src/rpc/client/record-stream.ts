@@ -4,11 +4,6 @@
  */
 import { abortedError, type RpcError } from "./rpc-error.ts";
 
-/** Returned by a decoder for the record that marks the end of a stream. */
-export const DONE = Symbol("done");
-/** The result of a decoder: a record, the end, or undefined for a record to skip. */
-export type Decoded<T> = T | typeof DONE | undefined;
-
 /** Estimated memory of a buffered record in addition to its bytes. */
 const OVERHEAD_BYTES = 64;
 

@@ -1,7 +1,7 @@
 /** RPC calls that return their result: an error answer becomes an RpcError, and a body is decoded. */
 import type { CallOptions } from "@hearsay/node";
+import type { ResponseHeader } from "../messages.ts";
 import type { CallSpec, RpcConnection } from "./connection.ts";
-import type { ResponseHeader } from "./messages.ts";
 import { messageOf, RpcError } from "./rpc-error.ts";
 
 export class Calls {

@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { HearsayNode, IncomingQuery, Member, RemoteMember, UserEvent } from "@hearsay/node";
-import { PendingQueries } from "../rpc/pending-queries.ts";
+import { PendingQueries } from "../../rpc/pending-queries.ts";
 import { eventText } from "./event-stream.ts";
 import { memberJson, payloadJson } from "./json.ts";
 

@@ -2,8 +2,8 @@
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { expect, test } from "vitest";
+import { encode } from "../messages.ts";
 import { RpcConnection } from "./connection.ts";
-import { encode } from "./messages.ts";
 
 class AgentSocket extends EventEmitter {
   #isPaused = false;
