@@ -18,13 +18,3 @@ test.each(COMMAND_SPECS.flatMap((spec) => [spec, ...(spec.verbs ?? [])]))(
     expect(new Set(flags.map(({ name }) => name)).size).toBe(flags.length);
   },
 );
-
-test.each(COMMAND_SPECS.flatMap((spec) => spec.verbs ?? [spec]).filter(({ ownWords }) => !ownWords))(
-  "$name: accepts as many arguments as its help shows",
-  ({ args = "", minArgs, maxArgs }) => {
-    // "bash | zsh | fish" is one argument with three choices.
-    const words = args.replaceAll(" | ", "|").split(" ").filter(Boolean);
-    expect(minArgs).toBe(words.filter((word) => !word.startsWith("[")).length);
-    expect(maxArgs).toBe(args.endsWith("...") ? Number.POSITIVE_INFINITY : words.length);
-  },
-);

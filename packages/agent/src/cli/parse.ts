@@ -8,20 +8,15 @@ export function parseCommand(
   argv: readonly string[],
 ): { readonly flags: Flags; readonly args: readonly string[] } {
   const { given, args } = readWords(argv, spec.flags, spec.flagsFirst);
-  if (args.length < spec.minArgs) throw new UsageError(missing(spec, args.length));
-  if (args.length > spec.maxArgs) {
-    const surplus = args.slice(spec.maxArgs);
+  // "bash | zsh | fish" is one argument with three choices.
+  const names = spec.args?.match(/\S+(?: \| \S+)*/g) ?? [];
+  const missing = names.filter((name) => !name.startsWith("[")).slice(args.length);
+  if (missing.length > 0) throw new UsageError(`${missing.join(" and ")} ${missing.length > 1 ? "are" : "is"} missing`);
+  const surplus = args.slice(names.length);
+  if (surplus.length > 0 && !spec.args?.endsWith("...")) {
     // The user probably knows commands that accept flags after arguments.
     const hint = spec.flagsFirst && surplus[0]!.startsWith("-") ? "; flags stand before the first argument" : "";
     throw new UsageError(`too many arguments: ${surplus.join(" ")}${hint}`);
   }
   return { flags: new Flags(given), args };
-}
-
-/** Error text that names the missing arguments. */
-function missing({ args = "" }: CommandSpec, given: number): string {
-  const needed = args.split(" ").filter((word) => !word.startsWith("["));
-  // "bash | zsh | fish" is one argument with three choices.
-  const names = args.includes("|") ? [args] : needed.slice(given);
-  return `${names.join(" and ")} ${names.length > 1 ? "are" : "is"} missing`;
 }

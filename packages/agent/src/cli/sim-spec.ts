@@ -4,8 +4,6 @@ import type { CommandSpec } from "./spec.ts";
 export const SIM_SPEC: CommandSpec = {
   name: "sim",
   args: "list | run NAME|FILE",
-  minArgs: 1,
-  maxArgs: Number.POSITIVE_INFINITY,
   choices: ["list", "run"],
   summary: "Runs experiments in the simulator",
   about: `Runs simulated pools of real nodes, up to ten thousand, in virtual time. The same seed and settings give

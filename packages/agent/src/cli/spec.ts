@@ -14,10 +14,8 @@ export interface FlagSpec {
 
 export interface CommandSpec {
   readonly name: string;
-  /** The arguments as shown in help: `NODE`, `ADDRESS...`. */
+  /** The arguments as shown in help, which also says how many the command takes: `NODE`, `KEY [VALUE]`, `ADDRESS...`. */
   readonly args?: string;
-  readonly minArgs: number;
-  readonly maxArgs: number;
   /** One line for the overview of commands. */
   readonly summary: string;
   /** Text of the command's own help. */

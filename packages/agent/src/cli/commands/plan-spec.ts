@@ -18,8 +18,6 @@ function flagSpec({ flag, kind, help }: PlanFlag): FlagSpec {
 
 export const PLAN_SPEC: CommandSpec = {
   name: "plan",
-  minArgs: 0,
-  maxArgs: 0,
   summary: "Predicts the cost and speed of a pool of a given size",
   about: `Predicts the behaviour of a pool before it exists: bandwidth, time for a message to spread, time to detect a
 crash, wrong suspicions, memory, and the limit that the pool reaches first. Shows the source of each

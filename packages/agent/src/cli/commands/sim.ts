@@ -30,8 +30,6 @@ const JSON_FLAG: FlagSpec = { name: "json", help: "Print JSON, including the set
 
 const LIST_SPEC: CommandSpec = {
   name: "sim list",
-  minArgs: 0,
-  maxArgs: 0,
   summary: "",
   about: "Lists the experiments.",
   flags: [JSON_FLAG],

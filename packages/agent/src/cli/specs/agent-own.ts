@@ -8,8 +8,6 @@ export const OWN_SPECS: readonly CommandSpec[] = [
   {
     name: "completion",
     args: "bash | zsh | fish",
-    minArgs: 1,
-    maxArgs: 1,
     choices: ["bash", "zsh", "fish"],
     summary: "Prints a shell's completion script",
     about: `Prints a script that teaches a shell to complete commands, flags and values. To use it:
@@ -22,8 +20,6 @@ export const OWN_SPECS: readonly CommandSpec[] = [
   },
   {
     name: "demo",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Shows five agents that find each other and survive a crash",
     about: `Starts five agents on this machine, kills one with SIGKILL, shows how the others detect the failure and on
 what evidence, and starts it again. Repeats this until Ctrl-C. The agents listen only on loopback. The demo
@@ -39,8 +35,6 @@ leaves no processes or files behind.`,
   },
   {
     name: "info",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Shows an agent's counters and clocks",
     about: `Shows an agent's counters: members, logical clocks, queues, tags and runtime. -format=prometheus prints the
 metrics in Prometheus' text format, for the textfile collector of node_exporter.`,
@@ -60,8 +54,6 @@ metrics in Prometheus' text format, for the textfile collector of node_exporter.
   },
   {
     name: "keygen",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Makes an encryption key",
     about: "Prints a new random key of 32 bytes in base64, for -encrypt and for keys -install.",
     flags: [],
@@ -69,8 +61,6 @@ metrics in Prometheus' text format, for the textfile collector of node_exporter.
   },
   {
     name: "lab",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Opens a page to play with epidemics and failures",
     about: `Serves a page with a simulated pool: infect, kill and pause members, cut the network, and watch how the
 protocol deals with it. The simulator runs in the browser. The page is served only on loopback, until
@@ -80,8 +70,6 @@ Ctrl-C.`,
   },
   {
     name: "monitor",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Shows an agent's log and events as they arrive",
     about: `Shows the latest lines of an agent's log, then new lines and events as they arrive. -log-level is
 independent of the agent's own level: it can show debug lines of an agent that does not log them. Ctrl-C
@@ -94,8 +82,6 @@ ends the command.`,
   },
   {
     name: "tags",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Changes the tags of a running agent",
     about: `Changes the agent's tags and informs all members. A tag that is both deleted and set gets the new value. All
 tags together may have 512 bytes.`,
@@ -108,8 +94,6 @@ tags together may have 512 bytes.`,
   },
   {
     name: "version",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Prints the version",
     about: "Prints the version of this program and the Serf protocol versions it speaks.",
     flags: [],

@@ -51,8 +51,6 @@ const logFlags = settingFlags.findIndex(({ name }) => name === "log-level");
 
 export const AGENT_SPEC: CommandSpec = {
   name: "agent",
-  minArgs: 0,
-  maxArgs: 0,
   summary: "Runs an agent",
   about: `Runs a member of the pool until it is stopped. Ctrl-C leaves the pool gracefully; a second Ctrl-C stops the
 agent at once. On SIGHUP the agent reads its files again and applies changes of the log level, event

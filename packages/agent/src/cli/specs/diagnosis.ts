@@ -6,8 +6,6 @@ import { FORMAT } from "./shared.ts";
 export const DIAGNOSIS_SPECS: readonly CommandSpec[] = [
   {
     name: "debug",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Writes an archive for a bug report",
     about: `Writes a .tar.gz archive with what a bug report about an agent needs: versions, configuration, health,
 counters, members, the evidence for members that are not alive, the latest log lines, and the delay of the
@@ -25,8 +23,6 @@ removed; replicated data is never part of it.`,
   },
   {
     name: "health",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Checks whether an agent is ready for requests",
     about: `Checks an agent, for container checks and scripts. The exit code is 0 if the agent is ready, 3 if it is not
 ready for requests, 4 if only a restart helps, 5 if no agent can be reached, and 1 for any other error. The
@@ -43,8 +39,6 @@ a partition concerns all members at the same time.`,
   {
     name: "validate",
     args: "PATH...",
-    minArgs: 1,
-    maxArgs: Number.POSITIVE_INFINITY,
     summary: "Checks configuration files without starting an agent",
     about: `Checks configuration files, and the *.json files of directories. Together they are one configuration, as with
 -config-file and -config-dir of the agent. Prints a line for each problem, with its file, line and column.

@@ -7,8 +7,6 @@ export const MESSAGE_SPECS: readonly CommandSpec[] = [
   {
     name: "event",
     args: "NAME [PAYLOAD]",
-    minArgs: 1,
-    maxArgs: 2,
     flagsFirst: true,
     payloadArg: 1,
     summary: "Sends an event to all members",
@@ -32,8 +30,6 @@ bytes. Flags must stand before the name: all text after it is payload, even if i
   },
   {
     name: "keys",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Changes and lists the encryption keys of the pool",
     about: `Changes the encryption keys of all members while they run. Members encrypt with the primary key and decrypt
 with any installed key. To replace a key, -install the new key, -use it, then -remove the old key. Check
@@ -61,8 +57,6 @@ code is 0 only if all live members have succeeded.`,
   {
     name: "query",
     args: "NAME [PAYLOAD]",
-    minArgs: 1,
-    maxArgs: 2,
     flagsFirst: true,
     payloadArg: 1,
     summary: "Sends a query to all members and shows the answers",

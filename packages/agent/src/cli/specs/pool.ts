@@ -13,8 +13,6 @@ const EXACT_TAG: FlagSpec = {
 export const POOL_SPECS: readonly CommandSpec[] = [
   {
     name: "alive",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Lists the live members, filtered by tag",
     about: `Lists the live members, without the agent that answers: for example the backends of a load balancer. The
 output has the form of "hearsay members". Members that are suspected to have failed, or have announced their
@@ -26,8 +24,6 @@ and again, unless all do.`,
   {
     name: "force-leave",
     args: "NODE",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Marks a failed member as left",
     about: `Marks a failed member as left: all members stop trying to reach it. If the member is in fact alive, it
 refutes this and is listed as alive again within seconds.`,
@@ -37,8 +33,6 @@ refutes this and is listed as alive again within seconds.`,
   {
     name: "join",
     args: "ADDRESS...",
-    minArgs: 1,
-    maxArgs: Number.POSITIVE_INFINITY,
     summary: "Makes an agent join a pool",
     about: `Makes the agent exchange its state with the members at these addresses (HOST or HOST:PORT). The default port
 is the agent's own gossip port. One answer is enough for success.`,
@@ -47,8 +41,6 @@ is the agent's own gossip port. One answer is enough for success.`,
   },
   {
     name: "leave",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Makes an agent leave its pool and stop",
     about: "Makes the agent leave its pool gracefully and stop. The other members list it as left, not as failed.",
     flags: RPC_FLAGS,
@@ -56,8 +48,6 @@ is the agent's own gossip port. One answer is enough for success.`,
   },
   {
     name: "members",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Lists the members of the pool",
     about: `Lists the members as this agent sees them: name, address, status (alive, leaving, left, failed) and tags.
 The patterns are regular expressions in RE2's syntax and must match the whole text.`,
@@ -75,8 +65,6 @@ The patterns are regular expressions in RE2's syntax and must match the whole te
   {
     name: "owner",
     args: "KEY",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Finds the member that owns a key",
     about: `Finds the member that owns a key, by rendezvous hashing. All agents with the same member list give the same
 answer, and so does "node.owner" in the library. When a member joins or leaves, only its own keys get
@@ -91,8 +79,6 @@ another owner.`,
   },
   {
     name: "reachability",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Tests whether every live member can be reached",
     about: `Sends a query that all members acknowledge, and compares the members that answer with those listed as alive.
 Takes as long as a query: 3.2 seconds in a small pool. The exit code is 0 only if the two lists are the
@@ -103,8 +89,6 @@ same.`,
   {
     name: "rtt",
     args: "NODE [NODE]",
-    minArgs: 1,
-    maxArgs: 2,
     summary: "Estimates the round-trip time between two members",
     about: `Estimates the round-trip time between two members from their network coordinates, without sending a packet.
 Members compute their coordinates from the probes that they send anyway. Without a second name, the agent
@@ -114,8 +98,6 @@ itself is the second member. An agent knows the coordinates of members that it h
   },
   {
     name: "top",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Shows the members live, with their latest changes",
     about: `Shows the members as this agent sees them, until q or Ctrl-C. Members that have failed or are suspected come
 first. If the output is not a terminal, it prints the members and then each change as a line.`,
@@ -125,8 +107,6 @@ first. If the output is not a terminal, it prints the members and then each chan
   {
     name: "why",
     args: "NODE",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Shows the evidence for a member's status",
     about: `Shows what the agent has observed about a member, oldest first: failed probes and their paths, the members
 that suspected it or confirmed the suspicion, and when it was declared dead. Serf agents do not support this
@@ -136,8 +116,6 @@ command.`,
   },
   {
     name: "zones",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Lists the zones that bridges connect",
     about: `Lists the zones that bridges connect with that of the agent, and the number of their living members. An agent
 that is a bridge also lists all bridges. Needs an agent with -retry-join-wan.`,

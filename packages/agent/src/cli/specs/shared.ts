@@ -10,5 +10,5 @@ export function family(
   texts: Pick<CommandSpec, "summary" | "about">,
 ): CommandSpec {
   const load = () => Promise.reject(new Error(`${name} runs by its verbs`));
-  return { name, minArgs: 0, maxArgs: 0, flags: [], verbs, load, ...texts };
+  return { name, flags: [], verbs, load, ...texts };
 }

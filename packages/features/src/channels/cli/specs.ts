@@ -15,8 +15,6 @@ export const CHANNEL_SPEC: CommandSpec = family(
     {
       name: "channel publish",
       args: "NAME [VALUE]",
-      minArgs: 1,
-      maxArgs: 2,
       flagsFirst: true,
       payloadArg: 1,
       summary: "Sends a message to all subscribers",
@@ -29,8 +27,6 @@ empty. Flags must stand before the name: all text after it is the message, even 
     {
       name: "channel listen",
       args: "NAME",
-      minArgs: 1,
-      maxArgs: 1,
       summary: "Shows the messages of a channel as they arrive",
       about: `Prints a line for each message of a channel: the sender and the message. Standard error reports messages that
 were missed, and senders that have restarted. Ctrl-C ends the command.`,

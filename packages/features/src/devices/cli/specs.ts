@@ -6,8 +6,6 @@ import { FORMAT } from "@hearsay/agent/cli/specs/shared";
 export const DEVICE_SPECS: readonly CommandSpec[] = [
   {
     name: "device",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Runs a device that sleeps most of the time",
     about: `Runs a device. Devices are not members of the pool: they wake up once in each period, report to a gateway,
 fetch and install new versions, and sleep again. Gateways are the agents with -devices. On mains power, the
@@ -78,8 +76,6 @@ exit code is then 1 if no gateway has answered.`,
   },
   {
     name: "devices",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Counts the devices of the pool",
     about: `Shows how many devices report to the gateways of the pool, with which versions, and some of those with
 problems. A device counts until it has missed three wake-ups.`,

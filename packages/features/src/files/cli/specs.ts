@@ -7,8 +7,6 @@ export const FILE_SPECS: readonly CommandSpec[] = [
   {
     name: "publish",
     args: "FILE",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Makes a file available to all members",
     about: `Sends a file to the agent and announces it to the pool. Any Hearsay member can then fetch it: in parts, from
 all members that have some, each part checked. The agent keeps the file until it is removed. FILE - is
@@ -24,8 +22,6 @@ standard input.`,
   {
     name: "fetch",
     args: "NAME",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Fetches a published file from the members that have it",
     about: `Makes the agent fetch a file, and waits until it is complete and checked. Prints where the agent keeps it,
 or writes it to the file given by -o. After Ctrl-C the agent continues; the same command waits again.`,
@@ -39,8 +35,6 @@ or writes it to the file given by -o. After Ctrl-C the agent continues; the same
   },
   {
     name: "files",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Lists the published files, or removes one",
     about: `Lists the files of the pool: name, version, size, when and by which member each was published, and how much
 of it this agent has. Pinned files are kept until they are removed.`,

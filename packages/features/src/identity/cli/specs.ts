@@ -9,8 +9,6 @@ export const IDENTITY_SPEC: CommandSpec = family(
     {
       name: "identity init",
       args: "FILE",
-      minArgs: 1,
-      maxArgs: 1,
       summary: "Makes an identity file",
       about: `Makes a file with a new key pair, for a member (-identity-file) or for the authority of a pool, and prints the
 public key. Agents also make their file themselves.`,
@@ -20,8 +18,6 @@ public key. Agents also make their file themselves.`,
     {
       name: "identity show",
       args: "[FILE]",
-      minArgs: 0,
-      maxArgs: 1,
       summary: "Shows the keys that an agent knows, or that of a file",
       about: `Shows the agent's own key, its ticket and its authority, the revoked keys, and the key of each member with the
 reason why the name has it. With FILE: prints the public key in an identity file, and needs no agent.`,
@@ -31,8 +27,6 @@ reason why the name has it. With FILE: prints the public key in an identity file
     {
       name: "identity issue",
       args: "NAME KEY",
-      minArgs: 2,
-      maxArgs: 2,
       summary: "Admits a member to a pool with an authority",
       about: `Prints a ticket with which the authority of a pool grants a name to a public key. Give it to the member as
 admission_ticket. A later ticket for another key replaces it.`,
@@ -45,8 +39,6 @@ admission_ticket. A later ticket for another key replaces it.`,
     {
       name: "identity revoke",
       args: "KEY",
-      minArgs: 1,
-      maxArgs: 1,
       summary: "Excludes a key from the pool, for good",
       about: `Revokes a public key, such as that of a stolen identity file. The agent passes the revocation on to all
 members that know the authority. In the mode enforce they declare the member with this key left, and refuse
@@ -62,8 +54,6 @@ without -authority, to any agent of the pool.`,
     {
       name: "identity forget",
       args: "NAME",
-      minArgs: 1,
-      maxArgs: 1,
       summary: "Releases the name of a member that has lost its key",
       about: `Releases the name of a member that is gone, so that it can return with a new key. Each agent decides for
 itself: run the command on all of them. In a pool with an authority, -authority revokes the lost key on all

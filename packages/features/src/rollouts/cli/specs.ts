@@ -8,8 +8,6 @@ const load = async () => import("./rollout.ts");
 const change = (name: string, summary: string, about: string): CommandSpec => ({
   name: `rollout ${name}`,
   args: "NAME",
-  minArgs: 1,
-  maxArgs: 1,
   summary,
   about,
   flags: RPC_FLAGS,
@@ -22,8 +20,6 @@ export const ROLLOUT_SPEC: CommandSpec = family(
     {
       name: "rollout start",
       args: "NAME VERSION",
-      minArgs: 2,
-      maxArgs: 2,
       summary: "Starts the roll-out of a version",
       about: `Gives a new version to a small share of the members first, and to more of them while they stay healthy. If
 too many are unhealthy, all members go back to the version that they had. Members take part with agent
@@ -66,8 +62,6 @@ too many are unhealthy, all members go back to the version that they had. Member
     {
       name: "rollout wait",
       args: "NAME",
-      minArgs: 1,
-      maxArgs: 1,
       summary: "Follows a roll-out to its end",
       about: `Prints a line for each step of a roll-out, and its status at the end. After a rollback it also waits for the
 members, at most for twice the time limit of the roll-out. The exit code is 0 if the roll-out is complete, 3
@@ -78,8 +72,6 @@ if it was rolled back, and 4 if it was stopped or replaced by another one.`,
     {
       name: "rollout status",
       args: "[NAME]",
-      minArgs: 0,
-      maxArgs: 1,
       summary: "Shows roll-outs",
       about: `Shows the stage of a roll-out, the versions of the members, and the members with problems. Without NAME:
 all roll-outs, a line each. The exit code is 1 if NAME has no roll-out.`,
@@ -105,8 +97,6 @@ all roll-outs, a line each. The exit code is 1 if NAME has no roll-out.`,
     ),
     {
       name: "rollout key",
-      minArgs: 0,
-      maxArgs: 0,
       summary: "Prints the key with which the agent signs",
       about: `Prints the public key with which the agent signs roll-outs and files: for -rollout-operator, -publisher
 and files_publishers. The key outlasts a restart if the agent has -files-dir, or -identity-file with

@@ -26,8 +26,6 @@ const STATE_VERBS: readonly CommandSpec[] = [
   {
     name: "state get",
     args: "KEY",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Prints the value of a key",
     about: `Prints the value of a key: text with a line end, bytes unchanged, all other values as JSON. The exit code is
 1 if the key does not exist.`,
@@ -37,8 +35,6 @@ const STATE_VERBS: readonly CommandSpec[] = [
   {
     name: "state set",
     args: "KEY [VALUE]",
-    minArgs: 1,
-    maxArgs: 2,
     flagsFirst: true,
     payloadArg: 1,
     summary: "Writes a key",
@@ -62,8 +58,6 @@ if it begins with a dash.`,
   {
     name: "state delete",
     args: "KEY",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Deletes a key",
     about: "Deletes one of the agent's own keys, or a shared key. The exit code is 1 if the key does not exist.",
     flags: [SHARED, SCOPE, ...RPC_FLAGS],
@@ -71,8 +65,6 @@ if it begins with a dash.`,
   },
   {
     name: "state list",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Lists keys and values",
     about: `Lists the keys that this agent knows. The columns are member, key and value. With -member they are key and
 value; with -shared: key, time of the last write, writer and value. On a terminal, long values are cut.`,
@@ -81,8 +73,6 @@ value; with -shared: key, time of the last write, writer and value. On a termina
   },
   {
     name: "state watch",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Shows changes of keys as they arrive",
     about: `Prints a line for each change of a key when this agent receives it: the time, the owner (or the writer of a
 shared key), the key and its new value. Ctrl-C ends the command.`,
@@ -103,8 +93,6 @@ const COUNTER_VERBS: readonly CommandSpec[] = [
   {
     name: "counter add",
     args: "NAME [N]",
-    minArgs: 1,
-    maxArgs: 2,
     summary: "Raises or lowers a counter",
     about: `Adds N, a whole number, to a counter. Default 1. Prints the new value as this agent knows it: recent
 additions of other members may be missing. Each addition is counted exactly once.`,
@@ -123,8 +111,6 @@ additions of other members may be missing. Each addition is counted exactly once
   {
     name: "counter get",
     args: "NAME",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Prints a counter",
     about: "Prints the value of a counter as this agent knows it. A counter that does not exist is 0.",
     flags: [COUNTER_SCOPE, FORMAT, ...RPC_FLAGS],
@@ -133,8 +119,6 @@ additions of other members may be missing. Each addition is counted exactly once
   {
     name: "counter delete",
     args: "NAME",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Deletes a counter",
     about: `Deletes a counter in the whole pool. This includes additions that other members make before they receive the
 deletion. The exit code is 1 if the counter does not exist, or while a member of an earlier version is
@@ -144,8 +128,6 @@ alive, which would keep the counter.`,
   },
   {
     name: "counter list",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Lists the counters",
     about: "Lists all counters that this agent knows: name, value, and this agent's own contribution.",
     flags: [COUNTER_SCOPE, FORMAT, ...RPC_FLAGS],
@@ -157,8 +139,6 @@ const AGGREGATE_VERBS: readonly CommandSpec[] = [
   {
     name: "aggregate set",
     args: "NAME VALUE",
-    minArgs: 2,
-    maxArgs: 2,
     summary: "Sets this agent's value for an aggregate",
     about: `Sets this agent's value for an aggregate. The value counts from the next epoch, until it is set again or
 removed with "unset". All members that take part must use the same -round and -epoch.`,
@@ -180,8 +160,6 @@ removed with "unset". All members that take part must use the same -round and -e
   {
     name: "aggregate unset",
     args: "NAME",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Removes this agent's value from an aggregate",
     about: "Removes this agent's value from an aggregate. The agent then no longer takes part in it.",
     flags: RPC_FLAGS,
@@ -190,8 +168,6 @@ removed with "unset". All members that take part must use the same -round and -e
   {
     name: "aggregate get",
     args: "NAME",
-    minArgs: 1,
-    maxArgs: 1,
     summary: "Prints the result of an aggregate",
     about: `Prints statistics over the values of all members that take part: count, sum, mean, minimum, maximum,
 standard deviation and quantiles, each with its possible error, and the age of the result. This agent must
@@ -201,8 +177,6 @@ take part itself. The exit code is 1 while there is no result.`,
   },
   {
     name: "aggregate list",
-    minArgs: 0,
-    maxArgs: 0,
     summary: "Lists the aggregates that this agent takes part in",
     about: `Lists the aggregates that this agent takes part in: name, this agent's value, the mean, and the number of
 members.`,

@@ -71,7 +71,7 @@ export async function runCommand(call: Call, words: readonly string[], known: re
   }
   return explained(name, async () => {
     if (experiment === undefined) checkIsFile(name, known);
-    const parsed = parseCommand({ ...spec("NAME|FILE", "", [...flags, ...RUN_FLAGS]), maxArgs: 1 }, words);
+    const parsed = parseCommand(spec("NAME|FILE", "", [...flags, ...RUN_FLAGS]), words);
     return experiment ? runExperiment(call.io, experiment, parsed.flags) : runFile(call.io, name, parsed.flags);
   });
 }
@@ -99,7 +99,7 @@ const kebab = (name: string) => name.replace(/[A-Z]/g, (letter) => `-${letter.to
 
 function spec(args: string, about: string, flags: readonly FlagSpec[]): CommandSpec {
   const load = () => Promise.reject(new Error("part of sim"));
-  return { name: "sim run", args, minArgs: 1, maxArgs: 1, summary: "", about, flags, load };
+  return { name: "sim run", args, summary: "", about, flags, load };
 }
 
 /** Adds to a usage error the command that prints the help. */

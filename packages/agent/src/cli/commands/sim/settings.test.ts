@@ -22,7 +22,7 @@ test.each<[Setting, string]>([
 });
 
 const read = (one: Setting, ...words: string[]) => {
-  const spec = { ...SIM_SPEC, minArgs: 0, flags: acceptedFlags([one]) };
+  const spec = { ...SIM_SPEC, args: "", flags: acceptedFlags([one]) };
   return readSettings([one], parseCommand(spec, words).flags).someMs;
 };
 
