@@ -1,8 +1,8 @@
 import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Logger } from "@hearsay/node";
 import { expect, test } from "vitest";
-import { DEFAULT_CONFIG } from "../packages/agent/src/config/config.ts";
 import { nodeOptions } from "../packages/agent/src/config/node-options.ts";
+import { DEFAULT_CONFIG } from "../packages/agent/test/composed.ts";
 import { logEvent } from "../packages/node/src/event-log.ts";
 
 test("the agent's log has the node's warnings about events, except those that the agent words itself", () => {

@@ -1,8 +1,9 @@
 /** Runs command lines in this process with an RPC server whose agent is a fake, and returns their output. */
-import { main } from "../src/cli/main.ts";
+
 import type { Io } from "../src/cli/spec.ts";
 import type { RpcHost } from "../src/operations/host.ts";
 import { RpcServer } from "../src/rpc/server.ts";
+import { main } from "./composed.ts";
 import { FakeHost } from "./fake-host.ts";
 import { FakeNode, fakeMember } from "./fake-node.ts";
 

@@ -3,11 +3,11 @@ import type { Health, IncomingQuery, JoinResult, Logger, Member, MetricsOptions,
 import { AgentAggregates } from "../../features/src/aggregates/agent/agent-aggregates.ts";
 import { statGroups } from "../src/agent/stats.ts";
 import type { AgentEvent, MemberEventKind } from "../src/agent-event.ts";
-import { type AgentConfig, DEFAULT_CONFIG } from "../src/config/config.ts";
 import { HealthWatch } from "../src/health/health-watch.ts";
 import { RecentConditions } from "../src/health/recent-conditions.ts";
 import { LogRingBuffer } from "../src/log/log-ring-buffer.ts";
 import type { RpcHost, StatGroups } from "../src/operations/host.ts";
+import { type AgentConfig, DEFAULT_CONFIG, parts } from "./composed.ts";
 import type { FakeNode } from "./fake-node.ts";
 
 const MEMBER_KINDS: readonly MemberEventKind[] = [
@@ -35,6 +35,9 @@ export class FakeHost implements RpcHost {
     this.aggregates = new AgentAggregates(node);
     const record = (_fields: object, message: string) => void this.logged.push(message);
     this.log = { trace: record, debug: () => {}, info: record, warn: record, error: record };
+  }
+  service<T>(): T {
+    return this.aggregates as T;
   }
   async join(targets: readonly string[]): Promise<JoinResult> {
     await this.gate;
@@ -87,6 +90,6 @@ export class FakeHost implements RpcHost {
     return `# TYPE up gauge\nup{serf="${serfNames}"} 1\n`;
   }
   stats(): StatGroups {
-    return statGroups(this.node, this.aggregates, { handlers: {}, lostEvents: 0, coordinates: true });
+    return statGroups(this.node, parts, { handlers: {}, lostEvents: 0, coordinates: true });
   }
 }

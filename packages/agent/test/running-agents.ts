@@ -2,7 +2,7 @@
 import { expect } from "vitest";
 // Loaded here rather than in the first test that starts an agent, whose time it would take.
 import "../src/cli/commands/agent.ts";
-import { main } from "../src/cli/main.ts";
+import { main } from "./composed.ts";
 
 export interface Run {
   out: string;

@@ -15,7 +15,7 @@ async function run(): Promise<void> {
   }
   // Compiling the code takes half of the time of a short command. Newer versions of Node.js can cache the compiled code.
   (module as { enableCompileCache?: () => void }).enableCompileCache?.();
-  const { main } = await import("@hearsay/agent/cli/main");
+  const { main } = await import("./command-line.ts");
   process.exitCode = await main(process.argv.slice(2));
 }
 

@@ -1,2 +1,2 @@
-/** The published package: the public API of a node. The `hearsay` command is in `@hearsay/agent`. */
+/** The published package: the public API of a node. The `hearsay` command is in `command-line.ts`. */
 export * from "@hearsay/node";

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeError } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { type AgentConfig, DEFAULT_CONFIG, program } from "../../test/composed.ts";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
-import { type AgentConfig, DEFAULT_CONFIG } from "../config/config.ts";
 import { parseHandlerSpec } from "../config/handler-spec.ts";
 import { bindAddress } from "../config/node-options.ts";
 import { AgentLog } from "../log/agent-log.ts";
@@ -45,10 +45,11 @@ async function start(fields: Partial<AgentConfig> = {}): Promise<Agent> {
   };
   const log = new AgentLog({ level: "INFO", format: "text", write });
   log.open();
-  const agent = await Agent.start(config(fields), [], log, async ({ tags }) => {
+  const createNode: typeof program.createNode = async ({ tags }) => {
     node.table = node.table.map((member) => (member.name === "me" ? { ...member, tags: tags ?? {} } : member));
     return node;
-  });
+  };
+  const agent = await Agent.start(config(fields), [], log, { ...program, createNode });
   open.push(agent);
   return agent;
 }
@@ -91,7 +92,7 @@ test("stats: counts, traffic and refusals of replicated state; no such group if 
   node.writeAs("b", "y", 1);
   await node.shared.set("s", 1);
   await node.counter("n").add();
-  agent.aggregates.set("load", 1, {});
+  node.aggregate("load", () => 1);
   expect(agent.stats()).not.toHaveProperty("drops");
   Object.assign(node.drops, {
     "state: delta-gap": 2,

@@ -1,8 +1,7 @@
 /** Agents with real nodes and sockets, on loopback. */
-import { createNode } from "@hearsay/node";
 import { afterEach, expect, test } from "vitest";
 import { freePort } from "../../../../tests/loopback.ts";
-import { type AgentConfig, DEFAULT_CONFIG } from "../config/config.ts";
+import { type AgentConfig, DEFAULT_CONFIG, program } from "../../test/composed.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { Agent } from "./agent.ts";
 
@@ -21,7 +20,7 @@ async function start(config: Partial<AgentConfig>, keys: readonly string[] = [])
   const log = new AgentLog({ level: "INFO", format: "text", write });
   log.open();
   const whole = { ...DEFAULT_CONFIG, bind: `${HOST}:0`, rpcAddr: `${HOST}:0`, profile: "local" as const, ...config };
-  const agent = await Agent.start(whole, keys, log, createNode);
+  const agent = await Agent.start(whole, keys, log, program);
   agents.push(agent);
   return [agent, () => text];
 }

@@ -5,8 +5,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
-import { AgentAggregates } from "@hearsay/features/aggregates/agent/agent-aggregates";
-import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions, NodeOptions, Replay } from "@hearsay/node";
+import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions, Replay } from "@hearsay/node";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import { reconfigure } from "@hearsay/node/reconfigure";
 import type { AgentEvent } from "../agent-event.ts";
@@ -31,13 +30,9 @@ import { RpcServer } from "../rpc/server.ts";
 import { exposureWarning } from "../rpc-exposure.ts";
 import { logEvents } from "./event-log.ts";
 import { EventPipeline } from "./event-pipeline.ts";
+import { type AgentPart, loadParts, type Program } from "./feature.ts";
 import { checkNodeName, watchName } from "./name-watch.ts";
 import { statGroups } from "./stats.ts";
-
-/** With `enforce`, a member that has answered a join is listed when it has proven its key. It has this long: ms. */
-const PROOF_MS = 5000;
-
-export type CreateNode = (options: NodeOptions) => Promise<HearsayNode>;
 
 /**
  * Why an agent ended. `failed`: it cannot continue. `name-taken`: another living member has its name. `message` is one line for the
@@ -47,7 +42,6 @@ export type Ending = { readonly type: "left" } | { readonly type: "failed" | "na
 
 export class Agent implements RpcHost, AsyncDisposable {
   readonly node: HearsayNode;
-  readonly aggregates: AgentAggregates;
   readonly log: Logger;
   readonly logBuffer: LogRingBuffer;
   readonly #log: AgentLog;
@@ -59,6 +53,8 @@ export class Agent implements RpcHost, AsyncDisposable {
   /** The configuration in force. */
   #config: AgentConfig;
   readonly #derived: Derived;
+  readonly #parts: readonly AgentPart[];
+  readonly #services = new Map<unknown, unknown>();
   /** Ends the attempts of `-retry-join`. */
   #retrying = new AbortController();
   #rpc: RpcServer | undefined;
@@ -81,10 +77,11 @@ export class Agent implements RpcHost, AsyncDisposable {
     config: AgentConfig,
     derived: Derived,
     log: AgentLog,
+    parts: readonly AgentPart[],
   ) {
     this.node = node;
     this.#nodeLifetime = lifetime;
-    this.aggregates = new AgentAggregates(this.node);
+    this.#parts = parts;
     this.bindAddress = derived.bind;
     this.#derived = derived;
     this.#config = config;
@@ -113,34 +110,24 @@ export class Agent implements RpcHost, AsyncDisposable {
    * Starts the node and the RPC server, and `-retry-join` in the background. The caller does the joins of `-join`.
    * If a part cannot start, closes the others and rejects with a one-line message for the user.
    */
-  static async start(
-    config: AgentConfig,
-    keys: readonly string[],
-    log: AgentLog,
-    createNode: CreateNode,
-  ): Promise<Agent> {
-    const rpcAddress = rpcAddressOf(config);
+  static async start(config: AgentConfig, keys: readonly string[], log: AgentLog, program: Program): Promise<Agent> {
+    const rpcAddress = parseRpcAddress(config.rpcAddr);
     checkNodeName(config);
     const derived = { keys, tags: await tagsAtStart(config, log.child("agent")), bind: await bindAddress(config) };
+    const parts = await loadParts(program);
     const lifetime = new AbortController();
     const options = { ...nodeOptions(config, derived, log.child("node")), signal: lifetime.signal };
-    const node = await createNode(options).catch((error: unknown) => {
+    const node = await program.createNode(options).catch((error: unknown) => {
       throw new ConfigError(inFlagWords(error, config), { cause: error });
     });
-    const agent = new Agent(node, lifetime, config, derived, log);
+    const agent = new Agent(node, lifetime, config, derived, log, parts);
     try {
-      await agent.#discover(log.child("agent.mdns"));
-    } catch (error) {
-      await agent.close();
-      throw new ConfigError(`-discover: ${(error as Error).message}`, { cause: error });
-    }
-    try {
-      agent.#rpc = await RpcServer.listen(agent, { ...rpcAddress, token: config.rpcAuth });
-    } catch (error) {
-      await agent.close();
-      throw new ConfigError(`-rpc-addr: ${listenProblem(error, config.rpcAddr)}`, { cause: error });
-    }
-    try {
+      await agent.#discover(log.child("agent.mdns")).catch((cause: Error) => {
+        throw new ConfigError(`-discover: ${cause.message}`, { cause });
+      });
+      agent.#rpc = await RpcServer.listen(agent, { ...rpcAddress, token: config.rpcAuth }).catch((cause: unknown) => {
+        throw new ConfigError(`-rpc-addr: ${listenProblem(cause, config.rpcAddr)}`, { cause });
+      });
       await agent.#serveHttp();
     } catch (error) {
       await agent.close();
@@ -151,10 +138,7 @@ export class Agent implements RpcHost, AsyncDisposable {
     if (exposed !== undefined) agent.log.warn({}, exposed);
     agent.#logAdvertised();
     void agent.#retryJoin();
-    void agent.#takePart();
-    void agent.#checkFilesFolder();
-    // A static import would put this module, which the library needs too, into the agent's file.
-    void import("@hearsay/features/files/node/leftovers").then(({ removeLeftovers }) => removeLeftovers());
+    for (const part of parts) void agent.#startPart(part);
     return agent;
   }
 
@@ -165,14 +149,6 @@ export class Agent implements RpcHost, AsyncDisposable {
     this.log.info({}, `advertising ${formatEndpoint({ address, port })} (set -advertise to choose another)`);
   }
 
-  async #checkFilesFolder(): Promise<void> {
-    const { filesDir } = this.#config;
-    if (!filesDir) return;
-    const { folderWarning } = await import("@hearsay/features/files/agent/folder-warning");
-    const warning = await folderWarning(filesDir);
-    if (warning !== undefined) this.log.warn({}, warning);
-  }
-
   async #serveHttp(): Promise<void> {
     const { httpAddr, httpToken } = this.#config;
     if (httpAddr === undefined || httpAddr === "") return;
@@ -181,15 +157,11 @@ export class Agent implements RpcHost, AsyncDisposable {
     this.log.info({}, `HTTP API at ${this.#http.url} (in a browser: the dashboard)`);
   }
 
-  /** Takes part in roll-outs. While an agent looks for its pool, it may have old records from its state file. */
-  async #takePart(): Promise<void> {
-    const { rollouts, rolloutCheckTimeoutMs } = this.#config;
+  async #startPart(part: AgentPart): Promise<void> {
+    const { node, config, log } = this;
     const { signal } = this.#closing;
-    if (Object.keys(rollouts).length === 0) return;
     try {
-      while (this.#config.retryJoin.length > 0 && !this.#inCompany()) await sleep(1000, undefined, { signal });
-      const { takePart } = await import("@hearsay/features/rollouts/agent/rollout-handlers");
-      takePart(this.node, rollouts, this.log, signal, rolloutCheckTimeoutMs);
+      await part.start?.({ node, config, log, signal, inCompany: () => this.#inCompany() });
     } catch (error) {
       if (!signal.aborted) throw error;
     }
@@ -207,6 +179,11 @@ export class Agent implements RpcHost, AsyncDisposable {
   }
 
   // ---- RPC commands
+
+  service<T>(kind: new (node: never) => T): T {
+    if (!this.#services.has(kind)) this.#services.set(kind, new kind(this.node as never));
+    return this.#services.get(kind) as T;
+  }
 
   async join(targets: readonly string[], replay: Replay): Promise<JoinResult> {
     this.log.info({}, `joining: [${targets.join(" ")}] replay: ${replay === true}`);
@@ -251,7 +228,7 @@ export class Agent implements RpcHost, AsyncDisposable {
   }
 
   stats(): StatGroups {
-    return statGroups(this.node, this.aggregates, {
+    return statGroups(this.node, this.#parts, {
       handlers: handlerStats(this.#handlers.specs),
       lostEvents: this.#handlers.lost,
       coordinates: !this.#config.disableCoordinates,
@@ -350,7 +327,6 @@ export class Agent implements RpcHost, AsyncDisposable {
    * Stops at once, without a graceful leave. Running commands of event handlers are not killed. Further calls do no harm.
    */
   async close(): Promise<void> {
-    this.aggregates.close();
     // The node stops at once. The snapshot would record further events as seen, although no handler gets them.
     this.#nodeLifetime.abort();
     this.#pipeline.close();
@@ -366,7 +342,6 @@ export class Agent implements RpcHost, AsyncDisposable {
     // Not awaited: clients may take seconds to read their last answers, and event handlers and files need this time.
     void this.#http?.close();
     await this.#rpc?.close();
-    this.aggregates.close();
     // Without this abort, `close` would first wait for a leave in progress.
     this.#nodeLifetime.abort();
     await this.node.close();
@@ -393,8 +368,8 @@ export class Agent implements RpcHost, AsyncDisposable {
     try {
       for (let attempt = 0; ; attempt++) {
         const { contacted, failures } = await this.#exchange(retryJoin, this.configuredReplay);
-        const needsProof = contacted > 0 && this.#config.signedClaims === "enforce";
-        for (let ms = 0; needsProof && ms < PROOF_MS && !this.#inCompany(); ms += 50)
+        const admissionMs = Math.max(0, ...this.#parts.map((part) => part.admissionMs?.(this.#config) ?? 0));
+        for (let ms = 0; contacted > 0 && ms < admissionMs && !this.#inCompany(); ms += 50)
           await sleep(50, undefined, { signal });
         if (signal.aborted) return;
         if (contacted > 0 && this.#inCompany()) {
@@ -402,7 +377,7 @@ export class Agent implements RpcHost, AsyncDisposable {
           return;
         }
         const others = failures.length === 0 ? "" : `; ${oneLine(joinErrorText(failures))}`;
-        const alone = `only this agent itself answered${needsProof ? ", or members that it refuses" : ""}`;
+        const alone = `only this agent itself answered${admissionMs > 0 ? ", or members that it refuses" : ""}`;
         const problem = contacted > 0 ? `${alone}${others}` : others.slice(2);
         if (retryMaxAttempts > 0 && attempt >= retryMaxAttempts) {
           const text = `gave up joining after ${attempt + 1} tries: ${problem}`;
@@ -505,8 +480,4 @@ const retryTerms = ({ retryJoin, retryIntervalMs, retryMaxAttempts }: AgentConfi
 function sameTags(a: Readonly<Record<string, string>>, b: Readonly<Record<string, string>>): boolean {
   const keys = Object.keys(a);
   return keys.length === Object.keys(b).length && keys.every((key) => Object.hasOwn(b, key) && a[key] === b[key]);
-}
-
-function rpcAddressOf({ rpcAddr }: AgentConfig): { readonly host: string; readonly port: number } {
-  return parseRpcAddress(rpcAddr);
 }

@@ -3,9 +3,9 @@ import { type AddressInfo, createServer } from "node:net";
 import type { CallOptions, NodeOptions } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
+import { type ConfigLayer, mergeConfig, program } from "../../test/composed.ts";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
 import { withoutWaits } from "../../test/sleeps.ts";
-import { type ConfigLayer, mergeConfig } from "../config/config.ts";
 import { parseHandlerSpec } from "../config/handler-spec.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { RpcClient } from "../rpc/client/client.ts";
@@ -33,10 +33,11 @@ async function start(layer: ConfigLayer = {}): Promise<Agent> {
   const write = (line: string) => void (text += line);
   const log = new AgentLog({ level: "INFO", format: "text", write });
   log.open();
-  agent = await Agent.start(config(layer), [], log, async (options) => {
+  const createNode: typeof program.createNode = async (options) => {
     given = options;
     return node;
-  });
+  };
+  agent = await Agent.start(config(layer), [], log, { ...program, createNode });
   return agent;
 }
 
@@ -149,15 +150,14 @@ test("a warning if other machines can reach the RPC server without a token", asy
   expect(text).not.toContain("WARN");
 });
 
-test("a closed agent leaves no listeners, servers and aggregates", async () => {
+test("a closed agent leaves no listeners and servers", async () => {
   const started = await start({ rpcAddr: `${loopback}:0`, httpAddr: `${loopback}:0` });
-  started.aggregates.set("load", 1, {});
   const port = Number(started.rpcAddress.split(":")[1]);
   const ask = () =>
     Promise.allSettled([fetch(`${started.httpUrl}/livez`), RpcClient.connect({ host: loopback, port })]);
   expect(await ask()).toMatchObject([{ status: "fulfilled" }, { status: "fulfilled" }]);
   await started.close();
-  expect([node.eventNames(), node.aggregates()]).toEqual([["error"], []]);
+  expect(node.eventNames()).toEqual(["error"]);
   expect(await ask()).toMatchObject([{ status: "rejected" }, { status: "rejected" }]);
 });
 

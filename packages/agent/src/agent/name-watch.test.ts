@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from "vitest";
+import { mergeConfig } from "../../test/composed.ts";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
-import { mergeConfig } from "../config/config.ts";
 import { checkNodeName, watchName } from "./name-watch.ts";
 
 afterEach(() => vi.useRealTimers());

@@ -5,16 +5,22 @@ import { join } from "node:path";
 import { createNode, type HearsayNode, type NodeOptions } from "@hearsay/node";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
 import { freePort } from "../../../../tests/loopback.ts";
+import {
+  AGENT_SPEC,
+  type AgentConfig,
+  type ConfigLayer,
+  loadConfig,
+  mergeLayers,
+  program,
+  settingEntries,
+  validate,
+} from "../../test/composed.ts";
 import { parseCommand } from "../cli/parse.ts";
-import { AGENT_SPEC } from "../cli/specs/agent.ts";
-import { type AgentConfig, type ConfigLayer, mergeLayers } from "../config/config.ts";
-import { loadConfig } from "../config/config-files.ts";
 import { parseHandlerSpec } from "../config/handler-spec.ts";
 import { settingWarnings } from "../config/setting-effects.ts";
-import { type AgentSetting, settingEntries } from "../config/settings.ts";
+import type { AgentSetting } from "../config/settings.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { Agent } from "./agent.ts";
-import { validate } from "./validate.ts";
 
 const HOST = "127.61.6.1";
 const SOME_KEY = "A".repeat(43);
@@ -28,7 +34,7 @@ async function start(layer: ConfigLayer = {}) {
   const log = new AgentLog({ level: "INFO", format: "text", write: (line) => void (text += line) });
   log.open();
   const base: ConfigLayer = { nodeName: "a", bind: `${HOST}:0`, rpcAddr: `${HOST}:0`, profile: "local", ...layer };
-  const agent = await Agent.start(mergeLayers([base]), [], log, createNode);
+  const agent = await Agent.start(mergeLayers([base]), [], log, program);
   open.push(agent);
   /** Reloads the configuration of the start with these changes. Resolves to the lines logged meanwhile. */
   const reload = async (changes: ConfigLayer) => {
@@ -225,7 +231,7 @@ describe("a setting without effect", () => {
     const { key, needs = [] } = setting;
     const own = { [name]: otherValue(setting) };
     const about = (...layers: ConfigLayer[]) =>
-      settingWarnings(layers).filter((line) => line.startsWith(`"${key}" has no effect`));
+      settingWarnings(mergeLayers(layers), layers).filter((line) => line.startsWith(`"${key}" has no effect`));
     expect(about(own, { state: false })).toHaveLength(1);
     expect(about({ state: false })).toEqual([]);
     for (const needed of needs) {

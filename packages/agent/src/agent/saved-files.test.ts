@@ -6,9 +6,8 @@ import { decodeText } from "@hearsay/node/disk/text-file";
 import { readKeyringFile } from "@hearsay/node/keyring-file";
 import { parseScenario } from "@hearsay/sim";
 import { afterAll, describe, expect, test } from "vitest";
+import { AGENT_SPEC, loadConfig } from "../../test/composed.ts";
 import { parseCommand } from "../cli/parse.ts";
-import { AGENT_SPEC } from "../cli/specs/agent.ts";
-import { loadConfig } from "../config/config-files.ts";
 import { readTagsFile } from "../config/tags-file.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-saved-"));

@@ -1,7 +1,7 @@
 import { availableParallelism, cpus } from "node:os";
-import { AgentAggregates } from "@hearsay/features/aggregates/agent/agent-aggregates";
 import type { NodeStats } from "@hearsay/node";
 import { expect, test } from "vitest";
+import { parts } from "../../test/composed.ts";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
 import { statGroups } from "./stats.ts";
 
@@ -11,7 +11,7 @@ test("each figure has the value that its name says", () => {
   const names = Object.keys(stats);
   const numbered = Object.fromEntries(names.map((name, i) => [name, 100 + i]));
   node.stats = () => ({ ...numbered, drops }) as unknown as NodeStats;
-  const groups = statGroups(node, new AgentAggregates(node), { handlers: {}, lostEvents: 1, coordinates: true });
+  const groups = statGroups(node, parts, { handlers: {}, lostEvents: 1, coordinates: true });
   const { version: _, handler_events_lost: lost, ...hearsay } = groups.hearsay!;
   expect(lost).toBe("1");
   const traffic = Object.entries(groups.state!).filter(([name]) => /_(sent|received)$/.test(name));
@@ -34,7 +34,7 @@ test.each([
   const node = new FakeNode(fakeMember("me"));
   pretend({ platform, arch });
   try {
-    const { runtime } = statGroups(node, new AgentAggregates(node), {
+    const { runtime } = statGroups(node, parts, {
       ...{ handlers: {}, lostEvents: 0, coordinates: true },
     });
     expect(runtime).toEqual({
@@ -50,7 +50,7 @@ test("with signed claims, the number of members whose key is proven; the tags in
   const proven = [true, true, false].map((isProven, i) => fakeMember(`n${i}`, isProven ? { proven: true } : {}));
   const groups = (reservedTags: Record<string, string>) => {
     const node = new FakeNode(fakeMember("me", { tags: { role: "web" }, reservedTags }), proven);
-    return statGroups(node, new AgentAggregates(node), { handlers: {}, lostEvents: 0, coordinates: true });
+    return statGroups(node, parts, { handlers: {}, lostEvents: 0, coordinates: true });
   };
   expect(groups({ hk: "key" })).toMatchObject({ hearsay: { proven_members: "2" }, tags: { role: "web", hk: "key" } });
   expect(groups({ hs: "s" }).hearsay).not.toHaveProperty("proven_members");

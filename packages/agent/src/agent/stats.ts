@@ -1,11 +1,10 @@
 /** The output of `stats` and `info`: Serf's groups and keys (`agent.go Stats`), then groups that only Hearsay has. */
 import { availableParallelism, cpus } from "node:os";
-import type { AgentAggregates } from "@hearsay/features/aggregates/agent/agent-aggregates";
-import { stateGroup } from "@hearsay/features/state/agent/state-stats";
-import type { HearsayNode } from "@hearsay/node";
+import type { HearsayNode, NodeError } from "@hearsay/node";
 import type { StatGroups } from "../operations/host.ts";
 import { VERSION } from "../version.ts";
 import { wireTags } from "../wire-tags.ts";
+import type { AgentPart } from "./feature.ts";
 
 /** Go's names of the architectures and systems that have a different name in Node.js. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386" };
@@ -23,7 +22,7 @@ export interface AgentFacts {
 
 export function statGroups(
   node: HearsayNode,
-  aggregates: AgentAggregates,
+  parts: readonly AgentPart[],
   { handlers, lostEvents, coordinates }: AgentFacts,
 ): StatGroups {
   const stats = node.stats();
@@ -66,14 +65,18 @@ export function statGroups(
       streams_sent: String(stats.streamsSent),
       streams_received: String(stats.streamsReceived),
       watchers: String(stats.watchers),
-      // Only with signed claims, when this agent has a public key.
-      ...(node.local().reservedTags.hk === undefined
-        ? {}
-        : { proven_members: String(node.members().filter(({ proven }) => proven).length) }),
     },
   };
-  const state = stateGroup(node, aggregates, stats);
-  if (state !== undefined) groups.state = state;
+  for (const part of parts) {
+    try {
+      for (const [name, figures] of Object.entries(part.stats?.(node, stats) ?? {})) {
+        const group = (groups[name] ??= {});
+        for (const [key, figure] of Object.entries(figures)) group[key] = String(Number(group[key] ?? 0) + figure);
+      }
+    } catch (error) {
+      if ((error as NodeError).code !== "UNSUPPORTED") throw error;
+    }
+  }
   const drops = Object.entries(stats.drops).filter(([, count]) => count > 0);
   if (drops.length > 0) groups.drops = Object.fromEntries(drops.map(([reason, count]) => [reason, String(count)]));
   return groups;

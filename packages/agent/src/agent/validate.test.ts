@@ -2,13 +2,11 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
-import { createNode } from "@hearsay/node";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { loadConfig, program, validate } from "../../test/composed.ts";
 import { Flags } from "../cli/spec.ts";
-import { loadConfig } from "../config/config-files.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { Agent } from "./agent.ts";
-import { validate } from "./validate.ts";
 
 let folder: string;
 beforeAll(() => {
@@ -39,7 +37,7 @@ async function startError(path: string): Promise<string | undefined> {
   try {
     const { config, keys } = await loadConfig(new Flags([["config-file", path]]));
     const log = new AgentLog({ level: "ERR", format: "text", write() {} });
-    await (await Agent.start(config, keys, log, createNode)).close();
+    await (await Agent.start(config, keys, log, program)).close();
     return undefined;
   } catch (error) {
     return (error as Error).message;

@@ -6,12 +6,13 @@ import { hostname } from "node:os";
 import type { Logger } from "@hearsay/node";
 import { parseRpcAddress } from "../cli/client/rpc-connection.ts";
 import { UsageError } from "../cli/spec.ts";
-import { type AgentConfig, ConfigError, contradictions, mergeLayers } from "../config/config.ts";
+import { type AgentConfig, ConfigError, contradictions, mergeLayers, settingTable } from "../config/config.ts";
 import { type ConfigFile, jsonFiles, readConfigFile } from "../config/config-files.ts";
 import { inFlagWords, inKeyWords, settingIn } from "../config/flag-words.ts";
 import { bindAddress, nodeOptions } from "../config/node-options.ts";
 import { settingWarnings } from "../config/setting-effects.ts";
 import { tagsAtStart } from "../config/tags-file.ts";
+import { loadParts, type Program } from "./feature.ts";
 import { checkNodeName } from "./name-watch.ts";
 
 /** Each text is one line. */
@@ -26,27 +27,28 @@ export interface Validation {
 type Problem = readonly [setting: string, message: string];
 
 /** @param paths files and directories, as for `-config-file` and `-config-dir` */
-export async function validate(paths: readonly string[]): Promise<Validation> {
+export async function validate(paths: readonly string[], program: Program): Promise<Validation> {
+  const table = settingTable(await loadParts(program));
   const lists = await Promise.all(paths.map((path) => attempt(() => jsonFiles(path))));
   const warnings = paths
     .filter((_, i) => lists[i]!.value?.length === 0)
     .map((path) => `${path}: no *.json file is there`);
   const names = lists.flatMap(({ value = [] }) => value);
-  const read = await Promise.all(names.map((name) => attempt(() => readConfigFile(name))));
+  const read = await Promise.all(names.map((name) => attempt(() => readConfigFile(name, table))));
   const files = read.flatMap(({ value }) => value ?? []);
   const wrong = [...lists, ...read].flatMap(({ problem }) => problem ?? []);
   const problems = [...wrong, ...files.flatMap((file) => file.problems.map(({ message }) => message))];
   // A wrong value is missing in the merged configuration, where it would cause further errors.
   if (problems.length > 0) return { problems, warnings };
   const layers = files.map(({ layer }) => layer);
-  const config = mergeLayers(layers);
-  warnings.push(...settingWarnings(layers));
+  const config = mergeLayers(layers, table);
+  warnings.push(...settingWarnings(config, layers));
   const note = (_fields: object, message: string) => void warnings.push(message);
-  const found = await configProblems(config, { trace() {}, debug() {}, info() {}, warn: note, error: note });
-  return { problems: await Promise.all(found.map((problem) => withPlace(problem, files))), warnings };
+  const found = await configProblems(config, program, { trace() {}, debug() {}, info() {}, warn: note, error: note });
+  return { problems: await Promise.all(found.map((problem) => withPlace(problem, files, config))), warnings };
 }
 
-async function configProblems(config: AgentConfig, log: Logger): Promise<readonly Problem[]> {
+async function configProblems(config: AgentConfig, program: Program, log: Logger): Promise<readonly Problem[]> {
   const [tags, bind] = [await attempt(() => tagsAtStart(config, log)), await attempt(() => bindAddress(config))];
   const checks = [
     ["tagsFile", tags],
@@ -57,16 +59,15 @@ async function configProblems(config: AgentConfig, log: Logger): Promise<readonl
     ["httpAddr", await attempt(() => checkHttp(config))],
   ] as const;
   const found = checks.flatMap(([name, { problem }]): Problem[] =>
-    problem === undefined ? [] : [[settingIn(problem) || name, problem]],
+    problem === undefined ? [] : [[settingIn(problem, config.table) || name, problem]],
   );
   const opposed = contradictions(config).map(({ setting = "", message }): Problem => [setting, message]);
   // The node would report the same again.
   if (opposed.length > 0 || tags.value === undefined || bind.value === undefined) return [...opposed, ...found];
   const keys = config.encryptKey === undefined ? [] : [config.encryptKey];
   const options = nodeOptions(config, { keys, tags: tags.value, bind: bind.value }, log);
-  const { checkStart } = await import("@hearsay/node/check-start");
-  const messages = (await checkStart(options)).map((error) => inFlagWords(error, config));
-  return [...found, ...messages.map((message): Problem => [settingIn(message), message])];
+  const messages = (await program.checkStart(options)).map((error) => inFlagWords(error, config));
+  return [...found, ...messages.map((message): Problem => [settingIn(message, config.table), message])];
 }
 
 /** @throws ConfigError */
@@ -101,8 +102,12 @@ async function attempt<T>(check: () => T | Promise<T>): Promise<{ readonly value
 }
 
 /** Of several files with the setting, the last one counts. */
-async function withPlace([setting, message]: Problem, files: readonly ConfigFile[]): Promise<string> {
-  const text = inKeyWords(message);
+async function withPlace(
+  [setting, message]: Problem,
+  files: readonly ConfigFile[],
+  { table }: AgentConfig,
+): Promise<string> {
+  const text = inKeyWords(message, table);
   const place = await files.flatMap((file) => file.place(setting) ?? []).at(-1);
   return place === undefined ? text : `${place}: ${text}`;
 }

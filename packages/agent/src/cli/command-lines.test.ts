@@ -4,9 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { loadConfig } from "../config/config-files.ts";
-import { COMMAND_SPECS } from "./commands.ts";
-import { main } from "./main.ts";
+import { COMMAND_SPECS, loadConfig, main } from "../../test/composed.ts";
 import { parseCommand } from "./parse.ts";
 import { Flags } from "./spec.ts";
 

@@ -1,10 +1,10 @@
 /** docs/commands.md has all commands and their flags. The tables of docs/agent.md have the settings of the agent, and no others. */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { type AgentSetting, isRepeatable, settingEntries } from "../config/settings.ts";
+import { COMMAND_SPECS, settingEntries } from "../../test/composed.ts";
+import { type AgentSetting, isRepeatable } from "../config/settings.ts";
 import { formatDuration } from "../duration.ts";
 import { RPC_FLAGS } from "./client/rpc-connection.ts";
-import { COMMAND_SPECS } from "./commands.ts";
 
 const read = (name: string) => readFileSync(new URL(`../../../../docs/${name}`, import.meta.url), "utf8");
 const commandsPage = `${read("commands.md")}\n## `;

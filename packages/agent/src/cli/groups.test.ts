@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { AGENT_SPEC } from "../../test/composed.ts";
 import { grouped } from "./groups.ts";
-import { AGENT_SPEC } from "./specs/agent.ts";
 
 test("entries without a group come last", () => {
   const entries = [{ name: "a" }, { name: "b" }, { name: "c" }];

@@ -4,8 +4,8 @@
  */
 import { experiments } from "@hearsay/experiments/registry";
 import { expect, test } from "vitest";
+import { COMMAND_SPECS } from "../../test/composed.ts";
 import { ok } from "../../test/running-agents.ts";
-import { COMMAND_SPECS } from "./commands.ts";
 import { commandHelp } from "./help.ts";
 
 test("help of all commands, subcommands and experiments", async () => {

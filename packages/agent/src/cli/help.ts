@@ -1,25 +1,12 @@
 /** Generates help texts from the command descriptions. */
 import { wrap } from "@hearsay/core";
-import { grouped } from "./groups.ts";
+import { type Groups, grouped } from "./groups.ts";
 import type { CommandSpec, FlagSpec } from "./spec.ts";
 
 /** The widest help text, also in a wider terminal: columns. */
 const MAX_WIDTH = 110;
 /** The narrowest column of descriptions. In a narrower terminal, the lines are broken by the terminal. */
 const MIN_COLUMN = 30;
-
-/** What the commands are for, in the order of the overview. */
-const COMMAND_GROUPS = {
-  "To try it": ["demo", "lab"],
-  Agent: ["agent", "validate", "join", "leave", "tags"],
-  Members: ["members", "top", "alive", "owner", "why", "force-leave", "zones"],
-  Messages: ["event", "query", "channel"],
-  "Replicated data": ["state", "counter", "aggregate"],
-  "Files and versions": ["publish", "fetch", "files", "rollout", "device", "devices"],
-  Keys: ["keygen", "keys", "identity"],
-  Diagnosis: ["health", "info", "monitor", "reachability", "rtt", "debug"],
-  Simulator: ["plan", "sim"],
-};
 
 /** @param columns width of the terminal; undefined if the text goes elsewhere */
 export function commandHelp({ name, args, about, flags, flagGroups }: CommandSpec, columns?: number): string {
@@ -35,9 +22,9 @@ export function commandHelp({ name, args, about, flags, flagGroups }: CommandSpe
   return `Usage: ${usage}\n\n${paragraphs(about, width)}\n${lists.join("")}`;
 }
 
-export function overview(specs: readonly CommandSpec[]): string {
+export function overview(specs: readonly CommandSpec[], groups: Groups): string {
   const width = Math.max(...specs.map(({ name }) => name.length));
-  const lists = grouped(specs, COMMAND_GROUPS).map(
+  const lists = grouped(specs, groups).map(
     ([title, some]) =>
       `${title}:\n${some.map(({ name, summary }) => `    ${name.padEnd(width)}    ${summary}\n`).join("")}`,
   );

@@ -1,8 +1,8 @@
 /** Help and version in any position, and the streams that a command gets if it is the whole process. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { CliStand } from "../../test/cli.ts";
+import { main } from "../../test/composed.ts";
 import { ok } from "../../test/running-agents.ts";
-import { main } from "./main.ts";
 import type { Call, Io } from "./spec.ts";
 
 afterEach(() => vi.restoreAllMocks());

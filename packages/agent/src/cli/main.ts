@@ -1,8 +1,8 @@
 /** The command line: selects a command, runs it, and prints errors as one line. */
 import { nearest, wordsBeforeData } from "./argv.ts";
-import { COMMAND_SPECS } from "./commands.ts";
+import type { Groups } from "./groups.ts";
 import { parseCommand } from "./parse.ts";
-import { CommandError, type CommandSpec, Flags, type Io, UsageError, WRONG_SETTINGS } from "./spec.ts";
+import { CommandError, type CommandSpec, Flags, type Io, UsageError, WRONG_SETTINGS, withFlags } from "./spec.ts";
 import { guardStandardStreams } from "./standard-streams.ts";
 
 const HELP = new Set(["-h", "-help", "--help", "--h"]);
@@ -13,57 +13,53 @@ const VERSION = new Set(["-v", "-version", "--version", "--v"]);
  * unknown command. Results and requested help go to `io.out`, everything else to `io.err`. Never rejects because of wrong input
  * or an agent's answer.
  */
-export async function main(argv: readonly string[], io: Io = processIo(argv[0])): Promise<number> {
+export async function runCommandLine(
+  commands: readonly CommandSpec[],
+  groups: Groups,
+  argv: readonly string[],
+  io: Io = processIo(argv[0]),
+): Promise<number> {
   const [name, ...rest] = argv;
+  const find = (wanted: string | undefined) => commands.find((spec) => spec.name === wanted);
+  const overview = async () => (await import("./help.ts")).overview(commands, groups);
   if (name !== undefined && HELP.has(name)) {
-    io.out(await overviewText());
+    io.out(await overview());
     return 0;
   }
-  if (name === "help") return main([...rest.slice(0, find(rest[0])?.verbs === undefined ? 1 : 2), "-h"], io);
-  const { named, words } = choose(argv);
+  if (name === "help")
+    return runCommandLine(commands, groups, [...rest.slice(0, find(rest[0])?.verbs ? 2 : 1), "-h"], io);
+  const first = find(name);
+  const verb = first?.verbs?.find((one) => one.name === `${name} ${rest[0]}`);
+  const named = first && (await withFlags(verb ?? first));
+  // The words after the name. For an unknown command, all words.
+  const words = argv.slice(verb ? 2 : first ? 1 : 0);
   const flagWords = named?.flagsFirst ? wordsBeforeData(words, named.flags) : words.slice(0, endOfFlags(words));
-  if (flagWords.some((word) => VERSION.has(word))) return runCommand(find("version")!, [], io);
+  if (flagWords.some((word) => VERSION.has(word))) return runCommand(find("version")!, commands, [], io);
   if (named === undefined) {
-    io.err(name === undefined ? await overviewText() : `${unknownCommand(name)} (see "hearsay -h")\n`);
+    io.err(name === undefined ? await overview() : `${unknownCommand(name, commands)} (see "hearsay -h")\n`);
     return 127;
   }
-  if (named.ownWords || !flagWords.some((word) => HELP.has(word))) return runCommand(named, words, io);
-  io.out(await helpOf(named, io.columns));
+  if (named.ownWords || !flagWords.some((word) => HELP.has(word))) return runCommand(named, commands, words, io);
+  const { commandHelp, verbsHelp } = await import("./help.ts");
+  io.out(named.verbs === undefined ? commandHelp(named, io.columns) : verbsHelp(named, io.columns));
   return 0;
-}
-
-/** The selected command and the words after its name. For an unknown command, all words. */
-function choose(argv: readonly string[]): {
-  readonly named: CommandSpec | undefined;
-  readonly words: readonly string[];
-} {
-  const [name, verb, ...rest] = argv;
-  const first = find(name);
-  const second = first?.verbs?.find((one) => one.name === `${name} ${verb}`);
-  if (second !== undefined) return { named: second, words: rest };
-  return { named: first, words: first === undefined ? argv : argv.slice(1) };
 }
 
 const endOfFlags = (words: readonly string[]): number => (words.includes("--") ? words.indexOf("--") : words.length);
 
-async function overviewText(): Promise<string> {
-  const { overview } = await import("./help.ts");
-  return overview(COMMAND_SPECS);
-}
-
-async function helpOf(spec: CommandSpec, columns: number | undefined): Promise<string> {
-  const { commandHelp, verbsHelp } = await import("./help.ts");
-  return spec.verbs === undefined ? commandHelp(spec, columns) : verbsHelp(spec, columns);
-}
-
-async function runCommand(spec: CommandSpec, words: readonly string[], io: Io): Promise<number> {
+async function runCommand(
+  spec: CommandSpec,
+  commands: readonly CommandSpec[],
+  words: readonly string[],
+  io: Io,
+): Promise<number> {
   try {
     if (spec.verbs !== undefined) throw unknownVerb(spec, words[0]);
     const typed = io.ownsProcess ? await asTyped(words) : words;
     const { flags, args } = spec.ownWords ? { flags: new Flags([]), args: typed } : parseCommand(spec, typed);
     if (typed !== words) (await import("./typed-words.ts")).refuseBytes(spec, typed, args);
     const { run } = await spec.load();
-    return await run({ command: spec, commands: COMMAND_SPECS, flags, args, io });
+    return await run({ command: spec, commands, flags, args, io });
   } catch (error) {
     if (error instanceof UsageError) io.err(`${error.message} (see "hearsay ${spec.name} -h")\n`);
     else if (error instanceof CommandError) io.err(`${error.message}\n`);
@@ -88,14 +84,10 @@ function unknownVerb({ name, verbs = [] }: CommandSpec, word: string | undefined
   return new UsageError(`"${word}" is not a command of ${name}${hint}`);
 }
 
-function find(name: string | undefined): CommandSpec | undefined {
-  return COMMAND_SPECS.find((spec) => spec.name === name);
-}
-
-function unknownCommand(name: string): string {
+function unknownCommand(name: string, commands: readonly CommandSpec[]): string {
   const near = nearest(
     name,
-    COMMAND_SPECS.map((spec) => spec.name),
+    commands.map((spec) => spec.name),
   );
   return `"${name}" is no command${near === undefined ? "" : `; did you mean "${near}"?`}`;
 }

@@ -21,6 +21,8 @@ export interface CommandSpec {
   /** Text of the command's own help. */
   readonly about: string;
   readonly flags: readonly FlagSpec[];
+  /** Loads flags that replace `flags`, so that other commands need not load their code. */
+  readonly loadFlags?: () => Promise<readonly FlagSpec[]>;
   /** Titles for the flags in help, if there are many. */
   readonly flagGroups?: Groups;
   /**
@@ -38,6 +40,10 @@ export interface CommandSpec {
   readonly ownWords?: boolean;
   /** Loads the code. Called only when the command runs. */
   readonly load: () => Promise<{ run(call: Call): Promise<number> }>;
+}
+
+export async function withFlags(spec: CommandSpec): Promise<CommandSpec> {
+  return { ...spec, flags: (await spec.loadFlags?.()) ?? spec.flags };
 }
 
 /** The streams and the environment of a command. */

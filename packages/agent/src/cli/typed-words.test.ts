@@ -1,7 +1,6 @@
 /** Words of the command line that are not UTF-8: payloads arrive as typed, all else is refused. */
 import { expect, test } from "vitest";
-import { COMMAND_SPECS } from "./commands.ts";
-import { AGENT_SPEC } from "./specs/agent.ts";
+import { AGENT_SPEC, COMMAND_SPECS } from "../../test/composed.ts";
 import { exactWords, isText, refuseBytes, wordBytes } from "./typed-words.ts";
 
 const EVENT = COMMAND_SPECS.find(({ name }) => name === "event")!;

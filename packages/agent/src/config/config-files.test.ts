@@ -3,12 +3,10 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { AGENT_SPEC, loadConfig, settingEntries } from "../../test/composed.ts";
 import { parseCommand } from "../cli/parse.ts";
-import { AGENT_SPEC } from "../cli/specs/agent.ts";
 import { configWarnings } from "./config.ts";
-import { loadConfig } from "./config-files.ts";
 import { nodeOptions } from "./node-options.ts";
-import { settingEntries } from "./settings.ts";
 
 let directory: string;
 beforeEach(() => {
@@ -41,9 +39,10 @@ test("no settings: Serf's defaults", async () => {
 
 test("process 1 with event handlers is warned of zombies", async () => {
   const { config } = await load("-event-handler=x");
-  expect(configWarnings(config, 2)).toEqual([]);
-  expect(configWarnings(config, 1)).toEqual([expect.stringContaining("docker run --init")]);
-  expect(configWarnings((await load()).config, 1)).toEqual([]);
+  expect(configWarnings(config, [])).toEqual([]);
+  using _ = vi.spyOn(process, "pid", "get").mockReturnValue(1);
+  expect(configWarnings(config, [])).toEqual([expect.stringContaining("docker run --init")]);
+  expect(configWarnings((await load()).config, [])).toEqual([]);
 });
 
 describe("replicated state", () => {

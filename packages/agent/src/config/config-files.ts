@@ -5,10 +5,10 @@ import type { JsonFile } from "@hearsay/node/disk/json-file";
 import { nearest } from "../cli/argv.ts";
 import type { Flags } from "../cli/spec.ts";
 import { parseTags } from "../cli/tags.ts";
-import { type AgentConfig, ConfigError, type ConfigLayer, mergeConfig } from "./config.ts";
+import { type AgentConfig, ConfigError, type ConfigLayer, mergeConfig, type SettingTable } from "./config.ts";
 import { settingWarnings } from "./setting-effects.ts";
 import { enumeration, objectOf, readValue } from "./setting-values.ts";
-import { type AgentSetting, isRepeatable, settingEntries } from "./settings.ts";
+import { type AgentSetting, isRepeatable } from "./settings.ts";
 
 /** The name of a setting, its value (undefined if the file says nothing about it), and the keys that lead to it. */
 type NamedValue = readonly [name: string, value: unknown, path: readonly string[]];
@@ -30,16 +30,16 @@ export interface LoadedConfig {
 }
 
 /** Files and directories in the order given, then flags. Throws ConfigError or UsageError with a one-line message. */
-export async function loadConfig(flags: Flags): Promise<LoadedConfig> {
+export async function loadConfig(flags: Flags, table: SettingTable): Promise<LoadedConfig> {
   const layers: ConfigLayer[] = [];
   for (const path of flags.inOrder(["config-file", "config-dir"]).flatMap(jsonFiles)) {
-    const { layer, problems } = await readConfigFile(path);
+    const { layer, problems } = await readConfigFile(path, table);
     if (problems[0] !== undefined) throw problems[0];
     layers.push(layer);
   }
-  layers.push(flagLayer(flags));
-  const config = mergeConfig(layers);
-  return { config, keys: await readKeys(config), warnings: settingWarnings(layers) };
+  layers.push(Object.fromEntries(table.entries.map(([name, setting]) => [name, flagValue(flags, setting)])));
+  const config = mergeConfig(layers, table);
+  return { config, keys: await readKeys(config), warnings: settingWarnings(config, layers) };
 }
 
 /**
@@ -58,7 +58,7 @@ export function jsonFiles(path: string): string[] {
 }
 
 /** @throws ConfigError if the file is no JSON object */
-export async function readConfigFile(file: string): Promise<ConfigFile> {
+export async function readConfigFile(file: string, table: SettingTable): Promise<ConfigFile> {
   const json = await readJson(file);
   const content = json.value;
   if (typeof content !== "object" || content === null || Array.isArray(content)) {
@@ -68,7 +68,7 @@ export async function readConfigFile(file: string): Promise<ConfigFile> {
   const problems: ConfigError[] = [];
   for (const [written, value] of Object.entries(content)) {
     try {
-      values.push(...readKey(written, value));
+      values.push(...readKey(written, value, table));
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       problems.push(new ConfigError(`${await json.place([written, ...error.path])}: ${error.message}`));
@@ -97,11 +97,11 @@ async function readJson(file: string): Promise<JsonFile> {
 }
 
 /** Reads a key of a file: a setting, or an object of settings such as `mdns`. */
-function readKey(written: string, value: unknown): readonly NamedValue[] {
+function readKey(written: string, value: unknown, table: SettingTable): readonly NamedValue[] {
   const key = written.toLowerCase();
   const where = `"${written}"`;
-  const settings = settingEntries.filter(([, setting]) => setting.key.split(".")[0] === key);
-  if (settings.length === 0) throw new ConfigError(`unknown key ${where}${suggestion(key)}`);
+  const settings = table.entries.filter(([, setting]) => setting.key.split(".")[0] === key);
+  if (settings.length === 0) throw new ConfigError(`unknown key ${where}${suggestion(key, table)}`);
   // Go treats null as a missing value.
   if (value === null) return [];
   const single = settings.find(([, setting]) => setting.key === key);
@@ -115,13 +115,9 @@ function readKey(written: string, value: unknown): readonly NamedValue[] {
   });
 }
 
-function suggestion(key: string): string {
-  const near = nearest(key, [...new Set(settingEntries.map(([, setting]) => setting.key.split(".")[0]!))]);
+function suggestion(key: string, table: SettingTable): string {
+  const near = nearest(key, [...new Set(table.entries.map(([, setting]) => setting.key.split(".")[0]!))]);
   return near === undefined ? "" : `; did you mean "${near}"?`;
-}
-
-function flagLayer(flags: Flags): ConfigLayer {
-  return Object.fromEntries(settingEntries.map(([name, setting]) => [name, flagValue(flags, setting)]));
 }
 
 /** Undefined if the flag is not given, or says nothing. */

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { type ConfigLayer, configWarnings, contradictions, mergeConfig, mergeLayers } from "./config.ts";
+import { type ConfigLayer, mergeConfig, mergeLayers } from "../../test/composed.ts";
+import { configWarnings, contradictions } from "./config.ts";
 
 test("later sources take precedence; lists and tags are joined", () => {
   const merged = mergeConfig([
@@ -63,5 +64,5 @@ test.each<[ConfigLayer, string?]>([
   [{ eventHandlers: [handler] }],
 ])("warnings about %j", (layer, warning) => {
   const expected = warning === undefined ? [] : [expect.stringContaining(warning)];
-  expect(configWarnings(mergeConfig([layer]), 2)).toEqual(expected);
+  expect(configWarnings(mergeConfig([layer]), [])).toEqual(expected);
 });

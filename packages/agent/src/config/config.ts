@@ -1,13 +1,46 @@
 /** The agent's settings: defaults, merging of several sources, and checks before the start. */
-import { agentSettings } from "./settings.ts";
+import { type AgentSetting, agentSettings } from "./settings.ts";
 
-type Settings = { readonly [K in keyof typeof agentSettings]: (typeof agentSettings)[K]["default"] };
+type Settings = Readonly<Record<string, AgentSetting>>;
 
-/** The value of each setting in `settings.ts`. */
-export type AgentConfig = Omit<Settings, "role">;
+/** The value of each of these settings. */
+export type Values<S extends Settings> = { readonly [K in keyof S]: S[K]["default"] };
 
-/** The settings from one source. */
-export type ConfigLayer = { readonly [K in keyof Settings]?: Settings[K] | undefined };
+/** A configuration, with the table from which it was made. It also has the values of the features' settings. */
+export type AgentConfig = Omit<Values<typeof agentSettings>, "role"> & { readonly table: SettingTable };
+
+/** The settings from one source, by name. */
+export type ConfigLayer = Readonly<Record<string, unknown>>;
+
+/** The settings of a feature, with their rules. In the lists, `false` stands for a rule that is met. */
+export interface SettingGroup<Config extends AgentConfig = AgentConfig> {
+  readonly settings?: Settings;
+  /** The setting that they follow in the table. Default: `cidrsAllowed`. */
+  readonly after?: keyof typeof agentSettings;
+  /** Events of the node about which `warnings` has a line already. The agent drops the node's line. */
+  readonly warnedEvents?: readonly string[];
+  contradictions?(config: Config): readonly (readonly [setting: string, message: string] | false)[];
+  /** About settings that are accepted but have no effect or an unwanted effect. */
+  warnings?(config: Config, layers: readonly ConfigLayer[]): readonly (string | false)[];
+  /** By key, for the `needs` of other settings, if it is not enough that the setting is given. */
+  needs?(config: Config): Readonly<Record<string, { isMet: boolean; what: string; remedy: string }>>;
+  /** Options that the node must not receive, although their settings have a value. */
+  omittedOptions?(config: Config): readonly (string | false)[];
+}
+
+export interface SettingTable {
+  /** All settings with their names. */
+  readonly entries: readonly (readonly [name: string, setting: AgentSetting])[];
+  readonly groups: readonly SettingGroup[];
+}
+
+export function settingTable(groups: readonly SettingGroup[]): SettingTable {
+  const following = (name: string) =>
+    groups.flatMap(({ after = "cidrsAllowed", settings = {} }) => (after === name ? Object.entries(settings) : []));
+  return { entries: Object.entries(agentSettings).flatMap((entry) => [entry, ...following(entry[0])]), groups };
+}
+
+export const valueIn = (config: AgentConfig, name: string): unknown => config[name as keyof AgentConfig];
 
 /** An invalid setting: one line that names the setting and its file or flag. */
 export class ConfigError extends Error {
@@ -22,7 +55,7 @@ export class ConfigError extends Error {
     details: {
       readonly cause?: unknown;
       readonly path?: readonly (string | number)[];
-      readonly setting?: keyof AgentConfig;
+      readonly setting?: string;
     } = {},
   ) {
     super(message, "cause" in details ? { cause: details.cause } : undefined);
@@ -30,12 +63,6 @@ export class ConfigError extends Error {
     this.setting = details.setting;
   }
 }
-
-const { role: _, ...settings } = agentSettings;
-
-export const DEFAULT_CONFIG = Object.fromEntries(
-  Object.entries(settings).map(([name, setting]) => [name, setting.default]),
-) as AgentConfig;
 
 /** Longest delay of a Node.js timer: ms. */
 export const MAX_TIMER_MS = 2 ** 31 - 1;
@@ -45,25 +72,27 @@ export const MAX_TIMER_MS = 2 ** 31 - 1;
  * nothing. The setting `role` replaces the tag `role` of its layer.
  * @throws ConfigError if settings contradict each other
  */
-export function mergeConfig(layers: readonly ConfigLayer[]): AgentConfig {
-  const config = mergeLayers(layers);
+export function mergeConfig(layers: readonly ConfigLayer[], table: SettingTable): AgentConfig {
+  const config = mergeLayers(layers, table);
   const [problem] = contradictions(config);
   if (problem !== undefined) throw problem;
   return config;
 }
 
 /** As `mergeConfig`, without the check for contradictions. */
-export function mergeLayers(layers: readonly ConfigLayer[]): AgentConfig {
-  const values: Record<string, unknown> = { ...DEFAULT_CONFIG };
+export function mergeLayers(layers: readonly ConfigLayer[], table: SettingTable): AgentConfig {
+  const { role: _, ...defaults } = Object.fromEntries(table.entries.map(([name, setting]) => [name, setting.default]));
+  const values = { ...defaults };
   for (const { role, ...layer } of layers) {
-    const given = role === undefined ? layer : { ...layer, tags: { ...layer.tags, role } };
+    const given = role === undefined ? layer : { ...layer, tags: { ...(layer.tags as object), role } };
     for (const [name, value] of Object.entries(given)) {
-      if (value !== undefined) values[name] = merged(values[name], value, DEFAULT_CONFIG[name as keyof AgentConfig]);
+      if (value !== undefined) values[name] = merged(values[name], value, defaults[name]);
     }
   }
   const config = values as unknown as AgentConfig;
   return {
     ...config,
+    table,
     retryIntervalMs: inTimerRange(config.retryIntervalMs),
     broadcastTimeoutMs: inTimerRange(config.broadcastTimeoutMs),
   };
@@ -81,82 +110,50 @@ function inTimerRange(ms: number): number {
 }
 
 /** Settings that exclude each other: an error for each pair. */
-export function contradictions({ encryptKey, keyringFile, discover, ...config }: AgentConfig): readonly ConfigError[] {
-  const found: ConfigError[] = [];
-  const add = (setting: keyof AgentConfig, message: string) => found.push(new ConfigError(message, { setting }));
-  if (encryptKey !== undefined && keyringFile !== undefined) {
-    add("encryptKey", "Encryption key not allowed while using a keyring: give -encrypt or -keyring-file, not both");
-  }
-  if (config.mdnsInterface !== undefined && discover === undefined) {
-    add("mdnsInterface", "mDNS interface specified without enabling mDNS discovery: give -discover as well");
-  }
-  if (discover !== undefined && config.mdnsDisableIpv4 && config.mdnsDisableIpv6) {
-    add("mdnsDisableIpv6", "Invalid mDNS configuration: both IPv4 and IPv6 are disabled");
-  }
-  if (!config.state && config.signedClaims !== "off") {
-    add("signedClaims", "Signed claims travel with replicated state: leave -state=false out");
-  }
-  if (!config.state && config.retryJoinWan.length > 0) {
-    add("retryJoinWan", "Bridges to other zones need replicated state: leave -state=false out");
-  }
-  if (!config.state && config.detector === "phi") {
-    add("detector", "Detector phi needs the heartbeats of replicated state: leave -state=false out");
-  }
-  if (!config.state && config.detector === "cut") {
-    add("detector", "Detector cut needs replicated state, which announces it: leave -state=false out");
-  }
-  if (config.signedClaims !== "off" && config.detector === "cut") {
-    add("detector", "Detector cut cannot be combined with signed claims: its reports are not signed");
-  }
-  return found;
+export function contradictions(config: AgentConfig): readonly ConfigError[] {
+  const found = [ownRules, ...config.table.groups].flatMap((group) => group.contradictions?.(config) ?? []);
+  return found.filter((one) => one !== false).map(([setting, message]) => new ConfigError(message, { setting }));
 }
 
 /** One log line for each setting that is accepted but has no effect or an unwanted effect. */
-export function configWarnings(config: AgentConfig, processId = process.pid): readonly string[] {
-  const { rejoinAfterLeave, snapshotPath, enableSyslog, statsiteAddr, statsdAddr, eventHandlers } = config;
-  const { signedClaims, identityFile } = config;
-  const metrics = [...(statsiteAddr ? ["statsite_addr"] : []), ...(statsdAddr ? ["statsd_addr"] : [])];
-  return [
-    ...(rejoinAfterLeave && snapshotPath === undefined
-      ? ["'RejoinAfterLeave' enabled without snapshot file: give -snapshot, or the agent remembers no members"]
-      : []),
-    ...(!config.state && config.stateFile !== undefined
-      ? [
-          "replicated state is off, so the state file is neither read nor written: leave -state=false or -state-file out",
-        ]
-      : []),
-    ...(config.retryJoinWan.length === 0 && (config.bindWan ?? config.advertiseWan ?? config.region) !== undefined
-      ? [
-          "there are no other zones to join, so -bind-wan, -advertise-wan and -region have no effect: give -retry-join-wan as well",
-        ]
-      : []),
-    ...(signedClaims !== "off" && identityFile === undefined
-      ? [
-          "signed claims without -identity-file: this agent gets a new key at each start, and members that know its name with another key refuse it",
-        ]
-      : []),
-    ...(!config.encryptVerifyIncoming && (config.encryptKey ?? config.keyringFile) !== undefined
-      ? [
-          "unencrypted messages are accepted: leave -encrypt-verify-incoming=false out as soon as all members have the key",
-        ]
-      : []),
-    ...(Object.keys(config.rollouts).length > 0 && config.rolloutOperators.length === 0
-      ? [
-          "any member of the pool, and any local account that reaches the RPC, can run the commands of -rollout with a version of its choice: list operators with -rollout-operator",
-        ]
-      : []),
-    // The local syslog receives datagrams on a Unix socket, which Node.js cannot send.
-    ...(enableSyslog
-      ? [
-          "the log cannot go to syslog by itself: run the agent under systemd, or pipe it: hearsay agent … | logger -t serf",
-        ]
-      : []),
-    // Orphaned processes become children of process 1. Node.js reaps only children that it has started itself.
-    ...(processId === 1 && eventHandlers.length > 0
-      ? [
-          "this agent is process 1 of its container: processes that event handlers leave running stay as zombies when they end; start the container with an init process (docker run --init)",
-        ]
-      : []),
-    ...metrics.map((key) => `"${key}" has no effect: no metrics are sent; the counters are in "hearsay info"`),
-  ];
+export function configWarnings(config: AgentConfig, layers: readonly ConfigLayer[]): readonly string[] {
+  const found = [ownRules, ...config.table.groups].flatMap((group) => group.warnings?.(config, layers) ?? []);
+  return found.filter((one) => one !== false);
 }
+
+const NO_METRICS = 'has no effect: no metrics are sent; the counters are in "hearsay info"';
+
+const ownRules: SettingGroup = {
+  contradictions: ({ encryptKey, keyringFile, discover, mdnsInterface, mdnsDisableIpv4, mdnsDisableIpv6 }) => [
+    encryptKey !== undefined &&
+      keyringFile !== undefined && [
+        "encryptKey",
+        "Encryption key not allowed while using a keyring: give -encrypt or -keyring-file, not both",
+      ],
+    mdnsInterface !== undefined &&
+      discover === undefined && [
+        "mdnsInterface",
+        "mDNS interface specified without enabling mDNS discovery: give -discover as well",
+      ],
+    discover !== undefined &&
+      mdnsDisableIpv4 &&
+      mdnsDisableIpv6 && ["mdnsDisableIpv6", "Invalid mDNS configuration: both IPv4 and IPv6 are disabled"],
+  ],
+  warnings: (config) => [
+    config.rejoinAfterLeave &&
+      config.snapshotPath === undefined &&
+      "'RejoinAfterLeave' enabled without snapshot file: give -snapshot, or the agent remembers no members",
+    !config.encryptVerifyIncoming &&
+      (config.encryptKey ?? config.keyringFile) !== undefined &&
+      "unencrypted messages are accepted: leave -encrypt-verify-incoming=false out as soon as all members have the key",
+    // The local syslog receives datagrams on a Unix socket, which Node.js cannot send.
+    config.enableSyslog &&
+      "the log cannot go to syslog by itself: run the agent under systemd, or pipe it: hearsay agent … | logger -t serf",
+    // Orphaned processes become children of process 1. Node.js reaps only children that it has started itself.
+    process.pid === 1 &&
+      config.eventHandlers.length > 0 &&
+      "this agent is process 1 of its container: processes that event handlers leave running stay as zombies when they end; start the container with an init process (docker run --init)",
+    config.statsiteAddr !== undefined && `"statsite_addr" ${NO_METRICS}`,
+    config.statsdAddr !== undefined && `"statsd_addr" ${NO_METRICS}`,
+  ],
+};

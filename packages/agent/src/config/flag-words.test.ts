@@ -1,6 +1,6 @@
 import { createNode } from "@hearsay/node";
 import { expect, test } from "vitest";
-import { type AgentConfig, DEFAULT_CONFIG } from "./config.ts";
+import { type AgentConfig, DEFAULT_CONFIG, table } from "../../test/composed.ts";
 import { inFlagWords, inKeyWords, settingIn } from "./flag-words.ts";
 import { nodeOptions, withPort } from "./node-options.ts";
 
@@ -52,5 +52,5 @@ test.each([
   ["mdns.interface: unknown", "mdns.interface: unknown", "mdnsInterface"],
   ["-nonsense: unknown", "-nonsense: unknown", ""],
 ])("%s, for the reader of a configuration file", (text, inKeys, setting) => {
-  expect([inKeyWords(text), settingIn(text)]).toEqual([inKeys, setting]);
+  expect([inKeyWords(text, table), settingIn(text, table)]).toEqual([inKeys, setting]);
 });

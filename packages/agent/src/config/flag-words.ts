@@ -1,9 +1,5 @@
 /** Rewrites errors for users of the agent: flags, or keys of configuration files, replace the names of library options. */
-import type { AgentConfig } from "./config.ts";
-import { settingEntries } from "./settings.ts";
-
-/** Flag or file key by option. */
-const FLAGS = new Map(settingEntries.map(([, { option, flag, key }]) => [option, flag ? `-${flag[0]}` : key]));
+import type { AgentConfig, SettingTable } from "./config.ts";
 
 /** The message of an error from starting a node, with the flag in front if the error names an option. */
 export function inFlagWords(error: unknown, config: AgentConfig): string {
@@ -16,27 +12,28 @@ export function inFlagWords(error: unknown, config: AgentConfig): string {
 }
 
 /** An error text about flags, for a reader who looks at a configuration file: `"bind"` replaces `-bind`. */
-export function inKeyWords(text: string): string {
+export function inKeyWords(text: string, { entries }: SettingTable): string {
   return text.replace(/(?<![\w-])-([a-z][a-z-]*)(?:=(true|false)\b)?/g, (whole, name: string, value?: string) => {
-    const setting = settingNamed(name);
+    const setting = entries.find(([, { flag }]) => flag?.[0] === name)?.[1];
     return setting === undefined ? whole : `"${setting.key}"${value === undefined ? "" : `: ${value}`}`;
   });
 }
 
 /** The name in `AgentConfig` of the setting with which an error text begins. */
-export function settingIn(text: string): string {
+export function settingIn(text: string, { entries }: SettingTable): string {
   const [, word = ""] = /^-?([\w.-]+)/.exec(text) ?? [];
-  return settingEntries.find(([, { flag, key }]) => flag?.[0] === word || key === word)?.[0] ?? "";
+  return entries.find(([, { flag, key }]) => flag?.[0] === word || key === word)?.[0] ?? "";
 }
 
-const settingNamed = (flagName: string) => settingEntries.find(([, { flag }]) => flag?.[0] === flagName)?.[1];
-
-function flagOf(option: string, { startJoin, keyringFile }: AgentConfig): string | undefined {
-  if (option.startsWith("tags.")) return `-tag ${option.slice(5)}`;
-  if (option.startsWith("memberKeys.")) return option.replace("memberKeys", "member_keys");
+function flagOf(option: string, { startJoin, keyringFile, table }: AgentConfig): string | undefined {
   const seed = /^seeds\[(\d+)\]$/.exec(option)?.[1];
   // The node's seeds are the addresses of -join, then those of -retry-join.
   if (seed !== undefined) return Number(seed) < new Set(startJoin).size ? "-join" : "-retry-join";
   if (option === "keys") return keyringFile === undefined ? "-encrypt" : "-keyring-file";
-  return FLAGS.get(option.replace(/\[\d+\]$/, ""));
+  for (const [, { option: own, kind, flag, key }] of table.entries) {
+    if (own === option.replace(/\[\d+\]$/, "")) return flag ? `-${flag[0]}` : key;
+    if (kind === "tags" && option.startsWith(`${own}.`))
+      return `${flag ? `-${flag[0]} ` : `${key}.`}${option.slice(own!.length + 1)}`;
+  }
+  return undefined;
 }

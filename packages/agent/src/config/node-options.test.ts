@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type ConfigLayer, mergeConfig } from "./config.ts";
+import { type ConfigLayer, mergeConfig } from "../../test/composed.ts";
 import { nodeOptions, withPort } from "./node-options.ts";
 
 const logger = { trace() {}, debug() {}, info() {}, warn() {}, error() {} };
@@ -45,7 +45,7 @@ test("each setting reaches the node as the option that it belongs to", () => {
 
 test("options that depend on other settings", () => {
   const plain = optionsOf({});
-  expect(plain).toMatchObject({ keys: ["key"], coordinates: true, seeds: [], config: {}, files: {} });
+  expect(plain).toMatchObject({ keys: ["key"], coordinates: true, seeds: [] });
   for (const missing of ["levels", "advertise", "keyringFile", "stateFile"]) expect(plain).not.toHaveProperty(missing);
   const ring = optionsOf({ keyringFile: "ring.json" });
   expect(ring).toMatchObject({ keyringFile: "ring.json" });

@@ -1,7 +1,6 @@
 /** Converts the agent's settings to the options of a node. */
 import type { Logger, NodeOptions } from "@hearsay/node";
-import { type AgentConfig, ConfigError } from "./config.ts";
-import { settingEntries } from "./settings.ts";
+import { type AgentConfig, ConfigError, valueIn } from "./config.ts";
 
 const GOSSIP_PORT = 7946;
 
@@ -27,29 +26,22 @@ export function nodeOptions(config: AgentConfig, { keys, tags, bind }: Derived, 
     tags,
     ...(keyringFile === undefined ? { keys } : {}),
     coordinates: !disableCoordinates,
-    logger: withoutEvents(logger),
+    logger: withoutEvents(logger, config),
   };
 }
 
 /** The settings that are options of the node, without those that have no value. */
-function settingOptions(values: AgentConfig): NodeOptions {
+function settingOptions(config: AgentConfig): NodeOptions {
   const options: Record<string, unknown> = {};
-  /** Options with settings of their own. */
-  const groups: Record<"config" | "files" | "levels", Record<string, unknown>> = { config: {}, files: {}, levels: {} };
-  for (const [name, { option }] of settingEntries) {
-    const value = values[name as keyof AgentConfig];
+  const omitted = config.table.groups.flatMap((group) => group.omittedOptions?.(config) ?? []);
+  for (const [name, { option }] of config.table.entries) {
+    const value = valueIn(config, name);
     if (option === undefined || value === undefined) continue;
-    const [first, part] = option.split(".") as [keyof typeof groups, string?];
-    if (part === undefined) options[option] = value;
-    else groups[first][part] = value;
+    const [first = "", part] = option.split(".");
+    if (omitted.includes(option) || omitted.includes(first)) continue;
+    options[first] = part === undefined ? value : { ...(options[first] as object), [part]: value };
   }
-  // Allowed together, so that one command line with a state file serves all agents. `configWarnings` says it.
-  if (!values.state) delete options.stateFile;
-  const { config, files, levels } = groups;
-  // An empty list admits any publisher, not none.
-  if (values.filesPublishers.length === 0) delete files.publishers;
-  if (values.rolloutOperators.length === 0) delete options.rolloutOperators;
-  return { ...options, config, files, ...(values.retryJoinWan.length > 0 ? { levels } : {}) } as NodeOptions;
+  return options;
 }
 
 /**
@@ -82,16 +74,11 @@ function bracketed(address: string): string {
 }
 
 /** The node's warnings about events that the agent logs itself (`logEvents`). */
-const loggedByAgent: ReadonlySet<unknown> = new Set([
-  "member-failed",
-  "isolated",
-  "name-vote",
-  "rollout-unguarded",
-  "option-ignored",
-]);
+const LOGGED_BY_AGENT = ["member-failed", "isolated", "name-vote", "option-ignored"];
 
 /** Drops the node's log lines for events, except those for dropped input and warnings that the agent does not log itself. */
-function withoutEvents(logger: Logger): Logger {
+function withoutEvents(logger: Logger, { table }: AgentConfig): Logger {
+  const loggedByAgent = new Set<unknown>([...LOGGED_BY_AGENT, ...table.groups.flatMap((g) => g.warnedEvents ?? [])]);
   const silence =
     (level: keyof Logger) =>
     (fields: object, message: string): void => {

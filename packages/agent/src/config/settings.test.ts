@@ -3,11 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { AGENT_SPEC, type AgentConfig, DEFAULT_CONFIG, loadConfig, settingEntries } from "../../test/composed.ts";
 import { parseCommand } from "../cli/parse.ts";
-import { AGENT_SPEC } from "../cli/specs/agent.ts";
-import { type AgentConfig, DEFAULT_CONFIG } from "./config.ts";
-import { loadConfig } from "./config-files.ts";
-import { type AgentSetting, settingEntries } from "./settings.ts";
+import type { AgentSetting } from "./settings.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "hearsay-keys-"));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -1,12 +1,11 @@
 /**
  * The settings of the agent, each described once. Configuration files, flags with their help and completion, the merging of
- * sources, the node's options and its error texts all read this table. A test compares it with docs/agent.md.
+ * sources, the node's options and its error texts all read one table: these settings and those of the features. A test compares it with
+ * docs/agent.md.
  *
  * The default decides how a setting of several sources is merged: lists are appended, objects are merged by key, and a switch
  * that is off by default stays on after a source has turned it on. For all other settings the last value applies.
  */
-import type { SwimConfig } from "@hearsay/core";
-import type { FileOptions, LevelsOptions, NodeOptions } from "@hearsay/node";
 import type { LogLevel } from "../log/level.ts";
 import { SERF_PROTOCOL } from "../version.ts";
 import type { HandlerSpec } from "./handler-spec.ts";
@@ -30,24 +29,19 @@ export interface SettingValues {
   handlers: readonly HandlerSpec[];
 }
 
-/** The names of the node's options that accept a value of type T. */
-type OptionFor<T> =
-  | { [K in keyof NodeOptions]-?: T extends NodeOptions[K] ? K : never }[keyof NodeOptions]
-  | { [K in keyof SwimConfig]: T extends SwimConfig[K] ? `config.${K}` : never }[keyof SwimConfig]
-  | { [K in keyof FileOptions]-?: T extends FileOptions[K] ? `files.${K}` : never }[keyof FileOptions]
-  | { [K in keyof LevelsOptions]-?: T extends LevelsOptions[K] ? `levels.${K}` : never }[keyof LevelsOptions];
-
-interface Uses<Option extends string = string> {
+interface Uses {
   /** The placeholder of the value is for help. A flag without one is a switch. */
   readonly flag?: readonly [name: string, placeholder?: string];
   /** The flag turns the setting off. */
   readonly flagTurnsOff?: boolean;
-  /** The node's option that receives the value. */
-  readonly option?: Option;
+  /** The node's option that receives the value. `config.x` is the field `x` of the option `config`. */
+  readonly option?: string;
   /** A reload applies a change. For all other settings, a reload says that the change needs a restart. */
   readonly reloads?: true;
   /** Keys of other settings. This setting has no effect unless one of them is set, or is on. Empty: it never has one. */
   readonly needs?: readonly string[];
+  /** The values are commands, which reports must not show. Log lines that begin like this quote them or their output. */
+  readonly quotedBy?: readonly RegExp[];
   readonly help: string;
 }
 
@@ -67,27 +61,27 @@ export const isRepeatable = (setting: AgentSetting): boolean => typeof setting.d
 export const isSecret = ({ kind, key }: AgentSetting): boolean =>
   kind === "encryptionKey" || /(auth|token|secret|password)$/.test(key);
 
-const ofKind =
+export const ofKind =
   <K extends keyof SettingValues>(kind: K) =>
   <D extends SettingValues[K] | undefined>(
     key: string,
     fallback: D,
-    uses: Uses<OptionFor<SettingValues[K]>>,
+    uses: Uses,
   ): AgentSetting<SettingValues[K] | D> => ({ kind, key, default: fallback, ...uses });
 
-const text = ofKind("text");
-const onOff = ofKind("switch");
-const duration = ofKind("duration");
-const size = ofKind("size");
-const list = ofKind("list");
-const choice = <W extends string>(
+export const text = ofKind("text");
+export const onOff = ofKind("switch");
+export const duration = ofKind("duration");
+export const size = ofKind("size");
+export const list = ofKind("list");
+export const choice = <W extends string>(
   key: string,
   choices: readonly W[],
   fallback: W,
-  uses: Uses<OptionFor<W>>,
+  uses: Uses,
 ): AgentSetting<W> => ({ kind: "choice", key, choices, default: fallback, ...uses });
 
-/** By name in `AgentConfig`, in the order of the help. */
+/** The settings that belong to no feature, by name in `AgentConfig`. */
 export const agentSettings = {
   nodeName: text("node_name", undefined, {
     flag: ["node", "NAME"],
@@ -134,27 +128,6 @@ export const agentSettings = {
     flag: ["event-handler", "[FILTER=]COMMAND"],
     reloads: true,
     help: "Command to run for events, see above. May be repeated. Handlers do not wait for each other.",
-  }),
-  rollouts: ofKind("tags")(
-    "rollouts",
-    {},
-    {
-      flag: ["rollout", "NAME=COMMAND"],
-      needs: ["state"],
-      help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/rollouts.md. May be repeated.",
-    },
-  ),
-  rolloutOperators: list("rollout_operators", [], {
-    flag: ["rollout-operator", "KEY"],
-    option: "rolloutOperators",
-    reloads: true,
-    needs: ["state"],
-    help: "Obey only roll-outs that this public key has signed, see rollout key. May be repeated. Default: obey any member.",
-  }),
-  rolloutCheckTimeoutMs: duration("rollout_check_timeout", 60_000, {
-    flag: ["rollout-check-timeout", "DURATION"],
-    needs: ["rollouts"],
-    help: "Time limit for the commands of -rollout when they check a version or print it. Default 1m.",
   }),
   userEventSizeLimit: size("user_event_size_limit", undefined, {
     option: "userEventSizeLimit",
@@ -321,109 +294,6 @@ export const agentSettings = {
     option: "cidrsAllowed",
     help: "Range of addresses, such as 10.0.0.0/8, in which members may be. Messages from other addresses are dropped. May be repeated. Default: all.",
   }),
-  state: onOff("state", true, {
-    flag: ["state"],
-    option: "state",
-    help: "Replicated keys, counters, aggregates and channels. On by default; -state=false turns them off.",
-  }),
-  stateFile: text("state_file", undefined, {
-    flag: ["state-file", "FILE"],
-    option: "stateFile",
-    help: "Keep the shared keys and the counters in this file for the next start. The agent adds a second file, with the ending .log.",
-  }),
-  filesDir: text("files_dir", undefined, {
-    flag: ["files-dir", "FOLDER"],
-    option: "files.folder",
-    needs: ["state"],
-    help: "Keep published and fetched files in this folder. Created if missing. Default: a temporary folder that ends with the agent.",
-  }),
-  filesMaxBytes: size("files_max_bytes", undefined, {
-    option: "files.maxBytes",
-    needs: ["state"],
-    help: "Largest size of all files in the folder. Default 10 GiB.",
-  }),
-  filesUploadRate: size("files_upload_rate", undefined, {
-    flag: ["files-upload-rate", "BYTES"],
-    option: "files.uploadRate",
-    needs: ["state"],
-    help: "Send at most this number of bytes a second of files to other members. Default: no limit.",
-  }),
-  filesDownloadRate: size("files_download_rate", undefined, {
-    flag: ["files-download-rate", "BYTES"],
-    option: "files.downloadRate",
-    needs: ["state"],
-    help: "Fetch at most this number of bytes a second. Default: no limit.",
-  }),
-  filesPublishers: list("files_publishers", [], {
-    option: "files.publishers",
-    reloads: true,
-    needs: ["state"],
-    help: "Public keys of those who may publish files. Default: any member.",
-  }),
-  devices: onOff("devices", false, {
-    flag: ["devices"],
-    option: "devices",
-    help: "Be a gateway for devices that sleep most of the time: answer them, and send them the published files that they want.",
-  }),
-  signedClaims: choice("signed_claims", ["off", "observe", "enforce"], "off", {
-    flag: ["signed-claims", "MODE"],
-    option: "signedClaims",
-    help: "Let only a member itself change its status, address and tags: off (the default), observe or enforce. Give -identity-file as well.",
-  }),
-  identityFile: text("identity_file", undefined, {
-    flag: ["identity-file", "FILE"],
-    option: "identityFile",
-    needs: ["signed_claims"],
-    help: "Key pair with which this agent signs its claims. The agent creates the file if it is missing.",
-  }),
-  memberKeys: ofKind("tags")(
-    "member_keys",
-    {},
-    {
-      option: "memberKeys",
-      reloads: true,
-      needs: ["signed_claims"],
-      help: "Public keys by member name. No other key may use these names.",
-    },
-  ),
-  authorityKey: text("authority_key", undefined, {
-    option: "authorityKey",
-    needs: ["signed_claims"],
-    help: "Public key of the authority that admits members by tickets.",
-  }),
-  admissionTicket: text("admission_ticket", undefined, {
-    option: "admissionTicket",
-    needs: ["signed_claims"],
-    help: "Ticket of this agent, see identity issue.",
-  }),
-  revokedKeys: list("revoked_keys", [], {
-    option: "revokedKeys",
-    reloads: true,
-    needs: ["signed_claims"],
-    help: "Public keys that no member may use.",
-  }),
-  listedMembersOnly: onOff("listed_members_only", false, {
-    option: "listedMembersOnly",
-    needs: ["signed_claims"],
-    help: "Refuse members that are not in member_keys or unsigned_members.",
-  }),
-  unsignedMembers: list("unsigned_members", [], {
-    option: "unsignedMembers",
-    reloads: true,
-    needs: ["signed_claims"],
-    help: "Names of members that sign nothing, such as Serf agents.",
-  }),
-  detector: choice("detector", ["swim", "phi", "cut"], "swim", {
-    flag: ["detector", "DETECTOR"],
-    option: "detector",
-    help: "Failure detector: swim (failed probes, the default), phi (phi accrual over heartbeats) or cut (several observers).",
-  }),
-  crashGraceMs: duration("crash_grace", 250, {
-    flag: ["crash-grace", "DURATION"],
-    option: "crashGraceMs",
-    needs: ["state"],
-    help: "Time from the first refused connection to a member until it is declared dead. 0 turns this off. Default 250ms.",
-  }),
   flapDamping: onOff("flap_damping", true, {
     flag: ["flap-damping"],
     option: "flapDamping",
@@ -433,32 +303,6 @@ export const agentSettings = {
     flag: ["beacon-interval", "DURATION"],
     option: "beaconIntervalMs",
     help: "Measure how long gossip takes: mean time between two beacons of the whole pool. Default 0ms, which sends none.",
-  }),
-  retryJoinWan: list("retry_join_wan", [], {
-    flag: ["retry-join-wan", "ADDRESS"],
-    option: "levels.seeds",
-    help: "Join this pool to those of other zones, through this bridge. Give all agents of all zones the same addresses, one or two of each zone, and -tag zone=NAME. May be repeated.",
-  }),
-  bindWan: text("bind_wan", undefined, {
-    flag: ["bind-wan", "HOST[:PORT]"],
-    option: "levels.bind",
-    help: "Address for other zones, open while this agent is a bridge. Default: the host of -bind, port 8302.",
-  }),
-  advertiseWan: text("advertise_wan", undefined, {
-    flag: ["advertise-wan", "HOST[:PORT]"],
-    option: "levels.advertise",
-    help: "Address at which bridges of other zones reach this agent, if not that of -bind-wan.",
-  }),
-  bridges: ofKind("count")("bridges", 3, {
-    flag: ["bridges", "N"],
-    option: "levels.bridges",
-    needs: ["retry_join_wan"],
-    help: "Bridges that each zone chooses in addition to the addresses of -retry-join-wan, the same for all its agents. Default 3.",
-  }),
-  region: text("region", undefined, {
-    flag: ["region", "NAME"],
-    option: "levels.region",
-    help: "Region of this zone, the same for all its agents. Bridges then send less to other regions. Default: none.",
   }),
   isolate: onOff("isolate", false, {
     flag: ["isolate"],
@@ -474,6 +318,3 @@ export const agentSettings = {
     help: "SIGINT stops the agent without leaving the pool, as SIGTERM does.",
   }),
 };
-
-export const settingEntries: readonly (readonly [name: string, setting: AgentSetting])[] =
-  Object.entries(agentSettings);

@@ -2,9 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { mergeConfig, readConfigFile } from "../../test/composed.ts";
 import { secretsOf } from "../debug/without-secrets.ts";
-import { mergeConfig } from "./config.ts";
-import { readConfigFile } from "./config-files.ts";
 import { parseHandlerSpec } from "./handler-spec.ts";
 import { REMOVED, shownConfig } from "./shown-config.ts";
 

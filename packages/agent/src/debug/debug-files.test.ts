@@ -3,9 +3,9 @@ import { release, totalmem } from "node:os";
 import hooks from "node:perf_hooks";
 import type { Member } from "@hearsay/node";
 import { expect, test, vi } from "vitest";
+import { mergeConfig } from "../../test/composed.ts";
 import { FakeNode, fakeMember } from "../../test/fake-node.ts";
 import { withoutWaits } from "../../test/sleeps.ts";
-import { mergeConfig } from "../config/config.ts";
 import { VERSION } from "../version.ts";
 import { type DebugSource, debugFiles } from "./debug-files.ts";
 

@@ -51,7 +51,7 @@ export async function debugFiles(source: DebugSource): Promise<Readonly<Record<s
     "log.txt": () =>
       logBuffer
         .history()
-        .map(({ text }) => `${shownLine(text)}\n`)
+        .map(({ text }) => `${shownLine(text, config.table)}\n`)
         .join(""),
   };
   const secrets = secretsOf(config);

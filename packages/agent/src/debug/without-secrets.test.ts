@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { mergeConfig } from "../config/config.ts";
-import { isSecret, settingEntries } from "../config/settings.ts";
+import { mergeConfig, settingEntries, table } from "../../test/composed.ts";
+import { isSecret } from "../config/settings.ts";
 import { secretsOf, shownLine } from "./without-secrets.ts";
 
 test("the settings whose values are secret", () => {
@@ -26,7 +26,7 @@ test.each([
   ["joined: 1 nodes", "joined: 1 nodes"],
 ])("%s", (text, shown) => {
   const head = "2026/11/22 10:00:00 [INFO] agent: ";
-  expect(shownLine(head + text)).toBe(head + shown);
+  expect(shownLine(head + text, table)).toBe(head + shown);
 });
 
 test("texts of fewer than 8 characters are no secrets: they can be part of an ordinary word", () => {

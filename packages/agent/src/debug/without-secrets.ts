@@ -1,10 +1,10 @@
 /**
  * Removes secrets from the parts of a debug report: keys, tokens, the values of tags, and the commands of event handlers and
- * roll-outs with their output.
+ * of other settings with their output.
  */
 import type { Member } from "@hearsay/node";
-import type { AgentConfig } from "../config/config.ts";
-import { isSecret, settingEntries } from "../config/settings.ts";
+import { type AgentConfig, type SettingTable, valueIn } from "../config/config.ts";
+import { isSecret } from "../config/settings.ts";
 import { REMOVED, withoutValues } from "../config/shown-config.ts";
 
 export function shownMember(member: Member): object {
@@ -16,16 +16,15 @@ const QUOTING: readonly (readonly [start: RegExp, kept?: RegExp])[] = [
   [/^Event '[\w-]+' script output: /],
   [/^Error invoking script '/, /': exit status \d+/],
   [/^Script '/, /' (slow, execution exceeding|is too slow: \d+ events|generated \d+ bytes|has ended)/],
-  [/^-rollout [\w.-]+: /],
-  [/^roll-out of [\w.-]+: applying .* has failed: /],
   [/^configuration not reloaded: /, /^\S+:\d+:\d+: "\w+"/],
   [/^tags not reloaded: /],
 ];
 
 /** @param line `2026/11/22 10:00:00 [INFO] agent: text` */
-export function shownLine(line: string): string {
+export function shownLine(line: string, { entries }: SettingTable): string {
   const [, head = "", text = ""] = /^(\S+ \S+ \[\w+\] \S+: )(.*)$/.exec(line) ?? [];
-  for (const [start, kept] of QUOTING) {
+  const ofSettings = entries.flatMap(([, { quotedBy = [] }]) => quotedBy.map((start) => [start] as const));
+  for (const [start, kept] of [...QUOTING, ...ofSettings]) {
     const [found] = start.exec(text) ?? [];
     if (found !== undefined) return `${head}${found}${REMOVED}${kept?.exec(text.slice(found.length))?.[0] ?? ""}`;
   }
@@ -34,8 +33,10 @@ export function shownLine(line: string): string {
 
 /** The keys, tokens and commands of a configuration. A short one may be part of an ordinary word and is left out. */
 export function secretsOf(config: AgentConfig): readonly string[] {
-  const secrets = settingEntries.filter(([, setting]) => isSecret(setting));
-  const values = secrets.map(([name]) => config[name as keyof AgentConfig]);
-  const commands = [...config.eventHandlers.map(({ command }) => command), ...Object.values(config.rollouts)];
+  const values = config.table.entries.flatMap(([name, setting]) => {
+    if (setting.quotedBy) return Object.values(valueIn(config, name) as object);
+    return isSecret(setting) ? [valueIn(config, name)] : [];
+  });
+  const commands = config.eventHandlers.map(({ command }) => command);
   return [...values, ...commands].filter((value) => typeof value === "string" && value.length >= 8) as string[];
 }

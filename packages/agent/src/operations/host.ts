@@ -1,6 +1,5 @@
 /** The interface between the RPC server and its agent. Tests use a fake implementation. */
 
-import type { AgentAggregates } from "@hearsay/features/aggregates/agent/agent-aggregates";
 import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions } from "@hearsay/node";
 import type { AgentEvent } from "../agent-event.ts";
 import type { AgentConfig } from "../config/config.ts";
@@ -11,12 +10,12 @@ export type StatGroups = Readonly<Record<string, Readonly<Record<string, string>
 
 export interface RpcHost {
   readonly node: HearsayNode;
-  /** The aggregates for which clients have set a value. */
-  readonly aggregates: AgentAggregates;
   readonly log: Logger;
   readonly logBuffer: LogRingBuffer;
   /** The configuration in force. */
   readonly config: AgentConfig;
+  /** A feature's object that lasts as long as the agent. The first call creates it. */
+  service<T>(kind: new (node: never) => T): T;
   join(targets: readonly string[], replay: boolean): Promise<JoinResult>;
   forceLeave(name: string, prune: boolean): Promise<void>;
   /** Leaves the pool gracefully, which takes seconds. */

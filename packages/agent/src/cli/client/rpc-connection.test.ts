@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { expect, test, vi } from "vitest";
+import { main } from "../../../test/composed.ts";
 import { FakeHost } from "../../../test/fake-host.ts";
 import { FakeNode, fakeMember } from "../../../test/fake-node.ts";
 import { RpcClient, RpcError, type RpcErrorCode } from "../../rpc/client/client.ts";
 import { RpcServer } from "../../rpc/server.ts";
-import { main } from "../main.ts";
 import { parseRpcAddress } from "./rpc-connection.ts";
 
 test.each([

@@ -1,8 +1,8 @@
 /** Values that a user types, or passes in a file or by standard input. */
 
-import { MAX_SENT_VALUE_BYTES } from "@hearsay/features/state/agent/client-state";
 import type { JsonValue, StateValue } from "@hearsay/node";
 import { roundedInteger } from "../../rounded-integer.ts";
+import { MAX_SENT_VALUE_BYTES } from "../../rpc/value-splitter.ts";
 import { CommandError, UsageError } from "../spec.ts";
 import { isText, wordBytes } from "../typed-words.ts";
 

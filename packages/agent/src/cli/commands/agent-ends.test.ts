@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeError } from "@hearsay/node";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import { main } from "../../../test/composed.ts";
 import { FakeNode, fakeMember } from "../../../test/fake-node.ts";
 import { type Run, signal } from "../../../test/running-agents.ts";
 import { noteTimers } from "../../../test/sleeps.ts";
 import { Agent } from "../../agent/agent.ts";
-import { main } from "../main.ts";
 import { ServiceManager } from "./service-manager.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-agent-ends-"));

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { closedAddress } from "../../../../../tests/loopback.ts";
+import { main } from "../../../test/composed.ts";
 import { agent, cli, endAgents, failure, ok, running, settings, signal } from "../../../test/running-agents.ts";
 import { Agent } from "../../agent/agent.ts";
-import { main } from "../main.ts";
 
 afterEach(endAgents);
 

@@ -1,7 +1,8 @@
 /** `hearsay agent`: starts an agent, reports the result, and stops it on a signal or when the agent ends by itself. */
 import { formatEndpoint } from "@hearsay/core";
 import { Agent, type Ending } from "../../agent/agent.ts";
-import { type AgentConfig, ConfigError, MAX_TIMER_MS } from "../../config/config.ts";
+import { loadParts, type Program } from "../../agent/feature.ts";
+import { type AgentConfig, ConfigError, MAX_TIMER_MS, settingTable } from "../../config/config.ts";
 import { type LoadedConfig, loadConfig } from "../../config/config-files.ts";
 import { AgentLog } from "../../log/agent-log.ts";
 import type { StatGroups } from "../../operations/host.ts";
@@ -20,10 +21,11 @@ const EXIT_LIMIT_MS = 10_000;
 /** Codes of `NodeError` for settings that no restart can correct. */
 const SETTING_ERRORS = ["BAD_OPTION", "BAD_KEY", "BAD_ADDRESS", "TAGS_TOO_LARGE"];
 
-export async function run(call: Call): Promise<number> {
+export async function run(call: Call, program: Program): Promise<number> {
   const { io, flags } = call;
   const manager = new ServiceManager(io);
-  const loaded = await loadOrExplain(() => loadConfig(flags), manager);
+  const table = settingTable(await loadParts(program));
+  const loaded = await loadOrExplain(() => loadConfig(flags, table), manager);
   const { config, keys } = loaded;
   const log = new AgentLog({ level: config.logLevel, format: config.logFormat, write: io.out, unread: io.outUnread });
   // Omitted with the JSON log: these lines are not JSON.
@@ -37,8 +39,7 @@ export async function run(call: Call): Promise<number> {
   });
 
   say("==> Starting Hearsay agent...");
-  const { createNode } = await import("@hearsay/node");
-  const starting = Agent.start(config, keys, log, createNode);
+  const starting = Agent.start(config, keys, log, program);
   try {
     const first = await Promise.race([starting, signals.next()]);
     if (typeof first === "string") {
@@ -170,7 +171,7 @@ async function joinAtStart(agent: Agent, config: AgentConfig, say: (text: string
  */
 async function reload(agent: Agent, { flags }: Call): Promise<void> {
   try {
-    const { config, warnings } = await loadConfig(flags);
+    const { config, warnings } = await loadConfig(flags, agent.config.table);
     for (const warning of warnings) agent.log.warn({}, warning);
     void agent.reload(config);
   } catch (error) {

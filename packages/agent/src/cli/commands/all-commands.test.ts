@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { Explanation, NodeStats } from "@hearsay/node";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { CliStand } from "../../../test/cli.ts";
+import { COMMAND_SPECS, main } from "../../../test/composed.ts";
 import { examples, show } from "../../../test/examples.ts";
 import { recording } from "../../../test/recording.ts";
 import { noteRpcValues } from "../../../test/rpc-values.ts";
@@ -15,8 +16,6 @@ import type { Command } from "../../rpc/command.ts";
 import { COMMANDS } from "../../rpc/commands.ts";
 import { VERSION } from "../../version.ts";
 import { RPC_FLAGS } from "../client/rpc-connection.ts";
-import { COMMAND_SPECS } from "../commands.ts";
-import { main } from "../main.ts";
 
 /** `FOLDER` is a folder with the file `notes`. */
 const LINES = `

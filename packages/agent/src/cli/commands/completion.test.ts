@@ -4,12 +4,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { COMMAND_SPECS } from "../commands.ts";
+import { COMMAND_SPECS, main } from "../../../test/composed.ts";
 import { bashScript } from "../completion/bash.ts";
 import { fishScript } from "../completion/fish.ts";
 import { completionModel } from "../completion/model.ts";
 import { zshScript } from "../completion/zsh.ts";
-import { main } from "../main.ts";
 
 async function script(shell: string): Promise<string> {
   let out = "";

@@ -4,7 +4,7 @@ import { bashScript } from "../completion/bash.ts";
 import { fishScript } from "../completion/fish.ts";
 import { completionModel } from "../completion/model.ts";
 import { zshScript } from "../completion/zsh.ts";
-import { type Call, UsageError } from "../spec.ts";
+import { type Call, UsageError, withFlags } from "../spec.ts";
 
 const SCRIPTS = { bash: bashScript, zsh: zshScript, fish: fishScript };
 
@@ -16,7 +16,7 @@ export async function run({ commands, args, io }: Call): Promise<number> {
       `"${shell}" is neither bash, zsh nor fish${near === undefined ? "" : `; did you mean ${near}?`}`,
     );
   }
-  io.out(SCRIPTS[shell](completionModel(commands)));
+  io.out(SCRIPTS[shell](completionModel(await Promise.all(commands.map(withFlags)))));
   return 0;
 }
 

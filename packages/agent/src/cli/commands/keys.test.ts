@@ -5,9 +5,8 @@ import { join } from "node:path";
 import { checkKeys } from "@hearsay/node/encryption-key";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { CliStand } from "../../../test/cli.ts";
-import { loadConfig } from "../../config/config-files.ts";
+import { AGENT_SPEC, loadConfig } from "../../../test/composed.ts";
 import { parseCommand } from "../parse.ts";
-import { AGENT_SPEC } from "../specs/agent.ts";
 
 const OLD = "HvY8ubRZMgafUOWvrOadwOckVa1wN3QWAo46FVKbVN8=";
 const NEW = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=";

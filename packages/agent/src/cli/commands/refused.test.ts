@@ -7,8 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { CliStand } from "../../../test/cli.ts";
-import { COMMAND_SPECS } from "../commands.ts";
-import { main } from "../main.ts";
+import { COMMAND_SPECS, main } from "../../../test/composed.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-refused-"));
 const KEY = "K".repeat(43);

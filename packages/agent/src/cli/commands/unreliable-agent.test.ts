@@ -8,10 +8,9 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { COMMAND_SPECS, main } from "../../../test/composed.ts";
 import { encode } from "../../rpc/messages.ts";
 import { RPC_FLAGS } from "../client/rpc-connection.ts";
-import { COMMAND_SPECS } from "../commands.ts";
-import { main } from "../main.ts";
 import type { CommandSpec } from "../spec.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-unreliable-"));

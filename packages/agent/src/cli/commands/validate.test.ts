@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { main } from "../main.ts";
+import { main } from "../../../test/composed.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-validate-command-"));
 afterAll(() => rmSync(folder, { recursive: true }));

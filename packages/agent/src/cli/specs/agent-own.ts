@@ -1,5 +1,4 @@
 /** Descriptions of the commands about a single agent, and of those that need no agent. */
-import { LAB_PORT } from "../../web/lab-port.ts";
 import { RPC_FLAGS } from "../client/rpc-connection.ts";
 import type { CommandSpec } from "../spec.ts";
 import { FORMAT } from "./shared.ts";
@@ -17,21 +16,6 @@ export const OWN_SPECS: readonly CommandSpec[] = [
   fish   hearsay completion fish > ~/.config/fish/completions/hearsay.fish      once`,
     flags: [],
     load: () => import("../commands/completion.ts"),
-  },
-  {
-    name: "demo",
-    summary: "Shows five agents that find each other and survive a crash",
-    about: `Starts five agents on this machine, kills one with SIGKILL, shows how the others detect the failure and on
-what evidence, and starts it again. Repeats this until Ctrl-C. The agents listen only on loopback. The demo
-leaves no processes or files behind.`,
-    flags: [
-      { name: "once", help: "End after one round. The exit code is 0 if all steps succeeded." },
-      {
-        name: "lines",
-        help: "Print lines instead of a live view. This is the default if the output is not a terminal.",
-      },
-    ],
-    load: () => import("../commands/demo.ts"),
   },
   {
     name: "info",
@@ -58,15 +42,6 @@ metrics in Prometheus' text format, for the textfile collector of node_exporter.
     about: "Prints a new random key of 32 bytes in base64, for -encrypt and for keys -install.",
     flags: [],
     load: () => import("../commands/keygen.ts"),
-  },
-  {
-    name: "lab",
-    summary: "Opens a page to play with epidemics and failures",
-    about: `Serves a page with a simulated pool: infect, kill and pause members, cut the network, and watch how the
-protocol deals with it. The simulator runs in the browser. The page is served only on loopback, until
-Ctrl-C.`,
-    flags: [{ name: "port", value: "PORT", help: `Port of the page. Default ${LAB_PORT}; 0 chooses a free one.` }],
-    load: () => import("../commands/lab.ts"),
   },
   {
     name: "monitor",

@@ -1,9 +1,10 @@
 /** Descriptions of the commands that check an agent and its configuration. */
+import type { Program } from "../../agent/feature.ts";
 import { RPC_FLAGS } from "../client/rpc-connection.ts";
 import type { CommandSpec } from "../spec.ts";
 import { FORMAT } from "./shared.ts";
 
-export const DIAGNOSIS_SPECS: readonly CommandSpec[] = [
+export const diagnosisSpecs = (program: Program): readonly CommandSpec[] => [
   {
     name: "debug",
     summary: "Writes an archive for a bug report",
@@ -45,6 +46,6 @@ a partition concerns all members at the same time.`,
 The exit code is 0 if an agent would accept the configuration. Reads the files that it names, and changes
 nothing.`,
     flags: [],
-    load: () => import("../commands/validate.ts"),
+    load: async () => ({ run: async (call) => (await import("../commands/validate.ts")).run(call, program) }),
   },
 ];

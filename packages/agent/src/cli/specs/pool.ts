@@ -114,12 +114,4 @@ command.`,
     flags: [FORMAT, ...RPC_FLAGS],
     load: () => import("../commands/why.ts"),
   },
-  {
-    name: "zones",
-    summary: "Lists the zones that bridges connect",
-    about: `Lists the zones that bridges connect with that of the agent, and the number of their living members. An agent
-that is a bridge also lists all bridges. Needs an agent with -retry-join-wan.`,
-    flags: [FORMAT, ...RPC_FLAGS],
-    load: () => import("@hearsay/features/levels/cli/zones"),
-  },
 ];

@@ -13,6 +13,4 @@ test("the values of an agent, in name order, until they are removed", () => {
     { name: "load", value: 3, reading: { sum: 3 } },
   ]);
   expect([aggregates.unset("load"), aggregates.unset("load"), node.aggregates()]).toEqual([true, false, ["errors"]]);
-  aggregates.close();
-  expect([aggregates.list(), node.aggregates()]).toEqual([[], []]);
 });

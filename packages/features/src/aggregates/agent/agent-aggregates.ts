@@ -1,6 +1,6 @@
 /**
  * The aggregates (cluster-wide sums, averages and so on) for which this agent has a value set over the RPC. A value stays
- * until it is set again or removed.
+ * until it is set again or removed, or the node stops.
  */
 import type { Aggregate, AggregateOptions, AggregateReading, StateApi } from "@hearsay/node";
 
@@ -68,10 +68,6 @@ export class AgentAggregates {
   /** In name order. */
   list(): readonly AggregateView[] {
     return [...this.#taken.keys()].sort().map((name) => this.get(name)!);
-  }
-
-  close(): void {
-    for (const name of [...this.#taken.keys()]) this.unset(name);
   }
 }
 

@@ -4,6 +4,7 @@ import type { Answer } from "@hearsay/agent/rpc/answer";
 import type { Command, CommandContext } from "@hearsay/agent/rpc/command";
 import { STATE_ERRORS, serfText } from "@hearsay/agent/rpc/errors";
 import { STATE_WORDS } from "../../state/agent/state-commands.ts";
+import { AgentAggregates } from "./agent-aggregates.ts";
 import { type AggregateRequest, aggregateBody, decodeAggregateRequest } from "./aggregate-messages.ts";
 
 type Run = (session: CommandContext, request: AggregateRequest) => Answer;
@@ -31,7 +32,7 @@ function command(run: Run): Command {
 
 function set({ host }: CommandContext, { name, value, roundMs, epochRounds }: AggregateRequest): Answer {
   if (!Number.isFinite(value)) return { error: STATE_ERRORS.badNumber };
-  host.aggregates.set(name, value, {
+  host.service(AgentAggregates).set(name, value, {
     ...(roundMs === 0 ? {} : { roundMs }),
     ...(epochRounds === 0 ? {} : { epochRounds }),
   });
@@ -39,15 +40,15 @@ function set({ host }: CommandContext, { name, value, roundMs, epochRounds }: Ag
 }
 
 function unset({ host }: CommandContext, { name }: AggregateRequest): Answer {
-  return host.aggregates.unset(name) ? {} : { error: STATE_ERRORS.noSuchAggregate };
+  return host.service(AgentAggregates).unset(name) ? {} : { error: STATE_ERRORS.noSuchAggregate };
 }
 
 function get({ host }: CommandContext, { name }: AggregateRequest): Answer {
-  const view = host.aggregates.get(name);
+  const view = host.service(AgentAggregates).get(name);
   if (view === undefined) return { error: STATE_ERRORS.noSuchAggregate };
   return view.reading === undefined ? { error: STATE_ERRORS.noResult } : { body: { Aggregate: aggregateBody(view) } };
 }
 
 function list({ host }: CommandContext): Answer {
-  return { body: { Aggregates: host.aggregates.list().map(aggregateBody) } };
+  return { body: { Aggregates: host.service(AgentAggregates).list().map(aggregateBody) } };
 }

@@ -4,7 +4,7 @@ import { described, integer, number, whole } from "@hearsay/agent/http/base/desc
 import { HttpProblem } from "@hearsay/agent/http/base/problem";
 import { emptyRoute, jsonRoute, type Route } from "@hearsay/agent/http/base/route";
 import * as v from "valibot";
-import type { AggregateView } from "./agent-aggregates.ts";
+import { AgentAggregates, type AggregateView } from "./agent-aggregates.ts";
 
 /** Null: unknown. JSON has no NaN. */
 const quantile = v.nullable(v.number());
@@ -53,15 +53,15 @@ export const AGGREGATE_ROUTES: readonly Route[] = [
     path: "/v1/aggregates",
     summary: "The aggregates in which this agent has a value.",
     answer: v.object({ aggregates: v.array(aggregateSchema) }),
-    run: ({ host: { aggregates } }) => ({ aggregates: aggregates.list().map(aggregateJson) }),
+    run: ({ host }) => ({ aggregates: host.service(AgentAggregates).list().map(aggregateJson) }),
   }),
   jsonRoute({
     method: "GET",
     path: "/v1/aggregates/{name}",
     summary: "One aggregate.",
     answer: aggregateSchema,
-    run({ host: { aggregates }, params: { name = "" } }) {
-      const view = aggregates.get(name);
+    run({ host, params: { name = "" } }) {
+      const view = host.service(AgentAggregates).get(name);
       if (view === undefined) throw unknownAggregate(name);
       return aggregateJson(view);
     },
@@ -75,8 +75,8 @@ export const AGGREGATE_ROUTES: readonly Route[] = [
       roundMs: v.optional(number("Time between two exchanges with other members. The same on all members.")),
       epochRounds: v.optional(integer("Rounds until all members start again with their present values.")),
     }),
-    run({ host: { aggregates }, params: { name = "" }, body: { value, roundMs, epochRounds } }) {
-      aggregates.set(name, value, {
+    run({ host, params: { name = "" }, body: { value, roundMs, epochRounds } }) {
+      host.service(AgentAggregates).set(name, value, {
         ...(roundMs === undefined ? {} : { roundMs }),
         ...(epochRounds === undefined ? {} : { epochRounds }),
       });
@@ -86,8 +86,8 @@ export const AGGREGATE_ROUTES: readonly Route[] = [
     method: "DELETE",
     path: "/v1/aggregates/{name}",
     summary: "Removes this agent's value from an aggregate.",
-    run({ host: { aggregates }, params: { name = "" } }) {
-      if (!aggregates.unset(name)) throw unknownAggregate(name);
+    run({ host, params: { name = "" } }) {
+      if (!host.service(AgentAggregates).unset(name)) throw unknownAggregate(name);
     },
   }),
 ];

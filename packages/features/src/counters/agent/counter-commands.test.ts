@@ -123,8 +123,6 @@ describe("aggregates", () => {
     expect((await client.aggregates.get("x")).value).toBe(4);
     expect(opened.at(-1)).toEqual({ roundMs: 50, epochRounds: 10 });
     expect(node.aggregates()).toEqual(["x"]);
-    host.aggregates.close();
-    expect(node.aggregates()).toEqual([]);
   });
 
   test.each<[Record<string, MsgpackInput>, string]>([

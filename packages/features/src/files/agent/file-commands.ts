@@ -6,6 +6,7 @@ import { STATE_ERRORS, serfText, type Translations } from "@hearsay/agent/rpc/er
 import type { HearsayNode } from "@hearsay/node";
 import { fetchFor, latest } from "./agent-fetches.ts";
 import { decodeFileRequest, type FileRequest, fileBody } from "./file-messages.ts";
+import type { FilesConfig } from "./part.ts";
 import { Upload } from "./upload.ts";
 
 /** How long `file-fetch` waits before it answers with the progress: ms. */
@@ -56,7 +57,7 @@ async function upload(
 ): Promise<Answer> {
   if (offset === 0) {
     await endUpload(session);
-    const begun = await Upload.begin(session.host.node, session.host.config.filesDir);
+    const begun = await Upload.begin(session.host.node, (session.host.config as FilesConfig).filesDir);
     uploads.set(session, begun);
     session.gone.addEventListener("abort", () => void endUpload(session), { once: true });
     if (session.gone.aborted) await endUpload(session);

@@ -2,6 +2,7 @@
 
 import type { Calls } from "@hearsay/agent/rpc/client/calls";
 import { RpcError } from "@hearsay/agent/rpc/client/rpc-error";
+import { MAX_SENT_VALUE_BYTES } from "@hearsay/agent/rpc/value-splitter";
 import type { CallOptions, Scope, ScopeOptions, StateValue } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import type { AggregateParams, AggregateView } from "../../aggregates/agent/agent-aggregates.ts";
@@ -16,9 +17,6 @@ import {
   type StateRecord,
   valueBody,
 } from "./state-messages.ts";
-
-/** Longest value, as JSON or bytes. With the other fields it must fit the agent's limit of 256 KiB for a request. */
-export const MAX_SENT_VALUE_BYTES = 255 * 1024;
 
 /** The fields of a value in a request. Throws REFUSED if no request can hold it. */
 export function sentValue(value: StateValue): Readonly<Record<string, MsgpackInput>> {

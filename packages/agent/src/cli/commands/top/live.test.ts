@@ -1,12 +1,12 @@
 /** `hearsay top` on a terminal, with the keys that a user presses, and when the agent stops answering. */
 import { PassThrough } from "node:stream";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { main } from "../../../../test/composed.ts";
 import { FakeHost } from "../../../../test/fake-host.ts";
 import { FakeNode, fakeMember } from "../../../../test/fake-node.ts";
 import { withoutWaits } from "../../../../test/sleeps.ts";
 import { RpcClient, RpcError } from "../../../rpc/client/client.ts";
 import { RpcServer } from "../../../rpc/server.ts";
-import { main } from "../../main.ts";
 
 let server: RpcServer;
 let out: string;

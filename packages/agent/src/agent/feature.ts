@@ -1,0 +1,48 @@
+/** The contract between the agent with its command line and the features. The agent knows features only through it. */
+import type { HearsayNode, Logger, NodeError, NodeOptions, NodeStats } from "@hearsay/node";
+import type { CommandSpec } from "../cli/spec.ts";
+import type { AgentConfig, SettingGroup } from "../config/config.ts";
+
+/** Every command line loads this object, so all code is behind its functions. */
+export interface AgentFeature {
+  readonly commands?: readonly CommandSpec[];
+  agent?(): Promise<{ readonly part: AgentPart }>;
+}
+
+/** What a feature adds to an agent. Help and completion load it for its flags, so it imports heavy code on demand. */
+export interface AgentPart<Config extends AgentConfig = AgentConfig, Node extends HearsayNode = HearsayNode>
+  extends SettingGroup<Config> {
+  /** Runs in the background when the agent has started. */
+  start?(host: PartHost<Config, Node>): Promise<void>;
+  /** Figures of `stats` by group. Those of several features with one name are added. UNSUPPORTED means that there are none. */
+  stats?(node: Node, stats: NodeStats): Readonly<Record<string, Readonly<Record<string, number>>>>;
+  /** Longest time from a member's answer to a join until the node lists the member: ms. */
+  admissionMs?(config: Config): number;
+}
+
+export interface PartHost<Config, Node> {
+  readonly node: Node;
+  readonly config: Config;
+  readonly log: Logger;
+  /** Aborted when the agent stops. */
+  readonly signal: AbortSignal;
+  /** Whether another member is alive. */
+  inCompany(): boolean;
+}
+
+/** The features, and the node that has the same ones. */
+export interface Program {
+  readonly features: readonly AgentFeature[];
+  createNode(options: NodeOptions): Promise<HearsayNode>;
+  /** The errors with which `createNode` would reject, except those of the network. */
+  checkStart(options: NodeOptions): Promise<readonly NodeError[]>;
+}
+
+export async function loadParts({ features }: Program): Promise<readonly AgentPart[]> {
+  return (await Promise.all(features.map((feature) => feature.agent?.()))).flatMap((loaded) => loaded?.part ?? []);
+}
+
+/** The sum of the drops with these reasons. The group `drops` of `stats` lists them one by one. */
+export function dropCount({ drops }: NodeStats, reasons: RegExp): number {
+  return Object.entries(drops).reduce((sum, [reason, count]) => (reasons.test(reason) ? sum + count : sum), 0);
+}

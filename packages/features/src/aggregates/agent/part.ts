@@ -1,0 +1,8 @@
+/** Aggregates in an agent: their figures in `stats`. */
+import { type AgentPart, dropCount } from "@hearsay/agent/agent/feature";
+
+export const part: AgentPart = {
+  stats: (node, stats) => ({
+    state: { aggregates: node.aggregates().length, refused: dropCount(stats, /^aggregates: /) },
+  }),
+};

@@ -1,0 +1,42 @@
+/** The settings of the failure detectors in an agent. */
+import type { AgentPart } from "@hearsay/agent/agent/feature";
+import type { AgentConfig, Values } from "@hearsay/agent/config/config";
+import { choice, duration } from "@hearsay/agent/config/settings";
+
+const settings = {
+  detector: choice("detector", ["swim", "phi", "cut"], "swim", {
+    flag: ["detector", "DETECTOR"],
+    option: "detector",
+    help: "Failure detector: swim (failed probes, the default), phi (phi accrual over heartbeats) or cut (several observers).",
+  }),
+  crashGraceMs: duration("crash_grace", 250, {
+    flag: ["crash-grace", "DURATION"],
+    option: "crashGraceMs",
+    needs: ["state"],
+    help: "Time from the first refused connection to a member until it is declared dead. 0 turns this off. Default 250ms.",
+  }),
+};
+
+export type DetectorsConfig = AgentConfig &
+  Values<typeof settings> & { readonly state: boolean; readonly signedClaims?: string };
+
+export const part: AgentPart<DetectorsConfig> = {
+  settings,
+  contradictions: ({ state, detector, signedClaims = "off" }) => [
+    !state &&
+      detector === "phi" && [
+        "detector",
+        "Detector phi needs the heartbeats of replicated state: leave -state=false out",
+      ],
+    !state &&
+      detector === "cut" && [
+        "detector",
+        "Detector cut needs replicated state, which announces it: leave -state=false out",
+      ],
+    signedClaims !== "off" &&
+      detector === "cut" && [
+        "detector",
+        "Detector cut cannot be combined with signed claims: its reports are not signed",
+      ],
+  ],
+};

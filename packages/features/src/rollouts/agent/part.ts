@@ -1,0 +1,51 @@
+/** Roll-outs in an agent: their settings, and the start of the commands of `-rollout`. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { AgentPart } from "@hearsay/agent/agent/feature";
+import type { AgentConfig, Values } from "@hearsay/agent/config/config";
+import { duration, list, ofKind } from "@hearsay/agent/config/settings";
+
+const settings = {
+  rollouts: ofKind("tags")(
+    "rollouts",
+    {},
+    {
+      flag: ["rollout", "NAME=COMMAND"],
+      needs: ["state"],
+      quotedBy: [/^-rollout [\w.-]+: /, /^roll-out of [\w.-]+: applying .* has failed: /],
+      help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/rollouts.md. May be repeated.",
+    },
+  ),
+  rolloutOperators: list("rollout_operators", [], {
+    flag: ["rollout-operator", "KEY"],
+    option: "rolloutOperators",
+    reloads: true,
+    needs: ["state"],
+    help: "Obey only roll-outs that this public key has signed, see rollout key. May be repeated. Default: obey any member.",
+  }),
+  rolloutCheckTimeoutMs: duration("rollout_check_timeout", 60_000, {
+    flag: ["rollout-check-timeout", "DURATION"],
+    needs: ["rollouts"],
+    help: "Time limit for the commands of -rollout when they check a version or print it. Default 1m.",
+  }),
+};
+
+export type RolloutsConfig = AgentConfig & Values<typeof settings>;
+
+export const part: AgentPart<RolloutsConfig> = {
+  settings,
+  after: "eventHandlers",
+  warnedEvents: ["rollout-unguarded"],
+  warnings: ({ rollouts, rolloutOperators }) => [
+    Object.keys(rollouts).length > 0 &&
+      rolloutOperators.length === 0 &&
+      "any member of the pool, and any local account that reaches the RPC, can run the commands of -rollout with a version of its choice: list operators with -rollout-operator",
+  ],
+  omittedOptions: ({ rolloutOperators }) => [rolloutOperators.length === 0 && "rolloutOperators"],
+  async start({ node, config: { rollouts, rolloutCheckTimeoutMs, retryJoin }, log, signal, inCompany }) {
+    if (Object.keys(rollouts).length === 0) return;
+    // While an agent looks for its pool, it may have old records from its state file.
+    while (retryJoin.length > 0 && !inCompany()) await sleep(1000, undefined, { signal });
+    const { takePart } = await import("./rollout-handlers.ts");
+    takePart(node, rollouts, log, signal, rolloutCheckTimeoutMs);
+  },
+};

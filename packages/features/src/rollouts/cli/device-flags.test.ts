@@ -1,0 +1,82 @@
+/** The options that `hearsay device` gives to the device. */
+
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { main } from "../../../../agent/test/composed.ts";
+
+const KEY = Buffer.alloc(16, 1).toString("base64");
+const OTHER = Buffer.alloc(16, 2).toString("base64");
+
+let options: object;
+beforeEach(async () => {
+  vi.spyOn(await import("@hearsay/node"), "createDevice").mockImplementation(async (given) => {
+    const { logger: _, signal: __, ...rest } = given;
+    options = rest;
+    throw new Error("only the options are wanted");
+  });
+});
+afterEach(() => vi.restoreAllMocks());
+
+async function optionsFor(words: readonly string[], env = {}): Promise<object> {
+  let err = "";
+  const io = { out: () => {}, err: (text: string) => void (err += text), env };
+  expect(await main(["device", "-join=10.0.0.1", ...words], io)).toBe(1);
+  expect(err).toBe("Error running the device: only the options are wanted\n");
+  return options;
+}
+
+const defaults = { seeds: ["10.0.0.1"], files: {}, awakeMs: 60_000, periodMs: 600_000, rollouts: {} };
+
+test.each<[string[], object]>([
+  [[], {}],
+  [["-join=b"], { seeds: ["10.0.0.1", "b"] }],
+  [[`-encrypt=${KEY}`], { keys: [KEY] }],
+  [["-label=pool"], { label: "pool" }],
+  [["-name=meter"], { name: "meter" }],
+  [["-folder=f", "-publisher=p", "-publisher=q"], { files: { folder: "f", publishers: ["p", "q"] } }],
+  [["-awake=5s", "-period=1h"], { awakeMs: 5000, periodMs: 3_600_000 }],
+  [["-awake=2m", "-period=1m", "-once", "-folder=f"], { awakeMs: 59_999, periodMs: 60_000, files: { folder: "f" } }],
+  [["-power=battery"], { power: "battery" }],
+  [["-bind=127.0.0.1"], { bind: "127.0.0.1:0" }],
+  [["-bind=127.0.0.1:7000"], { bind: "127.0.0.1:7000" }],
+])("%j", async (words, expected) => {
+  expect(await optionsFor(words)).toEqual({ ...defaults, ...expected });
+});
+
+test("the key in the environment, unless the flag is given", async () => {
+  const env = { HEARSAY_ENCRYPT_KEY: KEY };
+  expect(await optionsFor([], env)).toMatchObject({ keys: [KEY] });
+  expect(await optionsFor([`-encrypt=${OTHER}`], env)).toMatchObject({ keys: [OTHER] });
+});
+
+test.each([
+  [[], /^ {4}\d.* \[INFO\] device: hello\n$/],
+  [["-log-level=debug"], /\[DEBUG\] device: details\n.*\[INFO\] device: hello\n$/],
+  [["-log-level=err"], /^$/],
+  [["-log-format=json"], /^\{[^\n]*"hello"[^\n]*\}\n$/],
+])("the log with %j", async (flags, expected) => {
+  vi.spyOn(await import("@hearsay/node"), "createDevice").mockImplementation(async ({ logger }) => {
+    logger!.debug({}, "details");
+    logger!.info({}, "hello");
+    throw new Error("that is all");
+  });
+  let out = "";
+  const io = { out: (text: string) => void (out += text), err: () => {}, env: {} };
+  await main(["device", "-join=10.0.0.1", ...flags], io);
+  expect(out).toMatch(expected);
+  // Lines for a reader that does not read are dropped.
+  out = "";
+  await main(["device", "-join=10.0.0.1", ...flags], { ...io, outUnread: () => 2 ** 30 });
+  expect(out).toBe("");
+});
+
+test("a signal while it starts", async () => {
+  vi.spyOn(await import("@hearsay/node"), "createDevice").mockImplementation(async ({ signal }) => {
+    process.emit("SIGTERM");
+    await new Promise(setImmediate);
+    throw signal!.reason;
+  });
+  let err = "";
+  const io = { out: () => {}, err: (text: string) => void (err += text), env: {} };
+  expect([await main(["device", "-join=10.0.0.1"], io), err]).toEqual([1, ""]);
+  expect(process.listenerCount("SIGTERM")).toBe(0);
+});

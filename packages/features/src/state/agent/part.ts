@@ -1,0 +1,54 @@
+/** Replicated keys in an agent: their settings, and the group `state` of `stats`, which Serf does not have. */
+import { type AgentPart, dropCount } from "@hearsay/agent/agent/feature";
+import type { AgentConfig, Values } from "@hearsay/agent/config/config";
+import { onOff, text } from "@hearsay/agent/config/settings";
+
+/** Lowest Serf protocol with replicated state. */
+const STATE_PROTOCOL = 3;
+
+const settings = {
+  state: onOff("state", true, {
+    flag: ["state"],
+    option: "state",
+    help: "Replicated keys, counters, aggregates and channels. On by default; -state=false turns them off.",
+  }),
+  stateFile: text("state_file", undefined, {
+    flag: ["state-file", "FILE"],
+    option: "stateFile",
+    help: "Keep the shared keys and the counters in this file for the next start. The agent adds a second file, with the ending .log.",
+  }),
+};
+
+export type StateConfig = AgentConfig & Values<typeof settings>;
+
+export const part: AgentPart<StateConfig> = {
+  settings,
+  warnings: ({ state, stateFile }) => [
+    !state &&
+      stateFile !== undefined &&
+      "replicated state is off, so the state file is neither read nor written: leave -state=false or -state-file out",
+  ],
+  needs: ({ state, protocol }) => ({
+    state: {
+      isMet: state && protocol >= STATE_PROTOCOL,
+      what: "replicated state",
+      remedy: `set "state" to true and "protocol" to ${STATE_PROTOCOL} or more`,
+    },
+  }),
+  // Allowed together, so that one command line with a state file serves all agents.
+  omittedOptions: ({ state }) => [!state && "stateFile"],
+  stats: ({ state, shared }, stats) => ({
+    state: {
+      own_keys: state.count(),
+      /** Keys of all members, this agent included. */
+      keys: state.members().reduce((sum, owner) => sum + state.of(owner).count(), 0),
+      members_with_keys: state.members().length,
+      shared_keys: shared.count(),
+      packets_sent: stats.statePacketsSent,
+      packets_received: stats.statePacketsReceived,
+      bytes_sent: stats.stateBytesSent,
+      bytes_received: stats.stateBytesReceived,
+      refused: dropCount(stats, /^(state: |extension-)/),
+    },
+  }),
+};

@@ -1,0 +1,63 @@
+/** The `hearsay` command: the list of the features of the agent and its command line, and the order of the help. */
+import type { Program } from "@hearsay/agent/agent/feature";
+import type { Groups } from "@hearsay/agent/cli/groups";
+import { runCommandLine } from "@hearsay/agent/cli/main";
+import type { Io } from "@hearsay/agent/cli/spec";
+import { commandSpecs } from "@hearsay/agent/cli/specs/all";
+import { aggregates } from "@hearsay/features/aggregates/cli/feature";
+import { channels } from "@hearsay/features/channels/cli/feature";
+import { counters } from "@hearsay/features/counters/cli/feature";
+import { detectors } from "@hearsay/features/detectors/cli/feature";
+import { devices } from "@hearsay/features/devices/cli/feature";
+import { files } from "@hearsay/features/files/cli/feature";
+import { identity } from "@hearsay/features/identity/cli/feature";
+import { levels } from "@hearsay/features/levels/cli/feature";
+import { rollouts } from "@hearsay/features/rollouts/cli/feature";
+import { state } from "@hearsay/features/state/cli/feature";
+import { SIMULATION_SPECS } from "./commands/specs.ts";
+
+export const program: Program = {
+  features: [state, counters, aggregates, channels, files, devices, rollouts, identity, detectors, levels],
+  createNode: async (options) => (await import("@hearsay/node")).createNode(options),
+  checkStart: async (options) => (await import("@hearsay/node/check-start")).checkStart(options),
+};
+
+/** What the commands are for, in the order of the overview. */
+const COMMAND_GROUPS: Groups = {
+  "To try it": ["demo", "lab"],
+  Agent: ["agent", "validate", "join", "leave", "tags"],
+  Members: ["members", "top", "alive", "owner", "why", "force-leave", "zones"],
+  Messages: ["event", "query", "channel"],
+  "Replicated data": ["state", "counter", "aggregate"],
+  "Files and versions": ["publish", "fetch", "files", "rollout", "device", "devices"],
+  Keys: ["keygen", "keys", "identity"],
+  Diagnosis: ["health", "info", "monitor", "reachability", "rtt", "debug"],
+  Simulator: ["plan", "sim"],
+};
+
+/** The sections of docs/agent.md with their flags. */
+const FLAG_GROUPS: Groups = {
+  "Name, address and tags": ["node", "bind", "advertise", "iface", "tag", "role", "tags-file"],
+  Joining: [
+    ...["join", "retry-join", "retry-interval", "retry-max", "replay", "discover", "mdns-iface"],
+    ...["mdns-disable-ipv4", "mdns-disable-ipv6", "cidrs-allowed"],
+  ],
+  Events: ["event-handler", "rollout", "rollout-operator", "rollout-check-timeout"],
+  Snapshot: ["snapshot", "rejoin"],
+  "Other zones": ["retry-join-wan", "bind-wan", "advertise-wan", "bridges", "region"],
+  Encryption: ["encrypt", "keyring-file", "encrypt-verify-incoming", "encrypt-verify-outgoing"],
+  "Signed claims": ["signed-claims", "identity-file"],
+  "RPC and HTTP": ["rpc-addr", "rpc-auth", "http-addr", "http-token"],
+  "Timing and protocol": [
+    ...["profile", "detector", "crash-grace", "flap-damping", "beacon-interval", "protocol", "disable-compression"],
+    ...["broadcast-timeout", "label", "isolate"],
+  ],
+  "Replicated state": ["state", "state-file"],
+  Files: ["files-dir", "files-upload-rate", "files-download-rate", "devices"],
+  Log: ["log-level", "log-format", "syslog"],
+  "Configuration files": ["config-file", "config-dir"],
+};
+
+export const commands = commandSpecs(program, FLAG_GROUPS, SIMULATION_SPECS);
+
+export const main = (argv: readonly string[], io?: Io) => runCommandLine(commands, COMMAND_GROUPS, argv, io);

@@ -1,0 +1,42 @@
+/** The demo as lines of text, for pipes and logs. */
+
+import { EVENT_WORDS } from "@hearsay/agent/cli/status-words";
+import type { DemoPool } from "./pool.ts";
+import type { DemoView } from "./scenario.ts";
+
+export class LineView implements DemoView {
+  readonly #started = Date.now();
+  readonly #write: (text: string) => void;
+
+  /** @param lab address of the lab */
+  constructor(pool: DemoPool, lab: string, write: (text: string) => void) {
+    this.#write = write;
+    this.#line(`A larger pool to play with, in your browser: ${lab}`);
+    pool.onEvent(({ viewer, member, type }) => {
+      const [word, status] = EVENT_WORDS[type] ?? [type, undefined];
+      this.#line(`    ${viewer.padEnd(6)} ${member} ${word}${status === undefined ? "" : ` (now ${status})`}`);
+    });
+  }
+
+  say(text: string): void {
+    this.#line(text);
+  }
+
+  round(number: number): void {
+    this.#line(`round ${number}`);
+  }
+
+  explain(command: string, lines: readonly string[]): void {
+    this.#line(`    $ ${command}`);
+    for (const line of lines) this.#line(`    ${line}`);
+  }
+
+  clearExplanation(): void {}
+  close(): void {}
+  end(): void {}
+
+  #line(text: string): void {
+    const seconds = ((Date.now() - this.#started) / 1000).toFixed(1).padStart(6);
+    this.#write(`${`${seconds} s  ${text}`.trimEnd()}\n`);
+  }
+}

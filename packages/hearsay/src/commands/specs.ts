@@ -1,0 +1,52 @@
+/** Descriptions of the commands that run the simulator or whole pools. Each experiment of `sim` defines its own flags. */
+import type { CommandSpec } from "@hearsay/agent/cli/spec";
+import { LAB_PORT } from "./lab-port.ts";
+import { PLAN_SPEC } from "./plan-spec.ts";
+
+export const SIM_SPEC: CommandSpec = {
+  name: "sim",
+  args: "list | run NAME|FILE",
+  choices: ["list", "run"],
+  summary: "Runs experiments in the simulator",
+  about: `Runs simulated pools of real nodes, up to ten thousand, in virtual time. The same seed and settings give
+the same output, byte for byte.
+
+  hearsay sim list                lists the experiments
+  hearsay sim run NAME -h         explains an experiment and its settings
+  hearsay sim run NAME [flags]    runs an experiment and prints its tables
+  hearsay sim run FILE [flags]    runs a scenario, see docs/scenarios.md
+
+Ctrl-C ends a run early and keeps the measurements made so far.`,
+  flags: [],
+  ownWords: true,
+  load: () => import("./sim.ts"),
+};
+
+export const SIMULATION_SPECS: readonly CommandSpec[] = [
+  SIM_SPEC,
+  PLAN_SPEC,
+  {
+    name: "demo",
+    summary: "Shows five agents that find each other and survive a crash",
+    about: `Starts five agents on this machine, kills one with SIGKILL, shows how the others detect the failure and on
+what evidence, and starts it again. Repeats this until Ctrl-C. The agents listen only on loopback. The demo
+leaves no processes or files behind.`,
+    flags: [
+      { name: "once", help: "End after one round. The exit code is 0 if all steps succeeded." },
+      {
+        name: "lines",
+        help: "Print lines instead of a live view. This is the default if the output is not a terminal.",
+      },
+    ],
+    load: () => import("./demo.ts"),
+  },
+  {
+    name: "lab",
+    summary: "Opens a page to play with epidemics and failures",
+    about: `Serves a page with a simulated pool: infect, kill and pause members, cut the network, and watch how the
+protocol deals with it. The simulator runs in the browser. The page is served only on loopback, until
+Ctrl-C.`,
+    flags: [{ name: "port", value: "PORT", help: `Port of the page. Default ${LAB_PORT}; 0 chooses a free one.` }],
+    load: () => import("./lab.ts"),
+  },
+];
