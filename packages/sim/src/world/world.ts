@@ -11,12 +11,12 @@
  *
  * A machine processes a message in no virtual time, unless it is stalled or blocked.
  */
-import { type Endpoint, formatEndpoint, type Machine, Rng, type Transmit } from "@hearsay/core";
+import { type Endpoint, type Machine, Rng, type Transmit } from "@hearsay/core";
+import { AddressBook } from "./address-book.ts";
 import { DeliveryQueue } from "./delivery-queue.ts";
 import { Digest, type TrafficListener } from "./digest.ts";
 import { type Fidelity, type FidelityName, fidelity, type Packet } from "./fidelity.ts";
 import { Network, type NetworkConditions } from "./network.ts";
-import { indexOf } from "./node-endpoint.ts";
 import { Clocks, Ledger, type Place, SimNode } from "./sim-node.ts";
 import { type StopNotice, Streams } from "./streams.ts";
 import { WakeQueue } from "./wake-queue.ts";
@@ -67,14 +67,10 @@ export class World<M extends Machine<E>, E> {
   readonly #wakes = new WakeQueue();
   readonly #streams: Streams<M, E>;
   readonly #inboxLimit: number;
-  readonly #byAddress = new Map<string, SimNode<M, E>>();
-  /** Nodes at an address that another node has too, by address and port. */
-  readonly #byEndpoint = new Map<string, SimNode<M, E>>();
+  readonly #addresses = new AddressBook();
   readonly #out: Transmit;
   readonly #clocks = new Clocks();
   readonly #ledger = new Ledger();
-  /** By node: its endpoint. An array of its own, because every packet reads it. */
-  readonly #endpoints: Endpoint[] = [];
   /** By node: its machine. */
   readonly #machines: M[] = [];
   /** By node: whether it runs, is neither stalled nor blocked, and has the world's time. Every packet reads it. */
@@ -121,13 +117,10 @@ export class World<M extends Machine<E>, E> {
     endpoint: Endpoint,
     options: { readonly zone?: number; readonly start?: (machine: M, now: number) => void } = {},
   ): SimNode<M, E> {
-    if (this.find(endpoint)) throw new RangeError(`${formatEndpoint(endpoint)}: address in use`);
+    this.#addresses.set(this.nodes.length, endpoint);
     const node = new SimNode<M, E>(this.nodes.length, machine, endpoint, options.zone ?? 0, this.#clocks, this.#ledger);
     this.nodes.push(node);
-    this.#endpoints.push(endpoint);
     this.#setMachine(node);
-    if (this.#byAddress.has(endpoint.address)) this.#byEndpoint.set(formatEndpoint(endpoint), node);
-    else this.#byAddress.set(endpoint.address, node);
     this.act(node, options.start ?? ((m, now) => m.start(now)));
     return node;
   }
@@ -136,32 +129,15 @@ export class World<M extends Machine<E>, E> {
    * Gives the node's host another address, as DHCP may. Packets to the old address are lost. The machine is not notified.
    */
   readdress(node: SimNode<M, E>, endpoint: Endpoint): void {
-    if (this.find(endpoint)) throw new RangeError(`${formatEndpoint(endpoint)}: address in use`);
-    if (this.#byAddress.get(node.endpoint.address) === node) this.#byAddress.delete(node.endpoint.address);
-    else this.#byEndpoint.delete(formatEndpoint(node.endpoint));
+    this.#addresses.set(node.index, endpoint);
     this.#streams.moved(node);
     node.endpoint = endpoint;
-    this.#endpoints[node.index] = endpoint;
-    if (this.#byAddress.has(endpoint.address)) this.#byEndpoint.set(formatEndpoint(endpoint), node);
-    else this.#byAddress.set(endpoint.address, node);
   }
 
   /** The node at an address, alive or not. */
   find(endpoint: Endpoint): SimNode<M, E> | undefined {
-    const index = this.#indexAt(endpoint);
+    const index = this.#addresses.nodeAt(endpoint);
     return index < 0 ? undefined : this.nodes[index];
-  }
-
-  /**
-   * Index of the node at an address, or -1. Most endpoints carry the index, so that the node object need not be read from
-   * memory.
-   */
-  #indexAt(endpoint: Endpoint): number {
-    const index = indexOf(endpoint);
-    if (index >= 0 && index < this.#endpoints.length && this.#endpoints[index] === endpoint) return index;
-    let node = this.#byAddress.get(endpoint.address);
-    if (node?.endpoint.port !== endpoint.port) node = this.#byEndpoint.get(formatEndpoint(endpoint));
-    return node === undefined ? -1 : node.index;
   }
 
   /**
@@ -365,7 +341,7 @@ export class World<M extends Machine<E>, E> {
   #send(from: number, to: Endpoint, packet: Packet, bytes: number): void {
     this.#ledger.sent(from, bytes);
     if (this.onPacket !== undefined) this.onPacket(this.nodes[from]!, to, packet, bytes, this.#now);
-    const target = this.#indexAt(to);
+    const target = this.#addresses.nodeAt(to);
     this.#traffic?.packet(this.#now, from, target, bytes);
     if (target < 0) {
       this.network.drops.nobody++;
@@ -418,7 +394,7 @@ export class World<M extends Machine<E>, E> {
   #deliver(from: number, to: number, packet: Packet, bytes: number): void {
     this.#ledger.received(to, bytes);
     const machine = this.#machines[to]!;
-    this.fidelity.deliver(machine as Machine<unknown>, this.#endpoints[from]!, packet, this.#clockFor(to));
+    this.fidelity.deliver(machine as Machine<unknown>, this.#addresses.endpoints[from]!, packet, this.#clockFor(to));
     this.#drain(to);
   }
 
