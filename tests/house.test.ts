@@ -1,42 +1,19 @@
 /**
- * Architecture rules that the compiler cannot check: which packages may import each other, what pure packages must not use, and
- * that each import is in the package's manifest. (npm workspaces hoist dependencies, so a missing entry would work here but not
- * for users.)
+ * Rules of the repository that the compiler cannot check: what pure code must not use, and that each import is in the package's
+ * manifest. (npm workspaces hoist dependencies, so a missing entry would go unnoticed.)
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
-import { importCircles } from "./import-circles.ts";
+import { allSources, isPure, type Source } from "./sources.ts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
-/** The arrows of the first diagram in ARCHITECTURE.md: the packages that each package may import. */
-const mayImport: Readonly<Record<string, readonly string[]>> = {
-  core: [],
-  wire: ["core"],
-  serf: ["core", "wire"],
-  state: ["core", "wire"],
-  content: ["core", "wire", "state"],
-  extended: ["core", "wire", "serf", "state"],
-  sim: ["core", "wire", "serf", "state", "content", "extended"],
-  dashboard: ["sim"],
-  node: ["core", "wire", "serf", "state", "content", "extended"],
-  agent: ["core", "wire", "serf", "state", "node", "sim"],
-  hearsay: ["node", "agent", "sim"],
-};
-const pure = ["core", "wire", "serf", "state", "content", "extended", "sim"];
 /** Clocks, randomness and the environment: everything that could make the same input give another output. */
 const ambient =
   /\b(Date\.now|new Date\(\s*\)|Math\.random|performance\.|process\.|setTimeout|setInterval|setImmediate|queueMicrotask|globalThis|crypto\.|Buffer\.)/;
-
-interface Source {
-  readonly path: string;
-  /** Without comments. */
-  readonly code: string;
-  readonly imports: readonly string[];
-}
 
 const packages = readdirSync(join(root, "packages")).filter((name) =>
   existsSync(join(root, "packages", name, "package.json")),
@@ -44,28 +21,13 @@ const packages = readdirSync(join(root, "packages")).filter((name) =>
 
 describe.each(packages)("packages/%s", (name) => {
   const manifest = JSON.parse(readFileSync(join(root, "packages", name, "package.json"), "utf8"));
-  const sources = sourcesOf(name);
-
-  it("is in the dependency diagram", () => {
-    expect(Object.keys(mayImport)).toContain(name);
-  });
-
-  it("imports only packages below it", () => {
-    const wrong = offences(sources, (target) => {
-      const sibling = siblingName(target);
-      return sibling !== undefined && sibling !== name && !mayImport[name]?.includes(sibling);
-    });
-    expect(wrong).toEqual([]);
-  });
+  const sources = allSources.filter(({ path }) => path.startsWith(`${name}/`));
 
   it("imports other packages by name, not by path", () => {
-    const wrong = sources.flatMap(({ path, imports }) => {
-      const depth = path.split("/").length - 1;
-      return imports
-        .filter((target) => target.startsWith(".") && (target.match(/\.\.\//g)?.length ?? 0) > depth)
-        .map((target) => `${path}: ${target}`);
-    });
-    expect(wrong).toEqual([]);
+    const wrong = sources.filter(({ imports }) =>
+      imports.some(({ text, file }) => text.startsWith(".") && file?.split("/")[0] !== name),
+    );
+    expect(wrong.map(({ path }) => path)).toEqual([]);
   });
 
   it("lists all its imports in its manifest", () => {
@@ -73,37 +35,20 @@ describe.each(packages)("packages/%s", (name) => {
     const wrong = offences(sources, (target) => isForeign(target) && !declared.has(packageName(target)));
     expect(wrong).toEqual([]);
   });
-
-  if (!pure.includes(name)) return;
-  it("is pure", () => {
-    const modules = offences(sources, (target) => !target.startsWith(".") && siblingName(target) === undefined);
-    const words = sources.flatMap(({ path, code }) => {
-      const found = ambient.exec(code);
-      return found ? [`${path}: ${found[1]}`] : [];
-    });
-    expect([...modules, ...words]).toEqual([]);
-    const external = Object.keys(manifest.dependencies ?? {}).filter((target) => siblingName(target) === undefined);
-    expect(external).toEqual([]);
-  });
 });
 
-describe("import cycles", () => {
-  it("are found, however long", () => {
-    const graph = new Map([
-      ["a/a.ts", ["./b.ts", "../c.ts"]],
-      ["a/b.ts", ["../c.ts"]],
-      ["c.ts", ["./a/a.ts", "./d.ts"]],
-      ["d.ts", ["./e.ts"]],
-      ["e.ts", []],
-    ]);
-    expect(importCircles(graph)).toEqual([["a/a.ts", "a/b.ts", "c.ts"]]);
-  });
-
-  // Type imports and lazy imports count, too, since readers have to follow them.
-  it.each(packages)("packages/%s has none", (name) => {
-    const graph = new Map(sourcesOf(name).map(({ path, imports }) => [path, imports.filter(isRelative)]));
-    expect(importCircles(graph)).toEqual([]);
-  });
+it("pure code uses no module of Node.js, no library, no clock and no randomness of its own", () => {
+  const pure = allSources.filter(({ path }) => isPure(path));
+  expect(pure.length).toBeGreaterThan(300);
+  const modules = offences(pure, (target) => !/^(\.|@hearsay\/)/.test(target));
+  const words = pure.flatMap(
+    ({ path, code }) =>
+      ambient
+        .exec(code)
+        ?.slice(1)
+        .map((word) => `${path}: ${word}`) ?? [],
+  );
+  expect([...modules, ...words]).toEqual([]);
 });
 
 describe("the repository", () => {
@@ -139,40 +84,10 @@ describe("the repository", () => {
   });
 });
 
-/** The published sources of a package: without tests, benchmarks and the test helpers in `testing/`. */
-function sourcesOf(name: string): Source[] {
-  const src = join(root, "packages", name, "src");
-  return readdirSync(src, { recursive: true, encoding: "utf8" })
-    .filter((path) => /\.tsx?$/.test(path) && !/\.(test|bench)\.ts$|^testing\//.test(path))
-    .map((path) => {
-      const code = withoutComments(readFileSync(join(src, path), "utf8"));
-      return { path, code, imports: importsOf(code) };
-    });
-}
-
 function offences(sources: readonly Source[], isWrong: (target: string) => boolean): string[] {
-  return sources.flatMap(({ path, imports }) => imports.filter(isWrong).map((target) => `${path}: ${target}`));
-}
-
-/** Strings are matched first, so that "//" inside one is not taken for a comment. */
-function withoutComments(text: string): string {
-  const token = /("(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`)|\/\*[\s\S]*?\*\/|\/\/[^\n]*/g;
-  return text.replace(token, (_all, literal: string | undefined) => literal ?? " ");
-}
-
-function importsOf(code: string): string[] {
-  const form = /\b(?:import|export)\b[^"';=]*?\bfrom\s*["']([^"']+)["']|\bimport\s*\(?\s*["']([^"']+)["']/g;
-  return [...code.matchAll(form)].map((match) => match[1] ?? match[2]!);
-}
-
-function isRelative(target: string): boolean {
-  return target.startsWith(".");
-}
-
-/** The short name of a package of this repository; undefined for other targets. */
-function siblingName(target: string): string | undefined {
-  if (target === "hearsay" || target.startsWith("hearsay/")) return "hearsay";
-  return /^@hearsay\/([^/]+)/.exec(target)?.[1];
+  return sources.flatMap(({ path, imports }) =>
+    imports.filter(({ text }) => isWrong(text)).map(({ text }) => `${path}: ${text}`),
+  );
 }
 
 function isForeign(target: string): boolean {

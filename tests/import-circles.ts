@@ -1,7 +1,6 @@
 /** Finds import cycles between source files: groups of files that import each other, directly or indirectly. */
-import { dirname, join, normalize } from "node:path/posix";
 
-/** Files with the relative paths that they import. A path is relative to the same folder for all. */
+/** Files, or folders, with those that they import. */
 export type ImportGraph = ReadonlyMap<string, readonly string[]>;
 
 /** Returns the files of each cycle, by Tarjan's algorithm for strongly connected components. */
@@ -14,8 +13,7 @@ export function importCircles(graph: ImportGraph): string[][] {
     index.set(file, own);
     stack.push(file);
     let low = own;
-    for (const target of graph.get(file)!) {
-      const imported = normalize(join(dirname(file), target));
+    for (const imported of graph.get(file)!) {
       if (!graph.has(imported)) continue;
       if (!index.has(imported)) low = Math.min(low, visit(imported));
       else if (stack.includes(imported)) low = Math.min(low, index.get(imported)!);

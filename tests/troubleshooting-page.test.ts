@@ -5,7 +5,9 @@ import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const page = readFileSync(`${root}docs/troubleshooting.md`, "utf8");
-const source = ["core", "node", "agent"].flatMap((name) => sourcesOf(`${root}packages/${name}/src/`)).join("\n");
+const source = ["core", "mesh", "node", "agent", "features"]
+  .flatMap((name) => sourcesOf(`${root}packages/${name}/src/`))
+  .join("\n");
 const [, joinErrors, logLines] = page.split(/^## (?:Join errors|By log line)$/m).map(rowsOf);
 
 test("conditions", () => {

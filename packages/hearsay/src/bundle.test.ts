@@ -22,8 +22,8 @@ function loadedWith(file: string, found = new Set<string>()): Set<string> {
 test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["index.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
   ["client.js", []],
-  ["sim.js", ["content", "msgpack", "protocol", "settings", "sim"]],
-  ["testing.js", ["content", "msgpack", "node", "node-version", "protocol", "settings", "sim"]],
+  ["sim.js", ["content", "msgpack", "protocol", "registry", "settings", "sim"]],
+  ["testing.js", ["msgpack", "node", "node-version", "protocol", "settings", "sim"]],
   ["bin.js", []],
   ["chunks/cli.js", ["settings"]],
   ["chunks/client.js", ["msgpack"]],
