@@ -1,2 +1,91 @@
-/** The published package: the public API of a node. The `hearsay` command is in `command-line.ts`. */
-export * from "@hearsay/node";
+/** The published package: the public API of a node. The parts of which `api.ts` composes it are not exported. */
+
+export type { Aggregate, AggregateOptions, AggregateReading } from "@hearsay/features/aggregates/node/aggregate-api";
+export type {
+  Channel,
+  ChannelMessage,
+  ChannelOptions,
+  ChannelSubscription,
+  SavedPosition,
+  SubscribeOptions,
+} from "@hearsay/features/channels/node/channel-api";
+export type { Counter } from "@hearsay/features/counters/node/counter-api";
+export { createDevice } from "@hearsay/features/devices/node/create-device";
+export type {
+  Device,
+  DeviceEventMap,
+  DeviceOptions,
+  DevicePower,
+  DeviceStats,
+} from "@hearsay/features/devices/node/device-api";
+export type {
+  FetchOptions,
+  FileApi,
+  FileOptions,
+  PoolFile,
+  PublishOptions,
+  RemoveOptions,
+} from "@hearsay/features/files/node/file-api";
+export type { IdentityInfo, KnownMemberKey, NodeIdentity } from "@hearsay/features/identity/node/identity-api";
+export type { LevelsOptions, RemoteMember, ZoneOverview } from "@hearsay/features/levels/node/levels-api";
+export type {
+  DeviceOverview,
+  RolloutApi,
+  RolloutDevices,
+  RolloutFindings,
+  RolloutOptions,
+  RolloutPart,
+  RolloutPhase,
+  RolloutStartOptions,
+  RolloutStatus,
+  Rollouts,
+} from "@hearsay/features/rollouts/node/rollout-api";
+export type {
+  JsonShape,
+  JsonValue,
+  MemberState,
+  NodeState,
+  ReadValue,
+  ScopeOptions,
+  SetOptions,
+  SharedChange,
+  SharedEntry,
+  SharedState,
+  StateChange,
+  StateEntry,
+  StateValue,
+  Watched,
+  WatchOptions,
+  WriteValue,
+} from "@hearsay/features/state/node/state-api";
+export type {
+  CallOptions,
+  Conflict,
+  EventOptions,
+  Explanation,
+  Health,
+  HealthReason,
+  JoinResult,
+  Logger,
+  Member,
+  MemberEvent,
+  MemberEventType,
+  MemberStatus,
+  NodeStats,
+  Replay,
+  SelectOptions,
+  WallEvidence,
+} from "@hearsay/node/api";
+export type * from "@hearsay/node/emitter-api";
+export { NodeError, type NodeErrorCode } from "@hearsay/node/errors";
+export { createMemberlist } from "@hearsay/node/memberlist";
+export type * from "@hearsay/node/memberlist-api";
+export type * from "@hearsay/node/metrics/metric-api";
+export { type MetricRegistry, registerMetrics } from "@hearsay/node/metrics/register";
+export { METRICS_CONTENT_TYPE, metricsText } from "@hearsay/node/metrics/text";
+export { createNode } from "@hearsay/node/node";
+export { DEFAULT_PORT } from "@hearsay/node/options";
+export type { PoolOptions } from "@hearsay/node/options-api";
+export { rendezvous } from "@hearsay/node/rendezvous";
+export type * from "@hearsay/node/serf-api";
+export type * from "./api.ts";

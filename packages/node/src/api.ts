@@ -1,23 +1,19 @@
-/**
- * The public API of a node, its members, events and options. `createNode` returns a `HearsayNode`, with or without `isolate`.
- */
+/** The public API of a node, its members and its events. The package `hearsay` adds the parts of the features to it. */
+
 import type { Evidence, MemberStateName } from "@hearsay/core";
-import type { Channel, ChannelOptions } from "@hearsay/features/channels/node/channel-api";
-import type { FileApi, FileOptions, PoolFile } from "@hearsay/features/files/node/file-api";
-import type { IdentityOptions, NodeIdentity } from "@hearsay/features/identity/node/identity-api";
-import type { LevelsOptions, RemoteMember, Scope, ZoneOverview } from "@hearsay/features/levels/node/levels-api";
-import type { RolloutApi } from "@hearsay/features/rollouts/node/rollout-api";
-import type {
-  SharedChange,
-  StateApi,
-  StateChange,
-  StateNodeOptions,
-  StateValue,
-} from "@hearsay/features/state/node/state-api";
 import type { CallOptions } from "./cancellation.ts";
 import type { TypedEmitter } from "./emitter-api.ts";
 import type { MetricFamily, MetricsOptions } from "./metrics/metric-api.ts";
-import type { Coordinate, IncomingQuery, NameVote, PoolKeys, QueryCall, QueryOptions, UserEvent } from "./serf-api.ts";
+import type {
+  Coordinate,
+  IncomingQuery,
+  NameVote,
+  PoolKeys,
+  QueryCall,
+  QueryOptions,
+  Scope,
+  UserEvent,
+} from "./serf-api.ts";
 
 export type { CallOptions } from "./cancellation.ts";
 
@@ -121,8 +117,8 @@ export interface Conflict {
   readonly about?: "address";
 }
 
-/** Events of a node, with the arguments of their listeners. */
-export interface NodeEventMap {
+/** The events of a node that belong to no feature, with the arguments of their listeners. */
+export interface BaseEventMap {
   /** A member is new, or alive again. */
   "member-join": [Member];
   /** A member left, or was declared left: by `forceLeave`, or because its key was revoked. */
@@ -156,22 +152,6 @@ export interface NodeEventMap {
   query: [IncomingQuery];
   /** The members' vote after a `conflict` about this node's name. */
   "name-vote": [NameVote];
-  /** A key in one member's own map changed. */
-  "state-change": [StateChange];
-  /** A shared key changed. */
-  "shared-change": [SharedChange];
-  /** More of a file has arrived: at most four events a second for each file, and one when it is complete. */
-  "file-progress": [PoolFile];
-  /**
-   * With `levels`: a member of another zone has failed. If many fail at once, only the latest 16 are reported.
-   */
-  "remote-failed": [RemoteMember];
-  /** With `levels`: a member whose failure was reported by `remote-failed` is alive again. */
-  "remote-returned": [RemoteMember];
-  /** With `levels`: a zone cannot be reached any more, because all its bridges have failed. */
-  "zone-lost": [{ readonly zone: string }];
-  /** With `levels`: a lost zone can be reached again. */
-  "zone-returned": [{ readonly zone: string }];
   /** The node has stopped by itself. A `NodeError` with the code WORKER_FAILED or INTERNAL. */
   error: [Error];
 }
@@ -257,27 +237,10 @@ export interface SelectOptions {
   readonly self?: boolean;
 }
 
-/** A member of a pool: Serf's functions and replicated state. See `SerfNode` for errors. */
-export interface HearsayNode extends SerfNode, StateApi, FileApi, RolloutApi {
-  /** The keys of signed claims. */
-  readonly identity: NodeIdentity;
-  /**
-   * The zones that bridges connect with this node's: their sizes, the latest failures there, and the bridges.
-   * @throws NodeError UNSUPPORTED (without `levels`), LEFT, CLOSED, ABORTED
-   */
-  zones(options?: CallOptions): Promise<ZoneOverview>;
-  /**
-   * A channel: messages to all subscribers that arrive once and in order, also after a partition. Needs replicated state.
-   * @throws NodeError BAD_KEY_NAME, UNSUPPORTED
-   */
-  channel<T = StateValue>(name: string, options?: ChannelOptions): Channel<T>;
-}
-
-/**
- * The functions that a node shares with Serf. All errors are `NodeError`s with a stable `code`. After an error nothing was
- * changed or sent, unless the method says otherwise. BAD_OPTION, for a wrong argument, is not repeated at each method.
- */
-export interface SerfNode extends TypedEmitter<NodeEventMap>, AsyncDisposable {
+/** A node without its features. `SerfNode` in the package `hearsay` describes its errors. */
+export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseEventMap>
+  extends TypedEmitter<Events>,
+    AsyncDisposable {
   readonly name: string;
   /**
    * The advertised IP address. If the node is bound to a wildcard address and `advertise` is not set, it follows changes of the
@@ -409,309 +372,4 @@ export interface Logger {
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;
   error(fields: object, message: string): void;
-}
-
-/** Options that `createNode` and `createMemberlist` share. */
-export interface PoolOptions {
-  /** Name of this node, unique in the pool: 1 to 255 bytes of UTF-8. Default: the host's name. */
-  readonly name?: string;
-  /**
-   * Address of the UDP and the TCP socket: `host:port`, `host` or `:port`, with IPv6 addresses in brackets. Default
-   * `0.0.0.0:7946`. `[::]` accepts IPv4 and IPv6. Port 0 picks a port that is free for UDP and TCP.
-   */
-  readonly bind?: string;
-  /**
-   * Address that other members dial: `host[:port]`. Set it behind address translation (NAT, container ports). Default: the bind
-   * address; for a wildcard the first private IPv4 address of this machine.
-   */
-  readonly advertise?: string;
-  /**
-   * Addresses of some members, through which the node finds the pool: `host[:port]` or `srv:_service._proto.domain`. Names are
-   * looked up again for each attempt. Default: none.
-   */
-  readonly seeds?: readonly string[];
-  /**
-   * True: do not contact the seeds at the start, but only after the node has lost all other members. For programs that call
-   * `join` themselves. Default false.
-   */
-  readonly lazySeeds?: boolean;
-  /**
-   * Set of timings, from memberlist: `lan` for one data centre, `wan` for slow links, `local` for one machine. All members need
-   * the same profile. Default `lan`.
-   */
-  readonly profile?: "lan" | "wan" | "local";
-  /** Replaces single settings of the profile. */
-  readonly config?: Partial<import("@hearsay/core").SwimConfig>;
-  /**
-   * AES keys of 16, 24 or 32 bytes, as bytes or base64. The first key encrypts, all keys decrypt. Default: none, which sends
-   * everything unencrypted.
-   */
-  readonly keys?: readonly (Uint8Array | string)[];
-  /**
-   * With keys, `false` also accepts unencrypted messages: only while encryption is introduced in a running pool. Default true.
-   */
-  readonly verifyIncoming?: boolean;
-  /**
-   * With keys, `false` encrypts only messages to members that encrypt theirs: only while encryption is introduced in a running
-   * pool. Default true.
-   */
-  readonly verifyOutgoing?: boolean;
-  /**
-   * Separates pools on one network: members with another label are ignored. At most 255 bytes, sent in plain text. Default:
-   * none.
-   */
-  readonly label?: string;
-  /**
-   * Ranges of IP addresses in CIDR notation, such as `10.0.0.0/8`. Packets, streams and members from other addresses are refused.
-   * Default: all addresses are allowed.
-   */
-  readonly cidrsAllowed?: readonly string[];
-  /** Compress streams and large packets (LZW) where that makes them smaller. Costs CPU time. Default true. */
-  readonly compression?: boolean;
-  /** Default: no logging. */
-  readonly logger?: Logger;
-  /**
-   * Aborted during the start, the start rejects with ABORTED. Aborted later, the node closes at once, without a graceful leave.
-   */
-  readonly signal?: AbortSignal;
-}
-
-/** Options of `createNode`. */
-export interface NodeOptions extends PoolOptions, StateNodeOptions, IdentityOptions {
-  /** Short texts about this node that every member sees; at most 512 bytes encoded, 504 with `state`. Default: none. */
-  readonly tags?: Readonly<Record<string, string>>;
-  /**
-   * Run the protocol and the sockets in a worker thread, so that a blocked main thread does not make the pool suspect this
-   * node, nor make this node suspect others. Costs about 15 MB and 50 ms at the start. Default false.
-   */
-  readonly isolate?: boolean;
-  /**
-   * Version of the Serf protocol to speak: 2 to 5. Default 5. Lower it only for a pool of old Serf agents: below 4 there are no
-   * queries; below 3 there is no replicated state, and only the tag `role` reaches other members.
-   */
-  readonly protocol?: number;
-  /**
-   * Longest duration of `forceLeave`, `setTags` and each of the two broadcasts of `leave`: ms. Default 5000. Higher: allows for
-   * slow networks. Lower: TIMED_OUT comes sooner.
-   */
-  readonly broadcastTimeoutMs?: number;
-  /**
-   * How long the member list keeps members that left: ms. Default 24 h. Higher: a longer list in pools whose members change
-   * often. For failed members see `config.reconnectTimeoutMs`.
-   */
-  readonly tombstoneTimeoutMs?: number;
-  /**
-   * File with the encryption keys, in place of `keys`: a JSON array of base64, the primary key first. It must exist and have at
-   * least one key. The node rewrites it after every change of the keys.
-   */
-  readonly keyringFile?: string;
-  /**
-   * File that remembers members and seen events across restarts, in Serf's snapshot format. After a restart the node joins the
-   * members in the file and delivers no event or query a second time. Created if missing, in a folder that exists. Each node
-   * needs its own file. Default: none.
-   */
-  readonly snapshotPath?: string;
-  /** With a snapshot, join the members in it even after a graceful leave. Default false. */
-  readonly rejoinAfterLeave?: boolean;
-  /**
-   * Largest user event that this node sends, encoded: 1 to 9216 bytes. Default 512. An event that fits no packet is refused
-   * whatever the limit is.
-   */
-  readonly userEventSizeLimit?: number;
-  /** Largest query that this node sends, encoded: bytes. Default 1024. */
-  readonly querySizeLimit?: number;
-  /**
-   * Largest response to a query, encoded: bytes. Default 1024. A response that fits no UDP datagram is refused whatever the
-   * limit is.
-   */
-  readonly queryResponseSizeLimit?: number;
-  /** Estimate round-trip times between members. `false` neither measures nor publishes a coordinate. Default true. */
-  readonly coordinates?: boolean;
-  /**
-   * Measure how long gossip takes: mean time between two beacons of the whole pool, if all members have the same value: ms, at
-   * most a day. A beacon is a small query that up to four members acknowledge. Lower: more samples, for more packets. Default 0,
-   * which sends none.
-   */
-  readonly beaconIntervalMs?: number;
-  /**
-   * Flap damping: hold back the returns of members that fail and return again and again, until they have been stable for some
-   * minutes. `false`: report every return. An object replaces single settings. Default true.
-   */
-  readonly flapDamping?: boolean | Partial<import("@hearsay/features/detectors/protocol/flap-damping").DampingSettings>;
-  /** Settings for `publishFile` and `fetchFile`. Without one of these calls, files cost nothing. */
-  readonly files?: FileOptions;
-  /**
-   * Joins this node's pool, which is one zone, to those of other zones: some nodes of each zone are bridges. Needs the tag `zone`
-   * and replicated state. Default: none. See [levels.md](../../../docs/levels.md).
-   */
-  readonly levels?: LevelsOptions;
-  /**
-   * Be a gateway for devices that sleep most of the time (`createDevice`): answer them, and fetch the published files that they want.
-   * Default false.
-   */
-  readonly devices?: boolean;
-  /**
-   * Public keys of the operators (`node.rollouts.key()`) whose roll-outs, pauses, stops and rollbacks this node obeys, and passes on to its
-   * devices. Default: obey any member.
-   */
-  readonly rolloutOperators?: readonly string[];
-}
-
-/** A member of a raw memberlist pool. A snapshot: the object does not change later, and `meta` is a copy. */
-export interface RawMember {
-  readonly name: string;
-  /** IP address. */
-  readonly address: string;
-  readonly port: number;
-  /** Metadata that the member's application has set; at most 512 bytes. */
-  readonly meta: Uint8Array;
-  readonly state: MemberStateName;
-  readonly incarnation: number;
-  /** Start of the present state, as this node saw it. */
-  readonly since: Date;
-  /** memberlist protocol versions. */
-  readonly protocolMin: number;
-  readonly protocolMax: number;
-  readonly protocolCur: number;
-  /** Versions of the application's protocol. */
-  readonly delegateMin: number;
-  readonly delegateMax: number;
-  readonly delegateCur: number;
-}
-
-export type RawMemberEventType = "member-join" | "member-leave" | "member-update" | "member-suspect" | "member-refuted";
-
-export interface RawMemberEvent {
-  readonly type: RawMemberEventType;
-  /** After `member-leave`, `state` is `dead` for a failed member and `left` for a graceful leave. */
-  readonly member: RawMember;
-  readonly time: Date;
-}
-
-/** Events of a raw pool's node, with the arguments of their listeners. */
-export interface MemberlistEventMap
-  extends Record<RawMemberEventType, [RawMember]>,
-    Pick<NodeEventMap, "conflict" | "isolated" | "reconnected" | "merge-refused" | "dropped" | "error"> {}
-
-/**
- * The application's functions in a raw pool, like memberlist's `Delegate`. The node waits for the results of `localState` and
- * `acceptMerge`: in these two, methods of the node that change or send something throw REENTRANT. An exception in a function
- * has the effect that the function describes, and then surfaces as an uncaught exception.
- */
-export interface MemberlistDelegate {
-  /**
-   * Called for each message from another member. `payload` may be kept and changed. The node does not forward gossip: call
-   * `broadcast` when a message is new.
-   */
-  onMessage?(payload: Uint8Array, from: { readonly address: string; readonly port: number } | undefined): void;
-  /**
-   * Returns the application's state for a push/pull; at most 20 MiB. After an exception the node sends none.
-   * @param join whether one of the two members is joining
-   */
-  localState?(join: boolean): Uint8Array;
-  /**
-   * Called with the other member's state of a push/pull, which may be kept and changed. The same state can arrive several times
-   * and in any order.
-   */
-  mergeRemoteState?(state: Uint8Array, join: boolean): void;
-  /**
-   * Decides about a push/pull when one of the two members joins. Return a text to refuse it for that reason. An exception
-   * refuses it too.
-   */
-  acceptMerge?(
-    members: readonly {
-      readonly name: string;
-      readonly address: string;
-      readonly port: number;
-      readonly meta: Uint8Array;
-    }[],
-  ): string | undefined;
-}
-
-/** Options of `createMemberlist`. */
-export interface MemberlistOptions extends PoolOptions {
-  /** Bytes that every member sees about this node; at most 512. Default: none. */
-  readonly meta?: Uint8Array;
-  /**
-   * Minimum, maximum and current version of the application's protocol. All members need one version in common. Default 0, 0,
-   * 0.
-   */
-  readonly delegateVersions?: readonly [min: number, max: number, cur: number];
-  /** The application's functions. Default: none. */
-  readonly delegate?: MemberlistDelegate;
-}
-
-/** As `NodeStats`. `messageQueue`: broadcasts of the application that wait to be sent. */
-export type MemberlistStats = Omit<
-  NodeStats,
-  | "failed"
-  | "memberTime"
-  | "eventTime"
-  | "queryTime"
-  | "intentQueue"
-  | "eventQueue"
-  | "queryQueue"
-  | "coordinateResets"
-  | "watchers"
-  | Extract<keyof NodeStats, `state${string}`>
-> & { readonly dead: number; readonly messageQueue: number };
-
-/**
- * A member of a pool that uses memberlist without Serf's layer, such as Alertmanager's. Errors are as in `SerfNode`. Members
- * are `RawMember`s, without tags.
- */
-export interface Memberlist extends TypedEmitter<MemberlistEventMap>, AsyncDisposable {
-  readonly name: string;
-  /** As `HearsayNode.address` and `port`. */
-  readonly address: string;
-  readonly port: number;
-  /** This node's own member. */
-  local(): RawMember;
-  /** All known members in name order, with this node and those that died or left recently. */
-  members(): RawMember[];
-  member(name: string): RawMember | undefined;
-  /** Members that are alive and not suspected, in name order; without this node unless `self` is true. */
-  alive(options?: SelectOptions): RawMember[];
-  /** As `HearsayNode.owner` and `owners`, among all members. To choose among some of them call `rendezvous(key, names)`. */
-  owner(key: string): RawMember | undefined;
-  owners(key: string, count: number): RawMember[];
-  /** As `HearsayNode.why`. */
-  why(name: string): (Omit<Explanation, "member"> & { readonly member: RawMember | undefined }) | undefined;
-  stats(): MemberlistStats;
-  /** As `HearsayNode.metrics`, without those of Serf's layer and of replicated state. */
-  metrics(): readonly MetricFamily[];
-  /** As `HearsayNode.events`. */
-  events(options?: CallOptions): AsyncIterable<RawMemberEvent & { readonly dropped: number }>;
-  /** As `HearsayNode.join`. */
-  join(targets: readonly string[], options?: CallOptions): Promise<JoinResult>;
-  /**
-   * Leaves the pool gracefully, then closes the node. Resolves when the leave has spread.
-   * @throws NodeError ABORTED (the leave continues), CLOSED
-   */
-  leave(options?: CallOptions): Promise<void>;
-  /**
-   * Replaces this node's `meta`. Resolves when the new bytes have spread.
-   * @throws NodeError META_TOO_LARGE, TIMED_OUT (they may still spread), ABORTED, LEFT, CLOSED
-   */
-  setMeta(meta: Uint8Array, options?: CallOptions): Promise<void>;
-  /**
-   * Gossips a message to a few random members, which must forward it. Returns at once. `payload` is copied. Up to 4,096
-   * broadcasts wait to be sent (`stats().messageQueue`); beyond that, the one that was sent most often is dropped, with the
-   * event `dropped` and the reason `broadcast-queue-full`.
-   * @throws NodeError MESSAGE_TOO_LARGE (it fits no packet), REENTRANT, LEFT, CLOSED
-   */
-  broadcast(payload: Uint8Array): void;
-  /**
-   * Sends a message to one member by its name. Returns at once; a failure is not reported. `payload` is copied.
-   * @param options `reliable`: send over TCP, up to 20 MiB; default false, which sends one packet that may be lost
-   * @throws NodeError UNKNOWN_MEMBER, MESSAGE_TOO_LARGE, REENTRANT, LEFT, CLOSED
-   */
-  send(to: string, payload: Uint8Array, options?: { readonly reliable?: boolean }): void;
-  /** As `HearsayNode.setHealthy`. */
-  setHealthy(healthy: boolean): void;
-  /** As `HearsayNode.unref` and `ref`. */
-  unref(): this;
-  ref(): this;
-  /** As `HearsayNode.close`. */
-  close(): Promise<void>;
 }

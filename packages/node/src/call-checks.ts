@@ -1,12 +1,11 @@
 /** Checks the arguments of a node's methods and converts them for the protocol machine. */
 
 import { types } from "node:util";
-import type { Scope } from "@hearsay/features/levels/node/levels-api";
 import { withCapabilities } from "@hearsay/mesh/capabilities";
 import { encodeTags, type QueryRequest, SerfError } from "@hearsay/serf";
 import { callOptions, checkSignal } from "./call-options.ts";
 import { NodeError, optionError } from "./errors.ts";
-import type { QueryOptions } from "./serf-api.ts";
+import type { QueryOptions, Scope } from "./serf-api.ts";
 
 /** Longest timeout of a query: ms. */
 const MAX_QUERY_TIMEOUT_MS = 24 * 3600 * 1000;

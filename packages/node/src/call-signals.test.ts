@@ -1,7 +1,8 @@
 /** Every call with an `AbortSignal` is aborted by it, and leaves no listener on it. */
 import { getEventListeners } from "node:events";
+import type { HearsayNode } from "hearsay/api";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { CallOptions, HearsayNode } from "./api.ts";
+import type { CallOptions } from "./api.ts";
 import { createNode } from "./node.ts";
 import { until } from "./testing/fake-machine.ts";
 

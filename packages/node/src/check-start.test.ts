@@ -2,8 +2,8 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { NodeOptions } from "hearsay/api";
 import { afterAll, expect, test } from "vitest";
-import type { NodeOptions } from "./api.ts";
 import { checkStart } from "./check-start.ts";
 import { createNode } from "./node.ts";
 import { errorText } from "./testing/plain-text.ts";

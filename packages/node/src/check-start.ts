@@ -6,7 +6,7 @@ import { checkIdentity } from "@hearsay/features/identity/node/identity-file";
 import { ticketLeftMs } from "@hearsay/features/identity/node/identity-options";
 import { stateFileError } from "@hearsay/features/state/node/state-file";
 import { StateStore } from "@hearsay/features/state/node/state-store";
-import type { NodeOptions } from "./api.ts";
+import type { NodeOptions } from "hearsay/api";
 import { checkTagLength } from "./call-checks.ts";
 import { fileProblem } from "./disk/file-problem.ts";
 import { isDiskTrouble } from "./disk/replace-file.ts";

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
-import type { HearsayNode, NodeOptions } from "./api.ts";
 import { until } from "./testing/fake-machine.ts";
 import { at, eventsAt, Nodes, variants } from "./testing/variants.ts";
 

@@ -1,7 +1,7 @@
 /** Events and queries over real sockets, the same for both kinds of node. */
 
+import type { HearsayNode } from "hearsay/api";
 import { afterEach, describe, expect, test } from "vitest";
-import type { HearsayNode } from "./api.ts";
 import type { IncomingQuery, QueryCall } from "./serf-api.ts";
 import { until } from "./testing/fake-machine.ts";
 import { eventsAt, Nodes, outcome, text, variants } from "./testing/variants.ts";

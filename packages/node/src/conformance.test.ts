@@ -4,8 +4,8 @@
  */
 
 import { createServer } from "node:net";
+import type { HearsayNode } from "hearsay/api";
 import { afterEach, describe, expect, test } from "vitest";
-import type { HearsayNode } from "./api.ts";
 import { until } from "./testing/fake-machine.ts";
 import { at, outcome as code, Nodes, variants } from "./testing/variants.ts";
 

@@ -1,12 +1,12 @@
 /** Reports dropped messages: an event once a second for each reason, and a warning once a minute for each reason and host. */
 import { type Endpoint, formatEndpoint, RateLimiter } from "@hearsay/core";
-import type { Logger, NodeEventMap } from "./api.ts";
+import type { BaseEventMap, Logger } from "./api.ts";
 import { dropText } from "./drop-text.ts";
 
 const EVENT_INTERVAL_MS = 1000;
 const WARNING_INTERVAL_MS = 60_000;
 
-export type DropReport = NodeEventMap["dropped"][0];
+export type DropReport = BaseEventMap["dropped"][0];
 
 export interface DropLogOptions {
   /** The advertised address of this node. */

@@ -18,16 +18,8 @@ import { StateCalls } from "@hearsay/features/state/node/state-calls";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { DampableEvent, ExtendedEvent } from "@hearsay/mesh/types";
 import type { KeyOperation, QueryRequest, SerfMember } from "@hearsay/serf";
-import type {
-  JoinResult,
-  Logger,
-  Member,
-  MemberEventType,
-  NodeEventMap,
-  NodeStats,
-  Replay,
-  WallEvidence,
-} from "./api.ts";
+import type { NodeEventMap } from "hearsay/api";
+import type { JoinResult, Logger, Member, MemberEventType, NodeStats, Replay, WallEvidence } from "./api.ts";
 import { Conditions } from "./conditions.ts";
 import { Engine } from "./engine.ts";
 import { closedError, leftError, levelsError, NodeError } from "./errors.ts";

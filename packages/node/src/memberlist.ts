@@ -11,21 +11,7 @@ import {
   type SwimEvent,
 } from "@hearsay/core";
 import { allowedBy } from "./address-ranges.ts";
-import type {
-  CallOptions,
-  Explanation,
-  JoinResult,
-  Logger,
-  Memberlist,
-  MemberlistDelegate,
-  MemberlistEventMap,
-  MemberlistOptions,
-  MemberlistStats,
-  RawMember,
-  RawMemberEvent,
-  RawMemberEventType,
-  SelectOptions,
-} from "./api.ts";
+import type { CallOptions, Explanation, JoinResult, Logger, SelectOptions } from "./api.ts";
 import type { Binding } from "./binding.ts";
 import { checkFlag, checkOwnedKey, checkOwnerCount, checkTargets } from "./call-checks.ts";
 import { callOptions } from "./call-options.ts";
@@ -36,6 +22,16 @@ import { abortable, NodeError, optionError, throwIfAborted } from "./errors.ts";
 import { addressConflict } from "./event-log.ts";
 import { summarize } from "./explain.ts";
 import { MemberSelector } from "./member-selector.ts";
+import type {
+  Memberlist,
+  MemberlistDelegate,
+  MemberlistEventMap,
+  MemberlistOptions,
+  MemberlistStats,
+  RawMember,
+  RawMemberEvent,
+  RawMemberEventType,
+} from "./memberlist-api.ts";
 import { EventCounts } from "./metrics/event-counts.ts";
 import type { HistogramValues } from "./metrics/histogram.ts";
 import { poolMeasuresOf } from "./metrics/measures.ts";

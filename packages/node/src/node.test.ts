@@ -1,9 +1,10 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
+import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { afterEach, describe, expect, test } from "vitest";
 import { closedAddress, loopback } from "../../../tests/loopback.ts";
-import type { HearsayNode, Member, MemberEvent, NodeOptions } from "./api.ts";
+import type { Member, MemberEvent } from "./api.ts";
 import { createNode } from "./node.ts";
 import { until } from "./testing/fake-machine.ts";
 

@@ -3,8 +3,10 @@
  * its events. Its port runs the protocol machine, in this thread or in a worker.
  */
 
+import type { Aggregate, AggregateOptions } from "@hearsay/features/aggregates/node/aggregate-api";
 import type { Channel, ChannelOptions } from "@hearsay/features/channels/node/channel-api";
 import { ChannelsImplementation } from "@hearsay/features/channels/node/index";
+import type { Counter } from "@hearsay/features/counters/node/counter-api";
 import type { FetchOptions, PoolFile, PublishOptions, RemoveOptions } from "@hearsay/features/files/node/file-api";
 import { checkFetch, checkPublish, checkRemove } from "@hearsay/features/files/node/file-checks";
 import type { NodeIdentity } from "@hearsay/features/identity/node/identity-api";
@@ -21,15 +23,7 @@ import type {
   RolloutPart,
   Rollouts,
 } from "@hearsay/features/rollouts/node/rollout-api";
-import type {
-  Aggregate,
-  AggregateOptions,
-  Counter,
-  NodeState,
-  ScopeOptions,
-  SharedState,
-  StateValue,
-} from "@hearsay/features/state/node/state-api";
+import type { NodeState, ScopeOptions, SharedState, StateValue } from "@hearsay/features/state/node/state-api";
 import {
   changeFor,
   isReserved,
@@ -37,18 +31,16 @@ import {
   sharedChangeFor,
 } from "@hearsay/features/state/node/state-api-implementation";
 import { distanceMs } from "@hearsay/serf";
+import type { HearsayNode, NodeEventMap, NodeOptions } from "hearsay/api";
 import type {
   CallOptions,
   EventOptions,
   Explanation,
   Health,
-  HearsayNode,
   JoinResult,
   Logger,
   Member,
   MemberEvent,
-  NodeEventMap,
-  NodeOptions,
   NodeStats,
   Replay,
   SelectOptions,

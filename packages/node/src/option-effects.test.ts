@@ -1,8 +1,8 @@
 /** Tests which settings each option of `createNode` changes, and what it refuses. */
 
 import { reservedTag } from "@hearsay/features/state/node/state-options";
+import type { NodeOptions } from "hearsay/api";
 import { expect, test } from "vitest";
-import type { NodeOptions } from "./api.ts";
 import { nodeSettings, poolSettings } from "./options.ts";
 import { errorText, plainText, resultText, shorten } from "./testing/plain-text.ts";
 

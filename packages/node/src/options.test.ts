@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { lanConfig } from "@hearsay/core";
+import type { NodeOptions } from "hearsay/api";
 import { describe, expect, test } from "vitest";
-import type { NodeOptions } from "./api.ts";
 import { NodeError } from "./errors.ts";
 import { nodeSettings, poolSettings } from "./options.ts";
 

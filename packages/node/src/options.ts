@@ -28,14 +28,15 @@ import {
   stateSettings,
 } from "@hearsay/features/state/node/state-options";
 import { serfDefaults } from "@hearsay/serf";
+import type { NodeOptions } from "hearsay/api";
 import { checkAdvertise, checkBind, checkSeeds } from "./address-options.ts";
 import { checkRanges } from "./address-ranges.ts";
-import type { NodeOptions, PoolOptions } from "./api.ts";
 import { checkSignal } from "./call-options.ts";
 import { checkKeys } from "./encryption-key.ts";
 import { NodeError, optionError, show } from "./errors.ts";
 import { nearest } from "./nearest.ts";
 import { checkBoolean, checkNames, checkPath, checkSetting, inOptionWords } from "./option-checks.ts";
+import type { PoolOptions } from "./options-api.ts";
 
 export const DEFAULT_PORT = 7946;
 

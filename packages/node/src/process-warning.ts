@@ -3,7 +3,8 @@
  * receives them. `code` does not change between releases.
  */
 
-import type { Logger, NodeEventMap } from "./api.ts";
+import type { NodeEventMap } from "hearsay/api";
+import type { Logger } from "./api.ts";
 
 /**
  * | code | meaning |

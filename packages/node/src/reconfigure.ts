@@ -1,5 +1,5 @@
 /** Changes the options of a running node, for the reload of an agent. Not part of the public API. */
-import type { HearsayNode, NodeOptions } from "./api.ts";
+import type { HearsayNode, NodeOptions } from "hearsay/api";
 
 export const reconfigureMethod = Symbol("reconfigure");
 

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import type { HearsayNode, NodeOptions } from "./api.ts";
 import { createNode } from "./node.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-restart-"));

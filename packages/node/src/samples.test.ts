@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { createDevice } from "@hearsay/features/devices/node/create-device";
 import type { Device, DeviceOptions } from "@hearsay/features/devices/node/device-api";
+import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { freePort } from "../../../tests/loopback.ts";
-import type { HearsayNode, NodeOptions } from "./api.ts";
 import { NodeError } from "./errors.ts";
 import { createNode } from "./node.ts";
 

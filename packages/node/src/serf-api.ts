@@ -1,10 +1,12 @@
 /**
  * The public API of Serf's functions beyond membership: user events, queries, encryption keys and network coordinates. Part of
- * `HearsayNode` in `api.ts`.
+ * `BaseNode` in `api.ts`.
  */
 
-import type { Scope } from "@hearsay/features/levels/node/levels-api";
 import type { CallOptions } from "./cancellation.ts";
+
+/** Receivers: the members of this pool, of all zones in its region, or of all zones. */
+export type Scope = "zone" | "region" | "all";
 
 /**
  * A user event that arrived at this node. Each event is emitted once, those of this node included, in the order of arrival,

@@ -1,8 +1,8 @@
 /** Queue of `userEvent` calls that wait for space in the protocol machine's queue of outgoing events. */
 
-import type { Scope } from "@hearsay/features/levels/node/levels-api";
 import { abortedError, NodeError, throwIfAborted } from "./errors.ts";
 import { systemTime, type TimeSource } from "./scheduler.ts";
+import type { Scope } from "./serf-api.ts";
 
 /** Longest time that a call waits: ms. */
 export const EVENT_WAIT_MS = 30_000;

@@ -2,9 +2,9 @@
 import { EventEmitter } from "node:events";
 import type { MessagePort } from "node:worker_threads";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { NodeOptions } from "hearsay/api";
 import { afterEach, expect, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
-import type { NodeOptions } from "../api.ts";
 import { checkQuery } from "../call-checks.ts";
 import { packedMeasures } from "../metrics/measures.ts";
 import { createNode } from "../node.ts";

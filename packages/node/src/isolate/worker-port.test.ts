@@ -1,8 +1,9 @@
 /** Tests the main thread's side of an isolated node. The test sends the messages of the worker thread. */
 import { EventEmitter, getEventListeners } from "node:events";
 import type { Worker } from "node:worker_threads";
+import type { NodeOptions } from "hearsay/api";
 import { afterEach, expect, test, vi } from "vitest";
-import type { Member, NodeOptions, WallEvidence } from "../api.ts";
+import type { Member, WallEvidence } from "../api.ts";
 import { NodeError } from "../errors.ts";
 import { type NodeMeasures, packMeasures, unpackMeasures } from "../metrics/measures.ts";
 import type { PortEvent } from "../node-port.ts";

@@ -5,7 +5,8 @@
 
 import type { Swim, SwimCounters } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Member, MemberlistStats, NodeStats } from "../api.ts";
+import type { Member, NodeStats } from "../api.ts";
+import type { MemberlistStats } from "../memberlist-api.ts";
 import type { Beacons } from "./beacons.ts";
 import { type EventCounts, eventCountNames } from "./event-counts.ts";
 import { type HistogramName, type HistogramValues, histogramLimits, histogramNames } from "./histogram.ts";

@@ -1,8 +1,8 @@
 /** Metrics of nodes with real sockets, in this thread and isolated. */
 
 import { rolloutMetricSpecs } from "@hearsay/features/rollouts/node/metrics";
+import type { HearsayNode } from "hearsay/api";
 import { afterEach, describe, expect, test } from "vitest";
-import type { HearsayNode } from "../api.ts";
 import { createMemberlist } from "../memberlist.ts";
 import { until } from "../testing/fake-machine.ts";
 import { Nodes, outcome, variants } from "../testing/variants.ts";

@@ -1,6 +1,6 @@
 /** Adds the metrics of nodes to a registry of prom-client, or to one with the same interface. */
 
-import type { HearsayNode } from "../api.ts";
+import type { HearsayNode } from "hearsay/api";
 import type { MetricFamily, MetricsOptions, MetricType } from "./metric-api.ts";
 
 /** The part of prom-client's `Registry` that is used. */

@@ -5,8 +5,8 @@
 
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { loopback } from "../../../../tests/loopback.ts";
-import type { HearsayNode, NodeOptions } from "../api.ts";
 import { createNode } from "../node.ts";
 import type { UserEvent } from "../serf-api.ts";
 import { until } from "./fake-machine.ts";

@@ -4,8 +4,8 @@
  */
 
 import type { AggregateSummary } from "../../levels/protocol/messages.ts";
-import type { AggregateReading } from "../../state/node/state-api.ts";
 import type { AggregateEstimate } from "../protocol/aggregate-config.ts";
+import type { AggregateReading } from "./aggregate-api.ts";
 
 const quantiles = { p01: 0.01, p05: 0.05, p25: 0.25, p50: 0.5, p75: 0.75, p95: 0.95, p99: 0.99 } as const;
 

@@ -1,8 +1,8 @@
 /** How a node joins and leaves aggregates. */
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
-import type { AggregateOptions, AggregateReading } from "../../state/node/state-api.ts";
 import type { AggregateTerms, StatePort } from "../../state/node/state-port.ts";
+import type { AggregateOptions, AggregateReading } from "./aggregate-api.ts";
 import { readingFor, safeSource, wideReading } from "./aggregate-reading.ts";
 import { OpenAggregates } from "./open-aggregates.ts";
 

@@ -2,12 +2,12 @@
 
 import { callOptions } from "@hearsay/node/call-options";
 import { abortedError, NodeError, optionError, show } from "@hearsay/node/errors";
-import type { Scope } from "../../levels/node/levels-api.ts";
+import type { Scope } from "@hearsay/node/serf-api";
 import { isWide } from "../../levels/node/scope.ts";
 import { maxAggregates as maxWideAggregates } from "../../levels/protocol/messages.ts";
-import type { Aggregate, AggregateOptions, AggregateReading } from "../../state/node/state-api.ts";
 import { checkAggregateName, checkTerms } from "../../state/node/state-checks.ts";
 import type { StatePort } from "../../state/node/state-port.ts";
+import type { Aggregate, AggregateOptions, AggregateReading } from "./aggregate-api.ts";
 import { safeSource } from "./aggregate-reading.ts";
 
 /** Largest number of aggregates of one node. */

@@ -1,8 +1,9 @@
 /** The public API of channels. */
 
 import type { CallOptions } from "@hearsay/node/cancellation";
-import type { Scope } from "../../levels/node/levels-api.ts";
+import type { Scope } from "@hearsay/node/serf-api";
 import type { StateValue } from "../../state/node/state-api.ts";
+import type { ChannelSettings } from "../protocol/channels.ts";
 
 /** A message of a channel. */
 export interface ChannelMessage<T = StateValue> {
@@ -66,4 +67,23 @@ export interface Channel<T = StateValue> extends AsyncIterable<ChannelMessage<T>
    * @throws NodeError BAD_OPTION, LEFT, CLOSED
    */
   subscribe(options?: SubscribeOptions): ChannelSubscription<T>;
+}
+
+/** The functions of a node for channels. */
+export interface ChannelApi {
+  /**
+   * A channel: messages to all subscribers that arrive once and in order, also after a partition. Needs replicated state.
+   * @throws NodeError BAD_KEY_NAME, UNSUPPORTED
+   */
+  channel<T = StateValue>(name: string, options?: ChannelOptions): Channel<T>;
+}
+
+/** Options of `createNode` for channels. */
+export interface ChannelNodeOptions {
+  /**
+   * How many messages of [channels](../../../../../docs/channels.md) are kept for members that have missed some. Replaces single settings:
+   * `maxMessages` (1,024) and `maxBytes` (4 MiB, also the largest message) of each sender, `maxAgeMs` (600,000), and
+   * `maxTotalBytes` (64 MiB) of all channels of this node. Higher: members can be away for longer, for more memory.
+   */
+  readonly channels?: Partial<ChannelSettings>;
 }

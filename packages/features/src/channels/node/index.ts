@@ -2,8 +2,8 @@
 
 import { callOptions } from "@hearsay/node/call-options";
 import { NodeError, optionError } from "@hearsay/node/errors";
+import type { Scope } from "@hearsay/node/serf-api";
 import { utf8Length } from "@hearsay/wire";
-import type { Scope } from "../../levels/node/levels-api.ts";
 import { isWide } from "../../levels/node/scope.ts";
 import type { StateValue } from "../../state/node/state-api.ts";
 import { encodeValue } from "../../state/node/value-codec.ts";

@@ -1,6 +1,6 @@
 /** Flap damping, over both kinds of node. */
 
-import type { HearsayNode } from "@hearsay/node/api";
+import type { HearsayNode } from "hearsay/api";
 import { afterEach, describe, expect, test } from "vitest";
 import { until } from "../../../../node/src/testing/fake-machine.ts";
 import { Nodes, variants } from "../../../../node/src/testing/variants.ts";

@@ -1,7 +1,8 @@
 /** Devices that sleep most of the time: the public types of `createDevice`. */
-import type { PoolOptions } from "@hearsay/node/api";
+
 import type { CallOptions } from "@hearsay/node/cancellation";
 import type { TypedEmitter } from "@hearsay/node/emitter-api";
+import type { PoolOptions } from "@hearsay/node/options-api";
 import type { FetchOptions, FileOptions, PoolFile, RemoveOptions } from "../../files/node/file-api.ts";
 import type { RolloutOptions } from "../../rollouts/node/rollout-api.ts";
 
@@ -100,4 +101,13 @@ export interface Device extends TypedEmitter<DeviceEventMap>, AsyncDisposable {
   stats(): DeviceStats;
   /** Stops at once. Unfinished files continue after the next start with the same folder. */
   close(): Promise<void>;
+}
+
+/** Options of `createNode` for devices. */
+export interface GatewayOptions {
+  /**
+   * Be a gateway for devices that sleep most of the time (`createDevice`): answer them, and fetch the published files that they want.
+   * Default false.
+   */
+  readonly devices?: boolean;
 }

@@ -102,3 +102,15 @@ export interface FileApi {
    */
   removeFile(name: string, options?: RemoveOptions): Promise<void>;
 }
+
+/** Options of `createNode` for files. */
+export interface FileNodeOptions {
+  /** Settings for `publishFile` and `fetchFile`. Without one of these calls, files cost nothing. */
+  readonly files?: FileOptions;
+}
+
+/** Events of a node about files. */
+export interface FileEvents {
+  /** More of a file has arrived: at most four events a second for each file, and one when it is complete. */
+  "file-progress": [PoolFile];
+}

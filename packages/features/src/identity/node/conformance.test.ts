@@ -3,7 +3,7 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { NodeOptions } from "@hearsay/node/api";
+import type { NodeOptions } from "hearsay/api";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
 import { until } from "../../../../node/src/testing/fake-machine.ts";
 import { at, Nodes, outcome, variants } from "../../../../node/src/testing/variants.ts";

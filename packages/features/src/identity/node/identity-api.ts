@@ -81,3 +81,9 @@ export interface NodeIdentity {
    */
   forget(name: string, options?: CallOptions): Promise<void>;
 }
+
+/** The functions of a node for signed claims. */
+export interface IdentityApi {
+  /** The keys of signed claims. */
+  readonly identity: NodeIdentity;
+}

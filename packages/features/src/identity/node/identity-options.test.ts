@@ -1,5 +1,5 @@
-import type { NodeOptions } from "@hearsay/node/api";
 import { nodeSettings } from "@hearsay/node/options";
+import type { NodeOptions } from "hearsay/api";
 import { describe, expect, test } from "vitest";
 
 const key = "A".repeat(43);

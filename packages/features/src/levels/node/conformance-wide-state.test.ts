@@ -3,7 +3,7 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { HearsayNode } from "@hearsay/node/api";
+import type { HearsayNode } from "hearsay/api";
 import { afterEach, describe, expect, test } from "vitest";
 import { freePort, loopback } from "../../../../../tests/loopback.ts";
 import { until } from "../../../../node/src/testing/fake-machine.ts";

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { HearsayNode, NodeOptions } from "@hearsay/node/api";
+import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { afterEach, describe, expect, onTestFinished, test } from "vitest";
 import { freePort, loopback } from "../../../../../tests/loopback.ts";
 import { until } from "../../../../node/src/testing/fake-machine.ts";

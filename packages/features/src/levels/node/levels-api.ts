@@ -1,7 +1,6 @@
 /** The options and results of levels: pools of several zones that are joined by bridges. */
 
-/** Receivers: the members of this pool, of all zones in its region, or of all zones. */
-export type Scope = "zone" | "region" | "all";
+import type { CallOptions } from "@hearsay/node/cancellation";
 
 /** Options of `createNode` for a node whose pool is one zone of several. */
 export interface LevelsOptions {
@@ -61,4 +60,36 @@ export interface ZoneOverview {
 export interface RemoteMember {
   readonly zone: string;
   readonly name: string;
+}
+
+/** Options of `createNode` for levels. */
+export interface LevelsNodeOptions {
+  /**
+   * Joins this node's pool, which is one zone, to those of other zones: some nodes of each zone are bridges. Needs the tag `zone`
+   * and replicated state. Default: none. See [levels.md](../../../../../docs/levels.md).
+   */
+  readonly levels?: LevelsOptions;
+}
+
+/** Events of a node about other zones. */
+export interface LevelsEvents {
+  /**
+   * With `levels`: a member of another zone has failed. If many fail at once, only the latest 16 are reported.
+   */
+  "remote-failed": [RemoteMember];
+  /** With `levels`: a member whose failure was reported by `remote-failed` is alive again. */
+  "remote-returned": [RemoteMember];
+  /** With `levels`: a zone cannot be reached any more, because all its bridges have failed. */
+  "zone-lost": [{ readonly zone: string }];
+  /** With `levels`: a lost zone can be reached again. */
+  "zone-returned": [{ readonly zone: string }];
+}
+
+/** The functions of a node for levels. */
+export interface LevelsApi {
+  /**
+   * The zones that bridges connect with this node's: their sizes, the latest failures there, and the bridges.
+   * @throws NodeError UNSUPPORTED (without `levels`), LEFT, CLOSED, ABORTED
+   */
+  zones(options?: CallOptions): Promise<ZoneOverview>;
 }

@@ -2,10 +2,10 @@
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { HearsayNode, NodeOptions } from "@hearsay/node/api";
 import { createNode, createNodeOn } from "@hearsay/node/node";
 import { systemPlatform } from "@hearsay/node/platform";
 import { Scheduler, systemTime } from "@hearsay/node/scheduler";
+import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { afterAll, describe, expect, test } from "vitest";
 import { Attempts } from "./attempts.ts";
 import { stateFiles } from "./devices/state-files.ts";

@@ -221,3 +221,12 @@ export interface RolloutApi {
    */
   rollout(name: string, options: RolloutOptions): Promise<RolloutPart>;
 }
+
+/** Options of `createNode` for roll-outs. */
+export interface RolloutNodeOptions {
+  /**
+   * Public keys of the operators (`node.rollouts.key()`) whose roll-outs, pauses, stops and rollbacks this node obeys, and passes on to its
+   * devices. Default: obey any member.
+   */
+  readonly rolloutOperators?: readonly string[];
+}

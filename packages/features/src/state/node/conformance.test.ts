@@ -4,7 +4,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFile
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import type { HearsayNode, NodeOptions } from "@hearsay/node/api";
+import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
 import { until } from "../../../../node/src/testing/fake-machine.ts";
 import { fileVersion } from "../../../../node/src/testing/file-version.ts";

@@ -1,6 +1,7 @@
 /** Tests which arguments the API of replicated state passes on, and which data a program sees. */
+
+import type { Scope } from "@hearsay/node/serf-api";
 import { describe, expect, test } from "vitest";
-import type { Scope } from "../../levels/node/levels-api.ts";
 import type { SharedState } from "./state-api.ts";
 import { StateApiImplementation } from "./state-api-implementation.ts";
 import type { SharedPort, StatePort } from "./state-port.ts";

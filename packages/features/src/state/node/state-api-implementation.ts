@@ -3,15 +3,15 @@
 import type { CallOptions } from "@hearsay/node/api";
 import { callOptions, type Method } from "@hearsay/node/call-options";
 import { levelsError, NodeError } from "@hearsay/node/errors";
+import type { Scope } from "@hearsay/node/serf-api";
+import type { StateApi } from "hearsay/api";
+import type { Aggregate, AggregateOptions } from "../../aggregates/node/aggregate-api.ts";
 import { OpenAggregates } from "../../aggregates/node/open-aggregates.ts";
-import type { Scope } from "../../levels/node/levels-api.ts";
+import type { Counter } from "../../counters/node/counter-api.ts";
 import { regionError } from "../../levels/node/scope.ts";
 import type { WideScope } from "../../levels/protocol/types.ts";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type {
-  Aggregate,
-  AggregateOptions,
-  Counter,
   MemberState,
   NodeState,
   ScopeOptions,
@@ -19,7 +19,6 @@ import type {
   SharedChange,
   SharedEntry,
   SharedState,
-  StateApi,
   StateChange,
   StateEntry,
   StateValue,

@@ -1,10 +1,11 @@
 /**
- * The public API of replicated state: each member's own keys, shared keys, counters and aggregates. Part of `HearsayNode` in
- * `api.ts`. Only members that announce support in `Member.capabilities` receive any of it; Serf agents receive nothing.
+ * The public API of replicated state: each member's own keys, and shared keys. Only members that announce support in
+ * `Member.capabilities` receive any of it; Serf agents receive nothing.
  */
 
 import type { CallOptions } from "@hearsay/node/cancellation";
-import type { Scope } from "../../levels/node/levels-api.ts";
+import type { Scope } from "@hearsay/node/serf-api";
+import type { StateConfig } from "../agent/part.ts";
 
 /** A value that JSON can hold. As in JSON, -0 is read as 0, and properties of an array other than its elements are lost. */
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
@@ -172,133 +173,12 @@ export interface SharedState extends ReadValue, WriteValue {
   watch(prefix?: string, options?: WatchOptions & ScopeOptions): AsyncIterable<Watched<SharedChange>>;
 }
 
-/**
- * A number to which all members can add at the same time without coordination (a CRDT). Its value is exact once all additions
- * have arrived. Restarts and failures lose no addition that has reached a `stateFile` or another member.
- */
-export interface Counter {
-  readonly name: string;
-  /**
-   * Adds a whole number, -(2^53 - 1) to 2^53 - 1; default 1. `value` includes it at once, with `isolate` when the call
-   * resolves. Resolves when the addition survives the end of this process: with `stateFile` when it is written there, otherwise
-   * at once. An addition that was under way when the process died may count or not.
-   * @param options `ttl`: the counter ends on all members this long after its first `add`: ms. Use it for counters for each
-   * minute or user. For an existing counter it has no effect. Members whose clocks differ end the counter at different moments.
-   * @throws NodeError BAD_OPTION (amount, ttl), OLD_MEMBER (`ttl`: see `delete`), COUNTER_OVERFLOW (the additions of this
-   * process would exceed 2^53 - 1), TOO_MANY_COUNTERS, STATE_FILE (the addition counts but could not be written), UNSUPPORTED,
-   * LEFT, CLOSED, ABORTED
-   */
-  add(amount?: number, options?: SetOptions): Promise<void>;
-  /**
-   * Deletes the counter on all members, with what they add before they learn of the deletion. The next `add` begins at 0.
-   * Resolves to whether the counter existed. A member that returns after more than seven days brings the counter back.
-   * @throws NodeError OLD_MEMBER (a living member has an earlier version and would continue to count), TOO_MANY_KEYS (a
-   * deletion takes one shared key for seven days), UNSUPPORTED, LEFT, CLOSED, ABORTED
-   */
-  delete(options?: CallOptions): Promise<boolean>;
-  /** Sum of all additions that have arrived here. */
-  value(): bigint;
-  /**
-   * Sum of the additions of one member in all its processes, as far as they have arrived here. Processes that ended long ago
-   * are compacted: their additions then count in `value` only.
-   * @param member default: this node
-   */
-  contribution(member?: string): bigint;
-}
-
-/** Settings of an aggregate. All members that take part need the same values, except for `signal`. */
-export interface AggregateOptions {
-  /**
-   * Time between two exchanges with other members: ms, 1 to 3,600,000. Default 1000. Lower: newer results, for more packets.
-   */
-  readonly roundMs?: number;
-  /**
-   * Rounds in an epoch, after which all members start again with their present values: 10 to 1000. Default 50. Lower: newer
-   * results with a larger error.
-   */
-  readonly epochRounds?: number;
-  /**
-   * Smallest possible value, such as 0 for a share. Values outside `least` and `greatest` are ignored, those of this node and
-   * of others, so that one wrong member has a limited effect on the mean. Default: no limit.
-   */
-  readonly least?: number;
-  /** Largest possible value, such as 1 for a share. Default: no limit. */
-  readonly greatest?: number;
-  /**
-   * `"zone"`: over the members of this pool. With `levels` also `"region"`, over those of all zones in its region, and `"all"`, over
-   * those of all zones. The estimate is then some seconds older, and has no quantiles. Default `"zone"`.
-   */
-  readonly scope?: Scope;
-  /** Closes the aggregate. */
-  readonly signal?: AbortSignal;
-}
-
-/** The present estimate of an aggregate. A snapshot of plain data. */
-export interface AggregateReading {
-  /** Time since the members took the values of this estimate: ms. */
-  readonly age: number;
-  /** Number of the epoch that gave this estimate. */
-  readonly epoch: number;
-  /** Number of members that had a value. */
-  readonly count: number;
-  readonly sum: number;
-  readonly mean: number;
-  readonly min: number;
-  readonly max: number;
-  /** Population variance of the values. */
-  readonly variance: number;
-  /** Quantiles 0.01, 0.05, 0.25, 0.5, 0.75, 0.95 and 0.99, as `p01` to `p99`. NaN while a quantile is unknown. */
-  readonly quantiles: Readonly<Record<"p01" | "p05" | "p25" | "p50" | "p75" | "p95" | "p99", number>>;
-  /** Estimated error of `mean`, relative to its absolute value or to the standard deviation, whichever is larger. */
-  readonly meanError: number;
-  /** Estimated relative error of `count` and `sum`. */
-  readonly countError: number;
-  /** Estimated relative error of a quantile. */
-  readonly quantileError: number;
-}
-
-/** A statistic of one number of each member that takes part. */
-export interface Aggregate extends Disposable {
-  readonly name: string;
-  /** The latest estimate; undefined before the first result. After `close` it stays the same. */
-  read(): AggregateReading | undefined;
-  /** Ends this node's part. */
-  close(): void;
-}
-
-/**
- * The functions of a node with replicated state. Without it, because of `state: false` or a Serf protocol below 3, they throw
- * or reject with UNSUPPORTED.
- */
-export interface StateApi {
+/** The functions of a node for keys. */
+export interface KeysApi {
   /** This node's own keys, and those of the other members. */
   readonly state: NodeState;
   /** Keys that every member may write. */
   readonly shared: SharedState;
-  /**
-   * The counter of this name: 1 to 128 bytes. The first `add` creates it. With `scope: "all"` the members of all zones add to it, under
-   * the names `name.zone`.
-   * @throws NodeError BAD_KEY_NAME, BAD_OPTION, UNSUPPORTED (`scope: "all"` without `levels`)
-   */
-  counter(name: string, options?: ScopeOptions): Counter;
-  /** Names of all known counters, in name order. */
-  counters(options?: ScopeOptions): string[];
-  /**
-   * Takes part in the aggregate of this name (1 to 64 bytes) from its next epoch on.
-   * @param source Returns this node's value. Called at the start of each epoch, with `isolate` once a round. If the result is
-   * no finite number, this node is not counted. Methods that only read are allowed in it; others throw REENTRANT, except with
-   * `isolate`. An exception surfaces as an uncaught exception.
-   * @throws NodeError BAD_KEY_NAME, BAD_OPTION, ALREADY_OPEN, TOO_MANY_AGGREGATES, CLOSED, LEFT, ABORTED
-   */
-  aggregate(name: string, source: () => number | undefined, options?: AggregateOptions): Aggregate;
-  /** Names of the aggregates that this node takes part in, in name order. */
-  aggregates(): string[];
-  /**
-   * Phi accrual suspicion level of a member: 0 and up, by the model in `options.phi`. It grows with the time since the member's
-   * last heartbeat, and is 0 for this node. The first call makes all members send heartbeats. Undefined until a heartbeat of
-   * the member has arrived, and always for members without heartbeats, such as Serf agents.
-   */
-  phi(member: string): number | undefined;
   /**
    * Writes the shared keys and the counters to `stateFile` now. Without this call the node writes them every
    * `stateSaveIntervalMs` and when it closes.
@@ -307,14 +187,14 @@ export interface StateApi {
   saveState(options?: CallOptions): Promise<void>;
 }
 
-/** Options of `createNode` for replicated state. */
-export interface StateNodeOptions {
+/** Options of `createNode` for keys. */
+export interface KeysOptions {
   /**
    * Replicated keys, counters, aggregates and heartbeats. Default true; costs nothing until a member uses them, except 8 of the
    * 512 bytes for tags. `false` switches all of them off. An object replaces single settings of `stateDefaults`. Needs Serf
    * protocol 3 or later.
    */
-  readonly state?: boolean | Partial<import("../protocol/config.ts").StateConfig>;
+  readonly state?: boolean | Partial<StateConfig>;
   /**
    * File that keeps shared keys and counters across restarts. Created if missing, in a folder that exists. A second file, with
    * `.log` appended to the name, holds the latest additions of this process. Each node needs its own file: if two nodes have
@@ -326,24 +206,12 @@ export interface StateNodeOptions {
    * writes, and the disk is written more often.
    */
   readonly stateSaveIntervalMs?: number;
-  /**
-   * Failure detector: `swim` suspects a member after a failed probe, `phi` when its heartbeats stay away for too long (phi
-   * accrual). Members without heartbeats are always probed. A suspected member can refute in both cases. With `cut`, ten members
-   * observe each other member, and nearly all of them have to miss it; for pools in which all members use it. Default `swim`.
-   */
-  readonly detector?: "swim" | "phi" | "cut";
-  /**
-   * Time from the moment at which a member's host refuses connections until the member is declared dead: ms, at most 60,000.
-   * Default 250. Lower: the crash of a process is known sooner, and a member in a slow network has less time to answer. 0: off,
-   * and a crash is found by failed probes, within seconds.
-   */
-  readonly crashGraceMs?: number;
-  /**
-   * How many messages of [channels](../../../docs/channels.md) are kept for members that have missed some. Replaces single settings:
-   * `maxMessages` (1,024) and `maxBytes` (4 MiB, also the largest message) of each sender, `maxAgeMs` (600,000), and
-   * `maxTotalBytes` (64 MiB) of all channels of this node. Higher: members can be away for longer, for more memory.
-   */
-  readonly channels?: Partial<import("../../channels/protocol/channels.ts").ChannelSettings>;
-  /** Replaces single settings of `phiDefaults`, for `StateApi.phi` and the detector `phi`. */
-  readonly phi?: Partial<import("../../detectors/protocol/phi/phi-config.ts").PhiSettings>;
+}
+
+/** Events of a node about keys. */
+export interface StateEvents {
+  /** A key in one member's own map changed. */
+  "state-change": [StateChange];
+  /** A shared key changed. */
+  "shared-change": [SharedChange];
 }

@@ -7,10 +7,11 @@ import { checkScope } from "@hearsay/node/call-checks";
 import { callOptions, type Method } from "@hearsay/node/call-options";
 import { NodeError, optionError, show } from "@hearsay/node/errors";
 import { checkSetting } from "@hearsay/node/option-checks";
+import type { Scope } from "@hearsay/node/serf-api";
+import type { AggregateOptions } from "../../aggregates/node/aggregate-api.ts";
 import { maxCounterNameBytes } from "../../counters/protocol/counter-limits.ts";
-import type { Scope } from "../../levels/node/levels-api.ts";
 import { reservedPrefixOf } from "./reserved-keys.ts";
-import type { AggregateOptions, ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
+import type { ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
 import type { AggregateTerms } from "./state-port.ts";
 
 const MAX_KEY_BYTES = 255;

@@ -4,9 +4,9 @@
  */
 
 import { expect, test, vi } from "vitest";
+import type { AggregateReading } from "../../aggregates/node/aggregate-api.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
 import { MirroredState } from "./mirrored-state.ts";
-import type { AggregateReading } from "./state-api.ts";
 import { StateMirror } from "./state-mirror.ts";
 import type { RawChange, RawSharedChange, StoredShared } from "./state-port.ts";
 import { type StateBatch, sharedNow } from "./state-protocol.ts";

@@ -1,7 +1,8 @@
 /** The options for replicated state: defaults, ranges, and which of them need it. */
+
+import type { StateNodeOptions } from "hearsay/api";
 import { expect, test } from "vitest";
 import { filePrefix, reservedPrefixOf, rolloutPrefix } from "./reserved-keys.ts";
-import type { StateNodeOptions } from "./state-api.ts";
 import { stateSettings } from "./state-options.ts";
 
 test("without options, a node has state and writes no file", () => {

@@ -3,11 +3,11 @@
 import { capabilityTag } from "@hearsay/mesh/capabilities";
 import { optionError } from "@hearsay/node/errors";
 import { checkNames, checkPath, checkSetting, inOptionWords } from "@hearsay/node/option-checks";
+import type { StateNodeOptions } from "hearsay/api";
 import type { ChannelSettings } from "../../channels/protocol/channels.ts";
 import { PhiDetector } from "../../detectors/protocol/phi/phi.ts";
 import { type PhiSettings, phiDefaults } from "../../detectors/protocol/phi/phi-config.ts";
 import { checkedConfig, type StateConfig, stateDefaults } from "../protocol/config.ts";
-import type { StateNodeOptions } from "./state-api.ts";
 
 /** The tag that announces this node's capabilities. Programs cannot set it, and it is not among `Member.tags`. */
 export const reservedTag = capabilityTag;

@@ -4,9 +4,9 @@
  * that are read must not be changed or kept.
  */
 
-import type { Scope } from "../../levels/node/levels-api.ts";
+import type { Scope } from "@hearsay/node/serf-api";
+import type { AggregateReading } from "../../aggregates/node/aggregate-api.ts";
 import type { WideScope } from "../../levels/protocol/types.ts";
-import type { AggregateReading } from "./state-api.ts";
 
 export interface StoredKey {
   readonly key: string;

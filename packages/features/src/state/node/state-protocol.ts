@@ -1,7 +1,7 @@
 /** The messages between the main thread and the worker about replicated state. All data can be cloned. */
 
+import type { AggregateReading } from "../../aggregates/node/aggregate-api.ts";
 import type { GenerationDelta } from "../../counters/protocol/counter-generation.ts";
-import type { AggregateReading } from "./state-api.ts";
 import type { AggregateTerms } from "./state-port.ts";
 
 /** The calls to the worker without an answer, with their arguments. */

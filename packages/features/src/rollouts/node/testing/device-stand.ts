@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { HearsayNode } from "@hearsay/node/api";
 import { createNode } from "@hearsay/node/node";
+import type { HearsayNode } from "hearsay/api";
 import { afterAll, afterEach } from "vitest";
 import { createDevice } from "../../../devices/node/create-device.ts";
 import type { Device, DeviceOptions } from "../../../devices/node/device-api.ts";

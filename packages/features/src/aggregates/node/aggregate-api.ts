@@ -1,0 +1,77 @@
+/** The public API of aggregates. */
+
+import type { Scope } from "@hearsay/node/serf-api";
+
+/** Settings of an aggregate. All members that take part need the same values, except for `signal`. */
+export interface AggregateOptions {
+  /**
+   * Time between two exchanges with other members: ms, 1 to 3,600,000. Default 1000. Lower: newer results, for more packets.
+   */
+  readonly roundMs?: number;
+  /**
+   * Rounds in an epoch, after which all members start again with their present values: 10 to 1000. Default 50. Lower: newer
+   * results with a larger error.
+   */
+  readonly epochRounds?: number;
+  /**
+   * Smallest possible value, such as 0 for a share. Values outside `least` and `greatest` are ignored, those of this node and
+   * of others, so that one wrong member has a limited effect on the mean. Default: no limit.
+   */
+  readonly least?: number;
+  /** Largest possible value, such as 1 for a share. Default: no limit. */
+  readonly greatest?: number;
+  /**
+   * `"zone"`: over the members of this pool. With `levels` also `"region"`, over those of all zones in its region, and `"all"`, over
+   * those of all zones. The estimate is then some seconds older, and has no quantiles. Default `"zone"`.
+   */
+  readonly scope?: Scope;
+  /** Closes the aggregate. */
+  readonly signal?: AbortSignal;
+}
+
+/** The present estimate of an aggregate. A snapshot of plain data. */
+export interface AggregateReading {
+  /** Time since the members took the values of this estimate: ms. */
+  readonly age: number;
+  /** Number of the epoch that gave this estimate. */
+  readonly epoch: number;
+  /** Number of members that had a value. */
+  readonly count: number;
+  readonly sum: number;
+  readonly mean: number;
+  readonly min: number;
+  readonly max: number;
+  /** Population variance of the values. */
+  readonly variance: number;
+  /** Quantiles 0.01, 0.05, 0.25, 0.5, 0.75, 0.95 and 0.99, as `p01` to `p99`. NaN while a quantile is unknown. */
+  readonly quantiles: Readonly<Record<"p01" | "p05" | "p25" | "p50" | "p75" | "p95" | "p99", number>>;
+  /** Estimated error of `mean`, relative to its absolute value or to the standard deviation, whichever is larger. */
+  readonly meanError: number;
+  /** Estimated relative error of `count` and `sum`. */
+  readonly countError: number;
+  /** Estimated relative error of a quantile. */
+  readonly quantileError: number;
+}
+
+/** A statistic of one number of each member that takes part. */
+export interface Aggregate extends Disposable {
+  readonly name: string;
+  /** The latest estimate; undefined before the first result. After `close` it stays the same. */
+  read(): AggregateReading | undefined;
+  /** Ends this node's part. */
+  close(): void;
+}
+
+/** The functions of a node for aggregates. */
+export interface AggregateApi {
+  /**
+   * Takes part in the aggregate of this name (1 to 64 bytes) from its next epoch on.
+   * @param source Returns this node's value. Called at the start of each epoch, with `isolate` once a round. If the result is
+   * no finite number, this node is not counted. Methods that only read are allowed in it; others throw REENTRANT, except with
+   * `isolate`. An exception surfaces as an uncaught exception.
+   * @throws NodeError BAD_KEY_NAME, BAD_OPTION, ALREADY_OPEN, TOO_MANY_AGGREGATES, CLOSED, LEFT, ABORTED
+   */
+  aggregate(name: string, source: () => number | undefined, options?: AggregateOptions): Aggregate;
+  /** Names of the aggregates that this node takes part in, in name order. */
+  aggregates(): string[];
+}

@@ -1,0 +1,45 @@
+/** The public types of a node, composed of those of the frame and of each feature. `createNode` returns a `HearsayNode`. */
+
+import type { AggregateApi } from "@hearsay/features/aggregates/node/aggregate-api";
+import type { ChannelApi, ChannelNodeOptions } from "@hearsay/features/channels/node/channel-api";
+import type { CounterApi } from "@hearsay/features/counters/node/counter-api";
+import type { DetectorOptions, PhiApi } from "@hearsay/features/detectors/node/detector-api";
+import type { GatewayOptions } from "@hearsay/features/devices/node/device-api";
+import type { FileApi, FileEvents, FileNodeOptions } from "@hearsay/features/files/node/file-api";
+import type { IdentityApi, IdentityOptions } from "@hearsay/features/identity/node/identity-api";
+import type { LevelsApi, LevelsEvents, LevelsNodeOptions } from "@hearsay/features/levels/node/levels-api";
+import type { RolloutApi, RolloutNodeOptions } from "@hearsay/features/rollouts/node/rollout-api";
+import type { KeysApi, KeysOptions, StateEvents } from "@hearsay/features/state/node/state-api";
+import type { BaseEventMap, BaseNode } from "@hearsay/node/api";
+import type { BaseOptions } from "@hearsay/node/options-api";
+
+/** A member of a pool: Serf's functions and replicated state. See `SerfNode` for errors. */
+export interface HearsayNode extends SerfNode, StateApi, FileApi, RolloutApi, IdentityApi, LevelsApi, ChannelApi {}
+
+/**
+ * The functions that a node shares with Serf. All errors are `NodeError`s with a stable `code`. After an error nothing was
+ * changed or sent, unless the method says otherwise. BAD_OPTION, for a wrong argument, is not repeated at each method.
+ */
+export interface SerfNode extends BaseNode<NodeEventMap> {}
+
+/**
+ * The functions of a node with replicated state. Without it, because of `state: false` or a Serf protocol below 3, they throw
+ * or reject with UNSUPPORTED.
+ */
+export interface StateApi extends KeysApi, CounterApi, AggregateApi, PhiApi {}
+
+/** Events of a node, with the arguments of their listeners. */
+export interface NodeEventMap extends BaseEventMap, StateEvents, FileEvents, LevelsEvents {}
+
+/** Options of `createNode`. */
+export interface NodeOptions
+  extends BaseOptions,
+    StateNodeOptions,
+    IdentityOptions,
+    FileNodeOptions,
+    LevelsNodeOptions,
+    GatewayOptions,
+    RolloutNodeOptions {}
+
+/** Options of `createNode` for replicated state. */
+export interface StateNodeOptions extends KeysOptions, DetectorOptions, ChannelNodeOptions {}

@@ -1,0 +1,128 @@
+/** The public options of a node, without those of its features. */
+
+import type { SwimConfig } from "@hearsay/core";
+import type { Logger } from "./api.ts";
+
+/** Options that `createNode` and `createMemberlist` share. */
+export interface PoolOptions {
+  /** Name of this node, unique in the pool: 1 to 255 bytes of UTF-8. Default: the host's name. */
+  readonly name?: string;
+  /**
+   * Address of the UDP and the TCP socket: `host:port`, `host` or `:port`, with IPv6 addresses in brackets. Default
+   * `0.0.0.0:7946`. `[::]` accepts IPv4 and IPv6. Port 0 picks a port that is free for UDP and TCP.
+   */
+  readonly bind?: string;
+  /**
+   * Address that other members dial: `host[:port]`. Set it behind address translation (NAT, container ports). Default: the bind
+   * address; for a wildcard the first private IPv4 address of this machine.
+   */
+  readonly advertise?: string;
+  /**
+   * Addresses of some members, through which the node finds the pool: `host[:port]` or `srv:_service._proto.domain`. Names are
+   * looked up again for each attempt. Default: none.
+   */
+  readonly seeds?: readonly string[];
+  /**
+   * True: do not contact the seeds at the start, but only after the node has lost all other members. For programs that call
+   * `join` themselves. Default false.
+   */
+  readonly lazySeeds?: boolean;
+  /**
+   * Set of timings, from memberlist: `lan` for one data centre, `wan` for slow links, `local` for one machine. All members need
+   * the same profile. Default `lan`.
+   */
+  readonly profile?: "lan" | "wan" | "local";
+  /** Replaces single settings of the profile. */
+  readonly config?: Partial<SwimConfig>;
+  /**
+   * AES keys of 16, 24 or 32 bytes, as bytes or base64. The first key encrypts, all keys decrypt. Default: none, which sends
+   * everything unencrypted.
+   */
+  readonly keys?: readonly (Uint8Array | string)[];
+  /**
+   * With keys, `false` also accepts unencrypted messages: only while encryption is introduced in a running pool. Default true.
+   */
+  readonly verifyIncoming?: boolean;
+  /**
+   * With keys, `false` encrypts only messages to members that encrypt theirs: only while encryption is introduced in a running
+   * pool. Default true.
+   */
+  readonly verifyOutgoing?: boolean;
+  /**
+   * Separates pools on one network: members with another label are ignored. At most 255 bytes, sent in plain text. Default:
+   * none.
+   */
+  readonly label?: string;
+  /**
+   * Ranges of IP addresses in CIDR notation, such as `10.0.0.0/8`. Packets, streams and members from other addresses are refused.
+   * Default: all addresses are allowed.
+   */
+  readonly cidrsAllowed?: readonly string[];
+  /** Compress streams and large packets (LZW) where that makes them smaller. Costs CPU time. Default true. */
+  readonly compression?: boolean;
+  /** Default: no logging. */
+  readonly logger?: Logger;
+  /**
+   * Aborted during the start, the start rejects with ABORTED. Aborted later, the node closes at once, without a graceful leave.
+   */
+  readonly signal?: AbortSignal;
+}
+
+/** The options of `createNode` that belong to no feature. */
+export interface BaseOptions extends PoolOptions {
+  /** Short texts about this node that every member sees; at most 512 bytes encoded, 504 with `state`. Default: none. */
+  readonly tags?: Readonly<Record<string, string>>;
+  /**
+   * Run the protocol and the sockets in a worker thread, so that a blocked main thread does not make the pool suspect this
+   * node, nor make this node suspect others. Costs about 15 MB and 50 ms at the start. Default false.
+   */
+  readonly isolate?: boolean;
+  /**
+   * Version of the Serf protocol to speak: 2 to 5. Default 5. Lower it only for a pool of old Serf agents: below 4 there are no
+   * queries; below 3 there is no replicated state, and only the tag `role` reaches other members.
+   */
+  readonly protocol?: number;
+  /**
+   * Longest duration of `forceLeave`, `setTags` and each of the two broadcasts of `leave`: ms. Default 5000. Higher: allows for
+   * slow networks. Lower: TIMED_OUT comes sooner.
+   */
+  readonly broadcastTimeoutMs?: number;
+  /**
+   * How long the member list keeps members that left: ms. Default 24 h. Higher: a longer list in pools whose members change
+   * often. For failed members see `config.reconnectTimeoutMs`.
+   */
+  readonly tombstoneTimeoutMs?: number;
+  /**
+   * File with the encryption keys, in place of `keys`: a JSON array of base64, the primary key first. It must exist and have at
+   * least one key. The node rewrites it after every change of the keys.
+   */
+  readonly keyringFile?: string;
+  /**
+   * File that remembers members and seen events across restarts, in Serf's snapshot format. After a restart the node joins the
+   * members in the file and delivers no event or query a second time. Created if missing, in a folder that exists. Each node
+   * needs its own file. Default: none.
+   */
+  readonly snapshotPath?: string;
+  /** With a snapshot, join the members in it even after a graceful leave. Default false. */
+  readonly rejoinAfterLeave?: boolean;
+  /**
+   * Largest user event that this node sends, encoded: 1 to 9216 bytes. Default 512. An event that fits no packet is refused
+   * whatever the limit is.
+   */
+  readonly userEventSizeLimit?: number;
+  /** Largest query that this node sends, encoded: bytes. Default 1024. */
+  readonly querySizeLimit?: number;
+  /**
+   * Largest response to a query, encoded: bytes. Default 1024. A response that fits no UDP datagram is refused whatever the
+   * limit is.
+   */
+  readonly queryResponseSizeLimit?: number;
+  /** Estimate round-trip times between members. `false` neither measures nor publishes a coordinate. Default true. */
+  readonly coordinates?: boolean;
+  /**
+   * Measure how long gossip takes: mean time between two beacons of the whole pool, if all members have the same value: ms, at
+   * most a day. A beacon is a small query that up to four members acknowledge. Lower: more samples, for more packets. Default 0,
+   * which sends none.
+   */
+  readonly beaconIntervalMs?: number;
+}
