@@ -62,6 +62,18 @@ export function checkQuery(name: unknown, payload: unknown, options: QueryOption
   const { filterNodes, filterTags, acks, relayFactor, endEarly, uncheckedPatterns, ...rest } = callOptions(
     "query",
     options,
+    [
+      "filterNodes",
+      "filterTags",
+      "uncheckedPatterns",
+      "acks",
+      "relayFactor",
+      "timeout",
+      "timeoutMs",
+      "endEarly",
+      "scope",
+      "signal",
+    ],
   );
   const scope = checkScope(rest.scope);
   if (scope !== "zone" && filterNodes !== undefined)

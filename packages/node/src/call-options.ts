@@ -8,94 +8,18 @@ import { optionError } from "./errors.ts";
 import { nearest } from "./nearest.ts";
 import { warnOnce } from "./process-warning.ts";
 
-/** Options of each method in addition to `signal`. */
-const optionNames = {
-  alive: ["self"],
-  events: [],
-  join: ["replay"],
-  leave: [],
-  metrics: ["serfNames"],
-  forceLeave: ["prune"],
-  setTags: [],
-  userEvent: ["coalesce", "scope"],
-  query: [
-    ...["filterNodes", "filterTags", "uncheckedPatterns", "acks", "relayFactor"],
-    ...["timeout", "timeoutMs", "endEarly", "scope"],
-  ],
-  "keys.install": ["scope"],
-  "keys.use": ["scope"],
-  "keys.remove": ["scope"],
-  "keys.list": ["scope"],
-  "identity.show": [],
-  "identity.revoke": [],
-  "identity.forget": [],
-  "state.set": ["ttl", "ttlMs"],
-  "state.delete": [],
-  "state.watch": ["initial"],
-  "shared.get": ["scope"],
-  "shared.entries": ["scope"],
-  "shared.scan": ["scope"],
-  "shared.count": ["scope"],
-  "shared.set": ["ttl", "ttlMs", "scope"],
-  "shared.delete": ["scope"],
-  "shared.watch": ["initial", "scope"],
-  counter: ["scope"],
-  counters: ["scope"],
-  "counter.add": ["ttl", "ttlMs"],
-  "counter.delete": [],
-  aggregate: ["roundMs", "epochRounds", "least", "greatest", "scope"],
-  saveState: [],
-  ready: [],
-  publishFile: ["name", "version", "scope"],
-  fetchFile: ["version", "pin"],
-  files: [],
-  removeFile: ["version", "everywhere"],
-  channel: ["scope"],
-  "channel.publish": [],
-  "channel.subscribe": ["position"],
-  rollout: ["version", "apply", "isHealthy", "checkTimeoutMs"],
-  "rollouts.start": ["stages", "healthy", "forMs", "atLeast", "aggregate", "applyTimeoutMs", "requireFiles"],
-  "rollouts.key": [],
-  "rollouts.status": [],
-  "rollouts.names": [],
-  "rollouts.pause": [],
-  "rollouts.resume": [],
-  "rollouts.stop": [],
-  "rollouts.back": [],
-  devices: [],
-  zones: [],
-  "device.wake": [],
-  setMeta: [],
-  send: ["reliable"],
-} as const satisfies Readonly<Record<string, readonly string[]>>;
-
-export type Method = keyof typeof optionNames;
-
-const sharedReads = ["shared.get", "shared.entries", "shared.scan", "shared.count"] as const;
-
-/** Methods without a `signal`, because they return at once. */
-const immediateMethods: ReadonlySet<Method> = new Set<Method>([
-  ...(["alive", "metrics", "send", "channel", "counter", "counters"] as const),
-  ...sharedReads,
-]);
-
-/** Methods that ignore an options argument that is no object, such as the index that `forEach` passes. */
-const lenientMethods: ReadonlySet<Method> = new Set<Method>([
-  ...(["events", "join", "leave", "forceLeave", "setTags", "userEvent", "setMeta", "send", "channel"] as const),
-  ...(["keys.install", "keys.use", "keys.remove", "keys.list", "counter", "counters"] as const),
-  ...sharedReads,
-]);
-
 /**
  * The options as an object with a checked `signal`.
+ * @param known the names of all options of the method
  * @throws NodeError BAD_OPTION
  */
-export function callOptions<T extends object>(method: Method, options: T | undefined): T & CallOptions {
-  if (typeof options !== "object" || options === null) {
-    if (options === undefined || lenientMethods.has(method)) return {} as T & CallOptions;
-    throw optionError("options", options, "is no object");
-  }
-  const known = [...optionNames[method], ...(immediateMethods.has(method) ? [] : ["signal"])];
+export function callOptions<T extends object>(
+  method: string,
+  options: T | undefined,
+  known: readonly string[] = ["signal"],
+): T & CallOptions {
+  if (options === undefined) return {} as T & CallOptions;
+  if (typeof options !== "object" || options === null) throw optionError("options", options, "is no object");
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue;
     const near = nearest(name, known);
@@ -104,6 +28,11 @@ export function callOptions<T extends object>(method: Method, options: T | undef
   }
   checkSignal((options as CallOptions).signal);
   return options;
+}
+
+/** For methods that ignore an options argument that is no object, such as the index that `forEach` passes. */
+export function lenient<T extends object>(options: T | undefined): T | undefined {
+  return typeof options === "object" && options !== null ? options : undefined;
 }
 
 /**

@@ -14,7 +14,7 @@ import { allowedBy } from "./address-ranges.ts";
 import type { CallOptions, Explanation, JoinResult, Logger, SelectOptions } from "./api.ts";
 import type { Binding } from "./binding.ts";
 import { checkFlag, checkOwnedKey, checkOwnerCount, checkTargets } from "./call-checks.ts";
-import { callOptions } from "./call-options.ts";
+import { callOptions, lenient } from "./call-options.ts";
 import { Conditions } from "./conditions.ts";
 import { debugLogger } from "./debug-logger.ts";
 import { Engine } from "./engine.ts";
@@ -185,7 +185,7 @@ class RawNode extends Observable<MemberlistEventMap, RawMemberEvent> implements 
   }
 
   alive(options?: SelectOptions): RawMember[] {
-    const { self = false } = callOptions("alive", options);
+    const { self = false } = callOptions("alive", options, ["self"]);
     checkFlag("self", self);
     return this.members().filter(({ name, state }) => state === "alive" && (self || name !== this.name));
   }
@@ -242,12 +242,12 @@ class RawNode extends Observable<MemberlistEventMap, RawMemberEvent> implements 
   }
 
   async join(targets: readonly string[], options?: CallOptions): Promise<JoinResult> {
-    const { signal } = callOptions("join", options);
+    const { signal } = callOptions("join", lenient(options), ["replay", "signal"]);
     return this.#engine.join(checkTargets(targets), signal);
   }
 
   async leave(options?: CallOptions): Promise<void> {
-    const { signal } = callOptions("leave", options);
+    const { signal } = callOptions("leave", lenient(options));
     throwIfAborted(signal, "leave");
     // All callers share one leave, which continues when the signal of one caller fires. After a failure the next call tries
     // again.
@@ -259,7 +259,7 @@ class RawNode extends Observable<MemberlistEventMap, RawMemberEvent> implements 
   }
 
   async setMeta(meta: Uint8Array, options?: CallOptions): Promise<void> {
-    const { signal } = callOptions("setMeta", options);
+    const { signal } = callOptions("setMeta", lenient(options));
     checkMeta(meta);
     const command = (now: number) => this.#swim.updateMeta(meta, now);
     await this.#engine.broadcast(command, META_SPREAD_MS, "the new meta", signal);
@@ -275,7 +275,7 @@ class RawNode extends Observable<MemberlistEventMap, RawMemberEvent> implements 
   }
 
   send(to: string, payload: Uint8Array, options?: { readonly reliable?: boolean }): void {
-    const { reliable = false } = callOptions("send", options);
+    const { reliable = false } = callOptions("send", lenient(options), ["reliable"]);
     this.#engine.requireCanSend();
     const member = this.#swim.member(to);
     if (!member) throw unknownMember(to);

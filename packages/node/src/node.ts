@@ -58,7 +58,7 @@ import {
   checkWantedTags,
   querySignal,
 } from "./call-checks.ts";
-import { callOptions } from "./call-options.ts";
+import { callOptions, lenient } from "./call-options.ts";
 import { debugLogger } from "./debug-logger.ts";
 import { publishEvent, traced } from "./diagnostics.ts";
 import {
@@ -204,7 +204,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   }
 
   alive(tags: Readonly<Record<string, string>> = {}, options?: SelectOptions): Member[] {
-    const { self = false } = callOptions("alive", options);
+    const { self = false } = callOptions("alive", options, ["self"]);
     checkFlag("self", self);
     return this.#select.alive(checkWantedTags(tags), self);
   }
@@ -266,7 +266,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   }
 
   metrics(options?: MetricsOptions): readonly MetricFamily[] {
-    const { serfNames = false } = callOptions("metrics", options);
+    const { serfNames = false } = callOptions("metrics", options, ["serfNames"]);
     checkFlag("serfNames", serfNames);
     const port = this.#port;
     const numbers = { stats: port.stats(), measures: port.measures(), members: () => port.members() };
@@ -276,19 +276,19 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   // Calls
 
   async join(targets: readonly string[], options?: CallOptions & { readonly replay?: Replay }): Promise<JoinResult> {
-    const { replay = false, signal } = callOptions("join", options);
+    const { replay = false, signal } = callOptions("join", lenient(options), ["replay", "signal"]);
     const checked = checkTargets(targets);
     return traced(this.name, "join", () => this.#port.join(checked, replay, signal));
   }
 
   async forceLeave(name: string, options?: CallOptions & { readonly prune?: boolean }): Promise<void> {
-    const { prune = false, signal } = callOptions("forceLeave", options);
+    const { prune = false, signal } = callOptions("forceLeave", lenient(options), ["prune", "signal"]);
     if (typeof name !== "string" || name === "") throw optionError("name", name, "is no member's name");
     await traced(this.name, "forceLeave", () => this.#port.forceLeave(name, prune, signal));
   }
 
   async setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void> {
-    const { signal } = callOptions("setTags", options);
+    const { signal } = callOptions("setTags", lenient(options));
     const isSigning = identityTag in this.local().reservedTags;
     const checked = checkTags("tags", tags, isSigning);
     checkTagLength(checked, this.#port.state !== undefined, isSigning);
@@ -302,7 +302,11 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   }
 
   async userEvent(name: string, payload?: Uint8Array | string, options?: EventOptions): Promise<void> {
-    const { coalesce = false, scope, signal } = callOptions("userEvent", options);
+    const {
+      coalesce = false,
+      scope,
+      signal,
+    } = callOptions("userEvent", lenient(options), ["coalesce", "scope", "signal"]);
     checkFlag("coalesce", coalesce);
     const checked = checkScope(scope);
     requireScope(checked, this.#place);
@@ -336,7 +340,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   }
 
   channel<T = StateValue>(name: string, options?: ChannelOptions): Channel<T> {
-    const scope = checkScope(callOptions("channel", options).scope);
+    const scope = checkScope(callOptions("channel", lenient(options), ["scope"]).scope);
     requireScope(scope, this.#place);
     return this.#channels.channel(name, scope, this.#place?.region) as Channel<T>;
   }
@@ -419,7 +423,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   // The end
 
   async leave(options?: CallOptions): Promise<void> {
-    const { signal } = callOptions("leave", options);
+    const { signal } = callOptions("leave", lenient(options));
     throwIfAborted(signal, "leave");
     // All callers share one leave, which continues when the signal of one caller fires. After a failure the next call tries
     // again.

@@ -2,7 +2,7 @@
 
 import { type InspectOptions, inspect } from "node:util";
 import type { CallOptions } from "./api.ts";
-import { callOptions } from "./call-options.ts";
+import { callOptions, lenient } from "./call-options.ts";
 import { EventStreams } from "./event-stream.ts";
 import { SafeEmitter } from "./safe-emitter.ts";
 
@@ -19,7 +19,7 @@ export abstract class Observable<
   readonly #streams = new EventStreams<Streamed>();
 
   events(options?: CallOptions): AsyncIterable<Streamed & { readonly dropped: number }> {
-    return this.#streams.open(callOptions("events", options).signal);
+    return this.#streams.open(callOptions("events", lenient(options)).signal);
   }
 
   abstract members(): readonly unknown[];

@@ -2,7 +2,7 @@
 
 import type { KeyOperation, KeyOperationResult } from "@hearsay/serf";
 import { checkZoneOrAll } from "./call-checks.ts";
-import { callOptions } from "./call-options.ts";
+import { callOptions, lenient } from "./call-options.ts";
 import { keyBytes } from "./encryption-key.ts";
 import type { KeyOptions, KeyResult, PoolKeys } from "./serf-api.ts";
 
@@ -16,7 +16,7 @@ export type AskForKeys = (
 export function poolKeys(ask: AskForKeys): PoolKeys {
   const change =
     (operation: Exclude<KeyOperation, "list">) => async (key: Uint8Array | string, options?: KeyOptions) => {
-      const { scope, signal } = callOptions(`keys.${operation}`, options);
+      const { scope, signal } = callOptions(`keys.${operation}`, lenient(options), ["scope", "signal"]);
       return ask(operation, keyBytes("key", key), checkZoneOrAll(scope), signal);
     };
   return {
@@ -24,7 +24,7 @@ export function poolKeys(ask: AskForKeys): PoolKeys {
     use: change("use"),
     remove: change("remove"),
     list: async (options?: KeyOptions) => {
-      const { scope, signal } = callOptions("keys.list", options);
+      const { scope, signal } = callOptions("keys.list", lenient(options), ["scope", "signal"]);
       return ask("list", undefined, checkZoneOrAll(scope), signal);
     },
   };

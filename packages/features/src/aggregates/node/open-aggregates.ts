@@ -29,7 +29,14 @@ export class OpenAggregates {
   open(name: unknown, source: unknown, options: AggregateOptions | undefined): Aggregate {
     const checked = checkAggregateName(name);
     if (typeof source !== "function") throw optionError("source", source, "is no function that gives a number");
-    const { signal, ...given } = callOptions("aggregate", options);
+    const { signal, ...given } = callOptions("aggregate", options, [
+      "roundMs",
+      "epochRounds",
+      "least",
+      "greatest",
+      "scope",
+      "signal",
+    ]);
     const terms = checkTerms(given);
     if (signal?.aborted) throw abortedError(signal, "the aggregate");
     this.#port.requireOpen();

@@ -63,7 +63,7 @@ export class ChannelsImplementation {
   }
 
   #subscribe(port: ChannelPort, name: string, options?: SubscribeOptions) {
-    const { position, signal } = callOptions("channel.subscribe", options);
+    const { position, signal } = callOptions("channel.subscribe", options, ["position", "signal"]);
     const saved = position === undefined ? undefined : checkPosition(position);
     const { log, ready } = this.#subscribed.get(name) ?? this.#begin(port, name, saved ?? {});
     return log.open(ready, { begin: port.date().getTime(), saved }, signal);

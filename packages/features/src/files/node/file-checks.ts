@@ -11,7 +11,7 @@ const maxVersionBytes = 64;
 
 /** `path` becomes absolute: a worker may have another working directory. */
 export function checkPublish(path: unknown, options: PublishOptions | undefined) {
-  const { name, version, scope, signal } = callOptions("publishFile", options);
+  const { name, version, scope, signal } = callOptions("publishFile", options, ["name", "version", "scope", "signal"]);
   const checked = checkPath("path", path);
   if (checked === undefined) throw optionError("path", path, "is not a path; want the name of a file");
   return {
@@ -24,14 +24,18 @@ export function checkPublish(path: unknown, options: PublishOptions | undefined)
 }
 
 export function checkFetch(name: unknown, options: FetchOptions | undefined) {
-  const { version, pin = false, signal } = callOptions("fetchFile", options);
+  const { version, pin = false, signal } = callOptions("fetchFile", options, ["version", "pin", "signal"]);
   checkText("name", name, maxNameBytes);
   if (typeof pin !== "boolean") throw optionError("pin", pin, "is neither true nor false");
   return { version: checkVersion(version), pin, signal };
 }
 
 export function checkRemove(name: unknown, options: RemoveOptions | undefined) {
-  const { version, everywhere = false, signal } = callOptions("removeFile", options);
+  const {
+    version,
+    everywhere = false,
+    signal,
+  } = callOptions("removeFile", options, ["version", "everywhere", "signal"]);
   checkText("name", name, maxNameBytes);
   if (typeof everywhere !== "boolean") throw optionError("everywhere", everywhere, "is neither true nor false");
   return { version: checkVersion(version), everywhere, signal };

@@ -60,7 +60,7 @@ export class RolloutsImplementation implements RolloutApi {
 
   async rollout(name: string, options: RolloutOptions): Promise<RolloutPart> {
     const checked = checkName(name);
-    const given = callOptions("rollout", options);
+    const given = callOptions("rollout", options, ["version", "apply", "isHealthy", "checkTimeoutMs", "signal"]);
     if (typeof given.version !== "function") checkVersion(given.version);
     checkProgram(given);
     throwIfAborted(given.signal, "rollout");
@@ -173,7 +173,16 @@ export class RolloutsImplementation implements RolloutApi {
     };
     return {
       start: async (name, version, options) => {
-        const given = callOptions("rollouts.start", options);
+        const given = callOptions("rollouts.start", options, [
+          "stages",
+          "healthy",
+          "forMs",
+          "atLeast",
+          "aggregate",
+          "applyTimeoutMs",
+          "requireFiles",
+          "signal",
+        ]);
         const checked = checkName(name);
         checkVersion(version);
         throwIfAborted(given.signal, "rollouts.start");

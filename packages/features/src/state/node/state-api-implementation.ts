@@ -1,7 +1,8 @@
 /** Implements the public API of replicated state: checks arguments, encodes and decodes values, and delivers changes. */
 
 import type { CallOptions } from "@hearsay/node/api";
-import { callOptions, type Method } from "@hearsay/node/call-options";
+import { checkScope } from "@hearsay/node/call-checks";
+import { callOptions } from "@hearsay/node/call-options";
 import { levelsError, NodeError } from "@hearsay/node/errors";
 import type { Scope } from "@hearsay/node/serf-api";
 import type { StateApi } from "hearsay/api";
@@ -178,16 +179,16 @@ function nodeState(port: () => StatePort, changes: Watches<RawChange, StateChang
 
 /** Chooses the map by the option `scope` of each call. */
 function inScope(maps: Readonly<Record<Scope, SharedState>>): SharedState {
-  const of = (method: Method, options: ScopeOptions | undefined) => maps[scopeIn(method, options)];
+  const of = (method: string, options: ScopeOptions | undefined) => maps[scopeIn(method, options)];
   return {
     get: (key: string, options?: ScopeOptions) => of("shared.get", options).get(key),
     entries: (prefix?: string, options?: ScopeOptions) => of("shared.entries", options).entries(prefix),
     scan: (prefix, after, options) => of("shared.scan", options).scan(prefix, after),
     count: (options) => of("shared.count", options).count(),
     set: async (key: string, value: StateValue, options?: SetOptions & ScopeOptions) =>
-      of("shared.set", options).set(key, value, options),
-    delete: async (key, options) => of("shared.delete", options).delete(key, options),
-    watch: (prefix, options) => of("shared.watch", options).watch(prefix, options),
+      maps[checkScope(options?.scope)].set(key, value, options),
+    delete: async (key, options) => maps[checkScope(options?.scope)].delete(key, options),
+    watch: (prefix, options) => maps[checkScope(options?.scope)].watch(prefix, options),
   };
 }
 
@@ -204,7 +205,7 @@ function sharedState(port: () => SharedPort, changes: Watches<RawSharedChange, S
       await port().setShared(checkSharedKey(key), encodeValue(value, port().maxValueBytes), ttl, signal);
     },
     delete: async (key, options) =>
-      port().deleteShared(checkSharedKey(key), callOptions("shared.delete", options).signal),
+      port().deleteShared(checkSharedKey(key), callOptions("shared.delete", options, ["scope", "signal"]).signal),
     watch(wanted = "", options) {
       const from = port();
       const { prefix, initial, signal } = checkWatch("shared.watch", wanted, options);

@@ -4,7 +4,7 @@
  */
 
 import { checkScope } from "@hearsay/node/call-checks";
-import { callOptions, type Method } from "@hearsay/node/call-options";
+import { callOptions, lenient } from "@hearsay/node/call-options";
 import { NodeError, optionError, show } from "@hearsay/node/errors";
 import { checkSetting } from "@hearsay/node/option-checks";
 import type { Scope } from "@hearsay/node/serf-api";
@@ -36,7 +36,7 @@ export function checkWrite(
   method: "state.set" | "shared.set" | "counter.add",
   options: SetOptions | undefined,
 ): SetOptions {
-  const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options);
+  const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options, ["ttl", "ttlMs", ...scopeOf(method), "signal"]);
   const written = ttl === ttlMs ? "ttlMs" : "ttl";
   return {
     ...(ttl === undefined ? {} : { ttl: Number(checkSetting(written, ttl, [1, MAX_TTL_MS, true])) }),
@@ -52,9 +52,11 @@ export function checkSharedKey(key: unknown): string {
   throw new NodeError("BAD_KEY_NAME", `the key ${show(key)} begins with ${show(prefix)}, which is reserved`);
 }
 
-/** The scope in the options of a call about shared keys or counters. @throws NodeError BAD_OPTION */
-export function scopeIn(method: Method, options: ScopeOptions | undefined): Scope {
-  return options === undefined ? "zone" : checkScope(callOptions(method, options).scope);
+const scopeOf = (method: string) => (method.startsWith("shared.") ? ["scope"] : []);
+
+/** The scope in the options of a call that reads shared keys or counters. @throws NodeError BAD_OPTION */
+export function scopeIn(method: string, options: ScopeOptions | undefined): Scope {
+  return checkScope(callOptions(method, lenient(options), ["scope"]).scope);
 }
 
 /** @throws NodeError BAD_OPTION */
@@ -98,7 +100,7 @@ export function checkWatch(
   options: WatchOptions | undefined,
 ): WatchOptions & { readonly prefix: string } {
   const checked = checkPrefix(prefix);
-  const { initial = false, signal } = callOptions(method, options);
+  const { initial = false, signal } = callOptions(method, options, ["initial", ...scopeOf(method), "signal"]);
   if (typeof initial !== "boolean") throw optionError("initial", initial, "is neither true nor false");
   return { prefix: checked, initial, ...(signal ? { signal } : {}) };
 }
