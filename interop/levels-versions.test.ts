@@ -2,6 +2,7 @@
  * A zone of agents of the first release is upgraded one by one while another zone uses levels. Then one agent goes back to the first
  * release.
  */
+
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +10,7 @@ import type { ZoneOverview } from "@hearsay/node";
 import { expect, it, onTestFinished } from "vitest";
 import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { dropText } from "../packages/node/src/drop-text.ts";
+import { features } from "../packages/node/src/testing/all-features.ts";
 import { released } from "../scripts/released.mjs";
 import { type Agent, Pool, runCli, waitFor } from "./harness.ts";
 import { agentParticipant, answeringFlags, type Participant } from "./participant.ts";
@@ -85,7 +87,7 @@ it("a zone is upgraded one by one, and back, while its members exchange events, 
     all.some((one) => one.name === name && one.isAlive);
   await waitFor(async () => !isBridge(agents[1]!, (await zonesOf(far)).bridges));
   /** Healthy pools drop messages, too, such as late answers. The line ends with the reason. */
-  const isNormal = (line: string) => dropText(/\(([^()]+)\)$/.exec(line)?.[1] ?? "").isNormal;
+  const isNormal = (line: string) => dropText(/\(([^()]+)\)$/.exec(line)?.[1] ?? "", true, features).isNormal;
   // Seen in one of many runs, cause not proven: probably a stream of today's version, opened before the others had the tags of the agent
   // that went back.
   const isEarly = (agent: Agent, line: string) => agent === agents[1] && line.endsWith("(extension-unknown-type)");

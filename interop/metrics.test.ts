@@ -2,6 +2,7 @@
  * Prometheus reads the metrics of five agents for some seconds. HEARSAY_SCRAPE_SECONDS=60 lets it read for a minute:
  * `HEARSAY_SCRAPE_SECONDS=60 npm test -- --project interop metrics`.
  */
+
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -10,6 +11,7 @@ import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { agentMetricSpecs } from "../packages/agent/src/metrics/agent-metrics.ts";
 import { nodeMetricSpecs } from "../packages/node/src/metrics/node-metrics.ts";
+import { features } from "../packages/node/src/testing/all-features.ts";
 import { freePort } from "../tests/loopback.ts";
 import { type Agent, launch, mendedMs, Pool, prometheus, runCli, sleep, waitFor } from "./harness.ts";
 
@@ -110,7 +112,7 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
       const { __name__: name = "", instance = "" } = metric;
       found.set(name, (found.get(name) ?? new Set()).add(instance));
     }
-    for (const { name, type } of [...nodeMetricSpecs(), ...agentMetricSpecs]) {
+    for (const { name, type } of [...nodeMetricSpecs(features), ...agentMetricSpecs]) {
       if (name === "hearsay_ticket_remaining_seconds") {
         expect(found.has(name), "these agents have no ticket").toBe(false);
         continue;

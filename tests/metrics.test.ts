@@ -1,4 +1,5 @@
 /** The metrics of nodes in a simulated pool, and their names in the page, the dashboard and the code. */
+
 import { readFileSync } from "node:fs";
 import type { HearsayNode, MetricFamily } from "@hearsay/node";
 import { expect, test } from "vitest";
@@ -8,9 +9,10 @@ import { createTestPool } from "../packages/hearsay/src/testing.ts";
 import type { MetricSpec } from "../packages/node/src/metrics/metric-table.ts";
 import { nodeMetricSpecs } from "../packages/node/src/metrics/node-metrics.ts";
 import { serfMetricSpecs } from "../packages/node/src/metrics/serf-names.ts";
+import { features } from "../packages/node/src/testing/all-features.ts";
 
 const file = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
-const specs: readonly MetricSpec<never>[] = [...nodeMetricSpecs(), ...rolloutMetricSpecs, ...agentMetricSpecs];
+const specs: readonly MetricSpec<never>[] = [...nodeMetricSpecs(features), ...rolloutMetricSpecs, ...agentMetricSpecs];
 
 /** The values of all samples by name, and by the value of their label if they have one. */
 function valuesOf(families: readonly MetricFamily[]): Readonly<Record<string, number>> {

@@ -3,7 +3,8 @@ import { createSocket } from "node:dgram";
 import { expect, test } from "vitest";
 import { loopback } from "../../../tests/loopback.ts";
 import { type Binding, openBinding } from "./binding.ts";
-import { type PoolSettings, poolSettings } from "./options.ts";
+import { poolSettings } from "./options.ts";
+import type { PoolSettings } from "./settings.ts";
 import { clientSockets, closeSockets, keepProcess, openSockets } from "./sockets.ts";
 import { errorText } from "./testing/plain-text.ts";
 

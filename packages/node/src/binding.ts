@@ -4,8 +4,8 @@ import { addressBytes, mappedBytes } from "@hearsay/core";
 import { findAddress, isLinkLocal, isWildcard } from "./advertise.ts";
 import { Driver, type DriverOptions, type MachineDriver } from "./driver.ts";
 import { optionError, throwIfAborted } from "./errors.ts";
-import type { PoolSettings } from "./options.ts";
 import { type ResolveContext, type Resolver, resolveTarget } from "./resolve.ts";
+import type { PoolSettings } from "./settings.ts";
 import { clientSockets, closeSockets, keepProcess, listenAddress, openSockets, type Sockets } from "./sockets.ts";
 
 /** The addresses of a node, and its connection to the network. */

@@ -1,4 +1,5 @@
 /** Tests that the check of a start finds what is wrong, and changes nothing. */
+
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,6 +7,7 @@ import type { NodeOptions } from "hearsay/api";
 import { afterAll, expect, test } from "vitest";
 import { checkStart } from "./check-start.ts";
 import { createNode } from "./node.ts";
+import { features } from "./testing/all-features.ts";
 import { errorText } from "./testing/plain-text.ts";
 import { recordingLogger } from "./testing/recording-logger.ts";
 
@@ -21,7 +23,7 @@ const write = (name: string, text: string) => {
 const missing = join(folder, "missing", "file");
 
 async function problems(options: object): Promise<string[]> {
-  const errors = await checkStart({ name: "a", ...options } as NodeOptions);
+  const errors = await checkStart({ name: "a", ...options } as NodeOptions, features);
   return errors.map((error) => errorText(error).replaceAll(folder, "FOLDER"));
 }
 
@@ -80,7 +82,7 @@ test.each(["stateFile", "snapshotPath", "keyringFile", "identityFile"])(
         ...{ name: "a", bind: "127.0.0.1:0", [option]: join(home, path) },
         ...(option === "identityFile" && { signedClaims: "enforce" }),
       };
-      const found = (await checkStart(options)).map(errorText);
+      const found = (await checkStart(options, features)).map(errorText);
       expect(found).toEqual([await createNode(options).then(() => "none", errorText)]);
     }
   },

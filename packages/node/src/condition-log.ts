@@ -64,3 +64,7 @@ export class ConditionLog {
     this.#logger[level]({ condition, ...fields }, `${message}${others}`);
   }
 }
+
+export function duration(ms: number): string {
+  return ms < 120_000 ? `${(ms / 1000).toFixed(1)} s` : `${Math.round(ms / 60_000)} min`;
+}

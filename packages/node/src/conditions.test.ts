@@ -2,6 +2,7 @@ import type { Evidence, MemberView, SwimEvent } from "@hearsay/core";
 import { beforeEach, expect, test } from "vitest";
 import { Conditions } from "./conditions.ts";
 import type { DropReport } from "./drop-log.ts";
+import { features } from "./testing/all-features.ts";
 import { recordingLogger } from "./testing/recording-logger.ts";
 
 let now: number;
@@ -17,6 +18,7 @@ beforeEach(() => {
   const { logger, lines } = recordingLogger();
   warnings = () => lines.filter(({ level }) => level === "warn").map(({ message }) => message);
   conditions = new Conditions({
+    features,
     address: { address: "10.0.0.9", port: 7946 },
     probeTimeoutMs: 500,
     logger,

@@ -1,59 +1,55 @@
 /**
- * Detects conditions that an operator should know of, such as blocked UDP or a clock that is off, from the protocol machine's
+ * Detects conditions that an operator should know of, such as blocked UDP or a conflict of names, from the protocol machine's
  * events. Logs a warning with the remedy for each.
  */
+
 import { type Endpoint, formatEndpoint, type SwimEvent } from "@hearsay/core";
-import { refusalTexts, ticketWarning } from "@hearsay/features/identity/node/admission-texts";
 import { firstSyncLimitMs } from "@hearsay/mesh/first-sync";
 import type { ExtendedEvent } from "@hearsay/mesh/types";
-import type { Logger } from "./api.ts";
-import { ConditionLog } from "./condition-log.ts";
-import { DropLog, type DropReport } from "./drop-log.ts";
+import { ConditionLog, duration } from "./condition-log.ts";
+import type { DropLogOptions } from "./drop-log.ts";
+import { DropLog } from "./drop-log.ts";
 import { addressConflict, addressConflictText } from "./event-log.ts";
+import type { FeatureLog, FeatureTables } from "./feature-tables.ts";
+import type { NodeSettings } from "./settings.ts";
 
 /** Within this time after its start, suspicions of this node may concern an earlier process with its name: ms. */
 const NEW_MS = 60_000;
 /** A pause of this process explains a suspicion if it ended at most this long before: ms. */
 const PAUSE_EXPLAINS_MS = 60_000;
 
-/** The warning about the end of the ticket is repeated at this interval: ms. */
-const TICKET_REPEAT_MS = 3_600_000;
-
-export interface ConditionsOptions {
-  /** The advertised address of this node. */
-  readonly address: Endpoint;
+export interface ConditionsOptions extends DropLogOptions {
   /** Time within which members expect an ack: ms. A shorter pause of this process causes no suspicion. */
   readonly probeTimeoutMs: number;
-  readonly logger: Logger | undefined;
-  /** Whether this node has an encryption key. */
-  isEncrypted(): boolean;
-  members(): readonly { readonly name: string; readonly endpoint: Endpoint }[];
+  /** Their events and drops are logged too. Default: none. */
+  readonly features?: readonly FeatureTables[];
+  /** The settings that the features review, and the clock for that: ms since 1970. Default: no review. */
+  readonly reviewed?: { readonly settings: NodeSettings; wallNow(): number };
   /** The machine's clock: monotonic ms. */
   now(): number;
   /** Whether the host no longer has the advertised address and the node will replace it. */
   isAddressOutdated(): boolean;
-  /** Time until the end of the admission ticket: ms. Default: no ticket. */
-  ticketLeftMs?(): number;
-  /** Emits the event `dropped`. */
-  emit(report: DropReport): void;
 }
 
 export class Conditions {
   readonly #options: ConditionsOptions;
   readonly #log: ConditionLog;
   readonly #drops: DropLog;
+  readonly #featureLog: FeatureLog;
   readonly #startedAt: number;
   /** The member whose last probe was answered over TCP only, while no other member could send an indirect ping. */
   #tcpOnlyMember: string | undefined;
   /** The longest recent pause of this process. */
   #pause: { readonly endedAt: number; readonly ms: number } | undefined;
-  /** When the ticket is checked next: monotonic ms. */
-  #ticketCheckAt = 0;
+  /** When the features review the settings next: monotonic ms. */
+  #reviewAt = 0;
 
   constructor(options: ConditionsOptions) {
     this.#options = options;
     this.#log = new ConditionLog(options.logger, () => options.now());
     this.#drops = new DropLog(options);
+    const drop = (reason: string, peer: string) => this.#drops.add(reason, peer, options.now());
+    this.#featureLog = { logger: options.logger, conditions: this.#log, drop };
     this.#startedAt = options.now();
   }
 
@@ -64,18 +60,16 @@ export class Conditions {
   onDrained(drops: () => Readonly<Record<string, number>>): void {
     const now = this.#options.now();
     this.#drops.compare(drops, now);
-    if (now >= this.#ticketCheckAt) this.#checkTicket(now);
-  }
-
-  #checkTicket(now: number): void {
-    const leftMs = this.#options.ticketLeftMs?.() ?? Number.POSITIVE_INFINITY;
-    // Also just after the end.
-    this.#ticketCheckAt = now + Math.min(TICKET_REPEAT_MS, leftMs < 0 ? TICKET_REPEAT_MS : leftMs + 1);
-    const warning = ticketWarning(leftMs);
-    if (warning) this.#log.warn("ticket", leftMs < 0 ? "expired" : "", { leftMs }, warning);
+    const { reviewed, features = [] } = this.#options;
+    if (!reviewed || now < this.#reviewAt) return;
+    const waits = features.flatMap(
+      (feature) => feature.review?.(reviewed.settings, reviewed.wallNow(), this.#log) ?? [],
+    );
+    this.#reviewAt = now + Math.min(...waits);
   }
 
   onEvent(event: ExtendedEvent | SwimEvent): void {
+    for (const feature of this.#options.features ?? []) feature.log?.(event, this.#featureLog);
     switch (event.type) {
       case "ping-complete":
         if (event.member.name === this.#tcpOnlyMember) this.#tcpOnlyMember = undefined;
@@ -86,37 +80,6 @@ export class Conditions {
       case "accused":
         this.#onAccused(event.from, event.dead, event.at);
         break;
-      case "clock-ahead": {
-        const { writer, aheadMs } = event;
-        this.#log.warn(
-          "clock-ahead",
-          writer,
-          { member: writer, aheadMs },
-          `shared keys written by ${writer} are refused here: its clock is ${duration(aheadMs)} ahead of this node's; set both clocks (NTP)`,
-        );
-        break;
-      }
-      case "clock-refused": {
-        const { name, endpoint, aheadMs } = event;
-        this.#log.warn(
-          "clock-refused",
-          name,
-          { member: name, aheadMs },
-          `${name} refuses the shared keys that this node writes: this node's clock is ${duration(aheadMs)} ahead of its clock; set both clocks (NTP)`,
-        );
-        this.#drops.add("state: clock-refused", formatEndpoint(endpoint), this.#options.now());
-        break;
-      }
-      case "clock-slow": {
-        const { name, behindMs } = event;
-        this.#log.warn(
-          "clock-behind",
-          name,
-          { member: name, behindMs },
-          `shared keys that this node writes with a ttl expire before ${name} sees them: this node's clock is ${duration(behindMs)} behind its clock; set both clocks (NTP)`,
-        );
-        break;
-      }
       case "first-sync":
         if (event.isComplete) break;
         this.#log.warn(
@@ -139,17 +102,6 @@ export class Conditions {
         }
         break;
       }
-      case "member-join": {
-        const { name } = event.member;
-        if (!("damping" in event) || event.damping !== "begun") break;
-        this.#log.warn(
-          "damped",
-          name,
-          { member: name },
-          `${name} keeps failing and returning: its events are not reported until it is stable; check its network and its log`,
-        );
-        break;
-      }
       case "conflict": {
         const { name } = event.held;
         const held = formatEndpoint(event.held.endpoint);
@@ -160,16 +112,6 @@ export class Conditions {
           `${name} ${claimed}`,
           { event: "conflict", name, held, claimed },
           `name conflict: ${whose} ${JSON.stringify(name)}, held by ${held}, is claimed by ${claimed} too; give each node a name of its own`,
-        );
-        break;
-      }
-      case "refused": {
-        const { by, reason } = event;
-        this.#log.warn(
-          "refused",
-          reason,
-          { member: by, reason },
-          `${JSON.stringify(by)} refuses this node: ${refusalTexts[reason]}`,
         );
         break;
       }
@@ -241,8 +183,4 @@ export class Conditions {
       `${from || "another member"} ${dead ? "declared this node failed" : "suspected this node to have failed"}: ${cause}. This node has refuted it`,
     );
   }
-}
-
-function duration(ms: number): string {
-  return ms < 120_000 ? `${(ms / 1000).toFixed(1)} s` : `${Math.round(ms / 60_000)} min`;
 }

@@ -2,6 +2,7 @@ import type { DropReason } from "@hearsay/core";
 import { beforeEach, expect, test } from "vitest";
 import { DropLog, type DropReport } from "./drop-log.ts";
 import { dropText } from "./drop-text.ts";
+import { features } from "./testing/all-features.ts";
 import { type LoggedLine, recordingLogger } from "./testing/recording-logger.ts";
 
 let lines: LoggedLine[];
@@ -16,6 +17,7 @@ beforeEach(() => {
   reports = [];
   isEncrypted = true;
   log = new DropLog({
+    features,
     address: { address: "10.0.0.3", port: 7946 },
     logger: recorded.logger,
     isEncrypted: () => isEncrypted,

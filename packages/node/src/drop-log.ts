@@ -1,6 +1,8 @@
 /** Reports dropped messages: an event once a second for each reason, and a warning once a minute for each reason and host. */
+
 import { type Endpoint, formatEndpoint, RateLimiter } from "@hearsay/core";
 import type { BaseEventMap, Logger } from "./api.ts";
+import type { HasDropTexts } from "./drop-text.ts";
 import { dropText } from "./drop-text.ts";
 
 const EVENT_INTERVAL_MS = 1000;
@@ -12,6 +14,7 @@ export interface DropLogOptions {
   /** The advertised address of this node. */
   readonly address: Endpoint;
   readonly logger: Logger | undefined;
+  readonly features?: readonly HasDropTexts[];
   /** Whether this node has an encryption key. */
   isEncrypted(): boolean;
   members(): readonly { readonly name: string; readonly endpoint: Endpoint }[];
@@ -46,14 +49,14 @@ export class DropLog {
     const counted = count();
     for (const [reason, total] of Object.entries(counted)) {
       const more = total - (this.#counted[reason] ?? 0);
-      if (more > 0 && !dropText(reason).isNormal) this.#report(reason, "", more, now);
+      if (more > 0 && !dropText(reason, true, this.#options.features).isNormal) this.#report(reason, "", more, now);
     }
     this.#counted = counted;
   }
 
   #report(reason: string, peer: string, count: number, now: number): void {
-    const { logger, isEncrypted, emit } = this.#options;
-    const { cause, isNormal } = dropText(reason, isEncrypted());
+    const { logger, features, isEncrypted, emit } = this.#options;
+    const { cause, isNormal } = dropText(reason, isEncrypted(), features);
     const host = peer.replace(/:\d+$/, "");
     const isDue = !isNormal && this.#warnings.take(`${reason} ${host}`, now) > 0;
     const member = isDue && peer !== "" ? this.#memberAt(peer, host) : undefined;

@@ -1,8 +1,11 @@
 /** Tests that every drop reason has a text with its cause, and is explained in docs/limits.md. */
+
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { dropText } from "./drop-text.ts";
+import { features } from "./testing/all-features.ts";
 
+const textOf = (reason: string, isEncrypted = true) => dropText(reason, isEncrypted, features);
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
 
 /** The words of a union type, from its source. */
@@ -56,8 +59,8 @@ test("all parts are looked at", () => {
 test.each([...core, ...serf, ...extended, ...state, ...aggregates, ...counters, ...channels, ...levels])(
   "%s",
   (reason) => {
-    const { cause, isNormal = false } = dropText(reason);
-    expect(cause).not.toBe(dropText("no such reason").cause);
+    const { cause, isNormal = false } = textOf(reason);
+    expect(cause).not.toBe(textOf("no such reason").cause);
     expect(cause.length).toBeGreaterThan(20);
     // One clause for the log, without the reason itself, which follows it.
     expect(cause).not.toMatch(/[.\n]$|^[A-Z]/);
@@ -79,7 +82,7 @@ test("docs/limits.md explains the reasons", () => {
 
 test("no two reasons of one part have the same line", () => {
   for (const part of [core, serf, extended, state, aggregates, counters, channels]) {
-    expect(new Set(part.map((reason) => dropText(reason).cause)).size).toBe(part.length);
+    expect(new Set(part.map((reason) => textOf(reason).cause)).size).toBe(part.length);
   }
 });
 
@@ -91,12 +94,12 @@ test("texts", async () => {
     ...[...core, ...serf, ...extended, ...state, ...aggregates, ...counters, ...channels, "no such reason"],
     ...[...levels, ...claims, "state: clock-refused", ...above],
   ];
-  const lines = reasons.map((reason) => `${reason}: ${dropText(reason).cause}`);
-  const plain = reasons.filter((reason) => dropText(reason, false).cause !== dropText(reason).cause);
+  const lines = reasons.map((reason) => `${reason}: ${textOf(reason).cause}`);
+  const plain = reasons.filter((reason) => textOf(reason, false).cause !== textOf(reason).cause);
   lines.push(
     "",
     "In a pool without encryption:",
-    ...plain.map((reason) => `${reason}: ${dropText(reason, false).cause}`),
+    ...plain.map((reason) => `${reason}: ${textOf(reason, false).cause}`),
   );
   await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot("drop-texts.txt");
 });

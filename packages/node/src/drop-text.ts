@@ -1,6 +1,5 @@
 /** Texts for the drop reasons in the log: the problem, its likely cause and the remedy. */
 import type { DropReason } from "@hearsay/core";
-import type { StateDropReason } from "@hearsay/features/state/protocol/types";
 import type { ExtensionDropReason } from "@hearsay/mesh/types";
 import type { SerfDropReason } from "@hearsay/serf";
 
@@ -11,11 +10,11 @@ export interface DropText {
   readonly isNormal?: true;
 }
 
-const normal = (cause: string): DropText => ({ cause, isNormal: true });
+export const normal = (cause: string): DropText => ({ cause, isNormal: true });
 const damaged = (what: string): DropText => ({
   cause: `${what}: it was damaged, or another program sent it to this port`,
 });
-const newer = (what: string): DropText => ({ cause: `${what}; is that member of a newer version?` });
+export const newer = (what: string): DropText => ({ cause: `${what}; is that member of a newer version?` });
 
 export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionDropReason, DropText>> = {
   // framing
@@ -99,7 +98,7 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
     cause: "more than 4096 events or queries wait to be sent, and the oldest were given up; send fewer, or larger ones",
   },
   "serf-coordinate": { cause: "the network coordinate in it is impossible" },
-  // replicated state, counters, aggregates
+  // the envelope of extensions
   "extension-malformed": newer("this message is not Serf's, and replicated state cannot read it"),
   "extension-stranger": normal(
     "it is about replicated state, but its sender is not a member here: not yet, or no longer",
@@ -107,91 +106,19 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
   "extension-unknown-type": newer("this kind of message about replicated state is unknown"),
 };
 
+export type HasDropTexts = { readonly dropTexts?: Readonly<Record<string, DropText>> };
+
 /**
- * Texts for reasons that are counted with a prefix, such as `state: delta-gap`. Reasons that memberlist's layer also has are
- * explained there.
+ * A reason with a prefix, such as `state: name-invalid`, has the text of the rest unless a feature has one of its own.
+ * @param isEncrypted whether this node has an encryption key
  */
-const stateTexts: Readonly<Record<Exclude<StateDropReason, DropReason>, DropText>> = {
-  "delta-gap": normal("an earlier packet with keys of this member was lost; the next exchange brings both"),
-  "unknown-owner": normal("these keys belong to a member that is not known here: not yet, or no longer"),
-  "generation-ahead": {
-    cause: "a member's start time is more than a year ahead of this node's clock; compare the clocks",
-  },
-  "too-many-keys": { cause: "a member's map, or the shared one, has more keys than this node keeps; delete some" },
-  "too-many-bytes": {
-    cause: "a member's map, or the shared one, has more bytes than this node keeps; delete some keys",
-  },
-  "clock-drift": { cause: "a shared key was written by a clock that is ahead of this node's; compare the clocks" },
-  "clock-behind": {
-    cause:
-      "a shared key had expired when it arrived, because its writer's clock is behind this node's; compare the clocks",
-  },
-  leftover: normal("this shared key was deleted while the sender was away"),
-  "rates-unexpected": normal("this exchange is over: the answer came late, or twice"),
-  "beat-unknown": normal("this heartbeat is of a process that has just started, or has been replaced"),
-  "beat-ambiguous": normal("this short heartbeat fits several members; the long form follows"),
-  "beat-leap": normal("this heartbeat is out of order; the next one decides"),
-  "outbox-full": normal("too much waits to be sent; the next exchange brings it"),
-};
-
-const otherTexts: Readonly<Record<string, DropText>> = {
-  // `Conditions` logs a separate warning.
-  "state: clock-refused": normal("the peer refuses this node's shared keys: this node's clock is ahead"),
-  "counters: gap": normal("earlier news of this counter was lost; it is sent again"),
-  "counters: full": { cause: "the pool has more counters, or processes that count, than this node keeps" },
-  "counters: own": normal("this node's own counts came back from before its restart"),
-  "counters: malformed": newer("this message about counters cannot be read"),
-  "counters: unsent": normal("too much waits to be sent; it is asked for again"),
-  "channels: full": {
-    cause:
-      "the members of this zone use more than 1023 channels of several zones, and its bridges take part in no more; use fewer",
-  },
-  "channels: malformed": newer("this message of a channel cannot be read"),
-  "channels: unsent": normal("too much waits to be sent; the next comparison brings it"),
-  // The log has a line of its own for each of the first nine, see `event-log.ts`.
-  "claims: no-key": normal("a claim about a member without a key"),
-  "claims: other-key": normal("a process uses a member's name with another key"),
-  "claims: revoked": normal("a process uses a revoked key"),
-  "claims: not-listed": normal("a process uses a name that is not listed"),
-  "claims: no-ticket": normal("a process has no admission ticket"),
-  "claims: ticket-expired": normal("a process has an expired admission ticket"),
-  "claims: ticket-invalid": normal("a process has a ticket for another name or key, or from another authority"),
-  "claims: no-answer": normal("a member did not prove a claim about itself"),
-  "claims: denied": normal("a member denies a claim about itself"),
-  "claims: invalid": { cause: "the signature of a claim is wrong; was it forged?" },
-  "claims: surplus": { cause: "more signed claims arrived in a second than this node checks" },
-  "claims: data-unsigned": normal("keys or counts of a member came without its signature; signed ones follow"),
-  "claims: data-invalid": { cause: "the signature of a member's keys or counts is wrong; were they forged?" },
-  "claims: data-surplus": { cause: "more signed keys and counts arrived in a second than this node checks" },
-  "levels: queue-full": { cause: "more events or queries for other zones wait than a bridge keeps; send fewer" },
-  "levels: too-long": {
-    cause: "an event for all zones is longer than a bridge may send; set the same userEventSizeLimit everywhere",
-  },
-  "levels: malformed": newer("this message of a bridge cannot be read"),
-  "levels: aggregates-full": {
-    cause:
-      "the reports of a bridge have no space for all aggregates over several zones; close some, or shorten their names",
-  },
-  "levels: no-bridge": normal("a report about other zones came from a member that is not known as a bridge"),
-  "aggregates: unknown": normal("this node takes no part in that aggregate"),
-  "aggregates: unsent": normal("too much waits to be sent; the next exchange makes up for it"),
-  "aggregates: malformed": newer("this message about aggregates cannot be read"),
-  "aggregates: leaps": { cause: "an aggregate's epoch is impossibly far ahead; was it forged?" },
-  "aggregates: unconfirmed": normal("a new epoch of this aggregate was announced by one member only so far"),
-  "aggregates: implausible": { cause: "a member's value is outside the limits that this node's aggregate has" },
-  "aggregates: forgotten": normal("too many exchanges of this aggregate in one epoch; the oldest are forgotten"),
-};
-
-const unknownText: DropText = { cause: "it was refused" };
-
-/** @param isEncrypted whether this node has an encryption key */
-export function dropText(reason: string, isEncrypted = true): DropText {
+export function dropText(reason: string, isEncrypted = true, features: readonly HasDropTexts[] = []): DropText {
   if (reason === "decrypt-failed" && !isEncrypted) {
     return { cause: "it is encrypted, but this node has no encryption key; give it the pool's key" };
   }
-  if (reason.startsWith("levels ")) return dropText(reason.slice("levels ".length), isEncrypted);
-  if (Object.hasOwn(otherTexts, reason)) return otherTexts[reason]!;
-  const [, word = reason] = /^state: (.*)$/.exec(reason) ?? [];
-  const texts: Readonly<Record<string, DropText>> = word === reason ? dropTexts : { ...dropTexts, ...stateTexts };
-  return Object.hasOwn(texts, word) ? texts[word]! : unknownText;
+  const tables: readonly HasDropTexts[] = [{ dropTexts }, ...features];
+  const text = tables.find((table) => Object.hasOwn(table.dropTexts ?? {}, reason))?.dropTexts?.[reason];
+  if (text) return text;
+  const rest = /^[a-z]+:? (.*)$/.exec(reason)?.[1];
+  return rest === undefined ? { cause: "it was refused" } : dropText(rest, isEncrypted, features);
 }

@@ -22,12 +22,12 @@ import { ConditionLog } from "./condition-log.ts";
 import type { MachineDriver } from "./driver.ts";
 import { dropText, dropTexts } from "./drop-text.ts";
 import { abortable, closedError, leftError, NodeError, throwIfAborted } from "./errors.ts";
-import type { PoolSettings } from "./options.ts";
 import type { Platform } from "./platform.ts";
 import { Rejoiner, type RememberedPool } from "./rejoin.ts";
 import { type ResolveContext, resolveTarget } from "./resolve.ts";
 import { MAX_DELAY_MS, type Scheduler, type TimerHandle } from "./scheduler.ts";
 import { SeedAliases, SeedPlan, type SeedTask } from "./seeds.ts";
+import type { PoolSettings } from "./settings.ts";
 import { systemWords } from "./system-words.ts";
 
 export interface EngineOptions<E extends ExtendedEvent | SwimEvent> {

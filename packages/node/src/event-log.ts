@@ -3,9 +3,8 @@
  * `event`, so that a program that listens to the event itself can leave the line out.
  */
 
+import { createHash } from "node:crypto";
 import { formatEndpoint, type MemberView } from "@hearsay/core";
-import { refusalTexts } from "@hearsay/features/identity/node/admission-texts";
-import type { UnprovenReason } from "@hearsay/features/identity/protocol/signed-claims";
 import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Conflict, Logger } from "./api.ts";
 
@@ -19,20 +18,7 @@ export function addressConflictText({ name, held }: Conflict): string {
   return `${name} advertises ${held}, the address of this node: packets to it arrive here; set -advertise (advertise) on one of the two to an address of its own`;
 }
 
-/** Claims about a member that lack a proof, by reason: the problem, and the remedy if there is one. */
-const unprovenTexts: Readonly<Record<UnprovenReason, string>> = {
-  "no-key": "a claim about this member has no signature; set signedClaims there, or list the name in unsignedMembers",
-  "other-key":
-    "a process with another key uses this name; if the member has lost its identity file, release the name with hearsay identity forget",
-  revoked: "its key is revoked; stop that process, or give it a new identity file and a new ticket",
-  "not-listed": "its name is not listed, and listedMembersOnly is set; add its public key to memberKeys",
-  "no-ticket": "it has no admission ticket; issue one with hearsay identity issue, and set admissionTicket there",
-  "ticket-expired":
-    "its admission ticket has expired by this node's clock; issue a new one with hearsay identity issue",
-  "ticket-invalid": "its admission ticket is for another name or key, or from another authority; issue a new one",
-  "no-answer": "it did not prove a claim about itself within 5 s; it is gone, cannot be reached, or the claim is false",
-  denied: "it denies a claim about itself: another member has made a false one",
-};
+const verbs = { install: "installed", use: "made primary", remove: "removed" } as const;
 
 export function logEvent(logger: Logger | undefined, event: ExtendedEvent): void {
   if (!logger) return;
@@ -98,30 +84,14 @@ export function logEvent(logger: Logger | undefined, event: ExtendedEvent): void
         "left; user events of this node that still waited to be sent may be lost: send fewer before a leave, or raise broadcastTimeoutMs",
       );
       break;
-    case "claim-unproven": {
-      const { name, reason } = event;
-      logger.warn({ event: "claim-unproven", member: name, reason }, `${name}: ${unprovenTexts[reason]}`);
-      break;
-    }
-    case "acceptance": {
-      const { cause } = event;
-      if (cause) logger.error({ event: "acceptance", cause }, `no member accepts this node: ${refusalTexts[cause]}`);
-      else logger.info({}, "this node is no longer refused");
-      break;
-    }
-    case "key-revoked": {
-      const { key, names, isOwn } = event;
-      const users = names.length > 0 ? ` of ${names.join(", ")}` : "";
-      const text = isOwn
-        ? "the authority has revoked this node's key, and the other members refuse it; restart it with a new identity file and a new ticket"
-        : `the authority has revoked the key ${key}${users}`;
-      logger[isOwn ? "error" : "warn"]({ event: "key-revoked", key, members: names }, text);
-      break;
-    }
-    case "phi-suspect": {
-      const { name, phi, silentMs } = event;
-      const silence = `no heartbeat for ${Math.round(silentMs)} ms, phi ${phi.toFixed(1)}`;
-      logger.info({ event: "phi-suspect", member: name, phi, silentMs }, `phi-suspect: ${name} (${silence})`);
+    case "keyring-change": {
+      const { operation, from, endpoint } = event;
+      const fingerprint = createHash("sha256").update(event.key).digest("hex").slice(0, 16);
+      const address = formatEndpoint(endpoint);
+      logger.info(
+        { operation, fingerprint, from, address },
+        `keyring: the key with the fingerprint ${fingerprint} was ${verbs[operation]} by ${JSON.stringify(from)} (${address})`,
+      );
       break;
     }
     default:

@@ -1,4 +1,5 @@
 /** Tests what is logged for each event of the protocol machine, and the warnings about conditions. */
+
 import type { SwimEvent } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { expect, test } from "vitest";
@@ -6,6 +7,7 @@ import { ConditionLog } from "./condition-log.ts";
 import { Conditions } from "./conditions.ts";
 import type { DropReport } from "./drop-log.ts";
 import { logEvent } from "./event-log.ts";
+import { features } from "./testing/all-features.ts";
 import { plainText } from "./testing/plain-text.ts";
 import { recordingLogger } from "./testing/recording-logger.ts";
 
@@ -79,6 +81,7 @@ test("log lines", async () => {
   const { logger, lines } = recordingLogger();
   const reports: DropReport[] = [];
   const observer = new Conditions({
+    features,
     address: { address: "10.0.0.9", port: 7946 },
     probeTimeoutMs: 500,
     logger,
@@ -96,7 +99,10 @@ test("log lines", async () => {
       return [plainText(event), ...(logged.length === 0 ? ["  nothing"] : logged)];
     });
   const text = [
-    ...table(events, (event: ExtendedEvent) => logEvent(logger, event)),
+    ...table(events, (event: ExtendedEvent) => {
+      logEvent(logger, event);
+      observer.onEvent(event);
+    }),
     "",
     ...table(conditions, (event: ExtendedEvent | SwimEvent) => observer.onEvent(event)),
     "",

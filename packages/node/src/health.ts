@@ -7,8 +7,6 @@
  * node that has lost all other members stays ready, unless the caller needs other members (`requireMembers`).
  */
 
-import { refusalTexts, ticketWarning } from "@hearsay/features/identity/node/admission-texts";
-import type { RefusalCause } from "@hearsay/features/identity/protocol/acceptance";
 import type { Health, HealthReason, NodeStats } from "./api.ts";
 
 export interface HealthFacts {
@@ -21,9 +19,9 @@ export interface HealthFacts {
   /** The program has called `setHealthy(false)`. */
   readonly isUnhealthy?: boolean;
   /** Why no member accepts the node. */
-  readonly refusal?: RefusalCause | undefined;
-  /** Time until the end of the node's admission ticket: ms. */
-  readonly ticketLeftMs?: number;
+  readonly refusal?: string | undefined;
+  /** What the features have found. */
+  readonly reasons?: readonly HealthReason[];
   /** The error with which the node has stopped by itself. */
   readonly failure?: string | undefined;
   /** Why no seed has let the node into its pool yet. Undefined: it has joined, is the first member, or has no seeds. */
@@ -48,7 +46,8 @@ export function judge(facts: HealthFacts): Health {
   const blocking = blockingReasons(facts);
   return verdict([
     ...(blocking.length > 0 ? blocking : syncReasons(facts)),
-    ...admissionReasons(facts),
+    ...refusalReasons(facts),
+    ...(facts.reasons ?? []),
     ...memberReasons(facts),
     ...queueReasons(facts),
   ]);
@@ -85,17 +84,10 @@ function syncReasons({ isSyncing }: HealthFacts): HealthReason[] {
   return isSyncing ? [{ code: "syncing", severity: "not-ready", message }] : [];
 }
 
-function admissionReasons({ refusal, ticketLeftMs = Number.POSITIVE_INFINITY }: HealthFacts): HealthReason[] {
-  const reasons: HealthReason[] = [];
-  if (refusal)
-    reasons.push({
-      code: "refused",
-      severity: "not-ready",
-      message: `no member accepts this node: ${refusalTexts[refusal]}`,
-    });
-  const message = ticketWarning(ticketLeftMs);
-  if (message) reasons.push({ code: "ticket", severity: "warning", message });
-  return reasons;
+function refusalReasons({ refusal }: HealthFacts): HealthReason[] {
+  return refusal
+    ? [{ code: "refused", severity: "not-ready", message: `no member accepts this node: ${refusal}` }]
+    : [];
 }
 
 function memberReasons({ others: { alive, failed } }: HealthFacts): HealthReason[] {

@@ -9,16 +9,21 @@ import { DeviceCalls } from "@hearsay/features/devices/node/device-calls";
 import type { PoolFile } from "@hearsay/features/files/node/file-api";
 import { FileCalls } from "@hearsay/features/files/node/file-calls";
 import type { FileSignature } from "@hearsay/features/files/node/file-port";
+import { refusalTexts } from "@hearsay/features/identity/node/admission-texts";
 import type { IdentityInfo } from "@hearsay/features/identity/node/identity-api";
 import { IdentityCalls } from "@hearsay/features/identity/node/identity-calls";
 import { ticketLeftMs } from "@hearsay/features/identity/node/identity-options";
+import { KeyringLog } from "@hearsay/features/identity/node/keyring-log";
 import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
 import type { NodeLevels } from "@hearsay/features/levels/node/node-levels";
 import { StateCalls } from "@hearsay/features/state/node/state-calls";
+import { StateMeasures } from "@hearsay/features/state/node/state-tables";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { DampableEvent, ExtendedEvent } from "@hearsay/mesh/types";
 import type { KeyOperation, QueryRequest, SerfMember } from "@hearsay/serf";
 import type { NodeEventMap } from "hearsay/api";
+import type { AllSettings } from "./all-tables.ts";
+import { allTables } from "./all-tables.ts";
 import type { JoinResult, Logger, Member, MemberEventType, NodeStats, Replay, WallEvidence } from "./api.ts";
 import { Conditions } from "./conditions.ts";
 import { Engine } from "./engine.ts";
@@ -27,13 +32,11 @@ import { addressConflict, logEvent } from "./event-log.ts";
 import { hasCrashed } from "./explain.ts";
 import { HeldEvents } from "./held-events.ts";
 import { readKeyringFile } from "./keyring-file.ts";
-import { KeyringLog } from "./keyring-log.ts";
 import { memberFor } from "./member.ts";
 import { Beacons } from "./metrics/beacons.ts";
 import { EventCounts } from "./metrics/event-counts.ts";
-import { measuresOf, type NodeMeasures } from "./metrics/measures.ts";
+import { initialMeasures, measuresOf, type NodeMeasures } from "./metrics/measures.ts";
 import type { NodeListener, NodePort, PlainEvent, PortContext } from "./node-port.ts";
-import type { NodeSettings } from "./options.ts";
 import { type Platform, systemPlatform } from "./platform.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { Coordinate, KeyResult, QueryCall } from "./serf-api.ts";
@@ -43,12 +46,14 @@ import { isEncrypted, keyringOf } from "./shared-parts.ts";
 import type { EventToSend } from "./waiting-events.ts";
 import { WallClock } from "./wall-clock.ts";
 
+const initial = initialMeasures(allTables);
+
 export class LocalPort implements NodePort {
   readonly port: number;
   readonly state: StateCalls | undefined;
   readonly #machine: ExtendedSerf;
   readonly #engine: Engine<ExtendedEvent>;
-  readonly #settings: NodeSettings;
+  readonly #settings: AllSettings;
   readonly #parts: Parts;
   readonly #listener: NodeListener;
   readonly #logger: Logger | undefined;
@@ -63,6 +68,7 @@ export class LocalPort implements NodePort {
   readonly #keyringLog: KeyringLog;
   readonly #levels: NodeLevels | undefined;
   readonly #eventCounts: EventCounts;
+  readonly #stateMeasures: StateMeasures;
   readonly #beacons: Beacons;
 
   /**
@@ -70,7 +76,7 @@ export class LocalPort implements NodePort {
    * @throws NodeError as `createNode`; nothing is left open then
    */
   static async open(
-    settings: NodeSettings,
+    settings: AllSettings,
     { logger, signal }: PortContext,
     platform: Platform = systemPlatform(),
   ): Promise<(listener: NodeListener) => LocalPort> {
@@ -95,7 +101,7 @@ export class LocalPort implements NodePort {
   #traitChanges = 0;
 
   private constructor(
-    settings: NodeSettings,
+    settings: AllSettings,
     parts: Parts,
     machine: ExtendedSerf,
     listener: NodeListener,
@@ -106,7 +112,8 @@ export class LocalPort implements NodePort {
     const { time } = platform.scheduler;
     this.#clock = new WallClock(time);
     this.#held = new HeldEvents(time);
-    this.#eventCounts = new EventCounts(() => time.wallNow());
+    this.#eventCounts = new EventCounts();
+    this.#stateMeasures = new StateMeasures(() => time.wallNow());
     this.#settings = settings;
     this.#parts = parts;
     this.#machine = machine;
@@ -152,7 +159,8 @@ export class LocalPort implements NodePort {
       members: () => machine.serf.members(),
       now: () => this.#engine.driver.now(),
       isAddressOutdated: () => this.#engine.isAddressOutdated,
-      ticketLeftMs: () => this.#ticketLeftMs,
+      features: allTables,
+      reviewed: { settings, wallNow: () => time.wallNow() },
       emit: (report) => this.#emit("dropped", report),
     });
     this.#levels =
@@ -222,7 +230,7 @@ export class LocalPort implements NodePort {
   }
 
   get maxMessageBytes(): number {
-    return this.#settings.state?.channels.maxBytes ?? channelDefaults.maxBytes;
+    return this.#settings.channels.maxBytes ?? channelDefaults.maxBytes;
   }
 
   date(): Date {
@@ -242,7 +250,7 @@ export class LocalPort implements NodePort {
   }
 
   get refusal(): NodePort["refusal"] {
-    return this.#machine.refusal;
+    return this.#machine.refusal && refusalTexts[this.#machine.refusal];
   }
 
   get #ticketLeftMs(): number {
@@ -295,9 +303,13 @@ export class LocalPort implements NodePort {
 
   measures(): NodeMeasures {
     const { loopDelay } = this.#parts.platform.scheduler;
-    const levels = this.#levels?.measures();
-    const parts = { machine: this.#machine, events: this.#eventCounts, beacons: this.#beacons, loopDelay, levels };
-    return measuresOf({ ...parts, ticketLeftMs: this.#ticketLeftMs }, this.#engine.driver.now());
+    const parts = { machine: this.#machine, events: this.#eventCounts, beacons: this.#beacons, loopDelay };
+    const ofFeatures = {
+      ...this.#stateMeasures.measures(),
+      ...this.#levels?.measures(),
+      ticketLeftMs: this.#ticketLeftMs,
+    };
+    return { ...initial, ...measuresOf(parts, this.#engine.driver.now()), ...ofFeatures };
   }
 
   coordinate(name: string): Coordinate | undefined {
@@ -358,7 +370,7 @@ export class LocalPort implements NodePort {
     this.#identity.forget(name);
   }
 
-  async reconfigure({ seeds, signedClaims, files, rolloutOperators }: NodeSettings): Promise<void> {
+  async reconfigure({ seeds, signedClaims, files, rolloutOperators }: AllSettings): Promise<void> {
     this.#engine.requireOpen();
     this.#engine.setSeeds(seeds);
     // A node without seeds has no data to wait for.
@@ -491,6 +503,7 @@ export class LocalPort implements NodePort {
   readonly #onEvent = (event: ExtendedEvent): void => {
     logEvent(this.#logger, event);
     this.#eventCounts.onEvent(event);
+    this.#stateMeasures.onEvent(event);
     this.#conditions.onEvent(event);
     this.#keyringLog.onEvent(event);
     this.#levels?.onLowerEvent(event);

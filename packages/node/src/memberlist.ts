@@ -39,10 +39,11 @@ import type { MetricFamily } from "./metrics/metric-api.ts";
 import { rawMetrics } from "./metrics/raw-metrics.ts";
 import { requireSupportedNode } from "./node-version.ts";
 import { Observable } from "./observable.ts";
-import { type PoolSettings, poolSettings, unknownMember } from "./options.ts";
+import { poolSettings, unknownMember } from "./options.ts";
 import { type Platform, systemPlatform } from "./platform.ts";
 import { warnOfTakenName } from "./process-warning.ts";
 import { quietLogger } from "./quiet-logger.ts";
+import type { PoolSettings } from "./settings.ts";
 import { codecFor, keyringOf } from "./shared-parts.ts";
 import { WallClock } from "./wall-clock.ts";
 
@@ -87,7 +88,7 @@ class RawNode extends Observable<MemberlistEventMap, RawMemberEvent> implements 
   /** The internal error with which the node has stopped. */
   #failure: NodeError | undefined;
   readonly #conditions: Conditions;
-  readonly #eventCounts = new EventCounts(() => this.#clock.time.wallNow());
+  readonly #eventCounts = new EventCounts();
   readonly #loopDelay: HistogramValues;
 
   static async start(settings: PoolSettings, options: MemberlistOptions, platform: Platform): Promise<RawNode> {

@@ -7,17 +7,16 @@
 import type { ChannelPort, ReceivedMessage } from "@hearsay/features/channels/node/channel-port";
 import type { FilePort } from "@hearsay/features/files/node/file-port";
 import type { IdentityInfo } from "@hearsay/features/identity/node/identity-api";
-import type { RefusalCause } from "@hearsay/features/identity/protocol/acceptance";
 import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
 import type { WideScope } from "@hearsay/features/levels/protocol/types";
 import type { StateListener } from "@hearsay/features/state/node/state-calls";
 import type { SharedListener, StatePort } from "@hearsay/features/state/node/state-port";
 import type { KeyOperation, QueryRequest } from "@hearsay/serf";
 import type { NodeEventMap } from "hearsay/api";
+import type { AllSettings } from "./all-tables.ts";
 import type { JoinResult, Logger, Member, MemberEvent, NodeStats, Replay, WallEvidence } from "./api.ts";
 import type { NodeError } from "./errors.ts";
 import type { NodeMeasures } from "./metrics/measures.ts";
-import type { NodeSettings } from "./options.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { Coordinate, IncomingQuery, KeyResult, QueryCall } from "./serf-api.ts";
 import type { EventToSend } from "./waiting-events.ts";
@@ -42,7 +41,7 @@ export interface NodeCalls {
   revokeKey(revocation: Uint8Array, signal: Signal): Promise<void>;
   forgetKey(name: string, signal: Signal): Promise<void>;
   /** Applies those settings that can change while the node runs; see `reconfigure.ts`. */
-  reconfigure(settings: NodeSettings, signal: Signal): Promise<void>;
+  reconfigure(settings: AllSettings, signal: Signal): Promise<void>;
   /** Answers the incoming query with this Lamport time and id. */
   respond(lTime: number, id: number, payload: Uint8Array, signal: Signal): Promise<void>;
 }
@@ -59,7 +58,7 @@ export interface NodePort extends NodeCalls, ChannelPort, FilePort {
   /** Whether this node waits for the shared keys and counters of its pool. */
   readonly isSyncing: boolean;
   /** Why no member accepts this node. */
-  readonly refusal?: RefusalCause | undefined;
+  readonly refusal?: string | undefined;
   /** Timers of this thread. */
   readonly scheduler: Scheduler;
   /** The present time. */

@@ -10,7 +10,6 @@ import type { Counter } from "@hearsay/features/counters/node/counter-api";
 import type { FetchOptions, PoolFile, PublishOptions, RemoveOptions } from "@hearsay/features/files/node/file-api";
 import { checkFetch, checkPublish, checkRemove } from "@hearsay/features/files/node/file-checks";
 import type { NodeIdentity } from "@hearsay/features/identity/node/identity-api";
-import { warnOfIgnoredOptions } from "@hearsay/features/identity/node/identity-options";
 import { nodeIdentity } from "@hearsay/features/identity/node/node-identity";
 import { identityTag } from "@hearsay/features/identity/protocol/identity-tag";
 import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
@@ -32,6 +31,7 @@ import {
 } from "@hearsay/features/state/node/state-api-implementation";
 import { distanceMs } from "@hearsay/serf";
 import type { HearsayNode, NodeEventMap, NodeOptions } from "hearsay/api";
+import { type AllSettings, allTables } from "./all-tables.ts";
 import type {
   CallOptions,
   EventOptions,
@@ -80,7 +80,7 @@ import { nodeMetrics } from "./metrics/node-metrics.ts";
 import type { MakePort, NodeListener, NodePort, PlainEvent, PortContext, PortEvent } from "./node-port.ts";
 import { requireSupportedNode } from "./node-version.ts";
 import { Observable } from "./observable.ts";
-import { checkTags, type NodeSettings, nodeSettings } from "./options.ts";
+import { checkTags, nodeSettings } from "./options.ts";
 import { pause } from "./pause.ts";
 import type { Platform } from "./platform.ts";
 import { poolKeys } from "./pool-keys.ts";
@@ -108,15 +108,15 @@ export function createNodeOn(platform: Platform, options: NodeOptions): Promise<
   return startNode(options, (settings, context) => LocalPort.open(settings, context, platform));
 }
 
-type OpenPort = (settings: NodeSettings, context: PortContext) => Promise<MakePort>;
+type OpenPort = (settings: AllSettings, context: PortContext) => Promise<MakePort>;
 
 async function startNode(options: NodeOptions, open: OpenPort): Promise<HearsayNode> {
   requireSupportedNode();
-  const settings = nodeSettings(options);
-  checkTagLength(settings.tags, settings.state !== undefined, settings.signedClaims !== undefined);
+  const settings = nodeSettings(options, allTables) as AllSettings;
+  checkTagLength(settings.tags, settings.isExtended, settings.isSigning);
   const context = { logger: quietLogger(options.logger ?? debugLogger(settings.name)), signal: options.signal };
   throwIfAborted(context.signal, "starting");
-  warnOfIgnoredOptions(options, context.logger);
+  for (const feature of allTables) feature.warn?.(options, context.logger);
   return PublicNode.start(settings, await open(settings, context), context);
 }
 
@@ -146,7 +146,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   /** The internal error with which the node has stopped. */
   #failure: NodeError | undefined;
 
-  static async start(settings: NodeSettings, makePort: MakePort, context: PortContext): Promise<PublicNode> {
+  static async start(settings: AllSettings, makePort: MakePort, context: PortContext): Promise<PublicNode> {
     const { signal } = context;
     const node = new PublicNode(settings, makePort, context);
     try {
@@ -162,7 +162,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     return node;
   }
 
-  private constructor(settings: NodeSettings, makePort: MakePort, { logger, signal }: PortContext) {
+  private constructor(settings: AllSettings, makePort: MakePort, { logger, signal }: PortContext) {
     super();
     const { name, levels } = settings;
     this.name = name;
@@ -241,11 +241,12 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   }
 
   health(): Health {
+    const measures = this.#port.measures();
     return judge({
       ...countedFacts(this.stats()),
       isLeaving: this.#leaving !== undefined || this.#closing !== undefined,
       refusal: this.#port.refusal,
-      ticketLeftMs: this.#port.measures().ticketLeftMs,
+      reasons: allTables.flatMap((feature) => feature.health?.(measures) ?? []),
       isUnhealthy: this.#isUnhealthy,
       failure: this.#failure?.message,
       joinProblem: this.#port.joinProblem,
@@ -270,7 +271,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     checkFlag("serfNames", serfNames);
     const port = this.#port;
     const numbers = { stats: port.stats(), measures: port.measures(), members: () => port.members() };
-    return [...nodeMetrics(numbers, serfNames), ...this.#rollouts.metrics()];
+    return [...nodeMetrics(numbers, serfNames, allTables), ...this.#rollouts.metrics()];
   }
 
   // Calls
@@ -329,7 +330,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   }
 
   [reconfigureMethod](options: NodeOptions): Promise<void> {
-    const settings = nodeSettings(options);
+    const settings = nodeSettings(options, allTables) as AllSettings;
     this.#rollouts.reconfigure(settings);
     return this.#port.reconfigure(settings, undefined);
   }

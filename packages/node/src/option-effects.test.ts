@@ -1,9 +1,10 @@
 /** Tests which settings each option of `createNode` changes, and what it refuses. */
 
-import { reservedTag } from "@hearsay/features/state/node/state-options";
+import { capabilityTag } from "@hearsay/mesh/capabilities";
 import type { NodeOptions } from "hearsay/api";
 import { expect, test } from "vitest";
-import { nodeSettings, poolSettings } from "./options.ts";
+import { poolSettings } from "./options.ts";
+import { settingsOf } from "./testing/all-features.ts";
 import { errorText, plainText, resultText, shorten } from "./testing/plain-text.ts";
 
 const publicKey = "A".repeat(43);
@@ -55,7 +56,7 @@ const given: readonly object[] = [
   { compression: false },
   { keys: "AAAA" },
   { tags: null },
-  { tags: { [reservedTag]: "1" } },
+  { tags: { [capabilityTag]: "1" } },
   { tags: { hk: "1" } },
   { ...signed, tags: { hk: "1" } },
   { isolate: 1 },
@@ -167,13 +168,29 @@ const given: readonly object[] = [
 
 /** The settings that differ from those without options. */
 function effect(options: object): string {
-  const before = fields(nodeSettings(common));
-  const after = fields(nodeSettings({ ...common, ...options } as NodeOptions));
+  const before = fields(grouped(common));
+  const after = fields(grouped({ ...common, ...options } as NodeOptions));
   const changed = [...after]
     .filter(([key, value]) => before.get(key) !== value)
     .map(([key, value]) => `${key}: ${value}`);
   const gone = [...before.keys()].filter((key) => !after.has(key));
   return [...changed, ...(gone.length === 0 ? [] : [`without ${gone.join(", ")}`])].join("; ") || "no change";
+}
+
+/** Without the settings that follow from others. Those that need replicated state are in its group. */
+function grouped(options: NodeOptions): object {
+  const {
+    isExtended: _e,
+    isSigning: _s,
+    place: _p,
+    phi,
+    detector,
+    crashGraceMs,
+    channels,
+    ...rest
+  } = settingsOf(options);
+  const { state } = rest;
+  return { ...rest, state: state && { ...{ config: {}, phi, detector, crashGraceMs, channels }, ...state } };
 }
 
 /** The values of settings, and of the settings in them. */

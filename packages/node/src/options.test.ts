@@ -3,10 +3,11 @@ import { lanConfig } from "@hearsay/core";
 import type { NodeOptions } from "hearsay/api";
 import { describe, expect, test } from "vitest";
 import { NodeError } from "./errors.ts";
-import { nodeSettings, poolSettings } from "./options.ts";
+import { poolSettings } from "./options.ts";
+import { settingsOf } from "./testing/all-features.ts";
 
 test("defaults", () => {
-  expect(nodeSettings({})).toEqual({
+  expect(settingsOf({})).toEqual({
     name: hostname(),
     bindHost: "0.0.0.0",
     bindPort: 7946,
@@ -29,10 +30,6 @@ test("defaults", () => {
     snapshotPath: undefined,
     state: {
       config: {},
-      phi: {},
-      detector: "swim",
-      crashGraceMs: 250,
-      channels: {},
       file: undefined,
       saveIntervalMs: 10_000,
     },
@@ -42,7 +39,8 @@ test("defaults", () => {
     queryResponseSizeLimit: 1024,
     coordinates: true,
     beaconIntervalMs: 0,
-    flapDamping: {},
+    ...{ isExtended: true, isSigning: false, channels: {} },
+    ...{ phi: {}, detector: "swim", crashGraceMs: 250, flapDamping: {} },
     devices: false,
     files: {
       folder: undefined,
@@ -57,7 +55,7 @@ test("defaults", () => {
 });
 
 test("given options apply; undefined ones have their default", () => {
-  const settings = nodeSettings({
+  const settings = settingsOf({
     name: "web-1",
     bind: "[::]:0",
     advertise: "[2001:DB8::0001]:80",
@@ -159,7 +157,7 @@ describe("one line each, naming the option, the value and what would be right", 
     [{ tombstoneTimeoutMs: 0 }, "tombstoneTimeoutMs", "want a number of at least 1"],
   ];
   test.each(cases)("%j", (options, option, message) => {
-    const error = refused(() => nodeSettings(options as NodeOptions));
+    const error = refused(() => settingsOf(options as NodeOptions));
     expect(error).toMatchObject({ code: "BAD_OPTION", option });
     expect(error.message).toContain(message);
     expect(error.message).not.toContain("\n");
@@ -170,7 +168,7 @@ describe("one line each, naming the option, the value and what would be right", 
       ["secret!", "keys[0]: is neither bytes nor base64; make one with: hearsay keygen"],
       ["c2VjcmV0", "keys[0]: is 6 bytes long; want 16, 24 or 32 (AES-128, -192, -256)"],
     ] as const) {
-      const error = refused(() => nodeSettings({ keys: [key] }));
+      const error = refused(() => settingsOf({ keys: [key] }));
       expect(error).toMatchObject({ code: "BAD_KEY", option: "keys", message });
     }
   });

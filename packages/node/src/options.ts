@@ -6,90 +6,23 @@
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { profiles, type SwimConfig, swimSettings } from "@hearsay/core";
-import {
-  type DampingSettings,
-  dampingDefaults,
-  dampingSettings,
-} from "@hearsay/features/detectors/protocol/flap-damping";
-import { type FileSettings, fileSettings } from "@hearsay/features/files/node/file-options";
-import {
-  identityOptionNames,
-  identitySettings,
-  type SignedClaimSettings,
-} from "@hearsay/features/identity/node/identity-options";
 import { identityTag } from "@hearsay/features/identity/protocol/identity-tag";
-import { type LevelsSettings, levelsSettings } from "@hearsay/features/levels/node/levels-options";
-import { identityInZone } from "@hearsay/features/levels/node/zone-identity";
-import { checkOperators } from "@hearsay/features/rollouts/node/option-checks";
-import {
-  reservedTag,
-  type StateSettings,
-  stateOptionNames,
-  stateSettings,
-} from "@hearsay/features/state/node/state-options";
+import { capabilityTag } from "@hearsay/mesh/capabilities";
 import { serfDefaults } from "@hearsay/serf";
-import type { NodeOptions } from "hearsay/api";
 import { checkAdvertise, checkBind, checkSeeds } from "./address-options.ts";
 import { checkRanges } from "./address-ranges.ts";
 import { checkSignal } from "./call-options.ts";
 import { checkKeys } from "./encryption-key.ts";
 import { NodeError, optionError, show } from "./errors.ts";
+import type { FeatureTables, OptionFile } from "./feature-tables.ts";
+import { readKeyringFile } from "./keyring-file.ts";
 import { nearest } from "./nearest.ts";
-import { checkBoolean, checkNames, checkPath, checkSetting, inOptionWords } from "./option-checks.ts";
-import type { PoolOptions } from "./options-api.ts";
+import { checkBoolean, checkPath, checkSetting } from "./option-checks.ts";
+import type { BaseOptions, PoolOptions } from "./options-api.ts";
+import type { NodeSettings, PoolSettings } from "./settings.ts";
+import { checkFile } from "./snapshot/read-file.ts";
 
 export const DEFAULT_PORT = 7946;
-
-/** The checked options. Plain data, which can be sent to a worker thread. */
-export interface PoolSettings {
-  readonly name: string;
-  /** IP address, or a name that is not resolved yet. */
-  readonly bindHost: string;
-  readonly bindPort: number;
-  /** As `bindHost`. Undefined: derived from the bound address. */
-  readonly advertiseHost: string | undefined;
-  readonly advertisePort: number | undefined;
-  readonly seeds: readonly string[];
-  readonly lazySeeds: boolean;
-  readonly config: SwimConfig;
-  readonly keys: readonly Uint8Array[];
-  readonly verifyIncoming: boolean;
-  readonly verifyOutgoing: boolean;
-  readonly label: string;
-  /** Empty: all addresses are allowed. */
-  readonly cidrsAllowed: readonly string[];
-  readonly compression: boolean;
-}
-
-export interface NodeSettings extends PoolSettings {
-  readonly tags: Readonly<Record<string, string>>;
-  readonly protocol: number;
-  readonly broadcastTimeoutMs: number;
-  readonly tombstoneTimeoutMs: number;
-  /** Read when the node starts. `keys` is empty then. */
-  readonly keyringFile: string | undefined;
-  readonly snapshotPath: string | undefined;
-  readonly rejoinAfterLeave: boolean;
-  readonly userEventSizeLimit: number;
-  readonly querySizeLimit: number;
-  readonly queryResponseSizeLimit: number;
-  readonly coordinates: boolean;
-  /** 0: off. */
-  readonly beaconIntervalMs: number;
-  /** Undefined: off. */
-  readonly flapDamping: Partial<DampingSettings> | undefined;
-  /** Undefined: the node has no replicated state, and sends only messages that Serf knows. */
-  readonly state: StateSettings | undefined;
-  /** Undefined: claims are not signed. */
-  readonly signedClaims: SignedClaimSettings | undefined;
-  readonly files: FileSettings;
-  /** Whether the node answers devices. */
-  readonly devices: boolean;
-  /** Undefined: any member may command roll-outs. */
-  readonly rolloutOperators: readonly string[] | undefined;
-  /** Undefined: the pool is not joined to others. */
-  readonly levels: LevelsSettings | undefined;
-}
 
 /** Serf's upper limit for the size of an encoded user event: bytes (serf.go `UserEventSizeLimit`). */
 const MAX_USER_EVENT_BYTES = 9216;
@@ -110,13 +43,6 @@ const nodeOptionNames = [
   "queryResponseSizeLimit",
   "coordinates",
   "beaconIntervalMs",
-  "flapDamping",
-  "files",
-  "devices",
-  "rolloutOperators",
-  "levels",
-  ...stateOptionNames,
-  ...identityOptionNames,
 ];
 
 const poolOptionNames = [
@@ -141,72 +67,69 @@ const poolOptionNames = [
  * The settings of `createNode`.
  * @throws NodeError BAD_OPTION, BAD_KEY
  */
-export function nodeSettings(options: NodeOptions): NodeSettings {
-  refuseUnknown(options, [...poolOptionNames, ...nodeOptionNames], "createNode");
-  for (const name of ["isolate", "rejoinAfterLeave", "coordinates", "devices"] as const) checkBoolean(options, name);
-  const least1 = (name: keyof typeof serfDefaults & keyof NodeOptions, whole: boolean) =>
+export function nodeSettings(options: BaseOptions, features: readonly FeatureTables[]): NodeSettings {
+  const names = features.flatMap((feature) => feature.options ?? []);
+  refuseUnknown(options, [...poolOptionNames, ...nodeOptionNames, ...names], "createNode");
+  const settings = baseSettings(options);
+  for (const feature of features) Object.assign(settings, feature.settings?.(options, settings));
+  checkTags("tags", settings.tags, settings.isSigning);
+  checkApart(filesOf(settings, features));
+  return settings;
+}
+
+function baseSettings(options: BaseOptions): NodeSettings {
+  for (const name of ["isolate", "rejoinAfterLeave", "coordinates"] as const) checkBoolean(options, name);
+  const least1 = (name: keyof typeof serfDefaults & keyof BaseOptions, whole: boolean) =>
     Number(checkSetting(name, options[name] ?? serfDefaults[name], [1, Number.MAX_SAFE_INTEGER, whole]));
   const protocol = Number(checkSetting("protocol", options.protocol ?? 5, [2, 5, true]));
   const keyringFile = checkPath("keyringFile", options.keyringFile);
   if (keyringFile !== undefined && (options.keys ?? []).length > 0) {
     throw optionError("keyringFile", keyringFile, "excludes keys; give the keys in the file, or keys without a file");
   }
-  const snapshotPath = checkPath("snapshotPath", options.snapshotPath);
-  const state = stateSettings(options, protocol);
-  const signedClaims = identitySettings(options, state !== undefined);
-  if (signedClaims && state?.detector === "cut")
-    throw optionError("detector", "cut", "cannot be combined with signedClaims: its reports are not signed");
-  const files = fileSettings(options.files);
-  if (options.devices && state === undefined)
-    throw optionError("devices", true, "needs replicated state, and Serf protocol 3 or more");
-  if (options.devices && files.maxUploads === 0)
-    throw optionError("files.maxUploads", 0, "lets this node send nothing, so it cannot answer devices");
-  const pool = checkedPool(options);
-  const tags = checkTags("tags", options.tags ?? {}, signedClaims !== undefined);
-  const levels = options.levels && levelsSettings(options.levels, { ...pool, tags, hasState: !!state });
-  checkApart({ stateFile: state?.file, snapshotPath, keyringFile, identityFile: signedClaims?.file }, levels);
   return {
-    ...pool,
-    tags,
+    ...checkedPool(options),
+    tags: checkTags("tags", options.tags ?? {}),
     protocol,
     broadcastTimeoutMs: least1("broadcastTimeoutMs", false),
     tombstoneTimeoutMs: least1("tombstoneTimeoutMs", false),
     keyringFile,
-    snapshotPath,
+    snapshotPath: checkPath("snapshotPath", options.snapshotPath),
     rejoinAfterLeave: options.rejoinAfterLeave ?? false,
     userEventSizeLimit: checkEventLimit(options.userEventSizeLimit ?? serfDefaults.userEventSizeLimit),
     querySizeLimit: least1("querySizeLimit", true),
     queryResponseSizeLimit: least1("queryResponseSizeLimit", true),
     coordinates: options.coordinates ?? true,
     beaconIntervalMs: Number(checkSetting("beaconIntervalMs", options.beaconIntervalMs ?? 0, [0, DAY_MS])),
-    flapDamping: checkDamping(options.flapDamping ?? true),
-    state,
-    signedClaims: signedClaims && levels ? identityInZone(signedClaims, levels.zone) : signedClaims,
-    files,
-    devices: options.devices ?? false,
-    rolloutOperators: checkOperators(options.rolloutOperators),
-    levels,
+    isExtended: false,
+    isSigning: false,
+    place: undefined,
   };
 }
 
-/** Refuses options that name the same file: each file is replaced as a whole, which would destroy the other. */
-function checkApart(files: Readonly<Record<string, string | undefined>>, levels: LevelsSettings | undefined): void {
-  const options = new Map<string, string>();
-  for (const [option, path] of Object.entries(files)) {
-    if (path === undefined) continue;
-    for (const taken of option === "stateFile" ? stateFiles(path, levels) : [path]) {
-      const other = options.get(resolve(taken));
-      if (other !== undefined) throw optionError(option, path, `is a file of ${other}; give each its own`);
-      options.set(resolve(taken), option);
-    }
-  }
+/** The files that the settings name, in the order of the names of their options. */
+export function filesOf(settings: NodeSettings, features: readonly FeatureTables[]): OptionFile[] {
+  const checkSnapshot: OptionFile["check"] = async (path, logger) => {
+    const warning = await checkFile(path, settings);
+    if (warning) logger?.warn({ file: path }, `snapshotPath: ${path} ${warning}`);
+  };
+  return [
+    { option: "keyringFile", path: settings.keyringFile, check: (path: string) => readKeyringFile(path) },
+    { option: "snapshotPath", path: settings.snapshotPath, check: checkSnapshot },
+    ...features.flatMap((feature) => feature.files?.(settings) ?? []),
+  ].sort((a, b) => (a.option < b.option ? -1 : 1));
 }
 
-/** The state file with its logs, their next versions, and the data of all zones and of the region. */
-function stateFiles(path: string, levels: LevelsSettings | undefined): string[] {
-  const region = levels?.region === undefined ? [] : [`${path}.region-${levels.region}`];
-  const data = levels ? [path, `${path}.all`, ...region] : [path];
-  return data.flatMap((file) => ["", ".log", ".new", ".log.new"].map((ending) => file + ending));
+/** Refuses options that name the same file: each file is replaced as a whole, which would destroy the other. */
+function checkApart(files: readonly OptionFile[]): void {
+  const options = new Map<string, string>();
+  for (const { option, path, taken } of files.toReversed()) {
+    if (path === undefined) continue;
+    for (const file of taken?.(path) ?? [path]) {
+      const other = options.get(resolve(file));
+      if (other !== undefined) throw optionError(option, path, `is a file of ${other}; give each its own`);
+      options.set(resolve(file), option);
+    }
+  }
 }
 
 /**
@@ -232,7 +155,7 @@ export function checkTags(option: string, tags: unknown, isSigning = false): Rea
   }
   for (const [key, value] of Object.entries(tags)) {
     if (typeof value !== "string") throw optionError(`${option}.${key}`, value, "is no text; tags are texts");
-    if (key === reservedTag)
+    if (key === capabilityTag)
       throw optionError(`${option}.${key}`, value, "cannot be set: this tag says what the node itself speaks");
     if (isSigning && key === identityTag)
       throw optionError(`${option}.${key}`, value, "cannot be set: this tag has the node's public key");
@@ -271,12 +194,6 @@ function refuseUnknown(options: unknown, known: readonly string[], what: string)
     const near = nearest(name, known);
     throw optionError(name, value, `is no option of ${what}${near ? `; did you mean ${near}?` : ""}`);
   }
-}
-
-function checkDamping(option: unknown): Partial<DampingSettings> | undefined {
-  if (typeof option === "boolean") return option ? {} : undefined;
-  const settings = checkNames("flapDamping", option, Object.keys(dampingDefaults));
-  return inOptionWords("flapDamping", settings, () => dampingSettings(settings));
 }
 
 function checkEventLimit(limit: unknown): number {

@@ -4,16 +4,16 @@
  */
 
 import { type Member, Rng, type SwimOptions } from "@hearsay/core";
-import type { Hardware } from "@hearsay/features/devices/node/hardware";
 import { NameTable } from "@hearsay/serf";
 import { type Binding, openBinding } from "./binding.ts";
-import type { PoolSettings } from "./options.ts";
+import type { Hardware } from "./hardware.ts";
 import { type Resolver, systemResolver } from "./resolve.ts";
 import { type Scheduler, sharedScheduler } from "./scheduler.ts";
+import type { PoolSettings } from "./settings.ts";
 import { freshRng, seenMembers, sharedNames } from "./shared-parts.ts";
 
 export interface Platform {
-  /** The machine on which a device runs. */
+  /** What identifies this machine. */
   hardware(): Promise<Hardware>;
   readonly scheduler: Scheduler;
   readonly resolver: Resolver;
@@ -31,7 +31,7 @@ export interface Platform {
 export function systemPlatform(): Platform {
   const resolver = systemResolver();
   return {
-    hardware: async () => (await import("@hearsay/features/devices/node/hardware")).readHardware(),
+    hardware: async () => (await import("./hardware.ts")).readHardware(),
     scheduler: sharedScheduler(),
     resolver,
     bind: (settings, signal, isClient) => openBinding(settings, resolver, signal, isClient),

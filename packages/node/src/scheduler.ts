@@ -7,7 +7,7 @@
  * Otherwise the node would suspect peers whose answers wait in the socket.
  */
 
-import { Histogram } from "./metrics/histogram.ts";
+import { Histogram, histogramLimits } from "./metrics/histogram.ts";
 
 /** Source of time: two clocks and a single-shot timer. Tests replace it. */
 export interface TimeSource {
@@ -104,7 +104,7 @@ export class Scheduler {
   wakeUps = 0;
   stalls = 0;
   /** How much later than planned the timer fired. */
-  readonly loopDelay = new Histogram("loopDelay");
+  readonly loopDelay = new Histogram(histogramLimits.loopDelay);
   readonly #timers: TimerHandle[] = [];
   /** Deadline of each timer: monotonic ms; Infinity if none is set. */
   #at = new Float64Array(16);

@@ -4,17 +4,16 @@ import type { Rng } from "@hearsay/core";
 import { openIdentity } from "@hearsay/features/identity/node/identity-file";
 import { RevocationFile } from "@hearsay/features/identity/node/revocation-file";
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
-import type { StateSettings } from "@hearsay/features/state/node/state-options";
 import { StateStore } from "@hearsay/features/state/node/state-store";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { ExtensionSettings } from "@hearsay/mesh/types";
 import type { SerfConfig } from "@hearsay/serf";
 import type { Keyring } from "@hearsay/wire";
 import { allowedBy } from "./address-ranges.ts";
+import type { AllSettings } from "./all-tables.ts";
 import type { Logger } from "./api.ts";
 import type { Binding } from "./binding.ts";
 import { LiveKeyring } from "./live-keyring.ts";
-import type { NodeSettings } from "./options.ts";
 import type { Platform } from "./platform.ts";
 import type { TimeSource } from "./scheduler.ts";
 import { codecFor, isEncrypted } from "./shared-parts.ts";
@@ -50,7 +49,7 @@ export type SavedFiles = Pick<Parts, "recorder" | "store" | "signer" | "revocati
  * @throws NodeError SNAPSHOT, STATE_FILE, IDENTITY_FILE; nothing is left open then
  */
 export async function openSavedFiles(
-  settings: NodeSettings,
+  settings: AllSettings,
   logger: Logger | undefined,
   wallMs: number,
 ): Promise<SavedFiles> {
@@ -68,7 +67,7 @@ export async function openSavedFiles(
 }
 
 export function makeMachine(
-  settings: NodeSettings,
+  settings: AllSettings,
   { binding, platform, keyring, recorder, store, signer, revocations }: MachineParts,
 ): ExtendedSerf {
   const rng = platform.newRng();
@@ -94,7 +93,7 @@ export function makeMachine(
     ...(settings.state
       ? {
           extensions: {
-            ...extensionsFor(settings.state, store?.lastGeneration ?? 0, platform.scheduler.time, rng),
+            ...extensionsFor(settings, store?.lastGeneration ?? 0, platform.scheduler.time, rng),
             hasLevels: settings.levels !== undefined,
             isEncrypted: isEncrypted(settings, keyring),
             servesDevices: settings.devices,
@@ -116,7 +115,7 @@ export function makeMachine(
 
 /** Each run has a new generation. It is higher than all earlier ones, even if the system's clock was set back since. */
 function extensionsFor(
-  { config, phi, detector, crashGraceMs, channels }: StateSettings,
+  { state, phi, detector, crashGraceMs, channels }: AllSettings,
   lastGeneration: number,
   time: TimeSource,
   rng: Rng,
@@ -127,7 +126,7 @@ function extensionsFor(
     generation: Math.max(wallMs, lastGeneration + 1),
     counterGeneration:
       (wallMs % GENERATIONS_REPEAT_MS) * GENERATIONS_PER_MS + rng.fork("counter generation").below(GENERATIONS_PER_MS),
-    state: config,
+    state: state!.config,
     phi,
     detector,
     crashGraceMs,
@@ -136,7 +135,7 @@ function extensionsFor(
 }
 
 /** `reconnectTimeoutMs` is one public setting, but the layers of memberlist and Serf both need it. */
-function serfConfigFor(settings: NodeSettings): Partial<SerfConfig> {
+function serfConfigFor(settings: AllSettings): Partial<SerfConfig> {
   const { broadcastTimeoutMs, tombstoneTimeoutMs, userEventSizeLimit, querySizeLimit, queryResponseSizeLimit } =
     settings;
   return {

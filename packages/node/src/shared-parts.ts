@@ -8,7 +8,7 @@ import { type Member, Rng } from "@hearsay/core";
 import { NameTable } from "@hearsay/serf";
 import { Keyring, MemberlistCodec, type MemberlistCodecOptions } from "@hearsay/wire";
 import { nodeCipher, randomNonces } from "./cipher.ts";
-import type { PoolSettings } from "./options.ts";
+import type { PoolSettings } from "./settings.ts";
 
 /** Additional space in a packet for a single message that exceeds the packet size but is still sent. */
 const OVERSIZE_BYTES = 4096;

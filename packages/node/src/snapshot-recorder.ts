@@ -5,8 +5,8 @@
 import { eventHash, type RestoredState, type SerfStats, type SerfUserEvent } from "@hearsay/serf";
 import type { Logger, Member, MemberEventType } from "./api.ts";
 import { ConditionLog } from "./condition-log.ts";
-import type { NodeSettings } from "./options.ts";
 import type { RememberedPool } from "./rejoin.ts";
+import type { NodeSettings } from "./settings.ts";
 import { openSnapshot, type Snapshot } from "./snapshot/snapshot.ts";
 import type { RememberedMember } from "./snapshot/state.ts";
 

@@ -1,8 +1,11 @@
 /** What the health, the log and the metrics of a node say about its own admission, and about changes of its keys. */
+
 import { createHash } from "node:crypto";
 import type { HearsayNode, Logger } from "@hearsay/node";
 import { checkStart } from "@hearsay/node/check-start";
+import { features } from "@hearsay/node/testing/all-features";
 import { expect, test } from "vitest";
+import type { NodeOptions } from "../api.ts";
 import { createTestPool } from "./test-pool.ts";
 
 const enforce = { signedClaims: "enforce" } as const;
@@ -68,7 +71,10 @@ test.each([
 ])("the check of options with a ticket for %i days has %i warnings", async (days, count) => {
   const [lines, logger] = recorder();
   expect(
-    await checkStart({ name: "a", ...enforce, admissionTicket: ticketUntil(Date.now() + days * day), logger }),
+    await checkStart(
+      { name: "a", ...enforce, admissionTicket: ticketUntil(Date.now() + days * day), logger } as NodeOptions,
+      features,
+    ),
   ).toEqual([]);
   expect(lines.filter((line) => line.includes("admission ticket"))).toHaveLength(count);
 });

@@ -2,18 +2,17 @@
 
 import type { ChannelPort } from "@hearsay/features/channels/node/channel-port";
 import type { FilePort } from "@hearsay/features/files/node/file-port";
-import type { RefusalCause } from "@hearsay/features/identity/protocol/acceptance";
 import type { WideScope } from "@hearsay/features/levels/protocol/types";
 import type { SharedCommands, StateCommands } from "@hearsay/features/state/node/state-port";
 import type { StateBatch, StateCallArgs } from "@hearsay/features/state/node/state-protocol";
+import type { AllSettings } from "../all-tables.ts";
 import type { Member, NodeStats, WallEvidence } from "../api.ts";
 import { NodeError, type NodeErrorCode } from "../errors.ts";
 import type { NodeCalls, PortEvent } from "../node-port.ts";
-import type { NodeSettings } from "../options.ts";
 import type { Coordinate, QueryRecord } from "../serf-api.ts";
 
 export interface WorkerStart {
-  readonly settings: NodeSettings;
+  readonly settings: AllSettings;
   /** Whether the main thread has a logger. */
   readonly logging: boolean;
   /** The numbers of `statNames`, ENCRYPTED and MEASURES. The worker writes them; the main thread reads them at any time. */
@@ -77,7 +76,7 @@ export interface Batch {
   readonly drops: Readonly<Record<string, number>>;
   readonly joinProblem: string | undefined;
   readonly isSyncing: boolean;
-  readonly refusal?: RefusalCause | undefined;
+  readonly refusal?: string | undefined;
 }
 
 export type ToMain =

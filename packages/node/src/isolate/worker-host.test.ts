@@ -1,4 +1,5 @@
 /** Tests what the worker thread of an isolated node sends to the main thread, and when. Here both run in the thread of the test. */
+
 import { EventEmitter } from "node:events";
 import type { MessagePort } from "node:worker_threads";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
@@ -6,9 +7,9 @@ import type { NodeOptions } from "hearsay/api";
 import { afterEach, expect, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
 import { checkQuery } from "../call-checks.ts";
-import { packedMeasures } from "../metrics/measures.ts";
+import { initialMeasures, packMeasures } from "../metrics/measures.ts";
 import { createNode } from "../node.ts";
-import { nodeSettings } from "../options.ts";
+import { features, settingsOf } from "../testing/all-features.ts";
 import { turns, until } from "../testing/fake-machine.ts";
 import { type Batch, MEASURES, type Method, type ToMain, type ToWorker } from "./protocol.ts";
 import { WorkerHost } from "./worker-host.ts";
@@ -46,8 +47,8 @@ class FakePort extends EventEmitter {
 function begin(options: NodeOptions = {}) {
   const port = new FakePort();
   const { received } = port;
-  const counters = new SharedArrayBuffer(8 * (MEASURES + packedMeasures));
-  const settings = nodeSettings({ name: "me", bind: `${loopback}:0`, profile: "local", ...options });
+  const counters = new SharedArrayBuffer(8 * (MEASURES + packMeasures({}, initialMeasures(features)).length));
+  const settings = settingsOf({ name: "me", bind: `${loopback}:0`, profile: "local", ...options });
   const host = new WorkerHost(port as unknown as MessagePort, { settings, logging: true, counters });
   let calls = 0;
   const send = (message: ToWorker) => void port.emit("message", message);

@@ -7,10 +7,11 @@ import { StateMirror, type StateSource } from "@hearsay/features/state/node/stat
 import type { StateBatch } from "@hearsay/features/state/node/state-protocol";
 import { WideMirror } from "@hearsay/features/state/node/wide-mirror";
 import type { QueryRequest } from "@hearsay/serf";
+import { allTables } from "../all-tables.ts";
 import type { Logger } from "../api.ts";
 import type { NodeError } from "../errors.ts";
 import { LocalPort } from "../local-port.ts";
-import { packMeasures } from "../metrics/measures.ts";
+import { initialMeasures, packMeasures } from "../metrics/measures.ts";
 import type { NodeListener, PortEvent } from "../node-port.ts";
 import type { QueryCall } from "../serf-api.ts";
 import { Mirror } from "./mirror.ts";
@@ -39,6 +40,8 @@ const COMPARE_EVERY_MS = 30_000;
  * is no reason to wake the main thread.
  */
 const COORDINATES_EVERY_MS = 1000;
+
+const initial = initialMeasures(allTables);
 
 export class WorkerHost implements NodeListener {
   readonly state = new StateMirror(() => this.#flushSoon());
@@ -216,7 +219,7 @@ export class WorkerHost implements NodeListener {
     const now = performance.now();
     if (now - this.#measuredAt < MEASURE_EVERY_MS) return;
     this.#measuredAt = now;
-    packMeasures(this.#node!.measures(), this.#counters.subarray(MEASURES));
+    this.#counters.set(packMeasures(this.#node!.measures(), initial), MEASURES);
   }
 
   #compare(): void {

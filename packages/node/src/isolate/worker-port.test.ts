@@ -1,14 +1,15 @@
 /** Tests the main thread's side of an isolated node. The test sends the messages of the worker thread. */
+
 import { EventEmitter, getEventListeners } from "node:events";
 import type { Worker } from "node:worker_threads";
 import type { NodeOptions } from "hearsay/api";
 import { afterEach, expect, test, vi } from "vitest";
 import type { Member, WallEvidence } from "../api.ts";
 import { NodeError } from "../errors.ts";
-import { type NodeMeasures, packMeasures, unpackMeasures } from "../metrics/measures.ts";
+import { initialMeasures, type NodeMeasures, packMeasures, unpackMeasures } from "../metrics/measures.ts";
 import type { PortEvent } from "../node-port.ts";
-import { nodeSettings } from "../options.ts";
 import type { QueryRecord } from "../serf-api.ts";
+import { features, settingsOf } from "../testing/all-features.ts";
 import { recordingLogger } from "../testing/recording-logger.ts";
 import {
   type Batch,
@@ -57,7 +58,7 @@ async function setUp(options: NodeOptions = {}) {
     sharedChanged: ({ key }: { key: string }) => void seen.push(`${scope} ${key}`),
     lost: () => {},
   });
-  const make = await WorkerPort.open(nodeSettings({ name: "me", ...options }), { logger }, start);
+  const make = await WorkerPort.open(settingsOf({ name: "me", ...options }), { logger }, start);
   const port = make({
     state: { changed: ({ key }) => void seen.push(`own ${key}`), ...shared("shared") },
     wide: { region: shared("region"), all: shared("all") },
@@ -165,8 +166,11 @@ test("the statistics and measures are those that the worker has written", async 
   expect(stats.encrypted).toBe(false);
   numbers[statNames.length] = 1;
   expect(port.stats().encrypted).toBe(true);
-  const written = unpackMeasures(Float64Array.from(numbers.subarray(MEASURES), (_, i) => i));
-  packMeasures(written, numbers.subarray(MEASURES));
+  const written = unpackMeasures(
+    Float64Array.from(numbers.subarray(MEASURES), (_, i) => i),
+    initialMeasures(features),
+  );
+  numbers.set(packMeasures(written, initialMeasures(features)), MEASURES);
   expect(port.measures()).toEqual(written satisfies NodeMeasures);
 });
 

@@ -12,11 +12,12 @@ import { MirroredState } from "@hearsay/features/state/node/mirrored-state";
 import type { SharedCommands } from "@hearsay/features/state/node/state-port";
 import { stateDefaults } from "@hearsay/features/state/protocol/config";
 import type { QueryRequest } from "@hearsay/serf";
+import type { AllSettings } from "../all-tables.ts";
+import { allTables } from "../all-tables.ts";
 import type { Logger, Member, NodeStats, WallEvidence } from "../api.ts";
 import { abortable, closedError, leftError, NodeError, systemCode, throwIfAborted } from "../errors.ts";
-import { type NodeMeasures, packedMeasures, unpackMeasures } from "../metrics/measures.ts";
+import { initialMeasures, type NodeMeasures, packMeasures, unpackMeasures } from "../metrics/measures.ts";
 import type { MakePort, NodeCalls, NodeListener, NodePort, PortContext } from "../node-port.ts";
-import type { NodeSettings } from "../options.ts";
 import { type QueryStart, RunningQuery } from "../query-call.ts";
 import { type Scheduler, sharedScheduler } from "../scheduler.ts";
 import type { Coordinate, QueryCall } from "../serf-api.ts";
@@ -49,6 +50,8 @@ interface Pending {
   resolve(value: unknown): void;
   reject(error: Error): void;
 }
+
+const initial = initialMeasures(allTables);
 
 export class WorkerPort implements NodePort {
   readonly join = this.#remote("join");
@@ -96,7 +99,7 @@ export class WorkerPort implements NodePort {
 
   /** Loads the worker's program. Returns a function that starts the worker. */
   static async open(
-    settings: NodeSettings,
+    settings: AllSettings,
     { logger }: PortContext,
     start: StartWorker = startWorker,
   ): Promise<MakePort> {
@@ -106,16 +109,16 @@ export class WorkerPort implements NodePort {
 
   private constructor(
     start: (data: WorkerStart) => Worker,
-    settings: NodeSettings,
+    settings: AllSettings,
     listener: NodeListener,
     logger: Logger | undefined,
   ) {
-    const counters = new SharedArrayBuffer(8 * (MEASURES + packedMeasures));
+    const counters = new SharedArrayBuffer(8 * (MEASURES + packMeasures(initial, initial).length));
     this.#counters = new Float64Array(counters);
     this.#name = settings.name;
     this.#listener = listener;
     this.#logger = logger;
-    this.maxMessageBytes = settings.state?.channels.maxBytes ?? channelDefaults.maxBytes;
+    this.maxMessageBytes = settings.channels.maxBytes ?? channelDefaults.maxBytes;
     this.state =
       settings.state &&
       new MirroredState({
@@ -176,7 +179,7 @@ export class WorkerPort implements NodePort {
   }
 
   measures(): NodeMeasures {
-    return unpackMeasures(this.#counters.subarray(MEASURES));
+    return unpackMeasures(this.#counters.subarray(MEASURES), initial);
   }
 
   query(request: () => QueryRequest, signal: AbortSignal | undefined): QueryCall {
@@ -242,7 +245,7 @@ export class WorkerPort implements NodePort {
     clearTimeout(timer);
   }
 
-  #wideMirrors({ name, levels, state }: NodeSettings): MirroredState["wide"] {
+  #wideMirrors({ name, levels, state }: AllSettings): MirroredState["wide"] {
     if (!levels) return undefined;
     const mirror = (scope: WideScope) =>
       new MirroredState({

@@ -8,7 +8,7 @@ import type { Rng } from "@hearsay/core";
 import type { QueryRequest } from "@hearsay/serf";
 import type { Scheduler, TimerHandle } from "../scheduler.ts";
 import type { QueryCall } from "../serf-api.ts";
-import { Histogram } from "./histogram.ts";
+import { Histogram, histogramLimits } from "./histogram.ts";
 
 /** Most members that acknowledge a beacon. Their names are part of the query, which has a size limit. */
 const mostReceivers = 4;
@@ -25,7 +25,7 @@ export interface BeaconOptions {
 
 export class Beacons {
   /** Time from a beacon to each ack. */
-  readonly delay = new Histogram("beaconDelay");
+  readonly delay = new Histogram(histogramLimits.beaconDelay);
   /** Members that were asked for an ack. */
   receivers = 0;
   readonly #options: BeaconOptions;

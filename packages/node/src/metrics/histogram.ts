@@ -5,7 +5,6 @@ export const histogramLimits = {
   probeRtt: [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500],
   loopDelay: [5, 10, 25, 50, 100, 250, 500, 1000, 2500],
   beaconDelay: [10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000],
-  writeDelay: [10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000, 60_000, 300_000],
 } as const satisfies Readonly<Record<string, readonly number[]>>;
 
 export type HistogramName = keyof typeof histogramLimits;
@@ -23,8 +22,8 @@ export class Histogram implements HistogramValues {
   sumMs = 0;
   readonly #limits: readonly number[];
 
-  constructor(name: HistogramName) {
-    this.#limits = histogramLimits[name];
+  constructor(limits: readonly number[]) {
+    this.#limits = limits;
     this.counts = new Array<number>(this.#limits.length + 1).fill(0);
   }
 

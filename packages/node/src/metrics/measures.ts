@@ -9,7 +9,7 @@ import type { Member, NodeStats } from "../api.ts";
 import type { MemberlistStats } from "../memberlist-api.ts";
 import type { Beacons } from "./beacons.ts";
 import { type EventCounts, eventCountNames } from "./event-counts.ts";
-import { type HistogramName, type HistogramValues, histogramLimits, histogramNames } from "./histogram.ts";
+import { Histogram, type HistogramName, type HistogramValues, histogramLimits, histogramNames } from "./histogram.ts";
 
 const counterNames = [
   "probes",
@@ -44,50 +44,14 @@ const measureNames = [
   "queryQueueAgeMs",
   /** Members that were asked to acknowledge a beacon. */
   "beaconReceivers",
-  /** Time until the end of the admission ticket: ms; Infinity without one. */
-  "ticketLeftMs",
-  /** Zones that can be reached, this one included. 0 without `levels`, as all of these. */
-  "zones",
-  "lostZones",
-  /** Living members of all zones. */
-  "allMembers",
-  /** Regions, and living members in that of this node. 0 without one. */
-  "regions",
-  "regionMembers",
-  /** 1 or 0. */
-  "isBridge",
-  /** Bytes of packets between this node and other bridges. */
-  "bridgeBytesSent",
-  "bridgeBytesReceived",
 ] as const;
 
 type MeasureName = (typeof measureNames)[number];
 
 export type NodeMeasures = Readonly<Record<MeasureName, number>> & Readonly<Record<HistogramName, HistogramValues>>;
 
-/** The measures of a node with other zones. */
-export type LevelsMeasures = Pick<
-  NodeMeasures,
-  | "zones"
-  | "lostZones"
-  | "allMembers"
-  | "regions"
-  | "regionMembers"
-  | "isBridge"
-  | "bridgeBytesSent"
-  | "bridgeBytesReceived"
->;
-
-const noLevels: LevelsMeasures = {
-  zones: 0,
-  lostZones: 0,
-  allMembers: 0,
-  regions: 0,
-  regionMembers: 0,
-  isBridge: 0,
-  bridgeBytesSent: 0,
-  bridgeBytesReceived: 0,
-};
+/** The measures of a feature. */
+export type Measures = Readonly<Record<string, number | HistogramValues>>;
 
 /** The measures that a member of a raw pool has, too. */
 export type PoolMeasures = Pick<
@@ -108,9 +72,9 @@ export interface PoolNumbers {
 }
 
 /** All numbers of a node: the source of its metrics. */
-export interface NodeNumbers {
+export interface NodeNumbers<OfFeature = unknown> {
   readonly stats: NodeStats;
-  readonly measures: NodeMeasures;
+  readonly measures: NodeMeasures & OfFeature;
   members(): readonly Member[];
 }
 
@@ -120,8 +84,6 @@ export interface MeasuredParts {
   readonly events: EventCounts;
   readonly beacons: Pick<Beacons, "receivers" | "delay">;
   readonly loopDelay: HistogramValues;
-  readonly levels: LevelsMeasures | undefined;
-  readonly ticketLeftMs: number;
 }
 
 export function poolMeasuresOf(swim: Swim, events: EventCounts, loopDelay: HistogramValues, now: number): PoolMeasures {
@@ -137,10 +99,7 @@ export function poolMeasuresOf(swim: Swim, events: EventCounts, loopDelay: Histo
   };
 }
 
-export function measuresOf(
-  { machine, events, beacons, loopDelay, levels, ticketLeftMs }: MeasuredParts,
-  now: number,
-): NodeMeasures {
+export function measuresOf({ machine, events, beacons, loopDelay }: MeasuredParts, now: number): NodeMeasures {
   const { serf, swim } = machine;
   const ages = serf.queueAgesMs(now);
   const recentlyLeft = swim.leftCount;
@@ -153,37 +112,34 @@ export function measuresOf(
     eventQueueAgeMs: ages.eventQueue,
     queryQueueAgeMs: ages.queryQueue,
     beaconReceivers: beacons.receivers,
-    ticketLeftMs,
-    ...(levels ?? noLevels),
-    writeDelay: events.writeDelay,
     beaconDelay: beacons.delay,
   };
 }
 
-/** Numbers in the packed form: the measures, then for each histogram its buckets and their sum. */
-export const packedMeasures =
-  measureNames.length + histogramNames.reduce((sum, name) => sum + histogramLimits[name].length + 2, 0);
-
-/** Writes the measures into `out`, which has `packedMeasures` elements. */
-export function packMeasures(measures: NodeMeasures, out: Float64Array): void {
-  let at = 0;
-  for (const name of measureNames) out[at++] = measures[name];
-  for (const name of histogramNames) {
-    const { counts, sumMs } = measures[name];
-    out.set(counts, at);
-    at += counts.length;
-    out[at++] = sumMs;
-  }
+/** All measures of a node that has measured nothing. Their order is that of the packed form. */
+export function initialMeasures(features: readonly { readonly measures?: Measures }[]): NodeMeasures {
+  return Object.assign(
+    Object.fromEntries(measureNames.map((name) => [name, 0])),
+    Object.fromEntries(histogramNames.map((name) => [name, new Histogram(histogramLimits[name])])),
+    ...features.map(({ measures }) => measures),
+  );
 }
 
-export function unpackMeasures(packed: Float64Array): NodeMeasures {
-  const measures: Record<string, number | HistogramValues> = {};
-  for (const [i, name] of measureNames.entries()) measures[name] = packed[i]!;
-  let at = measureNames.length;
-  for (const name of histogramNames) {
-    const end = at + histogramLimits[name].length + 1;
-    measures[name] = { counts: packed.slice(at, end), sumMs: packed[end]! };
-    at = end + 1;
-  }
-  return measures as NodeMeasures;
+/** A histogram becomes its buckets and their sum. @param initial see `initialMeasures`; it also has the values of missing measures */
+export function packMeasures(measures: Measures, initial: Measures): number[] {
+  return Object.values({ ...initial, ...measures }).flatMap((value) =>
+    typeof value === "number" ? value : [...Array.from(value.counts), value.sumMs],
+  );
+}
+
+export function unpackMeasures(packed: Float64Array, initial: Measures): NodeMeasures {
+  let at = 0;
+  const read = (like: Measures[string]) => {
+    if (typeof like === "number") return packed[at++];
+    at += like.counts.length;
+    return { counts: packed.slice(at - like.counts.length, at), sumMs: packed[at++] };
+  };
+  return Object.fromEntries(
+    Object.entries(initial).map(([name, like]) => [name, read(like)]),
+  ) as unknown as NodeMeasures;
 }

@@ -1,8 +1,10 @@
 /** Tests from which number of a node each metric gets its value. */
+
 import { expect, test } from "vitest";
 import type { Member } from "../api.ts";
-import { Histogram, histogramLimits, histogramNames } from "./histogram.ts";
-import { measuresOf, type NodeMeasures, packedMeasures, packMeasures, unpackMeasures } from "./measures.ts";
+import { features } from "../testing/all-features.ts";
+import { Histogram, histogramLimits } from "./histogram.ts";
+import { initialMeasures, measuresOf, type NodeMeasures, packMeasures, unpackMeasures } from "./measures.ts";
 import { nodeMetrics } from "./node-metrics.ts";
 import { rawMetrics } from "./raw-metrics.ts";
 import { metricsText } from "./text.ts";
@@ -15,10 +17,12 @@ const numberOf = (name: string) => [...name].reduce((sum, letter) => (sum * 31 +
 const numbered = <T>(known: object): T =>
   new Proxy(known, { get: (target, name) => Reflect.get(target, name) ?? numberOf(String(name)) }) as T;
 
+const initial = initialMeasures(features);
 const histograms = Object.fromEntries(
-  histogramNames.map((name) => {
-    const counts = Array.from({ length: histogramLimits[name].length + 1 }, (_, i) => i + (numberOf(name) % 5));
-    return [name, { counts, sumMs: numberOf(name) }];
+  Object.entries(initial).flatMap(([name, value]) => {
+    if (typeof value === "number") return [];
+    const counts = Array.from(value.counts, (_, i) => i + (numberOf(name) % 5));
+    return [[name, { counts, sumMs: numberOf(name) }]];
   }),
 );
 const members = ["eu", "eu", "us", undefined].map((zone, i) => ({
@@ -34,11 +38,13 @@ test("each metric has its own number", async () => {
     members: () => members,
   };
   const text = [
-    metricsText(nodeMetrics(numbers, true)),
+    metricsText(nodeMetrics(numbers, true, features)),
     "In a raw pool:\n",
     metricsText(rawMetrics({ ...numbers, messageQueueAgeMs: 1500 })).replaceAll(/^# HELP.*\n/gm, ""),
     "With other zones, but without a region:\n",
-    metricsText(nodeMetrics({ ...numbers, measures: numbered({ ...histograms, regions: 0, regionMembers: 0 }) }, false))
+    metricsText(
+      nodeMetrics({ ...numbers, measures: numbered({ ...histograms, regions: 0, regionMembers: 0 }) }, false, features),
+    )
       .split("\n")
       .filter((line) => /^hearsay_(region|zone|bridge)/.test(line))
       .join("\n"),
@@ -49,7 +55,7 @@ test("each metric has its own number", async () => {
 
 test("a node without other zones has no metrics of them", () => {
   const measures = numbered<NodeMeasures>({ ...histograms, zones: 0, regions: 0, regionMembers: 0 });
-  const families = nodeMetrics({ stats: numbered(stats), measures, members: () => [] }, false);
+  const families = nodeMetrics({ stats: numbered(stats), measures, members: () => [] }, false, features);
   const empty = families.filter(({ samples }) => samples.length === 0).map(({ name }) => name);
   expect(empty).toEqual([
     "hearsay_members_by_zone",
@@ -74,37 +80,27 @@ test("measures are the same after they were packed for another thread", () => {
     }),
     serf: { stats: () => ({ flaps: 9 }), queueAgesMs: (now: number) => numbered({ intentQueue: now }) },
   };
-  const events = { counts: { joins: 5, queries: 6 }, probeRtt: histograms.probeRtt, writeDelay: histograms.writeDelay };
+  const events = { counts: { joins: 5, queries: 6 }, probeRtt: histograms.probeRtt };
   const parts = { machine, events, beacons: { receivers: 8, delay: histograms.beaconDelay } };
-  const levels = { zones: 4, isBridge: 1 };
-  const measures = measuresOf({ ...parts, loopDelay: histograms.loopDelay, levels } as never, 1000);
+  const measures = measuresOf({ ...parts, loopDelay: histograms.loopDelay } as never, 1000);
+  const { writeDelay: _, ...ofFrame } = histograms;
   expect(measures).toMatchObject({
     ...{ suspects: 3, exchangeAgeMs: 600, memberQueueAgeMs: numberOf("member") + 1000, flaps: 9, joins: 5, queries: 6 },
     ...{ intentQueueAgeMs: 1000, eventQueueAgeMs: numberOf("eventQueue"), queryQueueAgeMs: numberOf("queryQueue") },
-    ...{ beaconReceivers: 8, zones: 4, isBridge: 1, probes: numberOf("probes"), pushPulls: numberOf("pushPulls") },
-    ...histograms,
-  });
-  expect(measuresOf({ ...parts, loopDelay: histograms.loopDelay } as never, 1000)).toMatchObject({
-    zones: 0,
-    allMembers: 0,
+    ...{ beaconReceivers: 8, probes: numberOf("probes"), pushPulls: numberOf("pushPulls") },
+    ...ofFrame,
   });
 
-  const packed = Float64Array.from({ length: packedMeasures }, (_, i) => i + 1);
-  const again = new Float64Array(packedMeasures);
-  packMeasures(unpackMeasures(packed), again);
-  expect(again).toEqual(packed);
-  const { probes, probesFailed, bridgeBytesReceived, probeRtt, writeDelay } = unpackMeasures(packed);
-  expect([probes, probesFailed, probeRtt.counts[0], probeRtt.counts.length]).toEqual([
-    1,
-    2,
-    bridgeBytesReceived + 1,
-    11,
-  ]);
-  expect(writeDelay.sumMs).toBe(packedMeasures);
+  const unpacked = unpackMeasures(Float64Array.from(packMeasures({ ...measures, zones: 4 }, initial)), initial);
+  const { counts, sumMs } = histograms.probeRtt!;
+  expect(unpacked).toMatchObject({ flaps: 9, zones: 4, allMembers: 0, ticketLeftMs: Number.POSITIVE_INFINITY });
+  expect(unpacked.probeRtt).toEqual({ counts: Float64Array.from(counts), sumMs });
+  const packed = packMeasures({}, initial).map((_, i) => i + 1);
+  expect(packMeasures(unpackMeasures(Float64Array.from(packed), initial), initial)).toEqual(packed);
 });
 
 test("an observation at the limit of a bucket is in that bucket", () => {
-  const histogram = new Histogram("loopDelay");
+  const histogram = new Histogram(histogramLimits.loopDelay);
   for (const ms of [0, 5, 5.1, 10, 2500, 2501]) histogram.observe(ms);
   expect(histogram.counts).toEqual([2, 2, 0, 0, 0, 0, 0, 0, 1, 1]);
   expect(histogram.sumMs).toBeCloseTo(5021.1, 6);

@@ -4,6 +4,7 @@ import { rolloutMetricSpecs } from "@hearsay/features/rollouts/node/metrics";
 import type { HearsayNode } from "hearsay/api";
 import { afterEach, describe, expect, test } from "vitest";
 import { createMemberlist } from "../memberlist.ts";
+import { features } from "../testing/all-features.ts";
 import { until } from "../testing/fake-machine.ts";
 import { Nodes, outcome, variants } from "../testing/variants.ts";
 import { nodeMetricSpecs } from "./node-metrics.ts";
@@ -31,7 +32,7 @@ test("a member of a raw pool", async () => {
   await b.close();
   await until(() => sample('hearsay_members{status="failed"}')!.endsWith(" 1"), "a failure");
   expect(sample('hearsay_member_events_total{event="failed"}')).toBe('hearsay_member_events_total{event="failed"} 1');
-  const known = nodeMetricSpecs().map(({ name }) => name);
+  const known = nodeMetricSpecs(features).map(({ name }) => name);
   expect(a.metrics().filter(({ name }) => !known.includes(name))).toEqual([]);
 });
 
@@ -50,7 +51,7 @@ describe.each(variants)("$where", (variant) => {
     const [a] = await nodes.pool(["a", "b"]);
     await until(() => value(a, "hearsay_probe_rtt_seconds_count")! > 1, "answered probes");
     expect(a.metrics().map(({ name }) => name)).toEqual(
-      [...nodeMetricSpecs(), ...rolloutMetricSpecs].map(({ name }) => name),
+      [...nodeMetricSpecs(features), ...rolloutMetricSpecs].map(({ name }) => name),
     );
     expect(value(a, "hearsay_members", "alive")).toBe(2);
     expect(value(a, "hearsay_probes_total")).toBeGreaterThan(1);

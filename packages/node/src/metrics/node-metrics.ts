@@ -1,22 +1,28 @@
 /** The metrics of a node: their names, types and meaning. `docs/metrics.md` has the same table. */
 
+import type { FeatureTables } from "../feature-tables.ts";
 import { histogramLimits } from "./histogram.ts";
 import type { NodeNumbers, PoolNumbers } from "./measures.ts";
 import type { MetricFamily } from "./metric-api.ts";
-import { type ByLabel, type MetricSpec, readMetrics } from "./metric-table.ts";
+import { type MetricSpec, readMetrics } from "./metric-table.ts";
 import { serfMetricSpecs } from "./serf-names.ts";
 import { zoneCounts } from "./zone-counts.ts";
 
-export function nodeMetrics(numbers: NodeNumbers, serfNames: boolean): MetricFamily[] {
-  const metrics = readMetrics(nodeMetricSpecs(), numbers);
-  return serfNames ? [...metrics, ...readMetrics(serfMetricSpecs(), numbers)] : metrics;
+export function nodeMetrics(
+  numbers: NodeNumbers,
+  serfNames: boolean,
+  features: readonly FeatureTables[],
+): MetricFamily[] {
+  return readMetrics([...nodeMetricSpecs(features), ...(serfNames ? serfMetricSpecs() : [])], numbers);
 }
 
-let specs: readonly MetricSpec<NodeNumbers>[] | undefined;
-
-/** Created at the first use, because most nodes do not need the table. */
-export function nodeMetricSpecs(): readonly MetricSpec<NodeNumbers>[] {
-  specs ??= [...poolMetricSpecs(), ...serfLayerSpecs()];
+/** Created at each use, because most nodes never need the table. */
+export function nodeMetricSpecs(features: readonly FeatureTables[]): readonly MetricSpec<NodeNumbers>[] {
+  const specs: MetricSpec<NodeNumbers>[] = [...poolMetricSpecs(), ...serfLayerSpecs()];
+  for (const { metrics, metricsAfter } of features) {
+    const at = specs.findIndex(({ name }) => name === metricsAfter) + 1 || specs.length;
+    specs.splice(at, 0, ...((metrics?.() ?? []) as MetricSpec<NodeNumbers>[]));
+  }
   return specs;
 }
 
@@ -179,8 +185,8 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
   ];
 }
 
-/** Metrics of Serf's layer and of replicated state, and those that depend on Serf's member statuses and queues. */
-function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
+/** Metrics of Serf's layer, and those that depend on Serf's member statuses and queues. */
+export function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
   return [
     {
       name: "hearsay_members",
@@ -188,12 +194,6 @@ function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
       label: "status",
       help: "Known members by status, this node included.",
       read: ({ stats: { alive, failed, left } }) => ({ alive, failed, left }),
-    },
-    {
-      name: "hearsay_ticket_remaining_seconds",
-      type: "gauge",
-      help: "Time until the admission ticket of this node expires; negative afterwards. Missing without a ticket.",
-      read: ({ measures: { ticketLeftMs } }) => (Number.isFinite(ticketLeftMs) ? ticketLeftMs / 1000 : undefined),
     },
     {
       name: "hearsay_member_events_total",
@@ -220,49 +220,6 @@ function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
       label: "zone",
       help: "Living members by their tag zone. Beyond 31 zones, the smaller ones count together as others.",
       read: ({ members }) => zoneCounts(members()),
-    },
-    {
-      name: "hearsay_zones",
-      type: "gauge",
-      label: "status",
-      help: "Zones that bridges connect, this one included: those that can be reached, and lost ones.",
-      read: ({ measures: { zones, lostZones } }): ByLabel => (zones > 0 ? { reachable: zones, lost: lostZones } : {}),
-    },
-    {
-      name: "hearsay_zone_members",
-      type: "gauge",
-      help: "Living members of all zones together.",
-      read: ({ measures }) => (measures.zones > 0 ? measures.allMembers : undefined),
-    },
-    {
-      name: "hearsay_regions",
-      type: "gauge",
-      help: "Regions with zones that can be reached. Missing without a region.",
-      read: ({ measures }) => (measures.regions > 0 ? measures.regions : undefined),
-    },
-    {
-      name: "hearsay_region_members",
-      type: "gauge",
-      help: "Living members of all zones in the region of this node.",
-      read: ({ measures }) => (measures.regionMembers > 0 ? measures.regionMembers : undefined),
-    },
-    {
-      name: "hearsay_bridge",
-      type: "gauge",
-      help: "1 if this node is a bridge to other zones, otherwise 0.",
-      read: ({ measures }) => (measures.zones > 0 ? measures.isBridge : undefined),
-    },
-    {
-      name: "hearsay_bridge_sent_bytes_total",
-      type: "counter",
-      help: "Bytes of the UDP packets that this node sent as a bridge.",
-      read: ({ measures }) => (measures.zones > 0 ? measures.bridgeBytesSent : undefined),
-    },
-    {
-      name: "hearsay_bridge_received_bytes_total",
-      type: "counter",
-      help: "Bytes of the UDP packets that this node received as a bridge.",
-      read: ({ measures }) => (measures.zones > 0 ? measures.bridgeBytesReceived : undefined),
     },
     {
       name: "hearsay_watchers",
@@ -331,37 +288,6 @@ function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
       type: "counter",
       help: "Resets of this node's network coordinate because it had become invalid.",
       read: ({ stats }) => stats.coordinateResets,
-    },
-    {
-      name: "hearsay_state_packets_sent_total",
-      type: "counter",
-      help: "Messages of replicated state, counters, aggregates and channels sent in packets.",
-      read: ({ stats }) => stats.statePacketsSent,
-    },
-    {
-      name: "hearsay_state_packets_received_total",
-      type: "counter",
-      help: "Messages of replicated state, counters, aggregates and channels received in packets.",
-      read: ({ stats }) => stats.statePacketsReceived,
-    },
-    {
-      name: "hearsay_state_sent_bytes_total",
-      type: "counter",
-      help: "Bytes of the messages counted by hearsay_state_packets_sent_total.",
-      read: ({ stats }) => stats.stateBytesSent,
-    },
-    {
-      name: "hearsay_state_received_bytes_total",
-      type: "counter",
-      help: "Bytes of the messages counted by hearsay_state_packets_received_total.",
-      read: ({ stats }) => stats.stateBytesReceived,
-    },
-    {
-      name: "hearsay_state_write_delay_seconds",
-      type: "histogram",
-      limits: histogramLimits.writeDelay,
-      help: "Time from the write of a shared key by another member to its arrival, by the clocks of both machines.",
-      read: ({ measures }) => measures.writeDelay,
     },
   ];
 }

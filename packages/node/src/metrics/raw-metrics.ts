@@ -4,7 +4,7 @@ import type { MemberlistStats } from "../memberlist-api.ts";
 import type { PoolMeasures } from "./measures.ts";
 import type { MetricFamily } from "./metric-api.ts";
 import { type ByLabel, type MetricSpec, readMetrics } from "./metric-table.ts";
-import { nodeMetricSpecs, poolMetricSpecs } from "./node-metrics.ts";
+import { poolMetricSpecs, serfLayerSpecs } from "./node-metrics.ts";
 
 export interface RawNumbers {
   readonly stats: MemberlistStats;
@@ -42,6 +42,6 @@ const labelled: readonly Labelled[] = [
 ];
 
 function specOf([name, read]: Labelled): MetricSpec<RawNumbers> {
-  const { type, help, label } = nodeMetricSpecs().find((spec) => spec.name === name)!;
+  const { type, help, label } = serfLayerSpecs().find((spec) => spec.name === name)!;
   return { name, type, help, label, read } as MetricSpec<RawNumbers>;
 }

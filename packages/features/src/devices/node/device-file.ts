@@ -3,8 +3,9 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { addressBytes } from "@hearsay/core";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
+import type { Hardware } from "@hearsay/node/hardware";
 import type { DevicePeer } from "../protocol/messages.ts";
-import { type Hardware, hardwareOf } from "./hardware.ts";
+import { hardwareOf } from "./hardware.ts";
 
 export interface SavedDevice {
   readonly name: string;

@@ -2,7 +2,8 @@
 
 import { optionError } from "@hearsay/node/errors";
 import { checkNames, checkSetting } from "@hearsay/node/option-checks";
-import { type PoolSettings, poolSettings } from "@hearsay/node/options";
+import { poolSettings } from "@hearsay/node/options";
+import type { PoolSettings } from "@hearsay/node/settings";
 import type { FileSettings } from "../../files/node/file-options.ts";
 import { fileSettings } from "../../files/node/file-options.ts";
 import { checkOperators, checkProgram, isRolloutName } from "../../rollouts/node/option-checks.ts";

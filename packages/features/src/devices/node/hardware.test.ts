@@ -1,8 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { type Hardware, readHardware } from "@hearsay/node/hardware";
 import { afterAll, expect, test } from "vitest";
-import { type Hardware, hardwareOf, isOtherMachine, nameOfCopy, readHardware } from "./hardware.ts";
+import { hardwareOf, isOtherMachine, nameOfCopy } from "./hardware.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-hardware-"));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -3,6 +3,7 @@ import { getEventListeners } from "node:events";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Hardware } from "@hearsay/node/hardware";
 import { type Platform, seededPlatform } from "@hearsay/node/platform";
 import { Scheduler } from "@hearsay/node/scheduler";
 import { afterAll, expect, test } from "vitest";
@@ -11,7 +12,6 @@ import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
 import { errorText } from "../../../../node/src/testing/plain-text.ts";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 import { createDeviceOn } from "./create-device.ts";
-import type { Hardware } from "./hardware.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-running-device-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

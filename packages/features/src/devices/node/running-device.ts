@@ -6,6 +6,7 @@ import type { Logger } from "@hearsay/node/api";
 import { callOptions } from "@hearsay/node/call-options";
 import type { CallOptions } from "@hearsay/node/cancellation";
 import { abortable, closedError, throwIfAborted } from "@hearsay/node/errors";
+import type { Hardware } from "@hearsay/node/hardware";
 import { SafeEmitter } from "@hearsay/node/safe-emitter";
 import type { FetchOptions, PoolFile, RemoveOptions } from "../../files/node/file-api.ts";
 import { checkFetch, checkRemove } from "../../files/node/file-checks.ts";
@@ -26,7 +27,7 @@ import { DeviceRequests } from "./device-requests.ts";
 import type { DeviceDuty, OrdersContext } from "./duties.ts";
 import { FileLookup } from "./file-lookup.ts";
 import { Greetings } from "./greetings.ts";
-import { type Hardware, isOtherMachine, joined, nameOfCopy } from "./hardware.ts";
+import { isOtherMachine, joined, nameOfCopy } from "./hardware.ts";
 import { SleepCycle } from "./sleep-cycle.ts";
 import { SleepSchedule } from "./sleep-schedule.ts";
 

@@ -1,13 +1,13 @@
-import { nodeSettings } from "@hearsay/node/options";
+import { settingsOf } from "@hearsay/node/testing/all-features";
 import type { NodeOptions } from "hearsay/api";
 import { describe, expect, test } from "vitest";
 
 const key = "A".repeat(43);
 
 test("off by default, and then without settings", () => {
-  expect(nodeSettings({}).signedClaims).toBeUndefined();
-  expect(nodeSettings({ identityFile: "x", memberKeys: { a: key } }).signedClaims).toBeUndefined();
-  expect(nodeSettings({ signedClaims: "observe" }).signedClaims).toMatchObject({ mode: "observe", file: undefined });
+  expect(settingsOf({}).signedClaims).toBeUndefined();
+  expect(settingsOf({ identityFile: "x", memberKeys: { a: key } }).signedClaims).toBeUndefined();
+  expect(settingsOf({ signedClaims: "observe" }).signedClaims).toMatchObject({ mode: "observe", file: undefined });
 });
 
 describe("refuses", () => {
@@ -26,10 +26,10 @@ describe("refuses", () => {
     ["identityFile", { signedClaims: "observe", identityFile: "x", stateFile: "x" }],
     ["tags.hk", { signedClaims: "observe", tags: { hk: "x" } }],
   ])("a wrong %s: %j", (option, options) => {
-    expect(() => nodeSettings(options as NodeOptions)).toThrow(expect.objectContaining({ code: "BAD_OPTION", option }));
+    expect(() => settingsOf(options as NodeOptions)).toThrow(expect.objectContaining({ code: "BAD_OPTION", option }));
   });
 });
 
 test("without signed claims, the tag hk is free", () => {
-  expect(nodeSettings({ tags: { hk: "x" } }).tags).toEqual({ hk: "x" });
+  expect(settingsOf({ tags: { hk: "x" } }).tags).toEqual({ hk: "x" });
 });

@@ -17,6 +17,11 @@ export interface SignedClaimSettings {
   readonly zone?: string | undefined;
 }
 
+export interface WithIdentity {
+  /** Undefined: claims are not signed. */
+  readonly signedClaims: SignedClaimSettings | undefined;
+}
+
 export const identityOptionNames: readonly (keyof IdentityOptions)[] = [
   "signedClaims",
   "identityFile",

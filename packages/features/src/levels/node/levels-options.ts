@@ -3,6 +3,7 @@
 import { checkAdvertise, checkBind, checkSeeds } from "@hearsay/node/address-options";
 import { NodeError, optionError } from "@hearsay/node/errors";
 import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/option-checks";
+import type { NodeSettings } from "@hearsay/node/settings";
 import { checkRegionName, checkZoneName } from "../protocol/names.ts";
 import type { LevelsOptions } from "./levels-api.ts";
 
@@ -26,20 +27,10 @@ export interface LevelsSettings {
   readonly advertisePort: number | undefined;
 }
 
-/** The settings of the same node on which levels depend. */
-interface OwnSettings {
-  readonly name: string;
-  readonly tags: Readonly<Record<string, string>>;
-  readonly bindHost: string;
-  readonly advertiseHost: string | undefined;
-  readonly label: string;
-  readonly hasState: boolean;
-}
-
 const optionNames: readonly (keyof LevelsOptions)[] = ["seeds", "bind", "advertise", "bridges", "region"];
 
 /** @throws NodeError BAD_OPTION */
-export function levelsSettings(option: unknown, own: OwnSettings): LevelsSettings {
+export function levelsSettings(option: unknown, own: NodeSettings): LevelsSettings {
   const { seeds = [], bridges = 3, region, ...levels } = checkNames("levels", option, optionNames) as LevelsOptions;
   const bind = levels.bind === undefined ? undefined : checkBind("levels.bind", levels.bind, BRIDGE_PORT);
   const advertise = levels.advertise === undefined ? undefined : checkAdvertise("levels.advertise", levels.advertise);
@@ -61,7 +52,7 @@ export function levelsSettings(option: unknown, own: OwnSettings): LevelsSetting
     if (typeof region !== "string") throw optionError("levels.region", region, "is no text");
     inOptionWords("levels.region", region, () => checkRegionName(region));
   }
-  if (!own.hasState) throw optionError("levels", option, "needs replicated state, and Serf protocol 3 or more");
+  if (!own.isExtended) throw optionError("levels", option, "needs replicated state, and Serf protocol 3 or more");
   const bytes = Buffer.byteLength(`${own.name}.${zone}`);
   if (bytes > 255)
     throw optionError("name", own.name, `and the zone are ${bytes} bytes long together; want at most 255`);

@@ -7,11 +7,10 @@ import { formatEndpoint } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { isWildcard } from "@hearsay/node/advertise";
+import type { AllSettings } from "@hearsay/node/all-tables";
 import type { Logger } from "@hearsay/node/api";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import { closedError, NodeError } from "@hearsay/node/errors";
-import type { LevelsMeasures } from "@hearsay/node/metrics/measures";
-import type { NodeSettings } from "@hearsay/node/options";
 import type { Platform } from "@hearsay/node/platform";
 import { resolveTarget } from "@hearsay/node/resolve";
 import type { TimerHandle } from "@hearsay/node/scheduler";
@@ -32,6 +31,7 @@ import type { LevelsEvent, UpperRequest, WideScope } from "../protocol/types.ts"
 import type { WideChannels } from "../protocol/wide-channels.ts";
 import type { ZoneOverview } from "./levels-api.ts";
 import type { LevelsSettings } from "./levels-options.ts";
+import type { LevelsMeasures } from "./levels-tables.ts";
 import { UpperPool } from "./upper-pool.ts";
 import { WideCalls } from "./wide-calls.ts";
 import { type KeyPool, WideKeys } from "./wide-keys.ts";
@@ -45,7 +45,7 @@ const LOOK_UP_EVERY_MS = 60_000;
 
 export interface NodeLevelsOptions {
   /** Of the node. */
-  readonly settings: NodeSettings;
+  readonly settings: AllSettings;
   readonly levels: LevelsSettings;
   readonly platform: Platform;
   readonly keyring: Keyring | undefined;

@@ -6,17 +6,17 @@
 import { formatEndpoint, wanConfig } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { ExtendedEvent } from "@hearsay/mesh/types";
+import { type AllSettings, allTables } from "@hearsay/node/all-tables";
 import type { Logger } from "@hearsay/node/api";
 import type { Binding } from "@hearsay/node/binding";
 import { Conditions } from "@hearsay/node/conditions";
 import { Engine } from "@hearsay/node/engine";
 import { NodeError } from "@hearsay/node/errors";
 import { logEvent } from "@hearsay/node/event-log";
-import { KeyringLog } from "@hearsay/node/keyring-log";
-import type { NodeSettings } from "@hearsay/node/options";
 import type { Platform } from "@hearsay/node/platform";
 import { makeMachine } from "@hearsay/node/serf-machine";
 import type { Keyring } from "@hearsay/wire";
+import { KeyringLog } from "../../identity/node/keyring-log.ts";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import { isAdmitted } from "../../identity/protocol/ticket.ts";
 import { zoneOf } from "../protocol/names.ts";
@@ -27,7 +27,7 @@ import { identityAbove } from "./zone-identity.ts";
 
 export interface UpperPoolOptions {
   /** Of the node. */
-  readonly settings: NodeSettings;
+  readonly settings: AllSettings;
   readonly levels: LevelsSettings;
   readonly request: UpperRequest;
   readonly platform: Platform;
@@ -66,12 +66,13 @@ export class UpperPool {
     }
   }
 
-  private constructor(options: UpperPoolOptions, settings: NodeSettings, binding: Binding) {
+  private constructor(options: UpperPoolOptions, settings: AllSettings, binding: Binding) {
     const { request, platform, keyring, logger, signer, revocations, onEvent, onFailure } = options;
     const files = { recorder: undefined, store: undefined, signer, revocations: { saved: revocations } };
     const machine = makeMachine(settings, { binding, platform, keyring, ...files });
     const conditions = new Conditions({
       address: binding,
+      features: allTables,
       probeTimeoutMs: settings.config.probeTimeoutMs,
       logger,
       isEncrypted: () => (keyring?.size ?? 0) > 0,
@@ -146,7 +147,7 @@ export class UpperPool {
   }
 }
 
-function upperSettings({ settings, levels, request }: UpperPoolOptions): NodeSettings {
+function upperSettings({ settings, levels, request }: UpperPoolOptions): AllSettings {
   const { zone: _zone, region: _region, seeds, bridges: _bridges, ...address } = levels;
   return {
     ...settings,
@@ -159,12 +160,13 @@ function upperSettings({ settings, levels, request }: UpperPoolOptions): NodeSet
     config: wanConfig,
     snapshotPath: undefined,
     signedClaims: settings.signedClaims && identityAbove(settings.signedClaims),
-    state: settings.state && { ...settings.state, file: undefined, detector: "swim" },
+    state: settings.state && { ...settings.state, file: undefined },
+    detector: "swim",
   };
 }
 
 /** Refuses a ticket with which no other zone would accept this node, so that another member takes its place. */
-function checkTicket({ name, signedClaims }: NodeSettings, { signer, platform }: UpperPoolOptions): void {
+function checkTicket({ name, signedClaims }: AllSettings, { signer, platform }: UpperPoolOptions): void {
   const { mode, ticket, trust } = signedClaims ?? {};
   if (!signer || !ticket || mode !== "enforce" || trust?.authority === undefined || trust.keys[name]) return;
   if (isAdmitted(signer, ticket, trust.authority, name, signer.publicKey, platform.scheduler.time.wallNow())) return;

@@ -1,16 +1,18 @@
 /** Implements `RolloutApi`: checks the arguments, and loads the code of roll-outs when a program first uses it. */
 
 import { resolve } from "node:path";
+import type { AllSettings } from "@hearsay/node/all-tables";
 import type { Logger } from "@hearsay/node/api";
 import { callOptions } from "@hearsay/node/call-options";
 import type { CallOptions } from "@hearsay/node/cancellation";
 import { NodeError, optionError, show, throwIfAborted } from "@hearsay/node/errors";
+import type { NodeMeasures } from "@hearsay/node/metrics/measures";
 import type { MetricFamily } from "@hearsay/node/metrics/metric-api";
 import { readMetrics } from "@hearsay/node/metrics/metric-table";
 import type { NodePort } from "@hearsay/node/node-port";
-import type { NodeSettings } from "@hearsay/node/options";
 import { rolloutPrefix } from "../../state/node/reserved-keys.ts";
 import type { StatePort } from "../../state/node/state-port.ts";
+import type { StateMeasureValues } from "../../state/node/state-tables.ts";
 import { requireRightClock } from "./clock-check.ts";
 import type { Guard } from "./guard.ts";
 import { MAX_MEASURED, rolloutMetricSpecs } from "./metrics.ts";
@@ -29,11 +31,11 @@ export class RolloutsImplementation implements RolloutApi {
   readonly #logger: Logger | undefined;
   readonly #stateFile: string | undefined;
   readonly #participants = new Map<string, RolloutParticipant>();
-  #settings: NodeSettings;
+  #settings: AllSettings;
   #loading: Promise<Loaded> | undefined;
   #loaded: Loaded | undefined;
 
-  constructor(port: NodePort, logger: Logger | undefined, settings: NodeSettings) {
+  constructor(port: NodePort, logger: Logger | undefined, settings: AllSettings) {
     this.#port = port;
     this.#logger = logger;
     this.#settings = settings;
@@ -52,7 +54,7 @@ export class RolloutsImplementation implements RolloutApi {
     if (isUsed) (await this.#load()).records.names();
   }
 
-  reconfigure(settings: NodeSettings): void {
+  reconfigure(settings: AllSettings): void {
     this.#settings = settings;
     this.start().catch(() => {});
     for (const participant of this.#participants.values()) participant.changed("");
@@ -75,7 +77,7 @@ export class RolloutsImplementation implements RolloutApi {
       stateFile: this.#stateFile,
       meanOf: (aggregate) => this.#state.reading(aggregate)?.mean,
       hasJoined: () => this.#port.joinProblem === undefined,
-      clockRefusals: () => this.#port.measures().clockRefusals,
+      clockRefusals: () => (this.#port.measures() as NodeMeasures & StateMeasureValues).clockRefusals,
       fetch: async (wanted, aborted) =>
         guard.pathOf(await this.#port.fetchFile(checked, wanted, false, aborted), this.#settings.files.publishers),
       onClose: () => this.#participants.delete(checked),

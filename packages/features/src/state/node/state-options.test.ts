@@ -1,20 +1,16 @@
 /** The options for replicated state: defaults, ranges, and which of them need it. */
 
+import { settingsOf } from "@hearsay/node/testing/all-features";
 import type { StateNodeOptions } from "hearsay/api";
 import { expect, test } from "vitest";
 import { filePrefix, reservedPrefixOf, rolloutPrefix } from "./reserved-keys.ts";
-import { stateSettings } from "./state-options.ts";
 
 test("without options, a node has state and writes no file", () => {
-  const defaults = { detector: "swim", crashGraceMs: 250, saveIntervalMs: 10_000, file: undefined };
-  expect(stateSettings({}, 5)).toEqual({ ...defaults, config: {}, phi: {}, channels: {} });
-  expect([stateSettings({}, 3), stateSettings({}, 2), stateSettings({ state: false }, 5)]).toEqual([
-    expect.objectContaining(defaults),
-    undefined,
-    undefined,
-  ]);
+  const defaults = { config: {}, saveIntervalMs: 10_000, file: undefined };
+  const states = [{}, { protocol: 3 }, { protocol: 2 }, { state: false }].map((options) => settingsOf(options).state);
+  expect(states).toEqual([defaults, defaults, undefined, undefined]);
   const given = { state: { syncNodes: 2 }, phi: { raisePhi: 2 }, channels: { maxMessages: 5 } };
-  expect(stateSettings(given, 5)).toMatchObject({ config: given.state, phi: given.phi, channels: given.channels });
+  expect(settingsOf(given)).toMatchObject({ ...given, state: { config: given.state } });
 });
 
 const wrong: [StateNodeOptions, option: string][] = [
@@ -35,7 +31,7 @@ const wrong: [StateNodeOptions, option: string][] = [
 ];
 
 test.each(wrong)("%o is refused", (options, option) => {
-  expect(() => stateSettings(options, 5)).toThrow(expect.objectContaining({ code: "BAD_OPTION", option }));
+  expect(() => settingsOf(options)).toThrow(expect.objectContaining({ code: "BAD_OPTION", option }));
 });
 
 test("a protocol without tags has neither a state file nor another detector", () => {
@@ -43,7 +39,9 @@ test("a protocol without tags has neither a state file nor another detector", ()
     [{ stateFile: "/x" }, "stateFile"],
     [{ detector: "phi" }, "detector"],
   ] as const)
-    expect(() => stateSettings(options, 2)).toThrow(expect.objectContaining({ code: "BAD_OPTION", option }));
+    expect(() => settingsOf({ ...options, protocol: 2 })).toThrow(
+      expect.objectContaining({ code: "BAD_OPTION", option }),
+    );
 });
 
 test("keys of Hearsay itself are known by their prefix", () => {

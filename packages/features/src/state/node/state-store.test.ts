@@ -48,10 +48,6 @@ function machine() {
 async function begin(path: string, saveIntervalMs = 3_600_000, lines: string[] = []) {
   const settings: StateSettings = {
     config: {},
-    phi: {},
-    detector: "swim",
-    crashGraceMs: 250,
-    channels: {},
     file: path,
     saveIntervalMs,
   };

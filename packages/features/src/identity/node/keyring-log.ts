@@ -1,13 +1,9 @@
-/** Logs each change of the keyring, and in the mode `enforce` what signed key queries do not protect. No line contains a key. */
+/** Logs, in the mode `enforce`, what signed key queries do not protect. */
 
-import { createHash } from "node:crypto";
-import { formatEndpoint } from "@hearsay/core";
-import type { SignedClaimSettings } from "@hearsay/features/identity/node/identity-options";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { ExtendedEvent } from "@hearsay/mesh/types";
-import type { Logger } from "./api.ts";
-
-const verbs = { install: "installed", use: "made primary", remove: "removed" } as const;
+import type { Logger } from "@hearsay/node/api";
+import type { SignedClaimSettings } from "./identity-options.ts";
 
 export class KeyringLog {
   readonly #machine: ExtendedSerf;
@@ -26,14 +22,7 @@ export class KeyringLog {
   onEvent(event: ExtendedEvent): void {
     if (event.type === "member-join" && !this.#hasWarned) this.#warnIfExempt(event.member.name);
     if (event.type !== "keyring-change") return;
-    const { operation, from, endpoint } = event;
-    const fingerprint = createHash("sha256").update(event.key).digest("hex").slice(0, 16);
-    const address = formatEndpoint(endpoint);
-    this.#logger?.info(
-      { operation, fingerprint, from, address },
-      `keyring: the key with the fingerprint ${fingerprint} was ${verbs[operation]} by ${JSON.stringify(from)} (${address})`,
-    );
-    if (operation !== "install" || this.#claims?.mode !== "enforce") return;
+    if (event.operation !== "install" || this.#claims?.mode !== "enforce") return;
     const { firstUse, authority } = this.#claims.trust;
     this.#logger?.info({}, "keyring: a holder of the old key that can record the pool's traffic reads the new key");
     if (firstUse && authority === undefined) {

@@ -1,6 +1,6 @@
 import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { expect, test } from "vitest";
-import { EventCounts } from "./event-counts.ts";
+import { StateMeasures } from "./state-tables.ts";
 
 test.each([
   ["of another member", {}, [200]],
@@ -10,11 +10,11 @@ test.each([
   ["that deletes the key", { after: null }, []],
 ])("the delay of a write %s", (_, changes, expected) => {
   let now = 1000;
-  const counts = new EventCounts(() => now);
+  const counts = new StateMeasures(() => now);
   now = 5000;
   const change = { type: "shared-change", stamp: { ms: 4800 }, after: new Uint8Array(1), isLocal: false, ...changes };
   counts.onEvent(change as unknown as ExtendedEvent);
-  const { sumMs, counts: buckets } = counts.writeDelay;
-  expect(buckets.reduce((sum, count) => sum + count, 0)).toBe(expected.length);
+  const { sumMs, counts: buckets } = counts.measures().writeDelay;
+  expect(Array.from(buckets).reduce((sum, count) => sum + count, 0)).toBe(expected.length);
   expect(sumMs).toBe(expected[0] ?? 0);
 });

@@ -1,0 +1,73 @@
+/** What the failure detectors and flap damping add to the tables of a node. */
+
+import type { ExtendedEvent } from "@hearsay/mesh/types";
+import { optionError } from "@hearsay/node/errors";
+import type { FeatureTables } from "@hearsay/node/feature-tables";
+import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/option-checks";
+import type { KeysOptions } from "../../state/node/state-api.ts";
+import { needsState } from "../../state/node/state-options.ts";
+import type { DampingSettings } from "../protocol/flap-damping.ts";
+import { dampingDefaults, dampingSettings } from "../protocol/flap-damping.ts";
+import { PhiDetector } from "../protocol/phi/phi.ts";
+import type { PhiSettings } from "../protocol/phi/phi-config.ts";
+import { phiDefaults } from "../protocol/phi/phi-config.ts";
+import type { DetectorOptions } from "./detector-api.ts";
+
+export interface WithDetectors {
+  readonly phi: Partial<PhiSettings>;
+  readonly detector: "swim" | "phi" | "cut";
+  readonly crashGraceMs: number;
+  /** Undefined: off. */
+  readonly flapDamping: Partial<DampingSettings> | undefined;
+}
+
+export const detectorTables: FeatureTables = {
+  options: ["flapDamping", "detector", "phi", "crashGraceMs"],
+  settings(options: DetectorOptions & KeysOptions, { isExtended, isSigning, protocol }): WithDetectors {
+    const { detector = "swim", phi = {} } = options;
+    if (detector !== "swim" && detector !== "phi" && detector !== "cut")
+      throw optionError("detector", detector, "is no detector; want swim, phi or cut");
+    if (detector !== "swim" && !isExtended) throw optionError("detector", detector, needsState(options, protocol));
+    if (detector === "cut" && isSigning)
+      throw optionError("detector", "cut", "cannot be combined with signedClaims: its reports are not signed");
+    return {
+      phi: checkPhi(phi),
+      detector,
+      crashGraceMs: Number(checkSetting("crashGraceMs", options.crashGraceMs ?? 250, [0, 60_000])),
+      flapDamping: checkDamping(options.flapDamping ?? true),
+    };
+  },
+  log(event: ExtendedEvent, { logger, conditions }) {
+    switch (event.type) {
+      case "member-join": {
+        const { name } = event.member;
+        if (!("damping" in event) || event.damping !== "begun") break;
+        conditions.warn(
+          "damped",
+          name,
+          { member: name },
+          `${name} keeps failing and returning: its events are not reported until it is stable; check its network and its log`,
+        );
+        break;
+      }
+      case "phi-suspect": {
+        const { name, phi, silentMs } = event;
+        const silence = `no heartbeat for ${Math.round(silentMs)} ms, phi ${phi.toFixed(1)}`;
+        logger?.info({ event: "phi-suspect", member: name, phi, silentMs }, `phi-suspect: ${name} (${silence})`);
+        break;
+      }
+      default:
+    }
+  },
+};
+
+function checkPhi(phi: unknown): Partial<PhiSettings> {
+  const settings = checkNames("phi", phi, Object.keys(phiDefaults)) as Partial<PhiSettings>;
+  return inOptionWords("phi", settings, () => new PhiDetector(settings));
+}
+
+function checkDamping(option: unknown): Partial<DampingSettings> | undefined {
+  if (typeof option === "boolean") return option ? {} : undefined;
+  const settings = checkNames("flapDamping", option, Object.keys(dampingDefaults));
+  return inOptionWords("flapDamping", settings, () => dampingSettings(settings));
+}

@@ -1,0 +1,14 @@
+/** What files add to the tables of a node. */
+
+import type { FeatureTables } from "@hearsay/node/feature-tables";
+import type { FileNodeOptions } from "./file-api.ts";
+import { type FileSettings, fileSettings } from "./file-options.ts";
+
+export interface WithFiles {
+  readonly files: FileSettings;
+}
+
+export const fileTables: FeatureTables = {
+  options: ["files"],
+  settings: ({ files }: FileNodeOptions): WithFiles => ({ files: fileSettings(files) }),
+};

@@ -1,0 +1,120 @@
+/** What signed claims add to the tables of a node. */
+
+import type { ExtendedEvent } from "@hearsay/mesh/types";
+import { normal } from "@hearsay/node/drop-text";
+import type { FeatureTables } from "@hearsay/node/feature-tables";
+import type { NodeNumbers } from "@hearsay/node/metrics/measures";
+import type { MetricSpec } from "@hearsay/node/metrics/metric-table";
+import type { NodeSettings } from "@hearsay/node/settings";
+import type { UnprovenReason } from "../protocol/signed-claims.ts";
+import { refusalTexts, ticketWarning } from "./admission-texts.ts";
+import type { IdentityOptions } from "./identity-api.ts";
+import { checkIdentity } from "./identity-file.ts";
+import type { WithIdentity } from "./identity-options.ts";
+import { identityOptionNames, identitySettings, ticketLeftMs, warnOfIgnoredOptions } from "./identity-options.ts";
+
+/** The warning about the end of the ticket is repeated at this interval: ms. */
+const TICKET_REPEAT_MS = 3_600_000;
+
+/** `ticketLeftMs`: time until the end of the admission ticket; Infinity without one. */
+export type IdentityMeasures = { readonly ticketLeftMs: number };
+
+/** Claims about a member that lack a proof, by reason: the problem, and the remedy if there is one. */
+const unprovenTexts: Readonly<Record<UnprovenReason, string>> = {
+  "no-key": "a claim about this member has no signature; set signedClaims there, or list the name in unsignedMembers",
+  "other-key":
+    "a process with another key uses this name; if the member has lost its identity file, release the name with hearsay identity forget",
+  revoked: "its key is revoked; stop that process, or give it a new identity file and a new ticket",
+  "not-listed": "its name is not listed, and listedMembersOnly is set; add its public key to memberKeys",
+  "no-ticket": "it has no admission ticket; issue one with hearsay identity issue, and set admissionTicket there",
+  "ticket-expired":
+    "its admission ticket has expired by this node's clock; issue a new one with hearsay identity issue",
+  "ticket-invalid": "its admission ticket is for another name or key, or from another authority; issue a new one",
+  "no-answer": "it did not prove a claim about itself within 5 s; it is gone, cannot be reached, or the claim is false",
+  denied: "it denies a claim about itself: another member has made a false one",
+};
+
+export const identityTables: FeatureTables = {
+  options: identityOptionNames,
+  settings(options: IdentityOptions, { isExtended }) {
+    const signedClaims = identitySettings(options, isExtended);
+    return { signedClaims, isSigning: signedClaims !== undefined };
+  },
+  warn: warnOfIgnoredOptions,
+  files: ({ signedClaims }: NodeSettings & WithIdentity) => [
+    { option: "identityFile", path: signedClaims?.file, check: (path) => checkIdentity(path) },
+  ],
+  review({ signedClaims }: NodeSettings & WithIdentity, wallMs, conditions) {
+    const leftMs = ticketLeftMs(signedClaims, wallMs);
+    const warning = ticketWarning(leftMs);
+    if (warning) conditions.warn("ticket", leftMs < 0 ? "expired" : "", { leftMs }, warning);
+    // Also just after the end.
+    return Math.min(TICKET_REPEAT_MS, leftMs < 0 ? TICKET_REPEAT_MS : leftMs + 1);
+  },
+  measures: { ticketLeftMs: Number.POSITIVE_INFINITY },
+  metrics: (): MetricSpec<NodeNumbers<IdentityMeasures>>[] => [
+    {
+      name: "hearsay_ticket_remaining_seconds",
+      type: "gauge",
+      help: "Time until the admission ticket of this node expires; negative afterwards. Missing without a ticket.",
+      read: ({ measures: { ticketLeftMs } }) => (Number.isFinite(ticketLeftMs) ? ticketLeftMs / 1000 : undefined),
+    },
+  ],
+  metricsAfter: "hearsay_members",
+  health(measures: IdentityMeasures) {
+    const message = ticketWarning(measures.ticketLeftMs);
+    return message ? [{ code: "ticket", severity: "warning", message }] : [];
+  },
+  dropTexts: {
+    // The log has a line of its own for each of the first nine.
+    "claims: no-key": normal("a claim about a member without a key"),
+    "claims: other-key": normal("a process uses a member's name with another key"),
+    "claims: revoked": normal("a process uses a revoked key"),
+    "claims: not-listed": normal("a process uses a name that is not listed"),
+    "claims: no-ticket": normal("a process has no admission ticket"),
+    "claims: ticket-expired": normal("a process has an expired admission ticket"),
+    "claims: ticket-invalid": normal("a process has a ticket for another name or key, or from another authority"),
+    "claims: no-answer": normal("a member did not prove a claim about itself"),
+    "claims: denied": normal("a member denies a claim about itself"),
+    "claims: invalid": { cause: "the signature of a claim is wrong; was it forged?" },
+    "claims: surplus": { cause: "more signed claims arrived in a second than this node checks" },
+    "claims: data-unsigned": normal("keys or counts of a member came without its signature; signed ones follow"),
+    "claims: data-invalid": { cause: "the signature of a member's keys or counts is wrong; were they forged?" },
+    "claims: data-surplus": { cause: "more signed keys and counts arrived in a second than this node checks" },
+  },
+  log(event: ExtendedEvent, { logger, conditions }) {
+    switch (event.type) {
+      case "refused": {
+        const { by, reason } = event;
+        conditions.warn(
+          "refused",
+          reason,
+          { member: by, reason },
+          `${JSON.stringify(by)} refuses this node: ${refusalTexts[reason]}`,
+        );
+        break;
+      }
+      case "claim-unproven": {
+        const { name, reason } = event;
+        logger?.warn({ event: "claim-unproven", member: name, reason }, `${name}: ${unprovenTexts[reason]}`);
+        break;
+      }
+      case "acceptance": {
+        const { cause } = event;
+        if (cause) logger?.error({ event: "acceptance", cause }, `no member accepts this node: ${refusalTexts[cause]}`);
+        else logger?.info({}, "this node is no longer refused");
+        break;
+      }
+      case "key-revoked": {
+        const { key, names, isOwn } = event;
+        const users = names.length > 0 ? ` of ${names.join(", ")}` : "";
+        const text = isOwn
+          ? "the authority has revoked this node's key, and the other members refuse it; restart it with a new identity file and a new ticket"
+          : `the authority has revoked the key ${key}${users}`;
+        logger?.[isOwn ? "error" : "warn"]({ event: "key-revoked", key, members: names }, text);
+        break;
+      }
+      default:
+    }
+  },
+};

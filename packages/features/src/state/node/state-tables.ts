@@ -1,0 +1,194 @@
+/** What replicated state adds to the tables of a node. */
+
+import { resolve } from "node:path";
+import type { DropReason } from "@hearsay/core";
+import { formatEndpoint } from "@hearsay/core";
+import type { ExtendedEvent } from "@hearsay/mesh/types";
+import { duration } from "@hearsay/node/condition-log";
+import { fileProblem } from "@hearsay/node/disk/file-problem";
+import { isDiskTrouble } from "@hearsay/node/disk/replace-file";
+import { requireWritableFolder } from "@hearsay/node/disk/writable-folder";
+import type { DropText } from "@hearsay/node/drop-text";
+import { normal } from "@hearsay/node/drop-text";
+import type { FeatureTables } from "@hearsay/node/feature-tables";
+import type { HistogramValues } from "@hearsay/node/metrics/histogram";
+import { Histogram } from "@hearsay/node/metrics/histogram";
+import type { NodeNumbers } from "@hearsay/node/metrics/measures";
+import type { MetricSpec } from "@hearsay/node/metrics/metric-table";
+import type { NodeSettings } from "@hearsay/node/settings";
+import type { StateDropReason } from "../protocol/types.ts";
+import type { KeysOptions } from "./state-api.ts";
+import { stateFileError } from "./state-file.ts";
+import type { WithState } from "./state-options.ts";
+import { stateSettings } from "./state-options.ts";
+import { StateStore } from "./state-store.ts";
+
+/** Upper limits of the buckets: ms. */
+const writeDelayLimits = [10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000, 60_000, 300_000];
+
+export type StateMeasureValues = {
+  /** Time from the write of a shared key by another member to its arrival, by the clocks of both machines. */
+  readonly writeDelay: HistogramValues;
+  /** Shared keys that were refused because their writer's clock is ahead. */
+  readonly clockRefusals: number;
+};
+
+/** Takes the measures of one node from the events of its protocol machine. */
+export class StateMeasures {
+  readonly #writeDelay = new Histogram(writeDelayLimits);
+  #clockRefusals = 0;
+  readonly #wallNow: () => number;
+  readonly #startedAt: number;
+
+  /** @param wallNow returns ms since 1970 */
+  constructor(wallNow: () => number) {
+    this.#wallNow = wallNow;
+    this.#startedAt = wallNow();
+  }
+
+  onEvent(event: ExtendedEvent): void {
+    if (event.type === "clock-ahead") this.#clockRefusals++;
+    // A new node receives old writes late, and an expired key has the stamp of its write.
+    if (event.type !== "shared-change" || event.isLocal || event.after === null || event.stamp.ms < this.#startedAt)
+      return;
+    this.#writeDelay.observe(Math.max(0, this.#wallNow() - event.stamp.ms));
+  }
+
+  measures(): StateMeasureValues {
+    return { writeDelay: this.#writeDelay, clockRefusals: this.#clockRefusals };
+  }
+}
+
+/** Reasons that memberlist's layer also has are explained there. */
+const dropTexts: Readonly<Record<`state: ${Exclude<StateDropReason, DropReason> | "clock-refused"}`, DropText>> = {
+  "state: delta-gap": normal("an earlier packet with keys of this member was lost; the next exchange brings both"),
+  "state: unknown-owner": normal("these keys belong to a member that is not known here: not yet, or no longer"),
+  "state: generation-ahead": {
+    cause: "a member's start time is more than a year ahead of this node's clock; compare the clocks",
+  },
+  "state: too-many-keys": {
+    cause: "a member's map, or the shared one, has more keys than this node keeps; delete some",
+  },
+  "state: too-many-bytes": {
+    cause: "a member's map, or the shared one, has more bytes than this node keeps; delete some keys",
+  },
+  "state: clock-drift": {
+    cause: "a shared key was written by a clock that is ahead of this node's; compare the clocks",
+  },
+  "state: clock-behind": {
+    cause:
+      "a shared key had expired when it arrived, because its writer's clock is behind this node's; compare the clocks",
+  },
+  "state: leftover": normal("this shared key was deleted while the sender was away"),
+  "state: rates-unexpected": normal("this exchange is over: the answer came late, or twice"),
+  "state: beat-unknown": normal("this heartbeat is of a process that has just started, or has been replaced"),
+  "state: beat-ambiguous": normal("this short heartbeat fits several members; the long form follows"),
+  "state: beat-leap": normal("this heartbeat is out of order; the next one decides"),
+  "state: outbox-full": normal("too much waits to be sent; the next exchange brings it"),
+  // The log has a separate warning.
+  "state: clock-refused": normal("the peer refuses this node's shared keys: this node's clock is ahead"),
+};
+
+export const stateTables: FeatureTables = {
+  options: ["state", "stateFile", "stateSaveIntervalMs"],
+  settings(options: KeysOptions, { protocol }) {
+    const state = stateSettings(options, protocol);
+    return { state, isExtended: state !== undefined };
+  },
+  files: ({ state, place }: NodeSettings & WithState) => [
+    {
+      option: "stateFile",
+      path: state?.file,
+      // With its logs, their next versions, and the data of all zones and of the region.
+      taken(path) {
+        const region = place?.region === undefined ? [] : [`${path}.region-${place.region}`];
+        const data = place ? [path, `${path}.all`, ...region] : [path];
+        return data.flatMap((file) => ["", ".log", ".new", ".log.new"].map((ending) => file + ending));
+      },
+      async check(path, logger) {
+        await StateStore.open(state, logger);
+        await checkFolder(resolve(path));
+      },
+    },
+  ],
+  measures: new StateMeasures(() => 0).measures(),
+  metrics: (): MetricSpec<NodeNumbers<StateMeasureValues>>[] => [
+    {
+      name: "hearsay_state_packets_sent_total",
+      type: "counter",
+      help: "Messages of replicated state, counters, aggregates and channels sent in packets.",
+      read: ({ stats }) => stats.statePacketsSent,
+    },
+    {
+      name: "hearsay_state_packets_received_total",
+      type: "counter",
+      help: "Messages of replicated state, counters, aggregates and channels received in packets.",
+      read: ({ stats }) => stats.statePacketsReceived,
+    },
+    {
+      name: "hearsay_state_sent_bytes_total",
+      type: "counter",
+      help: "Bytes of the messages counted by hearsay_state_packets_sent_total.",
+      read: ({ stats }) => stats.stateBytesSent,
+    },
+    {
+      name: "hearsay_state_received_bytes_total",
+      type: "counter",
+      help: "Bytes of the messages counted by hearsay_state_packets_received_total.",
+      read: ({ stats }) => stats.stateBytesReceived,
+    },
+    {
+      name: "hearsay_state_write_delay_seconds",
+      type: "histogram",
+      limits: writeDelayLimits,
+      help: "Time from the write of a shared key by another member to its arrival, by the clocks of both machines.",
+      read: ({ measures }) => measures.writeDelay,
+    },
+  ],
+  dropTexts,
+  log(event: ExtendedEvent, { conditions, drop }) {
+    switch (event.type) {
+      case "clock-ahead": {
+        const { writer, aheadMs } = event;
+        conditions.warn(
+          "clock-ahead",
+          writer,
+          { member: writer, aheadMs },
+          `shared keys written by ${writer} are refused here: its clock is ${duration(aheadMs)} ahead of this node's; set both clocks (NTP)`,
+        );
+        break;
+      }
+      case "clock-refused": {
+        const { name, endpoint, aheadMs } = event;
+        conditions.warn(
+          "clock-refused",
+          name,
+          { member: name, aheadMs },
+          `${name} refuses the shared keys that this node writes: this node's clock is ${duration(aheadMs)} ahead of its clock; set both clocks (NTP)`,
+        );
+        drop("state: clock-refused", formatEndpoint(endpoint));
+        break;
+      }
+      case "clock-slow": {
+        const { name, behindMs } = event;
+        conditions.warn(
+          "clock-behind",
+          name,
+          { member: name, behindMs },
+          `shared keys that this node writes with a ttl expire before ${name} sees them: this node's clock is ${duration(behindMs)} behind its clock; set both clocks (NTP)`,
+        );
+        break;
+      }
+      default:
+    }
+  },
+};
+
+/** The state file is replaced at the start, which creates a second file in its folder. */
+async function checkFolder(path: string): Promise<void> {
+  try {
+    await requireWritableFolder(path);
+  } catch (error) {
+    if (!isDiskTrouble(error)) throw stateFileError(path, `cannot be written: ${fileProblem(error)}`, error);
+  }
+}

@@ -1,0 +1,47 @@
+/** The checked options of a node. Plain data, which can be sent to a worker thread. */
+
+import type { SwimConfig } from "@hearsay/core";
+
+export interface PoolSettings {
+  readonly name: string;
+  /** IP address, or a name that is not resolved yet. */
+  readonly bindHost: string;
+  readonly bindPort: number;
+  /** As `bindHost`. Undefined: derived from the bound address. */
+  readonly advertiseHost: string | undefined;
+  readonly advertisePort: number | undefined;
+  readonly seeds: readonly string[];
+  readonly lazySeeds: boolean;
+  readonly config: SwimConfig;
+  readonly keys: readonly Uint8Array[];
+  readonly verifyIncoming: boolean;
+  readonly verifyOutgoing: boolean;
+  readonly label: string;
+  /** Empty: all addresses are allowed. */
+  readonly cidrsAllowed: readonly string[];
+  readonly compression: boolean;
+}
+
+/** Features add their own fields, and set the last three. */
+export interface NodeSettings extends PoolSettings {
+  readonly tags: Readonly<Record<string, string>>;
+  readonly protocol: number;
+  readonly broadcastTimeoutMs: number;
+  readonly tombstoneTimeoutMs: number;
+  /** Read when the node starts. `keys` is empty then. */
+  readonly keyringFile: string | undefined;
+  readonly snapshotPath: string | undefined;
+  readonly rejoinAfterLeave: boolean;
+  readonly userEventSizeLimit: number;
+  readonly querySizeLimit: number;
+  readonly queryResponseSizeLimit: number;
+  readonly coordinates: boolean;
+  /** 0: off. */
+  readonly beaconIntervalMs: number;
+  /** Whether the node announces extensions in a tag. Otherwise it sends only messages that Serf knows. */
+  readonly isExtended: boolean;
+  /** Whether it also has its public key in a tag. */
+  readonly isSigning: boolean;
+  /** Undefined: the pool is not joined to those of other zones. */
+  readonly place: { readonly zone: string; readonly region: string | undefined } | undefined;
+}

@@ -1,0 +1,27 @@
+/** The list of features, for tests of the tables that they fill together. */
+
+import type { WithChannels } from "@hearsay/features/channels/node/channel-tables";
+import type { WithDetectors } from "@hearsay/features/detectors/node/detector-tables";
+import type { WithDevices } from "@hearsay/features/devices/node/device-tables";
+import type { WithFiles } from "@hearsay/features/files/node/file-tables";
+import type { WithIdentity } from "@hearsay/features/identity/node/identity-options";
+import type { WithLevels } from "@hearsay/features/levels/node/levels-tables";
+import type { WithRollouts } from "@hearsay/features/rollouts/node/rollout-tables";
+import type { WithState } from "@hearsay/features/state/node/state-options";
+import type { NodeOptions } from "hearsay/api";
+import { allTables } from "../all-tables.ts";
+import { nodeSettings } from "../options.ts";
+import type { NodeSettings } from "../settings.ts";
+
+export const features = allTables;
+
+export const settingsOf = (options: NodeOptions) =>
+  nodeSettings(options, features) as NodeSettings &
+    WithState &
+    WithChannels &
+    WithIdentity &
+    WithDetectors &
+    WithFiles &
+    WithDevices &
+    WithRollouts &
+    WithLevels;
