@@ -1,3 +1,3 @@
 /** Pools in memory and virtual time, for the tests of programs that use this package. */
-export type { TestNodeOptions, TestPool, TestPoolOptions } from "./test-pool/api.ts";
+export type { TestDisk, TestLink, TestNodeOptions, TestPool, TestPoolOptions } from "./test-pool/api.ts";
 export { createTestPool } from "./test-pool/test-pool.ts";

@@ -441,7 +441,9 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
 
   #makeRejoiner(pool: RememberedPool, scheduler: Scheduler): Rejoiner {
     const { settings, swim, logger } = this.#options;
+    const rng = this.#options.platform.newRng();
     return new Rejoiner({
+      random: () => rng.float(),
       pool,
       name: settings.name,
       ownAddresses: () => this.#ownAddresses(),

@@ -3,8 +3,8 @@
  * start and rewritten after each change of the keys. No error message contains a key.
  */
 
-import { open } from "node:fs/promises";
 import { threadId } from "node:worker_threads";
+import { type Disk, realDisk } from "./disk/disk.ts";
 import { JsonFile } from "./disk/json-file.ts";
 import { replaceFileSync } from "./disk/replace-file.ts";
 import { TextFileError } from "./disk/text-file.ts";
@@ -16,8 +16,8 @@ const MAX_FILE_BYTES = 64 * 1024;
 const DETAILS = { option: "keyringFile" };
 
 /** @throws NodeError KEYRING_FILE */
-export async function readKeyringFile(path: string): Promise<Uint8Array[]> {
-  const json = await readJson(path);
+export async function readKeyringFile(path: string, disk = realDisk): Promise<Uint8Array[]> {
+  const json = await readJson(path, disk);
   const list = json.value;
   if (!Array.isArray(list)) throw refusal(await json.place([]), "is no JSON array; want one of keys in base64");
   // The end of the message is Serf's.
@@ -38,7 +38,7 @@ export async function readKeyringFile(path: string): Promise<Uint8Array[]> {
  * the process.
  * @throws the system's error; the file is unchanged then
  */
-export function writeKeyringFile(path: string, keys: readonly Uint8Array[]): void {
+export function writeKeyringFile(path: string, keys: readonly Uint8Array[], disk = realDisk): void {
   const text = JSON.stringify(
     keys.map((key) => Buffer.from(key).toString("base64")),
     undefined,
@@ -46,14 +46,15 @@ export function writeKeyringFile(path: string, keys: readonly Uint8Array[]): voi
   );
   // Nodes of one process may share a file while each runs in its own thread.
   const temporary = `.${process.pid}.${threadId}.tmp`;
-  replaceFileSync(path, [text], { temporary, allowInPlace: true });
+  replaceFileSync(path, [text], { temporary, allowInPlace: true, disk });
 }
 
-async function readJson(path: string): Promise<JsonFile> {
+async function readJson(path: string, disk: Disk): Promise<JsonFile> {
   try {
-    const file = await open(path, "r");
+    const file = await disk.open(path, "r");
     try {
-      const { buffer, bytesRead } = await file.read(Buffer.alloc(MAX_FILE_BYTES + 1), 0, MAX_FILE_BYTES + 1, 0);
+      const buffer = Buffer.alloc(MAX_FILE_BYTES + 1);
+      const { bytesRead } = await file.read(buffer, 0, buffer.length, 0);
       if (bytesRead > MAX_FILE_BYTES) throw refusal(path, `is larger than ${MAX_FILE_BYTES} bytes; is it a keyring?`);
       return await JsonFile.parse(buffer.subarray(0, bytesRead), path);
     } finally {

@@ -26,6 +26,7 @@ import type { AllSettings } from "./all-tables.ts";
 import { allTables } from "./all-tables.ts";
 import type { JoinResult, Logger, Member, MemberEventType, NodeStats, Replay, WallEvidence } from "./api.ts";
 import { Conditions } from "./conditions.ts";
+import type { Disk } from "./disk/disk.ts";
 import { Engine } from "./engine.ts";
 import { closedError, leftError, levelsError, NodeError } from "./errors.ts";
 import { addressConflict, logEvent } from "./event-log.ts";
@@ -81,13 +82,15 @@ export class LocalPort implements NodePort {
     platform: Platform = systemPlatform(),
   ): Promise<(listener: NodeListener) => LocalPort> {
     const levels = settings.levels && (await import("@hearsay/features/levels/node/node-levels")).NodeLevels;
-    const keyring = keyringOf(settings.keyringFile ? await readKeyringFile(settings.keyringFile) : settings.keys);
+    const keyring = keyringOf(
+      settings.keyringFile ? await readKeyringFile(settings.keyringFile, platform.disk) : settings.keys,
+    );
     const binding = await platform.bind(settings, signal);
     let files: SavedFiles | undefined;
     try {
       // The sockets are bound before the files are opened: if two processes have the same address and snapshot, the second one
       // fails here and does not touch the file.
-      files = await openSavedFiles(settings, logger, platform.scheduler.time.wallNow());
+      files = await openSavedFiles(settings, logger, platform);
       const parts = { binding, platform, keyring, ...files };
       const machine = makeMachine(settings, parts);
       return (listener) => new LocalPort(settings, parts, machine, listener, logger, levels);
@@ -235,6 +238,10 @@ export class LocalPort implements NodePort {
 
   date(): Date {
     return new Date(this.#clock.time.wallNow());
+  }
+
+  get disk(): Disk {
+    return this.#parts.platform.disk;
   }
 
   get scheduler(): Scheduler {

@@ -20,6 +20,7 @@ import type { NodeMeasures } from "./metrics/measures.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { Coordinate, IncomingQuery, KeyResult, QueryCall } from "./serf-api.ts";
 import type { EventToSend } from "./waiting-events.ts";
+import type { Disk } from "./disk/disk.ts";
 
 type Signal = AbortSignal | undefined;
 
@@ -61,6 +62,7 @@ export interface NodePort extends NodeCalls, ChannelPort, FilePort {
   readonly refusal?: string | undefined;
   /** Timers of this thread. */
   readonly scheduler: Scheduler;
+  readonly disk: Disk;
   /** The present time. */
   date(): Date;
   /** All known members in any order, as new objects without `phi`. */

@@ -16,3 +16,21 @@ export function pause(time: TimeSource, ms: number, signal: AbortSignal): Promis
     signal.addEventListener("abort", end, { once: true });
   });
 }
+
+/**
+ * The result of `work`, or that of `late` if the work takes longer than `ms`.
+ * @param keepsProcess see `TimeSource.setTimer`
+ */
+export function within<T>(
+  time: TimeSource,
+  ms: number,
+  work: Promise<T>,
+  late: () => T,
+  keepsProcess = true,
+): Promise<T> {
+  let timer: unknown;
+  const expired = new Promise<void>((resolve) => {
+    timer = time.setTimer(resolve, ms, keepsProcess);
+  });
+  return Promise.race([work, expired.then(late)]).finally(() => time.clearTimer(timer));
+}

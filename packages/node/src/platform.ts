@@ -1,6 +1,6 @@
 /**
- * The parts of the system that a node uses: network, clocks, DNS and randomness. On a simulated platform, the same node runs in
- * memory.
+ * The parts of the system that a node uses: network, clocks, disk, DNS and randomness. On a simulated platform, the same node runs
+ * in memory.
  */
 
 import { type Member, Rng, type SwimOptions } from "@hearsay/core";
@@ -11,16 +11,21 @@ import { type Resolver, systemResolver } from "./resolve.ts";
 import { type Scheduler, sharedScheduler } from "./scheduler.ts";
 import type { PoolSettings } from "./settings.ts";
 import { freshRng, seenMembers, sharedNames } from "./shared-parts.ts";
+import { randomBytes } from "node:crypto";
+import { type Disk, realDisk } from "./disk/disk.ts";
 
 export interface Platform {
   /** What identifies this machine. */
   hardware(): Promise<Hardware>;
   readonly scheduler: Scheduler;
+  readonly disk: Disk;
   readonly resolver: Resolver;
   /** See `openBinding`. */
   bind(settings: PoolSettings, signal: AbortSignal | undefined, isClient?: boolean): Promise<Binding>;
   /** A new random generator for one node. */
   newRng(): Rng;
+  /** Unpredictable bytes for key pairs and challenges. */
+  randomBytes(length: number): Uint8Array;
   /** The name table for a new node, which other nodes may share. */
   names(): NameTable;
   /** Member records that several nodes may share. */
@@ -33,6 +38,8 @@ export function systemPlatform(): Platform {
   return {
     hardware: async () => (await import("./hardware.ts")).readHardware(),
     scheduler: sharedScheduler(),
+    disk: realDisk,
+    randomBytes,
     resolver,
     bind: (settings, signal, isClient) => openBinding(settings, resolver, signal, isClient),
     newRng: freshRng,
@@ -41,8 +48,8 @@ export function systemPlatform(): Platform {
   };
 }
 
-/** Everything but the network, for nodes whose history depends only on the seed. They resolve no names. */
-export function seededPlatform(seed: number, scheduler: Scheduler): Omit<Platform, "bind"> {
+/** Everything but the network and the clocks, for nodes whose history depends only on the seed. They resolve no names. */
+export function seededPlatform(seed: number): Omit<Platform, "bind" | "scheduler"> {
   const rng = new Rng(seed);
   const names = new NameTable();
   let nodes = 0;
@@ -50,7 +57,8 @@ export function seededPlatform(seed: number, scheduler: Scheduler): Omit<Platfor
     Promise.reject(Object.assign(new Error("a simulated machine has no DNS"), { code: "ENOTFOUND" }));
   return {
     hardware: async () => ({ serial: "", cards: [] }),
-    scheduler,
+    disk: realDisk,
+    randomBytes,
     resolver: { addresses: refuse, services: refuse },
     newRng: () => rng.fork(`node ${nodes++}`),
     names: () => names,

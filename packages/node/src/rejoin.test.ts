@@ -31,6 +31,7 @@ function stand({ members = [], failed = [], answering = [] }: Setting) {
     isClosed: false,
   };
   const rejoiner = new Rejoiner({
+    random: Math.random,
     pool: {
       members,
       failed,

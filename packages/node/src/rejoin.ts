@@ -6,6 +6,7 @@
 
 import { type Endpoint, formatEndpoint } from "@hearsay/core";
 import type { Logger } from "./api.ts";
+import { within } from "./pause.ts";
 import { type MembershipStatus, RejoinPlan } from "./rejoin-plan.ts";
 import type { Scheduler, TimerHandle } from "./scheduler.ts";
 import type { RememberedMember } from "./snapshot/state.ts";
@@ -44,6 +45,8 @@ export interface RejoinerOptions {
   /** While other members are alive, missing members are given up after this time: ms. */
   readonly giveUpMs: number;
   readonly scheduler: Scheduler;
+  /** Returns a number from 0 to below 1. */
+  readonly random: () => number;
   readonly logger: Logger | undefined;
 }
 
@@ -53,7 +56,7 @@ export class Rejoiner {
   readonly #options: RejoinerOptions;
   readonly #plan: RejoinPlan;
   readonly #timer: TimerHandle;
-  readonly #tour = new StateTour(Math.random);
+  readonly #tour: StateTour;
   readonly #tourTimer: TimerHandle;
   /** Whether no other member was alive at the last check. */
   #isAlone = true;
@@ -63,9 +66,10 @@ export class Rejoiner {
   #hasWarned = false;
 
   constructor(options: RejoinerOptions) {
-    const { pool, giveUpMs, scheduler } = options;
+    const { pool, giveUpMs, scheduler, random } = options;
+    this.#tour = new StateTour(random);
     this.#options = options;
-    this.#plan = new RejoinPlan({ ...pool, random: Math.random, giveUpMs });
+    this.#plan = new RejoinPlan({ ...pool, random, giveUpMs });
     const own = options.ownAddresses();
     this.hasMembers = [...pool.members, ...pool.failed].some(
       (one) => one.name !== options.name && !own.has(formatEndpoint(one)),
@@ -149,7 +153,7 @@ export class Rejoiner {
    * Contacts one candidate after another until one has answered. The next one follows when the last one has failed or is slow.
    */
   async #contact(candidates: readonly RememberedMember[]): Promise<void> {
-    const { aliveCount } = this.#options;
+    const { aliveCount, scheduler } = this.#options;
     const wasAlone = aliveCount() <= 1;
     let resolveAnswer: (member: RememberedMember) => void;
     const answer = new Promise<RememberedMember>((resolve) => (resolveAnswer = resolve));
@@ -159,7 +163,7 @@ export class Rejoiner {
         if (isAnswered) resolveAnswer(candidate);
       });
       attempts.push(attempt);
-      if (await within(nextCandidateMs, Promise.race([answer, attempt]))) break;
+      if (await within(scheduler.time, nextCandidateMs, Promise.race([answer, attempt]), () => {}, false)) break;
     }
     const answered = await Promise.race([answer, Promise.all(attempts).then(() => undefined)]);
     if (wasAlone) this.#report(answered, candidates.length);
@@ -207,18 +211,5 @@ export class Rejoiner {
         tried < missingCount ? `${tried} members tried, of ${missingCount} in` : `${missingCount} members of`;
       logger?.warn({ tried }, `none of the ${which} the snapshot can be reached`);
     }
-  }
-}
-
-/** The result of `work`, or undefined if it takes longer than `ms`. */
-async function within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<undefined>((resolve) => {
-    timer = setTimeout(() => resolve(undefined), ms).unref();
-  });
-  try {
-    return await Promise.race([work, late]);
-  } finally {
-    clearTimeout(timer);
   }
 }

@@ -22,6 +22,7 @@ export interface TimeSource {
    * @param keepsProcess whether the process stays alive until then. Default false
    */
   setTimer(wake: () => void, delayMs: number, keepsProcess?: boolean): unknown;
+  /** Undefined is no timer. */
   clearTimer(timer: unknown): void;
   /** Calls `turn` after the event loop has polled its sockets. */
   afterInput(turn: () => void): void;

@@ -13,6 +13,7 @@ import { allowedBy } from "./address-ranges.ts";
 import type { AllSettings } from "./all-tables.ts";
 import type { Logger } from "./api.ts";
 import type { Binding } from "./binding.ts";
+import { writeKeyringFile } from "./keyring-file.ts";
 import { LiveKeyring } from "./live-keyring.ts";
 import type { Platform } from "./platform.ts";
 import type { TimeSource } from "./scheduler.ts";
@@ -45,21 +46,26 @@ export type SavedFiles = Pick<Parts, "recorder" | "store" | "signer" | "revocati
 
 /**
  * Opens and reads the files of earlier runs.
- * @param wallMs ms since 1970
  * @throws NodeError SNAPSHOT, STATE_FILE, IDENTITY_FILE; nothing is left open then
  */
 export async function openSavedFiles(
   settings: AllSettings,
   logger: Logger | undefined,
-  wallMs: number,
+  platform: Platform,
 ): Promise<SavedFiles> {
+  const { disk, scheduler } = platform;
   const { signedClaims, snapshotPath = signedClaims?.file } = settings;
-  const signer = signedClaims && (await openIdentity(signedClaims.file, wallMs, logger));
+  const signer = signedClaims && (await openIdentity(signedClaims.file, scheduler.time.wallNow(), logger, platform));
   const hasRevocations = signedClaims?.trust.authority !== undefined && snapshotPath !== undefined;
-  const revocations = hasRevocations ? await RevocationFile.open(`${snapshotPath}.revoked`, logger) : undefined;
-  const recorder = await SnapshotRecorder.open(settings, logger);
+  const revocations = hasRevocations ? await RevocationFile.open(`${snapshotPath}.revoked`, logger, disk) : undefined;
+  const recorder = await SnapshotRecorder.open(settings, logger, platform);
   try {
-    return { signer, revocations, recorder, store: await StateStore.open(settings.state, logger) };
+    return {
+      signer,
+      revocations,
+      recorder,
+      store: await StateStore.open(settings.state, logger, disk, scheduler.time),
+    };
   } catch (error) {
     await recorder?.close();
     throw error;
@@ -88,7 +94,13 @@ export function makeMachine(
     serfConfig: serfConfigFor(settings),
     coordinates: settings.coordinates,
     flapDamping: settings.flapDamping,
-    ...(keyring ? { keyring: new LiveKeyring(keyring, settings.keyringFile) } : {}),
+    ...(keyring
+      ? {
+          keyring: new LiveKeyring(keyring, settings.keyringFile, (path, keys) =>
+            writeKeyringFile(path, keys, platform.disk),
+          ),
+        }
+      : {}),
     ...(recorder?.restored ? { restored: recorder.restored } : {}),
     ...(settings.state
       ? {

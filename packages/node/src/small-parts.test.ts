@@ -8,7 +8,6 @@ import { Observable } from "./observable.ts";
 import { poolSettings } from "./options.ts";
 import { seededPlatform } from "./platform.ts";
 import { keyResult, poolKeys } from "./pool-keys.ts";
-import { Scheduler } from "./scheduler.ts";
 import { codecFor, freshRng, keyringOf, seenMembers, sharedNames } from "./shared-parts.ts";
 import { FakeTime } from "./testing/fake-time.ts";
 import { WallClock } from "./wall-clock.ts";
@@ -78,7 +77,7 @@ test("names, member records and random numbers", () => {
 });
 
 test("a simulated platform has the same random numbers for the same seed, and no DNS", async () => {
-  const platform = (seed: number) => seededPlatform(seed, new Scheduler(new FakeTime()));
+  const platform = (seed: number) => seededPlatform(seed);
   const numbers = (seed: number) => {
     const { newRng } = platform(seed);
     return [newRng().uint32(), newRng().uint32()];

@@ -9,6 +9,7 @@ import type { RememberedPool } from "./rejoin.ts";
 import type { NodeSettings } from "./settings.ts";
 import { openSnapshot, type Snapshot } from "./snapshot/snapshot.ts";
 import type { RememberedMember } from "./snapshot/state.ts";
+import type { Platform } from "./platform.ts";
 
 export class SnapshotRecorder {
   /** The highest Lamport times and the latest events that the earlier run has seen. Undefined if the snapshot has none. */
@@ -22,19 +23,24 @@ export class SnapshotRecorder {
    * Undefined without `snapshotPath`.
    * @throws NodeError SNAPSHOT
    */
-  static async open(settings: NodeSettings, logger: Logger | undefined): Promise<SnapshotRecorder | undefined> {
+  static async open(
+    settings: NodeSettings,
+    logger: Logger | undefined,
+    { disk, scheduler: { time } }: Platform,
+  ): Promise<SnapshotRecorder | undefined> {
     const { snapshotPath, rejoinAfterLeave } = settings;
     if (snapshotPath === undefined) return undefined;
-    return new SnapshotRecorder(await openSnapshot(snapshotPath, { rejoinAfterLeave }), logger);
+    const snapshot = await openSnapshot(snapshotPath, { rejoinAfterLeave, disk, time });
+    return new SnapshotRecorder(snapshot, new ConditionLog(logger, () => time.now()));
   }
 
-  private constructor(snapshot: Snapshot, logger: Logger | undefined) {
+  private constructor(snapshot: Snapshot, conditions: ConditionLog) {
     const { clocks, seenEvents, members, failed } = snapshot.restored;
     this.restored = clocks && seenEvents ? { ...clocks, seenEvents } : clocks;
     this.#members = members;
     this.#failed = failed;
     this.#snapshot = snapshot;
-    this.#conditions = new ConditionLog(logger);
+    this.#conditions = conditions;
     snapshot.onProblem = this.#onProblem;
   }
 

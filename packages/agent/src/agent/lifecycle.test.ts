@@ -209,7 +209,7 @@ test("discovery gets the settings, and joins what it finds", async () => {
 });
 
 test("a new agent deletes the temporary files of agents that were killed", async () => {
-  const leftovers = await import("@hearsay/features/files/node/leftovers");
+  const leftovers = await import("@hearsay/node/disk/temporary-folder");
   const remove = vi.spyOn(leftovers, "removeLeftovers").mockResolvedValue();
   await start();
   await expect.poll(() => remove.mock.calls.length).toBe(1);

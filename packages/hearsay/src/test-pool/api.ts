@@ -2,27 +2,18 @@
 
 import type { Device, DeviceOptions, HearsayNode, NodeOptions } from "@hearsay/node";
 
-/** Options about sockets, files and threads, which a node in memory does not have. The pool ends its nodes itself. */
-export type UnusableOption =
-  | "bind"
-  | "advertise"
-  | "seeds"
-  | "lazySeeds"
-  | "isolate"
-  | "keyringFile"
-  | "snapshotPath"
-  | "rejoinAfterLeave"
-  | "stateFile"
-  | "identityFile"
-  | "stateSaveIntervalMs"
-  | "signal";
+/** Options about sockets and threads, which a node in memory does not have. The pool ends its nodes itself. */
+export type UnusableOption = "bind" | "advertise" | "seeds" | "lazySeeds" | "isolate" | "signal";
 
 /**
- * The options of `createNode`, without those about sockets, files and threads. Default `name`: `node-0`, by number. With `levels`,
+ * The options of `createNode`, without those about sockets and threads. Options about saved files need `disk: "memory"`.
+ * Default `name`: `node-0`, by number. With `levels`,
  * the nodes with the same tag `zone` form a pool, and the pools find each other.
  */
 export type TestNodeOptions = Omit<NodeOptions, UnusableOption | "levels"> & {
   readonly levels?: Pick<NonNullable<NodeOptions["levels"]>, "bridges" | "region">;
+  /** The files on the node's disk in memory before its first start, by path. */
+  readonly disk?: Readonly<Record<string, string | Uint8Array>>;
 };
 
 /** The options of `createDevice`, without those about sockets. Default `name`: `device-0`, by number. */
@@ -34,10 +25,38 @@ export interface TestPoolOptions {
   /** All randomness comes from this number: the same seed and the same calls give the same history. Default 1. */
   readonly seed?: number;
   /**
+   * `"memory"`: each node and device has a disk of its own, on which all its paths are, and key pairs follow from `seed`. Default
+   * `"real"`: published and fetched files are on the disk of this machine, and nodes save nothing else.
+   */
+  readonly disk?: "real" | "memory";
+  /**
    * Called whenever time has passed, with the number of ms, and awaited. Moves the fake timers of a test runner, so that
    * timers of the program follow the virtual time: at most 100 ms late.
    */
   readonly advanceTimers?: (ms: number) => unknown;
+}
+
+/** The disk in memory of one node or device. Every folder exists. */
+export interface TestDisk {
+  /** While true, writes of the node fail with ENOSPC. */
+  isFull: boolean;
+  /** Undefined if there is no such file. */
+  read(path: string): Buffer | undefined;
+  write(path: string, content: string | Uint8Array): void;
+  /** Removes a file, or a folder with its files. */
+  remove(path: string): void;
+  /** The absolute paths of all files, sorted. */
+  paths(): string[];
+}
+
+/** Faults of the UDP packets from and to one node. TCP connections pass. */
+export interface TestLink {
+  /** Larger packets are lost: bytes, with the 28 of the IP and UDP headers. */
+  readonly mtu?: number;
+  /** All packets are lost. */
+  readonly blocksUdp?: boolean;
+  /** Share of the packets that are lost: 0 to 1. */
+  readonly loss?: number;
 }
 
 /**
@@ -61,10 +80,24 @@ export interface TestPool extends AsyncDisposable {
   until<T>(promise: PromiseLike<T>, limit?: number | string): Promise<T>;
   /** Splits the network: only nodes of the same group reach each other. Nodes in no group form one more group. */
   partition(...groups: readonly (readonly number[])[]): void;
-  /** Ends all partitions. */
+  /** Ends all partitions, and the faults of `setLink`. */
   heal(): void;
-  /** Kills a node's process: it announces nothing. The node object is closed. */
-  crash(node: number): void;
+  /** Replaces the faults of a node's link. `{}` ends them. */
+  setLink(node: number, link: TestLink): void;
+  /**
+   * Suspends a process, as SIGSTOP does: its timers fire late, and messages wait in its sockets. Calls of the test still reach the node,
+   * but send nothing until the pause ends.
+   */
+  pause(node: number | Device, duration: number | string): void;
+  /** Sets a wall clock ahead of the pool's time, or with a minus sign behind it. The clock stays wrong across restarts. */
+  setClock(node: number | Device, offset: number | string): void;
+  /** @throws NodeError UNSUPPORTED without `disk: "memory"` */
+  disk(node: number | Device): TestDisk;
+  /**
+   * Kills a process: it announces nothing, and writes nothing more to a disk in memory. The node or device object is closed. After a
+   * `powerCut` the machine refuses no connections either, and its disk in memory loses what was not synced.
+   */
+  crash(node: number | Device, options?: { readonly powerCut?: boolean }): void;
   /**
    * Starts the process of a crashed, closed or departed node again, with the same name, address and options. Resolves as
    * `createNode` does.
@@ -74,7 +107,7 @@ export interface TestPool extends AsyncDisposable {
   add(options?: TestNodeOptions): Promise<HearsayNode>;
   /**
    * Adds a device that sleeps most of the time. Its default seeds are the nodes with the option `devices`. A partition puts it into the group
-   * of the nodes in no group.
+   * of the nodes in no group. A device with the name of an earlier one gets the disk and the clock of the earlier one.
    */
   addDevice(options?: TestDeviceOptions): Promise<Device>;
   /** Closes all nodes and devices, which ends their event streams. Optional: a pool holds no socket, timer or thread. */

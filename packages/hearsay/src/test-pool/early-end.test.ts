@@ -5,8 +5,8 @@ import { join } from "node:path";
 import type { HearsayNode } from "@hearsay/node";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { TestNodeOptions } from "./api.ts";
+import { SimulatedHost } from "./simulated-host.ts";
 import { createTestPool } from "./test-pool.ts";
-import { VirtualTime } from "./virtual-time.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-early-end-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -15,8 +15,8 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const timers = new Map<unknown, string>();
 beforeEach(() => {
   timers.clear();
-  const { setTimer, clearTimer } = VirtualTime.prototype;
-  vi.spyOn(VirtualTime.prototype, "setTimer").mockImplementation(function (this: VirtualTime, wake, delayMs) {
+  const { setTimer, clearTimer } = SimulatedHost.prototype;
+  vi.spyOn(SimulatedHost.prototype, "setTimer").mockImplementation(function (this: SimulatedHost, wake, delayMs) {
     const act = () => {
       timers.delete(timer);
       wake();
@@ -26,7 +26,7 @@ beforeEach(() => {
     if (delayMs > 0) timers.set(timer, `${delayMs} ms ${new Error().stack!.split("\n").slice(4, 7).join()}`);
     return timer;
   });
-  vi.spyOn(VirtualTime.prototype, "clearTimer").mockImplementation(function (this: VirtualTime, timer) {
+  vi.spyOn(SimulatedHost.prototype, "clearTimer").mockImplementation(function (this: SimulatedHost, timer) {
     timers.delete(timer);
     clearTimer.call(this, timer);
   });

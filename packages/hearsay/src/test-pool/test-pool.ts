@@ -1,17 +1,28 @@
 /** `createTestPool`: nodes with the public API, on a simulated network in virtual time. */
 
+import { type Endpoint, Rng } from "@hearsay/core";
 import { createDeviceOn } from "@hearsay/features/devices/node/create-device";
 import type { Device, HearsayNode, NodeOptions } from "@hearsay/node";
 import type { Binding } from "@hearsay/node/binding";
 import { NodeError, optionError } from "@hearsay/node/errors";
 import { createNodeOn } from "@hearsay/node/node";
+import { checkNames, checkSetting } from "@hearsay/node/option-checks";
 import { type Platform, seededPlatform } from "@hearsay/node/platform";
 import { reconfigure } from "@hearsay/node/reconfigure";
-import { Scheduler } from "@hearsay/node/scheduler";
 import { addressOf, endpointOf, World } from "@hearsay/sim";
 import { parseDuration } from "@hearsay/sim/scenario/syntax";
-import type { TestDeviceOptions, TestNodeOptions, TestPool, TestPoolOptions, UnusableOption } from "./api.ts";
+import type {
+  TestDeviceOptions,
+  TestDisk,
+  TestLink,
+  TestNodeOptions,
+  TestPool,
+  TestPoolOptions,
+  UnusableOption,
+} from "./api.ts";
+import { MemoryDisk } from "./memory-disk.ts";
 import { SimulatedDriver, type SimulatedWorld } from "./simulated-driver.ts";
+import { SimulatedHost } from "./simulated-host.ts";
 import { VirtualTime } from "./virtual-time.ts";
 
 /** Number of nodes that a node knows as seeds. */
@@ -21,20 +32,23 @@ const FIRST_DEVICE = 10_000;
 /** Longest virtual time in which all nodes of a new pool must know each other: ms. */
 const START_MS = 60_000;
 
-const unusable: Readonly<Record<UnusableOption, true>> = {
-  bind: true,
-  advertise: true,
-  seeds: true,
-  lazySeeds: true,
-  isolate: true,
-  keyringFile: true,
-  snapshotPath: true,
-  rejoinAfterLeave: true,
-  stateFile: true,
-  identityFile: true,
-  stateSaveIntervalMs: true,
-  signal: true,
-};
+const unusable: readonly string[] = [
+  "bind",
+  "advertise",
+  "seeds",
+  "lazySeeds",
+  "isolate",
+  "signal",
+] satisfies UnusableOption[];
+const needDisk: readonly string[] = [
+  "keyringFile",
+  "snapshotPath",
+  "rejoinAfterLeave",
+  "stateFile",
+  "identityFile",
+  "stateSaveIntervalMs",
+  "disk",
+];
 
 /**
  * Starts a pool in memory, whose members all know each other and are ready. Holds no socket, timer or thread.
@@ -45,34 +59,53 @@ export async function createTestPool(options: number | TestPoolOptions): Promise
     nodes,
     seed = 1,
     advanceTimers,
+    disk = "real",
   }: TestPoolOptions = typeof options === "object" ? options : { nodes: options };
   const isCount = typeof nodes === "number" && Number.isInteger(nodes) && nodes > 0;
   if (!isCount && !Array.isArray(nodes))
     throw optionError("nodes", nodes, "is neither a number of nodes nor a list of their options");
-  const pool = new MemoryPool(seed, advanceTimers);
+  if (disk !== "real" && disk !== "memory") throw optionError("disk", disk, 'is neither "real" nor "memory"');
+  const pool = new MemoryPool(seed, advanceTimers, disk === "memory");
   await pool.start(isCount ? new Array<TestNodeOptions>(nodes).fill({}) : (nodes as readonly TestNodeOptions[]));
   return pool;
 }
 
-class MemoryPool implements TestPool {
+export class MemoryPool implements TestPool {
   readonly nodes: HearsayNode[] = [];
-  readonly #world: SimulatedWorld;
+  readonly world: SimulatedWorld;
   readonly #time: VirtualTime;
-  readonly #platform: Omit<Platform, "bind">;
+  readonly #platform: ReturnType<typeof seededPlatform>;
+  readonly #hasDisks: boolean;
   readonly #options: TestNodeOptions[] = [];
-  /** Ends each node's present process. */
-  readonly #ends: AbortController[] = [];
-  readonly #devices: Device[] = [];
+  /** The machines of the nodes, by number. */
+  readonly #hosts: SimulatedHost[] = [];
+  /** The machines with a faulty link. */
+  readonly #byAddress = new Map<string, SimulatedHost>();
+  readonly #devices = new Map<Device, SimulatedHost>();
+  #deviceCount = 0;
 
-  constructor(seed: number, advanceTimers: TestPoolOptions["advanceTimers"]) {
-    this.#world = new World({ seed });
-    this.#time = new VirtualTime(this.#world, advanceTimers);
-    this.#platform = seededPlatform(seed, new Scheduler(this.#time));
+  constructor(seed: number, advanceTimers: TestPoolOptions["advanceTimers"], hasDisks: boolean) {
+    this.world = new World({ seed });
+    this.#time = new VirtualTime(this.world, advanceTimers);
+    this.#hasDisks = hasDisks;
+    const [keys, losses] = [new Rng(seed).fork("keys"), new Rng(seed).fork("losses")];
+    // A key that follows from the seed must not reach the real disk.
+    const randomBytes = (length: number) => Uint8Array.from({ length }, () => keys.below(256));
+    this.#platform = { ...seededPlatform(seed), ...(hasDisks && { randomBytes }) };
+    const passes = ({ address }: Endpoint, bytes: number) =>
+      this.#byAddress.get(address)?.passes(bytes, () => losses.float()) ?? true;
+    this.world.network.filter = (from, to, bytes) => passes(from.endpoint, bytes) && passes(to.endpoint, bytes);
   }
 
   async start(nodes: readonly TestNodeOptions[]): Promise<void> {
     // Code that a node loads later would arrive at a virtual time that depends on this machine.
-    await import("@hearsay/features/rollouts/node/parts");
+    await Promise.all([
+      import("@hearsay/features/devices/node/gateway"),
+      import("@hearsay/features/devices/node/running-device"),
+      import("@hearsay/features/files/node/parts"),
+      import("@hearsay/features/levels/node/node-levels"),
+      import("@hearsay/features/rollouts/node/parts"),
+    ]);
     for (const options of nodes) this.#enter(options);
     for (const index of nodes.keys()) await this.#boot(index, true);
     for (const index of nodes.keys()) if (this.#zoneMates(index)[0] === index) await this.#beFirst(index);
@@ -111,16 +144,50 @@ class MemoryPool implements TestPool {
   }
 
   partition(...groups: readonly (readonly number[])[]): void {
-    this.#world.partition(...groups.map((group) => group.flatMap((index) => this.#placesOf(index))));
+    this.world.partition(...groups.map((group) => group.flatMap((index) => this.#placesOf(this.#hostOf(index)))));
   }
 
   heal(): void {
-    this.#world.heal();
+    this.world.heal();
+    this.#byAddress.clear();
   }
 
-  crash(node: number): void {
-    for (const place of this.#placesOf(node)) this.#world.crash(place);
-    this.#ends[node]!.abort();
+  setLink(node: number, link: TestLink): void {
+    const host = this.#hostOf(node);
+    const { mtu = 68, loss = 0 } = checkNames("link", link, ["mtu", "blocksUdp", "loss"]);
+    checkSetting("link.mtu", mtu, [68, 65_535, true]);
+    checkSetting("link.loss", loss, [0, 1]);
+    host.link = { ...link };
+    this.#byAddress.set(endpointOf(node).address, host);
+  }
+
+  pause(node: number | Device, duration: number | string): void {
+    const [host, ms] = [this.#hostOf(node), msOf("duration", duration)];
+    host.pausedUntil = Math.max(host.pausedUntil, this.world.now + ms);
+    for (const place of this.#placesOf(host)) {
+      this.world.stall(place, ms);
+      this.world.block(place, ms);
+    }
+  }
+
+  setClock(node: number | Device, offset: number | string): void {
+    const isBehind = String(offset).startsWith("-");
+    const ms = msOf("offset", !isBehind ? offset : typeof offset === "string" ? offset.slice(1) : -offset);
+    this.#hostOf(node).clockOffsetMs = Math.round(isBehind ? -ms : ms);
+    if (ms > 0) this.#time.isCommon = false;
+  }
+
+  disk(node: number | Device): TestDisk {
+    const { disk } = this.#hostOf(node);
+    if (disk) return disk;
+    throw new NodeError("UNSUPPORTED", 'this pool uses the real disk; give createTestPool the option disk: "memory"');
+  }
+
+  crash(node: number | Device, { powerCut = false } = {}): void {
+    const host = this.#hostOf(node);
+    for (const place of this.#placesOf(host)) this.world.crash(place, { host: powerCut });
+    host.kill();
+    if (powerCut) host.disk?.cutPower();
   }
 
   async restart(node: number): Promise<HearsayNode> {
@@ -135,21 +202,26 @@ class MemoryPool implements TestPool {
   }
 
   async addDevice(options: TestDeviceOptions = {}): Promise<Device> {
-    const index = this.#devices.length;
+    const index = FIRST_DEVICE + this.#deviceCount++;
+    const { name = `device-${index - FIRST_DEVICE}` } = options;
+    const earlier = [...this.#devices].findLast(([device]) => device.name === name)?.[1];
+    const host = new SimulatedHost(index, this.#time, earlier?.disk ?? this.#newDisk());
+    host.clockOffsetMs = earlier?.clockOffsetMs ?? 0;
     const gateways = [...this.#options.keys()].filter((node) => this.#options[node]!.devices);
-    const bind: Platform["bind"] = async () => this.#binding(FIRST_DEVICE + index, endpointOf(0).port);
+    const process = host.boot(this.#platform, options.logger);
     const device = await createDeviceOn(
-      { ...this.#platform, bind },
-      { name: `device-${index}`, ...options, seeds: gateways.map(targetOf) },
+      { ...process.platform, bind: async () => this.#binding(index, endpointOf(0).port) },
+      { ...options, ...process.options, name, seeds: gateways.map(targetOf) },
     );
-    this.#devices.push(device);
+    this.#devices.set(device, host);
     return device;
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#devices.map((device) => device.close()));
-    for (const end of this.#ends) end.abort();
+    await Promise.all([...this.#devices.keys()].map((device) => device.close()));
     await Promise.all(this.nodes.map((node) => node.close()));
+    // Nodes that are still starting.
+    for (const host of this.#hosts) host.kill();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -160,14 +232,24 @@ class MemoryPool implements TestPool {
   #enter(options: TestNodeOptions): number {
     const index = this.#options.length;
     for (const [option, value] of Object.entries(options)) {
-      if (value !== undefined && Object.hasOwn(unusable, option))
+      if (value === undefined) continue;
+      if (!this.#hasDisks && needDisk.includes(option))
+        throw optionError(`nodes[${index}].${option}`, value, 'needs the option disk: "memory" of createTestPool');
+      if (unusable.includes(option))
         throw optionError(`nodes[${index}].${option}`, value, "has no meaning for a node in memory; leave it out");
     }
-    const { name = `node-${index}` } = options;
+    const { name = `node-${index}`, disk: files = {}, ...others } = options;
     if (this.#options.some((other) => other.name === name))
       throw optionError(`nodes[${index}].name`, name, "is the name of another node");
-    this.#options.push({ ...options, name });
+    const disk = this.#newDisk();
+    for (const [path, content] of Object.entries(files)) disk?.write(path, content);
+    this.#options.push({ ...others, name });
+    this.#hosts.push(new SimulatedHost(index, this.#time, disk));
     return index;
+  }
+
+  #newDisk(): MemoryDisk | undefined {
+    return this.#hasDisks ? new MemoryDisk(() => this.now()) : undefined;
   }
 
   /** Makes a node the first member of its pool, which is ready at once. Otherwise all would wait a second for a ready member. */
@@ -177,10 +259,9 @@ class MemoryPool implements TestPool {
   }
 
   async #boot(index: number, lazySeeds: boolean): Promise<HearsayNode> {
-    const end = new AbortController();
-    this.#ends[index] = end;
+    const process = this.#hosts[index]!.boot(this.#platform, this.#options[index]!.logger);
     const bind: Platform["bind"] = async ({ bindPort }) => this.#binding(index, bindPort);
-    const platform = { ...this.#platform, bind };
+    const platform = { ...process.platform, bind };
     const node = await createNodeOn(platform, {
       ...this.#options[index],
       ...this.#levelsFor(index),
@@ -188,7 +269,7 @@ class MemoryPool implements TestPool {
       advertise: targetOf(index),
       seeds: this.#seedsFor(index),
       lazySeeds,
-      signal: end.signal,
+      ...process.options,
     });
     this.nodes[index] = node;
     return node;
@@ -210,7 +291,7 @@ class MemoryPool implements TestPool {
 
   /** The addresses of other nodes, running ones first. */
   #seedsFor(index: number): string[] {
-    const isDown = (other: number) => Number(this.#world.find(endpointOf(other))?.alive !== true);
+    const isDown = (other: number) => Number(this.world.find(endpointOf(other))?.alive !== true);
     const others = this.#zoneMates(index).filter((other) => other !== index);
     return others
       .sort((a, b) => isDown(a) - isDown(b))
@@ -226,19 +307,22 @@ class MemoryPool implements TestPool {
       addr: addressOf(index),
       // A wildcard address with a given advertised one: the node does not look at the interfaces of this machine.
       bound: { address: "0.0.0.0", port: endpoint.port, family: 4 },
-      drive: (options) => new SimulatedDriver(this.#world, this.#time, endpoint, options),
+      drive: (options) => new SimulatedDriver(this.world, this.#time, endpoint, options),
       keepProcess: () => {},
       close: async () => {},
     };
   }
 
+  #hostOf(node: number | Device): SimulatedHost {
+    const host = typeof node === "number" ? this.#hosts[node] : this.#devices.get(node);
+    if (host) return host;
+    throw optionError("node", node, `is no node of this pool; want 0 to ${this.nodes.length - 1}`);
+  }
+
   /** The node, and its member in the pool of the bridges if it has one. */
-  #placesOf(index: number) {
+  #placesOf({ index }: SimulatedHost) {
     const { address } = endpointOf(index);
-    const places = this.#world.nodes.filter(({ endpoint }) => endpoint.address === address);
-    if (places.length === 0)
-      throw optionError("node", index, `is no node of this pool; want 0 to ${this.nodes.length - 1}`);
-    return places;
+    return this.world.nodes.filter(({ endpoint }) => endpoint.address === address);
   }
 }
 

@@ -1,7 +1,6 @@
 /** Moves the time of a simulated world in steps, between which the program's promises and listeners run. */
 
 import { setImmediate } from "node:timers";
-import type { TimeSource } from "@hearsay/node/scheduler";
 
 /** The part of `World` that this file uses. */
 export interface Steps {
@@ -31,8 +30,9 @@ interface Waiter {
   reject(error: unknown): void;
 }
 
-export class VirtualTime implements TimeSource {
-  readonly isCommon = true;
+export class VirtualTime {
+  /** False from the first wrong clock on. See `TimeSource.isCommon`. */
+  isCommon = true;
   readonly #world: Steps;
   readonly #onPassed: ((ms: number) => unknown) | undefined;
   readonly #waiters = new Set<Waiter>();
@@ -61,21 +61,12 @@ export class VirtualTime implements TimeSource {
     return START_MS + Math.floor(this.#world.now);
   }
 
-  setTimer(wake: () => void, delayMs: number): unknown {
-    const timer = { wake };
+  /** Calls a function of the program after this time. */
+  schedule(run: () => void, delayMs: number): void {
     this.#world.at(this.#world.now + delayMs, () => {
       this.requestTurn();
-      this.callProgram(() => timer.wake());
+      this.callProgram(run);
     });
-    return timer;
-  }
-
-  clearTimer(timer: unknown): void {
-    (timer as { wake: () => void }).wake = () => {};
-  }
-
-  afterInput(turn: () => void): void {
-    this.setTimer(turn, 0);
   }
 
   /** Calls a function that runs protocol machines. */
@@ -126,7 +117,7 @@ export class VirtualTime implements TimeSource {
   }
 
   /**
-   * Lets the program run. The files of nodes are real, so no virtual time passes while the disk works. Otherwise a slow disk would use up
+   * Lets the program run. The files of nodes may be real, so no virtual time passes while the disk works. Otherwise a slow disk would use up
    * the time limits of a test.
    */
   async #turn(): Promise<void> {

@@ -14,8 +14,8 @@ import {
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
-import { windowsFileSystem } from "../testing/windows-files.ts";
-import { type FileSystem, realFileSystem } from "./file-system.ts";
+import { windowsDisk } from "../testing/windows-files.ts";
+import { type Disk, realDisk } from "./disk.ts";
 import { replaceFile, replaceFileSync } from "./replace-file.ts";
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), "hearsay-replace-")));
@@ -31,13 +31,13 @@ const read = (file = path) => readFileSync(file, "utf8");
 const failure = (code: string) => Object.assign(new Error(code), { code });
 
 /** The real file system, with a limit on the size of a written file. Records its calls in order. */
-function disk({ remainingBytes = Number.POSITIVE_INFINITY, refuse = "" } = {}) {
+function spiedDisk({ remainingBytes = Number.POSITIVE_INFINITY, refuse = "" } = {}) {
   const calls: string[] = [];
   const note = (call: string, at: string) => calls.push(`${call} ${at === folder ? "folder" : basename(at)}`);
-  const fileSystem: FileSystem = {
-    ...realFileSystem,
+  const disk: Disk = {
+    ...realDisk,
     async open(at, flags, mode) {
-      const handle = await realFileSystem.open(at, flags, mode);
+      const handle = await realDisk.open(at, flags, mode);
       const { writeFile, sync } = handle;
       handle.sync = async () => {
         note("sync", at);
@@ -54,10 +54,10 @@ function disk({ remainingBytes = Number.POSITIVE_INFINITY, refuse = "" } = {}) {
     async rename(from, to) {
       note("rename", from);
       if (refuse !== "") throw failure(refuse);
-      await realFileSystem.rename(from, to);
+      await realDisk.rename(from, to);
     },
   };
-  return { calls, fileSystem };
+  return { calls, disk };
 }
 
 describe.each([
@@ -66,7 +66,7 @@ describe.each([
   [
     "by the rules of Windows",
     (...[at, content, options]: Parameters<typeof replaceFileSync>) =>
-      replaceFile(at, content, { ...options, fileSystem: windowsFileSystem() }),
+      replaceFile(at, content, { ...options, disk: windowsDisk() }),
   ],
 ])("%s", (_, replace) => {
   test("texts and bytes, in order; what an ended process left is removed", async () => {
@@ -117,39 +117,39 @@ describe.each([
 });
 
 test("the content is synced before the rename, and the folder before the call returns", async () => {
-  const { calls, fileSystem } = disk();
-  await replaceFile(path, ["x"], { fileSystem });
+  const { calls, disk } = spiedDisk();
+  await replaceFile(path, ["x"], { disk });
   expect(calls).toEqual(["write file.new", "sync file.new", "rename file.new", "sync folder"]);
 });
 
 test("a full disk leaves the old file and nothing else", async () => {
   writeFileSync(path, "old");
-  const { fileSystem } = disk({ remainingBytes: 2 });
-  await expect(replaceFile(path, ["new content"], { fileSystem, allowInPlace: true })).rejects.toThrow("ENOSPC");
+  const { disk } = spiedDisk({ remainingBytes: 2 });
+  await expect(replaceFile(path, ["new content"], { disk, allowInPlace: true })).rejects.toThrow("ENOSPC");
   expect([read(), readdirSync(folder)]).toEqual(["old", ["file"]]);
 });
 
 describe("a file that is a mount point of its own", () => {
   test.each(["short", "much longer than before"])("is written in place where that is allowed: %s", async (text) => {
     writeFileSync(path, "old content");
-    const { fileSystem } = disk({ refuse: "EBUSY" });
-    await expect(replaceFile(path, [text], { fileSystem })).rejects.toThrow("EBUSY");
+    const { disk } = spiedDisk({ refuse: "EBUSY" });
+    await expect(replaceFile(path, [text], { disk })).rejects.toThrow("EBUSY");
     expect(read()).toBe("old content");
-    expect(await replaceFile(path, [text], { fileSystem, allowInPlace: true })).toBe(text.length);
+    expect(await replaceFile(path, [text], { disk, allowInPlace: true })).toBe(text.length);
     expect([read(), readdirSync(folder)]).toEqual([text, ["file"]]);
   });
 
   test("keeps its content on a full disk", async () => {
     writeFileSync(path, "old content");
-    const { fileSystem } = disk({ refuse: "EBUSY", remainingBytes: 30 });
+    const { disk } = spiedDisk({ refuse: "EBUSY", remainingBytes: 30 });
     const text = "x".repeat(60);
     let opened = 0;
     // The temporary file is on another disk, which has space.
-    const files: FileSystem = {
-      ...fileSystem,
-      open: (...args) => (opened++ === 0 ? realFileSystem.open(...args) : fileSystem.open(...args)),
+    const files: Disk = {
+      ...disk,
+      open: (...args) => (opened++ === 0 ? realDisk.open(...args) : disk.open(...args)),
     };
-    await expect(replaceFile(path, [text], { fileSystem: files, allowInPlace: true })).rejects.toThrow("ENOSPC");
+    await expect(replaceFile(path, [text], { disk: files, allowInPlace: true })).rejects.toThrow("ENOSPC");
     expect(read()).toBe("old content");
   });
 });

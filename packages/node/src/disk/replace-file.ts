@@ -8,16 +8,15 @@
  */
 import { dirname, resolve } from "node:path";
 import { systemCode } from "../errors.ts";
-import {
-  type AnyFileSystem,
-  type Awaitable,
-  type FileSystem,
-  type OpenFile,
-  realFileSystem,
-  syncFileSystem,
-} from "./file-system.ts";
+import { type Disk, type DiskFile, exact, realDisk, type SyncDisk, type SyncFile } from "./disk.ts";
+
+type Awaitable<T> = T | Promise<T>;
+type AnyDisk = Disk | SyncDisk;
+type OpenFile = DiskFile | SyncFile;
 
 export interface ReplaceOptions {
+  /** Default: that of this machine. */
+  readonly disk?: Disk;
   /** Permissions if there is no old file. Default 0o600. */
   readonly mode?: number;
   /** Suffix of the temporary file. Several writers of one file need different ones. Default `.new`. */
@@ -52,18 +51,18 @@ const REFUSED = new Set(["EACCES", "EPERM", "EROFS", "EBUSY"]);
 export function replaceFile(
   path: string,
   content: Iterable<string | Uint8Array>,
-  options: ReplaceOptions & { readonly fileSystem?: FileSystem } = {},
+  options: ReplaceOptions = {},
 ): Promise<number> {
-  return runAsync(replacement(options.fileSystem ?? realFileSystem, path, content, options));
+  return runAsync(replacement(options.disk ?? realDisk, path, content, options));
 }
 
 /** As `replaceFile`, for content that arrives over time. If the content throws, the file is unchanged. */
 export function replaceFileFrom(
   path: string,
   content: AsyncIterable<Uint8Array>,
-  options: Omit<ReplaceOptions, "allowInPlace"> & { readonly fileSystem?: FileSystem } = {},
+  options: Omit<ReplaceOptions, "allowInPlace"> = {},
 ): Promise<number> {
-  return runAsync(replacement(options.fileSystem ?? realFileSystem, path, content, options));
+  return runAsync(replacement(options.disk ?? realDisk, path, content, options));
 }
 
 /** As `replaceFile`, synchronously. */
@@ -72,12 +71,12 @@ export function replaceFileSync(
   content: Iterable<string | Uint8Array>,
   options: ReplaceOptions = {},
 ): number {
-  return runSync(replacement(syncFileSystem, path, content, options));
+  return runSync(replacement((options.disk ?? realDisk).sync, path, content, options));
 }
 
 /** The file that `replaceFile` writes: the target of a symbolic link, even if the target does not exist. */
 export function replacedPath(path: string): Promise<string> {
-  return runAsync(resolveLinks(realFileSystem, path));
+  return runAsync(resolveLinks(realDisk, path));
 }
 
 /**
@@ -109,7 +108,7 @@ function runSync<T>(job: Job<T>): T {
 }
 
 function* replacement(
-  files: AnyFileSystem,
+  files: AnyDisk,
   path: string,
   content: Iterable<string | Uint8Array> | AsyncIterable<Uint8Array>,
   { mode = 0o600, temporary = ".new", allowInPlace = false }: ReplaceOptions,
@@ -122,7 +121,7 @@ function* replacement(
   try {
     yield* call(files.rm(temporaryPath, { force: true }));
     // `wx`: a symbolic link that another user has created there is not followed.
-    file = yield* call(files.open(temporaryPath, "wx", old ? 0o600 : mode));
+    file = yield* call<OpenFile>(files.open(temporaryPath, "wx", old ? 0o600 : mode));
     const chunks = Symbol.iterator in content ? chunksOf(content) : content[Symbol.asyncIterator]();
     for (;;) {
       const { done, value: chunk } = yield* call<IteratorResult<Uint8Array, undefined>>(chunks.next());
@@ -149,7 +148,7 @@ function* replacement(
   return bytes;
 }
 
-function* resolveLinks(files: AnyFileSystem, path: string): Job<string> {
+function* resolveLinks(files: AnyDisk, path: string): Job<string> {
   try {
     return yield* call(files.realpath(path));
   } catch {
@@ -165,7 +164,7 @@ interface OldFile {
   readonly size: number;
 }
 
-function* oldFile(files: AnyFileSystem, path: string): Job<OldFile | undefined> {
+function* oldFile(files: AnyDisk, path: string): Job<OldFile | undefined> {
   try {
     const stats = yield* call(files.stat(path));
     // A rename would replace a device by a file.
@@ -183,10 +182,10 @@ function* oldFile(files: AnyFileSystem, path: string): Job<OldFile | undefined> 
  * permissions.
  */
 function* copyAccess(file: OpenFile, { mode, uid, gid }: OldFile): Job<void> {
-  const made = yield* call(file.stat());
-  let keptGroup = made.gid === gid;
-  if (made.uid !== uid || !keptGroup) {
-    for (const owner of [uid, made.uid]) {
+  const made = yield* call(file.stat(exact));
+  let keptGroup = Number(made.gid) === gid;
+  if (Number(made.uid) !== uid || !keptGroup) {
+    for (const owner of [uid, Number(made.uid)]) {
       try {
         yield* call(file.chown(owner, gid));
         keptGroup = true;
@@ -203,11 +202,11 @@ function* copyAccess(file: OpenFile, { mode, uid, gid }: OldFile): Job<void> {
  * Writes into the existing file. The part beyond the old size is written first: if the disk is full, the old content remains
  * intact.
  */
-function* overwrite(files: AnyFileSystem, path: string, oldBytes: number, data: Uint8Array): Job<number> {
-  const file = yield* call(files.open(path, "r+"));
+function* overwrite(files: AnyDisk, path: string, oldBytes: number, data: Uint8Array): Job<number> {
+  const file = yield* call<OpenFile>(files.open(path, "r+"));
   try {
     if (data.length > oldBytes) {
-      const longer = yield* call(files.open(path, "a"));
+      const longer = yield* call<OpenFile>(files.open(path, "a"));
       try {
         yield* call(longer.writeFile(data.subarray(oldBytes)));
         yield* call(longer.sync());
@@ -228,8 +227,8 @@ function* overwrite(files: AnyFileSystem, path: string, oldBytes: number, data: 
 }
 
 /** Syncs the folder: without that the name can lead to the old file after a power cut. Not all systems support it. */
-function* syncFolder(files: AnyFileSystem, path: string): Job<void> {
-  const folder = yield* attempt(() => files.open(path, "r"));
+function* syncFolder(files: AnyDisk, path: string): Job<void> {
+  const folder = yield* attempt<OpenFile>(() => files.open(path, "r"));
   yield* attempt(() => folder?.sync());
   yield* attempt(() => folder?.close());
 }

@@ -15,6 +15,7 @@ import type { QueryRequest } from "@hearsay/serf";
 import type { AllSettings } from "../all-tables.ts";
 import { allTables } from "../all-tables.ts";
 import type { Logger, Member, NodeStats, WallEvidence } from "../api.ts";
+import { realDisk } from "../disk/disk.ts";
 import { abortable, closedError, leftError, NodeError, systemCode, throwIfAborted } from "../errors.ts";
 import { initialMeasures, type NodeMeasures, packMeasures, unpackMeasures } from "../metrics/measures.ts";
 import type { MakePort, NodeCalls, NodeListener, NodePort, PortContext } from "../node-port.ts";
@@ -143,6 +144,8 @@ export class WorkerPort implements NodePort {
   get port(): number {
     return this.#port;
   }
+
+  readonly disk = realDisk;
 
   get scheduler(): Scheduler {
     return sharedScheduler();

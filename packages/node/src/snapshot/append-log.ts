@@ -9,11 +9,11 @@
  * the file is rewritten from the state as soon as that is possible.
  */
 
-import type { FileHandle } from "node:fs/promises";
+import { type Disk, type DiskFile, exact } from "../disk/disk.ts";
 import { fileProblem } from "../disk/file-problem.ts";
-import type { FileSystem } from "../disk/file-system.ts";
 import { replaceFile } from "../disk/replace-file.ts";
 import { systemCode } from "../errors.ts";
+import type { TimeSource } from "../scheduler.ts";
 
 /**
  * Pause between two attempts to rewrite the file after an error: ms. As in Serf (snapshot.go `snapshotErrorRecoveryInterval`).
@@ -28,7 +28,7 @@ export interface AppendLogOptions {
   /** Path of the file itself, not of a symbolic link to it. */
   readonly path: string;
   /** The file, opened for appending. `close` closes it. Undefined: the disk cannot be written at present. */
-  readonly handle: FileHandle | undefined;
+  readonly handle: DiskFile | undefined;
   /** Size of the file: bytes. The file is empty or ends with a line feed. */
   readonly bytes: number;
   /** Permissions of new files. */
@@ -41,15 +41,14 @@ export interface AppendLogOptions {
   readonly compactAtBytes: (compactBytes: number) => number;
   /** Receives a description of each problem: one line for people. */
   readonly onProblem: (problem: string, cause: unknown) => void;
-  readonly fileSystem: FileSystem;
-  /** Monotonic ms. */
-  readonly now: () => number;
+  readonly disk: Disk;
+  readonly time: TimeSource;
 }
 
 export class AppendLog {
   readonly #options: AppendLogOptions;
   /** Undefined while the file cannot be opened. `#lost` is then set too. */
-  #handle: FileHandle | undefined;
+  #handle: DiskFile | undefined;
   #bytes: number;
   #compactBytes = 0;
   #pending: string[] = [];
@@ -57,7 +56,7 @@ export class AppendLog {
   /** Set if the file lacks lines and must be rewritten before anything is appended. Describes the first problem. */
   #lost: { readonly problem: string; readonly cause: unknown } | undefined;
   #retryAt = Number.NEGATIVE_INFINITY;
-  #retry: NodeJS.Timeout | undefined;
+  #retry: unknown;
   #chain: Promise<void> = Promise.resolve();
   #writeQueued = false;
   #otherWriterReported = false;
@@ -69,7 +68,7 @@ export class AppendLog {
     this.#bytes = options.bytes;
     if (options.handle !== undefined) return;
     this.#lost = { problem: "cannot be written", cause: undefined };
-    this.#retryAt = options.now() + RETRY_MS;
+    this.#retryAt = options.time.now() + RETRY_MS;
     this.#retryLater();
   }
 
@@ -96,7 +95,7 @@ export class AppendLog {
   /** Flushes, syncs and closes the file. Further calls return the same promise. */
   close(): Promise<void> {
     this.#closed ??= this.#do(async () => {
-      clearTimeout(this.#retry);
+      this.#options.time.clearTimer(this.#retry);
       try {
         await this.#flush(true);
       } finally {
@@ -132,7 +131,7 @@ export class AppendLog {
     if (!this.#lost) await this.#appendPending();
     const tooLong = this.#bytes > this.#options.compactAtBytes(this.#compactBytes);
     if (!this.#lost && !tooLong) return;
-    const now = this.#options.now();
+    const now = this.#options.time.now();
     if (now >= this.#retryAt || (urgent && this.#lost)) await this.#rewrite(now);
     if (this.#lost) this.#retryLater();
   }
@@ -144,7 +143,7 @@ export class AppendLog {
     const bytes = Buffer.from(text);
     if (this.#bytes + bytes.length > this.#options.maxBytes) return this.#lose("has grown too large", undefined);
     try {
-      await this.#handle!.appendFile(bytes);
+      await this.#handle!.writeFile(bytes);
       this.#bytes += bytes.length;
       await this.#detectOtherWriter(this.#handle!);
     } catch (error) {
@@ -153,10 +152,10 @@ export class AppendLog {
   }
 
   /** Detects that another process has replaced the file or writes to it. Node.js has no file locks to prevent that. */
-  async #detectOtherWriter(handle: FileHandle): Promise<void> {
-    const { fileSystem, path, onProblem } = this.#options;
-    const ours = await handle.stat({ bigint: true });
-    const there = await fileSystem.stat(path).catch((error: unknown) => {
+  async #detectOtherWriter(handle: DiskFile): Promise<void> {
+    const { disk, path, onProblem } = this.#options;
+    const ours = await handle.stat(exact);
+    const there = await disk.stat(path).catch((error: unknown) => {
       if (systemCode(error) === "ENOENT") return undefined;
       throw error;
     });
@@ -172,7 +171,7 @@ export class AppendLog {
 
   /** Rewrites the file from the present state. Never throws: an error is reported, and a broken file stays marked as such. */
   async #rewrite(now: number): Promise<void> {
-    const { path, mode, contents, fileSystem, onProblem } = this.#options;
+    const { path, mode, contents, disk, onProblem } = this.#options;
     const lost = this.#lost;
     const taken = this.#pending;
     if (lost) this.#retryAt = now + RETRY_MS;
@@ -182,7 +181,7 @@ export class AppendLog {
     const lines = contents();
     try {
       await this.#closeFile();
-      this.#bytes = this.#compactBytes = await replaceFile(path, lines, { mode, temporary: ".compact", fileSystem });
+      this.#bytes = this.#compactBytes = await replaceFile(path, lines, { mode, temporary: ".compact", disk });
     } catch (error) {
       this.#retryAt = now + RETRY_MS;
       onProblem(`cannot be written anew as ${path}.compact: ${fileProblem(error)}`, error);
@@ -207,11 +206,11 @@ export class AppendLog {
   }
 
   async #openFile(): Promise<void> {
-    const { fileSystem, path, mode } = this.#options;
+    const { disk, path, mode } = this.#options;
     try {
-      this.#handle = await fileSystem.open(path, "a", mode);
-      const { size } = await this.#handle.stat();
-      if (size !== this.#bytes) this.#lose("was changed by another process", undefined);
+      this.#handle = await disk.open(path, "a", mode);
+      const { size } = await this.#handle.stat(exact);
+      if (Number(size) !== this.#bytes) this.#lose("was changed by another process", undefined);
     } catch (error) {
       this.#lose(`cannot be opened again: ${fileProblem(error)}`, error);
     }
@@ -231,8 +230,8 @@ export class AppendLog {
 
   #retryLater(): void {
     if (this.#closed) return;
-    clearTimeout(this.#retry);
-    const wait = Math.max(this.#retryAt - this.#options.now(), 0);
-    this.#retry = setTimeout(() => this.#queueWrite(), wait).unref();
+    this.#options.time.clearTimer(this.#retry);
+    const wait = Math.max(Math.ceil(this.#retryAt - this.#options.time.now()), 1);
+    this.#retry = this.#options.time.setTimer(() => this.#queueWrite(), wait);
   }
 }

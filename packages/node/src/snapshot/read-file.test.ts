@@ -12,7 +12,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { realFileSystem } from "../disk/file-system.ts";
+import { realDisk } from "../disk/disk.ts";
 import { errorText } from "../testing/plain-text.ts";
 import { checkFile, MAX_FILE_BYTES, openFile } from "./read-file.ts";
 
@@ -32,8 +32,8 @@ async function problem(act: () => Promise<string | undefined>): Promise<string> 
   return String(text).replaceAll(folder, "FOLDER").replace("SNAPSHOT snapshotPath | snapshotPath: ", "error: ");
 }
 
-async function open(path: string, fileSystem = realFileSystem): Promise<string | undefined> {
-  const { handle, warning, state, bytes } = await openFile(path, fileSystem, options);
+async function open(path: string, disk = realDisk): Promise<string | undefined> {
+  const { handle, warning, state, bytes } = await openFile(path, disk, options);
   await handle?.close();
   return `${warning ?? "no warning"}; ${state.alive.size} members, ${bytes} bytes${handle ? "" : ", not open"}`;
 }
@@ -110,14 +110,14 @@ test("a link is followed, and a disk that cannot be written is a warning", async
   const link = join(folder, "link");
   symlinkSync(path, link);
   chmodSync(path, 0o640);
-  const opened = await openFile(link, realFileSystem, options);
+  const opened = await openFile(link, realDisk, options);
   await opened.handle?.close();
   expect([opened.path, opened.mode]).toEqual([path, 0o640]);
   const readOnly = {
-    ...realFileSystem,
+    ...realDisk,
     open: async (name: string, flags: string, mode?: number) => {
       if (flags !== "r") throw Object.assign(new Error("read-only"), { code: "EROFS" });
-      return realFileSystem.open(name, flags, mode);
+      return realDisk.open(name, flags, mode);
     },
   };
   expect(await open(path, readOnly)).toBe(

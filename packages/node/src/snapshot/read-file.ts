@@ -3,9 +3,9 @@
  */
 
 import { existsSync } from "node:fs";
-import { access, constants, type FileHandle, open } from "node:fs/promises";
+import { access, constants, open } from "node:fs/promises";
+import { type Disk, type DiskFile, exact, realDisk } from "../disk/disk.ts";
 import { fileProblem } from "../disk/file-problem.ts";
-import { type FileSystem, realFileSystem } from "../disk/file-system.ts";
 import { isDiskTrouble } from "../disk/replace-file.ts";
 import { requireWritableFolder } from "../disk/writable-folder.ts";
 import { NodeError, show, systemCode } from "../errors.ts";
@@ -20,7 +20,7 @@ export interface OpenedFile {
   /** Path of the file itself, not of a symbolic link to it. */
   readonly path: string;
   /** Opened for appending. Undefined if the disk cannot be written at present. */
-  readonly handle: FileHandle | undefined;
+  readonly handle: DiskFile | undefined;
   readonly bytes: number;
   readonly mode: number;
   readonly state: SnapshotState;
@@ -31,26 +31,26 @@ export interface OpenedFile {
 /** @throws NodeError SNAPSHOT */
 export async function openFile(
   path: string,
-  fileSystem: FileSystem,
+  disk: Disk,
   options: { readonly rejoinAfterLeave: boolean },
 ): Promise<OpenedFile> {
-  let handle: FileHandle | undefined;
+  let handle: DiskFile | undefined;
   let problem: string | undefined;
   try {
     try {
-      handle = await fileSystem.open(path, "a+", 0o644);
+      handle = await disk.open(path, "a+", 0o644);
     } catch (error) {
       if (!isDiskTrouble(error)) throw error;
       problem = `cannot be written: ${fileProblem(error)}; it is written when that is possible`;
-      handle = await fileSystem.open(path, "r").catch(() => undefined);
+      handle = await disk.open(path, "r").catch(() => undefined);
     }
     if (handle === undefined) {
       const { state } = new Replay(options);
       return { path, handle, bytes: 0, mode: 0o644, state, warning: problem };
     }
     // A symbolic link is kept: the file that it points to is rewritten.
-    const real = await fileSystem.realpath(path);
-    const stats = await handle.stat();
+    const real = await disk.realpath(path);
+    const stats = await handle.stat(exact);
     if (!stats.isFile())
       throw snapshotError(path, "is no regular file; give the path of a file, which is made if missing");
     if (stats.size > MAX_FILE_BYTES) throw tooLarge(path);
@@ -59,13 +59,13 @@ export async function openFile(
       throw snapshotError(path, "is no snapshot, and would be overwritten; give another path, or remove it");
     }
     const { state, completeBytes } = replay;
-    const found = { path: real, bytes: completeBytes, mode: stats.mode & 0o777, state };
+    const found = { path: real, bytes: completeBytes, mode: Number(stats.mode) & 0o777, state };
     if (problem !== undefined) {
       await handle.close();
       return { ...found, handle: undefined, warning: problem };
     }
     // The incomplete line is removed, not completed with a line feed: the first half of a number is also a valid number.
-    if (completeBytes < stats.size) await fileSystem.truncate(real, completeBytes);
+    if (completeBytes < stats.size) await disk.truncate(real, completeBytes);
     return { ...found, handle, warning: damage(replay) };
   } catch (error) {
     await handle?.close().catch(() => {});
@@ -90,8 +90,8 @@ export async function checkFile(
       throw snapshotError(path, systemProblem(error), error);
     }
   }
-  const readOnly: FileSystem = {
-    ...realFileSystem,
+  const readOnly: Disk = {
+    ...realDisk,
     async open(name, flags) {
       if (flags !== "r") await access(name, constants.W_OK);
       return open(name, "r");
@@ -119,11 +119,7 @@ export function snapshotError(path: string, problem: string, cause?: unknown): N
   return new NodeError("SNAPSHOT", `snapshotPath: ${JSON.stringify(path)} ${problem}`, details);
 }
 
-async function read(
-  handle: FileHandle,
-  path: string,
-  options: { readonly rejoinAfterLeave: boolean },
-): Promise<Replay> {
+async function read(handle: DiskFile, path: string, options: { readonly rejoinAfterLeave: boolean }): Promise<Replay> {
   const replay = new Replay(options);
   const buffer = new Uint8Array(READ_BYTES);
   for (let at = 0; ; ) {

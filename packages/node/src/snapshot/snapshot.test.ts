@@ -15,9 +15,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
-import { realFileSystem } from "../disk/file-system.ts";
+import { realDisk } from "../disk/disk.ts";
 import type { NodeError } from "../errors.ts";
-import { windowsFileSystem } from "../testing/windows-files.ts";
+import { windowsDisk } from "../testing/windows-files.ts";
 import { openSnapshot, type SnapshotOptions } from "./snapshot.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-snapshot-"));
@@ -176,7 +176,7 @@ describe("writing", () => {
   test("by the rules of Windows: an incomplete line is removed, and the file is compacted", async () => {
     const path = newPath();
     writeFileSync(path, "clock: 12345\nclock: 12");
-    const { snapshot, problems } = await open(path, { compactAtBytes: 500, fileSystem: windowsFileSystem() });
+    const { snapshot, problems } = await open(path, { compactAtBytes: 500, disk: windowsDisk() });
     for (let i = 1; i <= 100; i++) {
       snapshot.alive(`n${i % 7}`, "10.0.0.1", i);
       await snapshot.flush();
@@ -284,14 +284,14 @@ describe("a disk that cannot be written at the start", () => {
       const path = newPath();
       writeFileSync(path, "alive: a 10.0.0.1:1\n");
       let isWell = false;
-      const fileSystem = {
-        ...realFileSystem,
-        open: (...[at, flags, mode]: Parameters<typeof realFileSystem.open>) =>
+      const disk = {
+        ...realDisk,
+        open: (...[at, flags, mode]: Parameters<typeof realDisk.open>) =>
           isWell || flags === "r"
-            ? realFileSystem.open(at, flags, mode)
+            ? realDisk.open(at, flags, mode)
             : Promise.reject(Object.assign(new Error(code), { code })),
       };
-      const { snapshot, problems } = await open(path, { fileSystem });
+      const { snapshot, problems } = await open(path, { disk });
       expect(snapshot.restored.members).toHaveLength(1);
       snapshot.alive("b", "10.0.0.2", 1);
       await expect(snapshot.flush()).rejects.toMatchObject({ code: "SNAPSHOT" });
@@ -306,7 +306,7 @@ describe("a disk that cannot be written at the start", () => {
 
   test("also where there is no file yet", async () => {
     const refuse = () => Promise.reject(Object.assign(new Error("full"), { code: "ENOSPC" }));
-    const { snapshot, problems } = await open(newPath(), { fileSystem: { ...realFileSystem, open: refuse } });
+    const { snapshot, problems } = await open(newPath(), { disk: { ...realDisk, open: refuse } });
     expect([snapshot.restored.members, problems.length]).toEqual([[], 1]);
     await expect(snapshot.close()).rejects.toMatchObject({ code: "SNAPSHOT" });
   });
@@ -316,9 +316,9 @@ test("a file that could not be created at the start is created later, also if no
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   const path = newPath();
   let isWell = false;
-  const tryOpen = (...args: Parameters<typeof realFileSystem.open>) =>
-    isWell ? realFileSystem.open(...args) : Promise.reject(Object.assign(new Error("full"), { code: "ENOSPC" }));
-  const { snapshot } = await open(path, { fileSystem: { ...realFileSystem, open: tryOpen } });
+  const tryOpen = (...args: Parameters<typeof realDisk.open>) =>
+    isWell ? realDisk.open(...args) : Promise.reject(Object.assign(new Error("full"), { code: "ENOSPC" }));
+  const { snapshot } = await open(path, { disk: { ...realDisk, open: tryOpen } });
   isWell = true;
   vi.advanceTimersByTime(30_000);
   await expect.poll(() => existsSync(path)).toBe(true);
@@ -334,13 +334,13 @@ describe("errors during the run", () => {
     const noSpace = () => Object.assign(new Error("ENOSPC: no space left on device"), { code: "ENOSPC" });
     const path = newPath();
     const { snapshot, problems } = await open(path, {
-      fileSystem: {
-        ...realFileSystem,
+      disk: {
+        ...realDisk,
         realpath: (at) => {
           if (full) tries++;
-          return realFileSystem.realpath(at);
+          return realDisk.realpath(at);
         },
-        stat: (at) => (full ? Promise.reject(noSpace()) : realFileSystem.stat(at)),
+        stat: (at) => (full ? Promise.reject(noSpace()) : realDisk.stat(at)),
       },
     });
     snapshot.alive("a", "10.0.0.1", 1);
@@ -370,8 +370,8 @@ describe("errors during the run", () => {
     let tries = 0;
     const { snapshot, problems } = await open(path, {
       compactAtBytes: 200,
-      fileSystem: {
-        ...realFileSystem,
+      disk: {
+        ...realDisk,
         rename: () => {
           tries++;
           return Promise.reject(Object.assign(new Error("EACCES"), { code: "EACCES" }));
@@ -395,10 +395,10 @@ describe("errors during the run", () => {
     let hang: (() => void) | undefined;
     let isBack = false;
     const { snapshot, problems } = await open(path, {
-      fileSystem: {
-        ...realFileSystem,
+      disk: {
+        ...realDisk,
         stat: (at) =>
-          isBack ? realFileSystem.stat(at) : new Promise((_, reject) => (hang = () => reject(new Error("stale")))),
+          isBack ? realDisk.stat(at) : new Promise((_, reject) => (hang = () => reject(new Error("stale")))),
       },
     });
     snapshot.alive("first", "10.0.0.1", 1);

@@ -10,8 +10,10 @@
  */
 
 import type { RestoredClocks, SeenEvents } from "@hearsay/serf";
-import { type FileSystem, realFileSystem } from "../disk/file-system.ts";
+import { type Disk, realDisk } from "../disk/disk.ts";
 import { type NodeError, show } from "../errors.ts";
+import { within } from "../pause.ts";
+import { systemTime, type TimeSource } from "../scheduler.ts";
 import { AppendLog } from "./append-log.ts";
 import { formatLine, isNameWritable, MAX_LINE_BYTES, parseLine, type SnapshotRecord } from "./lines.ts";
 import { MAX_FILE_BYTES, type OpenedFile, openFile, snapshotError } from "./read-file.ts";
@@ -30,8 +32,9 @@ export interface SnapshotOptions {
    * later one.
    */
   readonly rejoinAfterLeave: boolean;
-  /** For tests. */
-  readonly fileSystem?: FileSystem;
+  /** Default: those of this machine. */
+  readonly disk?: Disk;
+  readonly time?: TimeSource;
   /** For tests: size from which the file is compacted: bytes. Default: Serf's threshold. */
   readonly compactAtBytes?: number;
 }
@@ -43,8 +46,8 @@ export interface SnapshotOptions {
  * was changed then.
  */
 export async function openSnapshot(path: string, options: SnapshotOptions): Promise<Snapshot> {
-  const fileSystem = options.fileSystem ?? realFileSystem;
-  return new Snapshot(path, await openFile(path, fileSystem, options), fileSystem, options.compactAtBytes);
+  const { disk = realDisk, time = systemTime } = options;
+  return new Snapshot(path, await openFile(path, disk, options), disk, time, options.compactAtBytes);
 }
 
 export interface SnapshotTimes extends RestoredClocks {
@@ -64,6 +67,7 @@ export class Snapshot {
     readonly failed: readonly RememberedMember[];
   };
   readonly #path: string;
+  readonly #time: TimeSource;
   readonly #state: SnapshotState;
   readonly #log: AppendLog;
   /** The highest times passed to `clocks`, and the times in the file. */
@@ -72,7 +76,7 @@ export class Snapshot {
   /** The last `eventsFrom` passed to `clocks`, and the one that this run has written to the file. */
   #eventsFrom: number | undefined;
   #writtenFrom = -1;
-  #clockTimer: NodeJS.Timeout | undefined;
+  #clockTimer: unknown;
   #recordsLeave = false;
   #closed: Promise<void> | undefined;
   #reportedAt = Number.NEGATIVE_INFINITY;
@@ -81,9 +85,10 @@ export class Snapshot {
   #pendingError: Error | undefined;
 
   /** Use `openSnapshot`. */
-  constructor(path: string, file: OpenedFile, fileSystem: FileSystem, compactAt: number | undefined) {
+  constructor(path: string, file: OpenedFile, disk: Disk, time: TimeSource, compactAt: number | undefined) {
     const { state } = file;
     this.#path = path;
+    this.#time = time;
     this.#state = state;
     this.restored = {
       clocks: state.clocks(),
@@ -106,8 +111,8 @@ export class Snapshot {
           ? compactAtBytes(state.alive.size, compactBytes)
           : Math.max(compactAt, 2 * compactBytes),
       onProblem: (problem, cause) => this.#report(problem, cause),
-      fileSystem,
-      now: () => performance.now(),
+      disk,
+      time,
     });
     if (file.warning) this.#report(file.warning, undefined);
   }
@@ -144,7 +149,7 @@ export class Snapshot {
     }
     // The file may have the member at an older address.
     this.notAlive(name);
-    const now = performance.now();
+    const now = this.#time.now();
     if (now - this.#reportedAt < REPORT_INTERVAL_MS) return;
     this.#reportedAt = now;
     this.#report(`does not remember ${show(name)} at ${show(address)}: that cannot be written in one line`, undefined);
@@ -187,7 +192,7 @@ export class Snapshot {
     if (this.#closed) return;
     // Written at once: the events that this run records are only valid after their range.
     if (eventsFrom >= 0 && this.#writtenFrom < 0) this.#writeClocks();
-    else this.#clockTimer ??= setTimeout(() => this.#writeClocks(), CLOCK_DELAY_MS).unref();
+    else this.#clockTimer ??= this.#time.setTimer(() => this.#writeClocks(), CLOCK_DELAY_MS);
   }
 
   /**
@@ -225,7 +230,7 @@ export class Snapshot {
   }
 
   #writeClocks(): void {
-    clearTimeout(this.#clockTimer);
+    this.#time.clearTimer(this.#clockTimer);
     this.#clockTimer = undefined;
     // The latest event may be recorded although `clocks` was not called after it.
     this.#seen.eventTime = Math.max(this.#seen.eventTime, this.#state.eventTime);
@@ -259,17 +264,13 @@ export class Snapshot {
 
   /** Limits the waiting time, because a disk that does not respond must not keep a node from closing. */
   async #inTime(work: Promise<void>): Promise<void> {
-    let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(new Error(`the disk took longer than ${DISK_TIMEOUT_MS} ms`)), DISK_TIMEOUT_MS);
-    });
     try {
-      await Promise.race([work, late]);
+      await within(this.#time, DISK_TIMEOUT_MS, work, () => {
+        throw new Error(`the disk took longer than ${DISK_TIMEOUT_MS} ms`);
+      });
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       throw snapshotError(this.#path, `was not brought to the disk: ${reason}`, error);
-    } finally {
-      clearTimeout(timer);
     }
   }
 

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Rng } from "@hearsay/core";
 import { afterAll, describe, expect, test } from "vitest";
-import { type FileSystem, realFileSystem } from "../disk/file-system.ts";
+import { type Disk, realDisk } from "../disk/disk.ts";
 import { openSnapshot, type Snapshot } from "./snapshot.ts";
 
 /** The program of a separate process, with the built package. */
@@ -96,7 +96,7 @@ async function runUntil(path: string, calls: number): Promise<{ steps: number; i
   let stop = () => {};
   const stopped = new Promise<"stopped">((resolve) => (stop = () => resolve("stopped")));
   const handles: FileHandle[] = [];
-  const counted = Object.entries(realFileSystem).map(([name, call]) => [
+  const counted = Object.entries(realDisk).map(([name, call]) => [
     name,
     async (...args: unknown[]) => {
       if (isOpen && calls-- === 0) stop();
@@ -107,8 +107,8 @@ async function runUntil(path: string, calls: number): Promise<{ steps: number; i
       return result;
     },
   ]);
-  const fileSystem = Object.fromEntries(counted) as FileSystem;
-  const snapshot = await openSnapshot(path, { rejoinAfterLeave: false, compactAtBytes: COMPACT_BYTES, fileSystem });
+  const disk = Object.fromEntries(counted) as Disk;
+  const snapshot = await openSnapshot(path, { rejoinAfterLeave: false, compactAtBytes: COMPACT_BYTES, disk });
   isOpen = true;
   for (let steps = 0; ; steps++) {
     const isStopped = (await Promise.race([takeStep(snapshot, steps + 1, WINDOW), stopped])) === "stopped";

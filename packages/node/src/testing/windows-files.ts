@@ -2,17 +2,17 @@
  * A file system with the stricter rules of Windows: an open file can neither be renamed nor replaced, a handle opened for
  * appending cannot truncate the file, and a folder cannot be opened.
  */
-import { type FileSystem, realFileSystem } from "../disk/file-system.ts";
+import { type Disk, exact, realDisk } from "../disk/disk.ts";
 import { notPermitted } from "./windows-fs.ts";
 
-export function windowsFileSystem(): FileSystem {
+export function windowsDisk(): Disk {
   const open = new Map<string, number>();
   const count = (path: string, more: number) => open.set(path, (open.get(path) ?? 0) + more);
   return {
-    ...realFileSystem,
+    ...realDisk,
     async open(path, flags, mode) {
-      const handle = await realFileSystem.open(path, flags, mode);
-      if ((await handle.stat()).isDirectory()) {
+      const handle = await realDisk.open(path, flags, mode);
+      if (!(await handle.stat(exact)).isFile()) {
         await handle.close();
         throw notPermitted("open");
       }
@@ -22,12 +22,12 @@ export function windowsFileSystem(): FileSystem {
         count(path, -1);
         await close();
       };
-      if (flags.startsWith("a")) handle.truncate = () => Promise.reject(notPermitted("ftruncate"));
+      if (String(flags).startsWith("a")) handle.truncate = () => Promise.reject(notPermitted("ftruncate"));
       return handle;
     },
     async rename(from, to) {
       if (open.get(from) || open.get(to)) throw notPermitted("rename");
-      await realFileSystem.rename(from, to);
+      await realDisk.rename(from, to);
     },
   };
 }

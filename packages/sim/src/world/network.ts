@@ -46,6 +46,8 @@ export class Network {
   readonly drops: NetworkDrops = { lost: 0, cut: 0, queue: 0, inbox: 0, nobody: 0 };
   /** Arrival times of the packet that was last passed to `route`: world ms. */
   readonly arrivals: [number, number] = [0, 0];
+  /** A firewall for packets. Streams pass. */
+  filter: ((from: Place, to: Place, bytes: number) => boolean) | undefined;
   readonly #rng: Rng;
   #conditions: NetworkConditions = {};
   #sampler = new LatencySampler(lanLatency);
@@ -137,7 +139,7 @@ export class Network {
       leaves = now + waits + (bytes * 1000) / bandwidth.bytesPerSecond;
       from.linkFreeAt = leaves;
     }
-    if (!this.#isUniform && !this.open(from, to)) {
+    if ((!this.#isUniform && !this.open(from, to)) || this.filter?.(from, to, bytes) === false) {
       this.drops.cut++;
       return 0;
     }

@@ -6,6 +6,7 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import { CounterTable } from "../protocol/counter-table.ts";
 import { CounterLog, readCounterLog } from "./counter-log.ts";
@@ -61,6 +62,8 @@ async function begin() {
   const path = join(folder, `${++files}`);
   const table = new CounterTable({ writer: "a", counterGeneration: files });
   const log = new CounterLog(path, table, {
+    disk: realDisk,
+    now: () => performance.now(),
     problem: ({ message }) => problems.push(message),
     requireOwnership: () => {},
   });
@@ -73,7 +76,7 @@ async function begin() {
 
 /** The counters according to the file alone. */
 async function restored(path: string): Promise<bigint> {
-  const { generations } = await readCounterLog(path);
+  const { generations } = await readCounterLog(path, realDisk);
   const table = new CounterTable({ writer: "reader", counterGeneration: 1 });
   for (const generation of generations) expect(["news", "known"]).toContain(table.merge(generation));
   return table.value(name);
@@ -189,6 +192,8 @@ test("by the rules of Windows: created again, truncated after a full disk, and c
   log.close();
   // The next run begins with the same file.
   new CounterLog(path, new CounterTable({ writer: "a", counterGeneration: 1 }), {
+    disk: realDisk,
+    now: () => performance.now(),
     problem: () => {},
     requireOwnership: () => {},
   }).close();

@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test, vi } from "vitest";
 import { CounterTable } from "../protocol/counter-table.ts";
 import { CounterLog, type CounterLogOwner, readCounterLog } from "./counter-log.ts";
@@ -22,18 +23,23 @@ const folder = mkdtempSync(join(tmpdir(), "hearsay-counts-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 let files = 0;
 const problems: string[] = [];
-const owner: CounterLogOwner = { problem: ({ message }) => problems.push(message), requireOwnership: () => {} };
+const owner: CounterLogOwner = {
+  disk: realDisk,
+  now: () => performance.now(),
+  problem: ({ message }) => problems.push(message),
+  requireOwnership: () => {},
+};
 
 async function begin(path = join(folder, `${++files}`)) {
   const table = new CounterTable({ writer: "a", counterGeneration: files });
-  const before = await readCounterLog(path);
+  const before = await readCounterLog(path, realDisk);
   const log = new CounterLog(path, table, owner);
   return { path, table, before, log, lines: () => readFileSync(path, "utf8").split("\n").slice(0, -1) };
 }
 
 /** The counters according to the file alone. */
 async function restored(path: string): Promise<CounterTable> {
-  const { generations } = await readCounterLog(path);
+  const { generations } = await readCounterLog(path, realDisk);
   const table = new CounterTable({ writer: "reader", counterGeneration: 1 });
   for (const generation of generations) table.merge(generation);
   return table;
@@ -78,7 +84,7 @@ test("a log truncated at any point has the state of its complete lines", async (
   for (let length = 0; length <= whole.length; length += 7) {
     const cut = join(folder, "cut");
     writeFileSync(cut, whole.subarray(0, length));
-    const { generations, lostBytes, isDamaged } = await readCounterLog(cut);
+    const { generations, lostBytes, isDamaged } = await readCounterLog(cut, realDisk);
     const complete = ends.filter((end) => end < length);
     expect([generations.length, lostBytes]).toEqual([complete.length, length - (complete.at(-1) ?? -1) - 1]);
     expect(isDamaged).toBe(false);
@@ -88,7 +94,7 @@ test("a log truncated at any point has the state of its complete lines", async (
     const changed = Buffer.from(whole);
     changed[i] = 0;
     writeFileSync(join(folder, "cut"), changed);
-    const { generations, lostBytes, isDamaged } = await readCounterLog(join(folder, "cut"));
+    const { generations, lostBytes, isDamaged } = await readCounterLog(join(folder, "cut"), realDisk);
     const hit = ends.includes(i) && i !== ends.at(-1) ? 2 : 1;
     expect(generations.length, `byte ${i}`).toBe(4 - hit);
     expect([lostBytes > 0, isDamaged]).toEqual([true, i !== whole.length - 1]);
@@ -169,9 +175,9 @@ test("a folder, and a file that is too large for a log, are refused", async () =
   const large = join(folder, "large");
   writeFileSync(large, "");
   truncateSync(large, 64 * 1024 * 1024 + 1);
-  await expect(readCounterLog(large)).rejects.toThrow("is larger than 64 MiB; is it a log?");
+  await expect(readCounterLog(large, realDisk)).rejects.toThrow("is larger than 64 MiB; is it a log?");
   rmSync(large);
-  await expect(readCounterLog(folder)).rejects.toThrow("is no regular file");
+  await expect(readCounterLog(folder, realDisk)).rejects.toThrow("is no regular file");
 });
 
 test("each time that a log is removed is reported, and nothing is written after the close", async () => {

@@ -8,12 +8,12 @@
  * power cut after the next save of the state file.
  */
 
-import { closeSync, constants, fstatSync, fsyncSync, ftruncateSync, openSync, statSync, writeFileSync } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import { constants } from "node:fs";
+import { type Disk, exact, type SyncFile } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFileSync } from "@hearsay/node/disk/replace-file";
-import { NodeError, systemCode } from "@hearsay/node/errors";
-import { stateFileError } from "../../state/node/state-file.ts";
+import type { NodeError } from "@hearsay/node/errors";
+import { readWhole, stateFileError } from "../../state/node/state-file.ts";
 import type { GenerationDelta } from "../protocol/counter-generation.ts";
 import type { CounterTable } from "../protocol/counter-table.ts";
 import { generationLine, parseGenerationLine } from "./generation-lines.ts";
@@ -39,21 +39,9 @@ export interface LoadedLog {
 }
 
 /** @throws NodeError STATE_FILE */
-export async function readCounterLog(path: string): Promise<LoadedLog> {
-  let file: FileHandle | undefined;
-  try {
-    file = await open(path, "r");
-    const stats = await file.stat();
-    if (!stats.isFile()) throw stateFileError(path, "is no regular file; the log of what was counted has to be there");
-    if (stats.size > MAX_FILE_BYTES)
-      throw stateFileError(path, `is larger than ${MAX_FILE_BYTES >> 20} MiB; is it a log?`);
-    return { path, ...readGenerations(await file.readFile()) };
-  } catch (error) {
-    if (systemCode(error) === "ENOENT") return { path, generations: [], lostBytes: 0, isDamaged: false };
-    throw error instanceof NodeError ? error : stateFileError(path, `cannot be read: ${fileProblem(error)}`, error);
-  } finally {
-    await file?.close();
-  }
+export async function readCounterLog(path: string, disk: Disk): Promise<LoadedLog> {
+  const hints = { noFile: "the log of what was counted has to be there", tooLarge: "is it a log?" };
+  return { path, ...readGenerations((await readWhole(path, disk, MAX_FILE_BYTES, hints)) ?? Buffer.alloc(0)) };
 }
 
 /** The lines are independent: those before and after a damaged part are read. */
@@ -74,6 +62,9 @@ function readGenerations(bytes: Buffer): Omit<LoadedLog, "path"> {
 }
 
 export interface CounterLogOwner {
+  readonly disk: Disk;
+  /** Monotonic ms. */
+  now(): number;
   problem(error: NodeError): void;
   /** Throws if another node has taken over the files. */
   requireOwnership(): void;
@@ -87,7 +78,7 @@ export class CounterLog {
    * Opened for appending, so that the write position does not depend on other processes. Undefined: the file could not be
    * opened.
    */
-  #fd: number | undefined;
+  #file: SyncFile | undefined;
   /** Size of the complete lines in the file: bytes. An incomplete line can follow after a failed write. */
   #bytes = 0;
   /**
@@ -136,7 +127,7 @@ export class CounterLog {
     if (this.#closed) return;
     try {
       this.#append();
-      if (this.#fd !== undefined) fsyncSync(this.#fd);
+      this.#file?.sync();
     } finally {
       this.#closed = true;
       this.#closeFile();
@@ -159,12 +150,12 @@ export class CounterLog {
   /** Appends the additions since the last write. */
   #write(): void {
     const lines = this.#lines(this.#written);
-    if (this.#fd === undefined) throw new Error("it cannot be opened again");
+    if (this.#file === undefined) throw new Error("it cannot be opened again");
     try {
       if (this.#bytes + lines.length > MAX_FILE_BYTES) throw new Error("it is full, and could not be written anew");
-      writeFileSync(this.#fd, lines);
+      this.#file.writeFile(lines);
     } catch (error) {
-      this.#cutBack(this.#fd);
+      this.#cutBack(this.#file);
       throw error;
     }
     this.#bytes += lines.length;
@@ -175,10 +166,10 @@ export class CounterLog {
    * Removes an incomplete line after a failed write. If that is impossible, as on Windows with a handle for appending, the next
    * check finds the line before anything is appended to it.
    */
-  #cutBack(fd: number): void {
+  #cutBack(file: SyncFile): void {
     this.#lookAt = 0;
     try {
-      ftruncateSync(fd, this.#bytes);
+      file.truncate(this.#bytes);
     } catch {
       this.#isTorn = true;
     }
@@ -186,13 +177,13 @@ export class CounterLog {
 
   /** Creates the file again if another process has removed, replaced or changed it. */
   #keepName(): void {
-    const now = performance.now();
-    if (now < this.#lookAt && this.#fd !== undefined) return;
+    const now = this.#owner.now();
+    if (now < this.#lookAt && this.#file !== undefined) return;
     const problem = this.#nameProblem();
     if (problem !== undefined) {
       this.#owner.requireOwnership();
       // If the file could not be opened again, that was reported already.
-      if (this.#fd !== undefined) this.#report(problem);
+      if (this.#file !== undefined) this.#report(problem);
       this.#rewrite();
     }
     // Set only after success: until then additions must not count as written.
@@ -200,12 +191,13 @@ export class CounterLog {
   }
 
   #nameProblem(): string | undefined {
-    if (this.#fd === undefined) return "could not be opened again";
-    const ours = fstatSync(this.#fd);
-    const named = statSync(this.#path, { throwIfNoEntry: false });
-    if (!named) return "was removed while in use";
+    if (this.#file === undefined) return "could not be opened again";
+    const ours = this.#file.stat(exact);
+    const { sync } = this.#owner.disk;
+    if (!sync.exists(this.#path)) return "was removed while in use";
+    const named = sync.stat(this.#path);
     if (named.ino !== ours.ino || named.dev !== ours.dev) return "was replaced while in use";
-    if (ours.size === this.#bytes) return undefined;
+    if (Number(ours.size) === this.#bytes) return undefined;
     return this.#isTorn ? "ends in a broken line, and is written anew" : "was changed by another process while in use";
   }
 
@@ -224,19 +216,19 @@ export class CounterLog {
   /** Replaces the log by a compacted one. The old file remains until the new one is complete. */
   #rewrite(): void {
     const lines = this.#lines(new Map());
-    const before = this.#fd === undefined ? undefined : fstatSync(this.#fd);
+    const before = this.#file?.stat(exact);
     // Closed first, because Windows does not replace an open file.
     this.#closeFile();
     try {
-      replaceFileSync(this.#path, [lines]);
+      replaceFileSync(this.#path, [lines], { disk: this.#owner.disk });
     } catch (error) {
-      this.#fd = openForAppending(this.#path);
+      this.#file = openForAppending(this.#path, this.#owner.disk);
       // Do not append to a different file or after an incomplete line.
-      const now = this.#fd === undefined ? undefined : fstatSync(this.#fd);
-      if (now?.ino !== before?.ino || now?.size !== this.#bytes) this.#closeFile();
+      const now = this.#file?.stat(exact);
+      if (now?.ino !== before?.ino || Number(now?.size) !== this.#bytes) this.#closeFile();
       throw error;
     }
-    this.#fd = openForAppending(this.#path);
+    this.#file = openForAppending(this.#path, this.#owner.disk);
     this.#bytes = lines.length;
     this.#compactAt = Math.max(COMPACT_AT_BYTES, 2 * lines.length);
     this.#isTorn = false;
@@ -244,8 +236,8 @@ export class CounterLog {
   }
 
   #closeFile(): void {
-    if (this.#fd !== undefined) closeSync(this.#fd);
-    this.#fd = undefined;
+    this.#file?.close();
+    this.#file = undefined;
   }
 
   /** Records that all additions until now are in the file. */
@@ -269,9 +261,9 @@ export class CounterLog {
 }
 
 /** Undefined if the file cannot be opened. A missing file is not created, because an empty one would look complete. */
-function openForAppending(path: string): number | undefined {
+function openForAppending(path: string, disk: Disk): SyncFile | undefined {
   try {
-    return openSync(path, constants.O_WRONLY | constants.O_APPEND);
+    return disk.sync.open(path, constants.O_WRONLY | constants.O_APPEND);
   } catch {
     return undefined;
   }

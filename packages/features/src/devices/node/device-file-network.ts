@@ -18,7 +18,7 @@ const gatewayMapMs = 16_000;
 const deviceMapMs = 3000;
 
 export function deviceFileNetwork(
-  { name, settings, time, logger, rng, schedule, book, network }: DeviceContext,
+  { name, settings, platform, time, logger, rng, schedule, book, network }: DeviceContext,
   { published, isNeeded }: Pick<FileNetwork, "published" | "isNeeded">,
 ): FileNetwork {
   const patienceMs = Math.min(longestPatienceMs, settings.awakeMs / 4);
@@ -33,6 +33,7 @@ export function deviceFileNetwork(
   return {
     name,
     time,
+    disk: platform.disk,
     logger,
     seed: rng.uint32(),
     servers: () => [...book.awake(time.now()), ...book.gateways()].map(({ endpoint }) => formatEndpoint(endpoint)),

@@ -1,7 +1,8 @@
 /** `device.json` in the folder of a device: its name and port, its machine, and the gateways and devices that it knows. */
-import { readFile } from "node:fs/promises";
+
 import { join } from "node:path";
 import { addressBytes } from "@hearsay/core";
+import type { Disk } from "@hearsay/node/disk/disk";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import type { Hardware } from "@hearsay/node/hardware";
 import type { DevicePeer } from "../protocol/messages.ts";
@@ -21,9 +22,11 @@ const pathIn = (folder: string) => join(folder, "device.json");
  * Undefined if the file is missing or damaged: the device then begins anew.
  * @param offsetMs wall-clock ms at 0 of the monotonic clock
  */
-export async function readDevice(folder: string, offsetMs: number): Promise<SavedDevice | undefined> {
+export async function readDevice(folder: string, offsetMs: number, disk: Disk): Promise<SavedDevice | undefined> {
   try {
-    const { name, port, hardware, peers } = JSON.parse(await readFile(pathIn(folder), "utf8")) as Partial<SavedDevice>;
+    const { name, port, hardware, peers } = JSON.parse(
+      String(await disk.readFile(pathIn(folder))),
+    ) as Partial<SavedDevice>;
     if (typeof name !== "string" || name === "" || !isPort(port) || !Array.isArray(peers)) return undefined;
     const known = hardwareOf(hardware);
     return { name, port, hardware: known, peers: peers.filter(isPeer).map((peer) => moved(peer, -offsetMs)) };
@@ -33,9 +36,9 @@ export async function readDevice(folder: string, offsetMs: number): Promise<Save
 }
 
 /** @throws the system's error */
-export async function saveDevice(folder: string, offsetMs: number, device: SavedDevice): Promise<void> {
+export async function saveDevice(folder: string, offsetMs: number, device: SavedDevice, disk: Disk): Promise<void> {
   const peers = device.peers.map((peer) => moved(peer, offsetMs));
-  await replaceFile(pathIn(folder), [`${JSON.stringify({ ...device, peers })}\n`]);
+  await replaceFile(pathIn(folder), [`${JSON.stringify({ ...device, peers })}\n`], { disk });
 }
 
 /** The file has the times of the wall clock. If that clock is wrong, the device finds other peers at its next greeting. */

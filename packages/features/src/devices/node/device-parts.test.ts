@@ -1,7 +1,9 @@
 /** Tests the options, the schedule and the saved file of a device. */
+
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test } from "vitest";
 import { errorText, plainText } from "../../../../node/src/testing/plain-text.ts";
 import { maxScheduleMs } from "../protocol/schedule.ts";
@@ -142,12 +144,12 @@ test("the file has the times of the wall clock, and leaves out damaged peers", a
   const gateway = { endpoint: { address: "10.0.0.1", port: 7946 }, schedule: undefined };
   const hardware = { serial: "1", cards: [] };
   const device = { endpoint: { address: "::1", port: 1 }, schedule: { wokeAt: 500.4, awakeMs: 10, periodMs: 100 } };
-  await saveDevice(own, 1_000_000, { name: "d", port: 5, hardware, peers: [gateway, device] });
+  await saveDevice(own, 1_000_000, { name: "d", port: 5, hardware, peers: [gateway, device] }, realDisk);
   const path = join(own, "device.json");
   const saved = JSON.parse(readFileSync(path, "utf8"));
   expect(saved.peers[1].schedule.wokeAt).toBe(1_000_500);
   // After a restart the monotonic clock begins anew.
-  const found = await readDevice(own, 1_000_400);
+  const found = await readDevice(own, 1_000_400, realDisk);
   expect(found).toEqual({
     name: "d",
     port: 5,
@@ -167,14 +169,14 @@ test("the file has the times of the wall clock, and leaves out damaged peers", a
     { ...good, schedule: { wokeAt: 1, awakeMs: 1, periodMs: 0 } },
   ];
   writeFileSync(path, JSON.stringify({ ...saved, peers: [...damaged, good] }));
-  expect((await readDevice(own, 0))?.peers).toEqual([{ ...good, schedule: undefined }]);
+  expect((await readDevice(own, 0, realDisk))?.peers).toEqual([{ ...good, schedule: undefined }]);
   for (const change of [{ name: "" }, { name: 5 }, { port: -1 }, { port: 65_536 }, { port: "5" }, { peers: {} }]) {
     writeFileSync(path, JSON.stringify({ ...saved, ...change }));
-    expect(await readDevice(own, 0)).toBeUndefined();
+    expect(await readDevice(own, 0, realDisk)).toBeUndefined();
   }
-  expect(await readDevice(join(folder, "missing"), 0)).toBeUndefined();
+  expect(await readDevice(join(folder, "missing"), 0, realDisk)).toBeUndefined();
   writeFileSync(path, JSON.stringify({ ...saved, port: 65_535 }));
-  expect((await readDevice(own, 0))?.port).toBe(65_535);
+  expect((await readDevice(own, 0, realDisk))?.port).toBe(65_535);
 });
 
 test("only the devices of a gateway that is gone get another home", () => {

@@ -60,10 +60,10 @@ export class DeviceGateway {
   #checksum = { value: 0, at: Number.NEGATIVE_INFINITY };
 
   static async open(context: GatewayContext, operators: GuardContext["operators"]): Promise<DeviceGateway> {
-    const { stateFile, logger } = context;
+    const { stateFile, logger, platform } = context;
     // With `isolate`, the node's own guard is in another thread.
     const path = stateFile && `${stateFile}.signed-device-rollouts`;
-    return new DeviceGateway(context, await new Guard({ operators, path, logger }).load());
+    return new DeviceGateway(context, await new Guard({ operators, path, logger, disk: platform.disk }).load());
   }
 
   constructor(context: GatewayContext, guard: Guard) {

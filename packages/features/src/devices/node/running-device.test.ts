@@ -29,7 +29,8 @@ async function stand(name: string, options: object = {}, hardware: Hardware = { 
     }),
   };
   const platform: Platform = {
-    ...seededPlatform(1, new Scheduler(time)),
+    ...seededPlatform(1),
+    scheduler: new Scheduler(time),
     bind: async () => binding as never,
     hardware: async () => hardware,
   };

@@ -59,9 +59,12 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
   /** @throws NodeError FILE_STORAGE, ROLLOUT, ABORTED */
   static async start(settings: DeviceSettings, parts: DeviceParts): Promise<RunningDevice> {
     const { platform, logger, signal } = parts;
-    const { time } = platform.scheduler;
+    const {
+      disk,
+      scheduler: { time },
+    } = platform;
     const { folder } = settings.files;
-    const saved = folder === undefined ? undefined : await readDevice(folder, time.wallNow() - time.now());
+    const saved = folder === undefined ? undefined : await readDevice(folder, time.wallNow() - time.now(), disk);
     const found = await platform.hardware();
     const isCopy = saved?.hardware !== undefined && isOtherMachine(saved.hardware, found);
     const savedName = isCopy ? nameOfCopy(saved.name, found) : saved?.name;
@@ -76,10 +79,10 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
     try {
       const { rolloutOperators: operators, files } = settings;
       const path = folder && join(folder, "signed-rollouts.state");
-      const guard = await new Guard({ operators: () => operators, path, logger }).load();
+      const guard = await new Guard({ operators: () => operators, path, logger, disk }).load();
       if (!operators) for (const rollout of Object.keys(settings.rollouts)) warnOfAnyOperator(logger, rollout);
       device.#duty = await DeviceRollouts.open(settings.rollouts, {
-        ...{ periodMs: settings.periodMs, time, logger, files: stateFiles(folder), guard },
+        ...{ periodMs: settings.periodMs, time, logger, files: stateFiles(folder, disk), guard },
         awakeMs: () => device.#awakeMs,
         fetch: async (rollout, version, aborted) => {
           return guard.pathOf(await device.fetchFile(rollout, { version, signal: aborted }), files.publishers);
@@ -247,16 +250,21 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
   }
 
   async #save(): Promise<void> {
-    const { book, logger, network, settings, time } = this.#context;
+    const { book, logger, network, platform, settings, time } = this.#context;
     const { folder } = settings.files;
     if (folder === undefined) return;
     this.#savedAt = time.now();
     const offsetMs = time.wallNow() - time.now();
     try {
-      await saveDevice(folder, offsetMs, {
-        ...{ name: this.name, port: network.port, hardware: this.#hardware },
-        peers: book.all(),
-      });
+      await saveDevice(
+        folder,
+        offsetMs,
+        {
+          ...{ name: this.name, port: network.port, hardware: this.#hardware },
+          peers: book.all(),
+        },
+        platform.disk,
+      );
     } catch (error) {
       const text = `${folder}: the name of this device and the gateways are not saved: ${String(error)}`;
       logger?.warn({ err: error }, text);

@@ -2,7 +2,6 @@
  * Connects the distribution of files to the protocol machine. The code that publishes and fetches is loaded when the node first uses
  * files, or at the start if the folder has files of an earlier run.
  */
-import { readdir } from "node:fs/promises";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Logger } from "@hearsay/node/api";
@@ -60,7 +59,7 @@ export class FileCalls implements FilePort {
   async start(): Promise<void> {
     const { settings, state, logger, platform } = this.#options;
     if (state === undefined || settings.folder === undefined) return;
-    const names = await readdir(settings.folder).catch(() => []);
+    const names = await platform.disk.readdir(settings.folder).catch(() => []);
     if (!names.some((name) => (name.endsWith(".json") && name !== keyFile) || isScratch(name))) return;
     let waitMs = FIRST_RETRY_MS;
     while (!this.#closed) {

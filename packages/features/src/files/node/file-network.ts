@@ -1,6 +1,7 @@
 /** What the distribution of files needs from its node. `file-calls.ts` implements it. */
 
 import type { Logger } from "@hearsay/node/api";
+import type { Disk } from "@hearsay/node/disk/disk";
 import type { TimeSource } from "@hearsay/node/scheduler";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import type { StoredKey } from "../../state/node/state-port.ts";
@@ -9,6 +10,7 @@ export interface FileNetwork {
   /** This node's name. */
   readonly name: string;
   readonly time: TimeSource;
+  readonly disk: Disk;
   readonly logger: Logger | undefined;
   /** Random number: 0 … 2^32 - 1. */
   readonly seed: number;

@@ -1,4 +1,5 @@
 /** Tests the rules of published and fetched files, with several services in one pool, real folders and virtual time. */
+
 import {
   appendFileSync,
   existsSync,
@@ -14,6 +15,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { turns, until } from "../../../../node/src/testing/fake-machine.ts";
 import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
@@ -49,6 +51,7 @@ class Pool {
     const signer = createSigner(newKeyPair(), 1);
     const { logger, lines } = recordingLogger();
     const network: FileNetwork = {
+      disk: realDisk,
       ...{ name, time, logger, seed: 1, isNear: () => true, isNeeded: () => false, signer: async () => signer },
       servers: () => [...this.services.keys()].filter((other) => other !== name),
       request: async (member, body) => {

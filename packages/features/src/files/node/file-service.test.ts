@@ -1,4 +1,5 @@
 /** Several services that distribute files, connected in memory. The folders are real. */
+
 import {
   existsSync,
   mkdirSync,
@@ -12,6 +13,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
+import { removeLeftovers } from "@hearsay/node/disk/temporary-folder";
 import { systemTime } from "@hearsay/node/scheduler";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { leaveLock } from "../../../../node/src/testing/leave-lock.ts";
@@ -21,7 +24,6 @@ import { decodeReply, decodeRequest, encodeRequest } from "../protocol/messages.
 import type { FileNetwork } from "./file-network.ts";
 import { fileSettings } from "./file-options.ts";
 import { FileService } from "./file-service.ts";
-import { removeLeftovers } from "./leftovers.ts";
 import { StoredFile } from "./stored-file.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-file-test-"));
@@ -47,6 +49,7 @@ class Pool {
     const signer = createSigner(newKeyPair(), 1);
     const log = (_fields: object, line: string) => void this.lines.push(`${name}: ${line}`);
     const network: FileNetwork = {
+      disk: realDisk,
       name,
       time: systemTime,
       logger: { trace: log, debug: log, info: () => {}, warn: log, error: log },
@@ -323,8 +326,8 @@ test("several peers may send the hashes at the same time", async () => {
   await a.publish(fileOf(2), "image", "1", false, undefined);
   const [own] = readdirSync(join(folder, "a")).filter((name) => name.endsWith(".hashes"));
   const hashes = readFileSync(join(folder, "a", own!));
-  const { manifest } = (await StoredFile.read(join(folder, "a"), own!.slice(0, -".hashes".length)))!;
-  const file = await StoredFile.create(mkdtempSync(join(folder, "b")), manifest, false, 0);
+  const { manifest } = (await StoredFile.read(join(folder, "a"), own!.slice(0, -".hashes".length), realDisk))!;
+  const file = await StoredFile.create(mkdtempSync(join(folder, "b")), manifest, false, 0, realDisk);
   const changes = [true, false, true].map((pinned) => file.set({ pinned }));
   expect(await Promise.all([file.setHashes(hashes), file.setHashes(hashes), ...changes])).toContain(true);
   expect(hashes.equals(file.hashes!)).toBe(true);

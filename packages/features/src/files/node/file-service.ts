@@ -75,7 +75,7 @@ export class FileService {
     settings: FileSettings,
     onProgress: (file: PoolFile) => void,
   ): Promise<FileService> {
-    const store = await FileStore.open(settings.folder, settings.maxBytes, network.isNeeded);
+    const store = await FileStore.open(settings.folder, settings.maxBytes, network.isNeeded, network.disk);
     const signer = await network.signer(store.folder);
     return new FileService(network, settings, store, signer, onProgress);
   }

@@ -1,7 +1,9 @@
 /** Tests the folder of files: its errors, and the space that downloads reserve. */
+
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test } from "vitest";
 import { errorText } from "../../../../node/src/testing/plain-text.ts";
 import type { Manifest } from "../protocol/manifest.ts";
@@ -19,7 +21,7 @@ const describe = (name: string, content: Partial<Content> = {}): Manifest => ({
 let stores = 0;
 async function storeOf(maxBytes: number, isNeeded = (_: string) => false) {
   const path = join(folder, `${++stores}`);
-  const store = await FileStore.open(path, maxBytes, isNeeded);
+  const store = await FileStore.open(path, maxBytes, isNeeded, realDisk);
   const outcome = async (act: () => Promise<unknown>) => {
     try {
       await act();
@@ -122,7 +124,7 @@ test("copies that a crash has interrupted are deleted at the next start", async 
   const { path, store } = await storeOf(1000);
   await store.close();
   for (const name of ["1.new", "22.new", "x.new", "notes.txt"]) writeFileSync(join(path, name), "x");
-  const again = await FileStore.open(path, 1000, () => false);
+  const again = await FileStore.open(path, 1000, () => false, realDisk);
   expect(readdirSync(path).filter((name) => /new|txt/.test(name))).toEqual(["notes.txt", "x.new"]);
   await again.close();
 });

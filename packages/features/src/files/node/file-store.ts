@@ -1,13 +1,14 @@
 /** The folder of a node with published and fetched files. Deletes files when they exceed their limit. */
-import { type FileHandle, mkdir, mkdtemp, open, readdir, rm, statfs } from "node:fs/promises";
+
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FolderLock, lockName } from "@hearsay/node/disk/folder-lock";
+import { type Disk, type DiskFile, exact } from "@hearsay/node/disk/disk";
+import { type FolderLock, lockName } from "@hearsay/node/disk/folder-lock";
 import { NodeError, systemCode } from "@hearsay/node/errors";
 import { chunkBytesFor, chunkLength, type Manifest, maxFileBytes } from "../protocol/manifest.ts";
 import { hashBytes, leafHash, merkleRoot } from "../protocol/merkle.ts";
 import { sha256 } from "./hash.ts";
-import { isScratch, removeLeftovers, scratchFile, temporaryPrefix } from "./leftovers.ts";
+import { isScratch, scratchFile } from "./leftovers.ts";
 import { idOf, StoredFile } from "./stored-file.ts";
 import { changedError, requireUnchanged } from "./true-content.ts";
 
@@ -22,7 +23,8 @@ export class FileStore {
   readonly #isTemporary: boolean;
   readonly #maxBytes: number;
   readonly #isNeeded: IsNeeded;
-  readonly #lock: FolderLock;
+  readonly #lock: Pick<FolderLock, "release">;
+  readonly #disk: Disk;
   readonly #files = new Map<string, StoredFile>();
   /** Files that are being created, by their id. */
   readonly #creating = new Map<string, Promise<StoredFile>>();
@@ -33,7 +35,15 @@ export class FileStore {
   /** The last call that makes space. They run one after the other, so that each one knows what the others have reserved. */
   #makingSpace: Promise<unknown> = Promise.resolve();
 
-  private constructor(folder: string, lock: FolderLock, isTemporary: boolean, maxBytes: number, isNeeded: IsNeeded) {
+  private constructor(
+    folder: string,
+    lock: Pick<FolderLock, "release">,
+    isTemporary: boolean,
+    maxBytes: number,
+    isNeeded: IsNeeded,
+    disk: Disk,
+  ) {
+    this.#disk = disk;
     this.folder = folder;
     this.#lock = lock;
     this.#isTemporary = isTemporary;
@@ -46,15 +56,14 @@ export class FileStore {
    * @param folder undefined: a temporary one
    * @throws NodeError FILE_STORAGE
    */
-  static async open(folder: string | undefined, maxBytes: number, isNeeded: IsNeeded): Promise<FileStore> {
+  static async open(folder: string | undefined, maxBytes: number, isNeeded: IsNeeded, disk: Disk): Promise<FileStore> {
     try {
-      if (folder !== undefined) await mkdir(folder, { recursive: true, mode: 0o700 });
-      if (folder === undefined) void removeLeftovers();
-      const path = folder ?? (await mkdtemp(join(tmpdir(), temporaryPrefix)));
-      const lock = await FolderLock.take(path);
+      if (folder !== undefined) await disk.makeFolder(folder);
+      const path = folder ?? (await disk.temporaryFolder());
+      const lock = await disk.lock(path);
       if (lock === undefined)
         throw new NodeError("FILE_STORAGE", `${path} is in use by another node; give each node a folder of its own`);
-      const store = new FileStore(path, lock, folder === undefined, maxBytes, isNeeded);
+      const store = new FileStore(path, lock, folder === undefined, maxBytes, isNeeded, disk);
       await store.#load().catch(async (error: unknown) => {
         await lock.release();
         throw error;
@@ -93,7 +102,7 @@ export class FileStore {
   #create(manifest: Manifest, pinned: boolean, wallMs: number): Promise<StoredFile> {
     return this.#withSpace(manifest.size, manifest, async () => {
       await this.#removing.get(idOf(manifest));
-      const file = await StoredFile.create(this.folder, manifest, pinned, wallMs);
+      const file = await StoredFile.create(this.folder, manifest, pinned, wallMs, this.#disk);
       this.#files.set(file.id, file);
       return file;
     });
@@ -134,21 +143,22 @@ export class FileStore {
     signal: AbortSignal | undefined,
     wallMs: number,
   ): Promise<StoredFile> {
-    const copy = await scratchFile(this.folder);
+    const copy = await scratchFile(this.folder, this.#disk);
     try {
-      const source = await open(path, "r").catch((error: unknown) => {
+      const source = await this.#disk.open(path, "r").catch((error: unknown) => {
         throw new NodeError("FILE_STORAGE", `${path} cannot be read (${systemCode(error) ?? String(error)})`, {
           cause: error,
         });
       });
       try {
-        const stats = await source.stat({ bigint: true });
+        const stats = await source.stat(exact);
         const size = Number(stats.size);
         if (!stats.isFile()) throw new NodeError("FILE_STORAGE", `${path} is not a regular file`);
         if (size > maxFileBytes) throw new NodeError("FILE_STORAGE", `${path} is larger than 64 GiB`);
         return await this.#withSpace(size, undefined, async () => {
-          const { content, hashes } = await copyFile(source, copy.path, size, path, signal);
-          requireUnchanged(path, stats, await source.stat({ bigint: true }));
+          const target = await this.#disk.open(copy.path, "wx", 0o600);
+          const { content, hashes } = await copyFile(source, target, size, path, signal);
+          requireUnchanged(path, stats, await source.stat(exact));
           return await this.#adopt(await sign(content), hashes, copy.path, wallMs);
         });
       } finally {
@@ -172,7 +182,8 @@ export class FileStore {
       return known;
     }
     await this.#removing.get(idOf(manifest));
-    const file = await StoredFile.adopt(this.folder, manifest, hashes, copy, wallMs);
+    const file = await StoredFile.create(this.folder, manifest, true, wallMs, this.#disk);
+    await file.fill(hashes, copy);
     this.#files.set(file.id, file);
     return file;
   }
@@ -209,7 +220,7 @@ export class FileStore {
       .sort((a, b) => Number(a.needed) - Number(b.needed) || a.file.usedAt - b.file.usedAt);
     const sum = (files: readonly StoredFile[]) => files.reduce((total, file) => total + spaceOf(file), 0);
     const beyondLimit = () => sum(this.files()) + this.#reserved + added - this.#maxBytes;
-    const missing = async () => Math.max(beyondLimit(), free - (await this.#freeBytes()));
+    const missing = async () => Math.max(beyondLimit(), free - (await this.#disk.freeBytes(this.folder)));
     if ((await missing()) > sum(evictable.map(({ file }) => file))) {
       const reason = beyondLimit() > 0 ? `files.maxBytes is ${this.#maxBytes}` : "the disk is full";
       throw new NodeError(
@@ -228,25 +239,20 @@ export class FileStore {
     await Promise.all(this.files().map((file) => file.close()));
     if (this.#isTemporary) {
       // The lock goes last: if the process ends meanwhile, the next one deletes the rest.
-      const names = (await readdir(this.folder)).filter((name) => name !== lockName);
-      await Promise.all(names.map((name) => rm(join(this.folder, name), { recursive: true, force: true })));
+      const names = (await this.#disk.readdir(this.folder)).filter((name) => name !== lockName);
+      await Promise.all(names.map((name) => this.#disk.rm(join(this.folder, name), { recursive: true, force: true })));
     }
     await this.#lock.release();
-    if (this.#isTemporary) await rm(this.folder, { recursive: true, force: true });
-  }
-
-  async #freeBytes(): Promise<number> {
-    const { bavail, bsize } = await statfs(this.folder);
-    return bavail * bsize;
+    if (this.#isTemporary) await this.#disk.rm(this.folder, { recursive: true, force: true });
   }
 
   async #load(): Promise<void> {
-    const names = await readdir(this.folder);
+    const names = await this.#disk.readdir(this.folder);
     // Copies that a crash has interrupted.
-    for (const name of names) if (isScratch(name)) await rm(join(this.folder, name), { force: true });
+    for (const name of names) if (isScratch(name)) await this.#disk.rm(join(this.folder, name), { force: true });
     for (const name of names) {
       const id = /^([0-9a-f]{40})\.json$/.exec(name)?.[1];
-      const file = id === undefined ? undefined : await StoredFile.read(this.folder, id);
+      const file = id === undefined ? undefined : await StoredFile.read(this.folder, id, this.#disk);
       if (file) this.#files.set(file.id, file);
     }
   }
@@ -262,10 +268,15 @@ function spaceOf(file: StoredFile): number {
   return file.wanted ? file.manifest.size : file.bytes;
 }
 
-/** Copies a file and computes its hashes. Fails if the file becomes shorter meanwhile. */
-async function copyFile(source: FileHandle, copy: string, size: number, path: string, signal: AbortSignal | undefined) {
+/** Copies a file, computes its hashes, and closes `target`. Fails if the file becomes shorter meanwhile. */
+async function copyFile(
+  source: DiskFile,
+  target: DiskFile,
+  size: number,
+  path: string,
+  signal: AbortSignal | undefined,
+) {
   const chunkBytes = chunkBytesFor(size);
-  const target = await open(copy, "wx", 0o600);
   const hashes: Uint8Array[] = [];
   try {
     for (let at = 0; at < size || hashes.length === 0; at += chunkBytes) {

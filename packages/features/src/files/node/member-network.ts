@@ -2,10 +2,12 @@
  * The distribution of files among members. Publications are shared keys of the zone or of all zones. Parts travel as requests in the pool of
  * the zone; a bridge also exchanges them with the bridges of other zones.
  */
+
 import { join } from "node:path";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Logger } from "@hearsay/node/api";
+import type { Disk } from "@hearsay/node/disk/disk";
 import type { Platform } from "@hearsay/node/platform";
 import type { TimeSource } from "@hearsay/node/scheduler";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
@@ -48,6 +50,7 @@ export const keyFile = "publisher.json";
 export class MemberNetwork implements FileNetwork {
   readonly name: string;
   readonly time: TimeSource;
+  readonly disk: Disk;
   readonly logger: Logger | undefined;
   readonly seed: number;
   readonly isNeeded: FileNetwork["isNeeded"];
@@ -62,6 +65,7 @@ export class MemberNetwork implements FileNetwork {
     this.#zone = { machine, run: (command) => commands.run(command) };
     this.name = machine.name;
     this.time = platform.scheduler.time;
+    this.disk = platform.disk;
     this.logger = logger;
     this.seed = platform.newRng().uint32();
     this.isNeeded = isNeeded;
@@ -143,8 +147,8 @@ export class MemberNetwork implements FileNetwork {
   }
 
   async signer(folder: string): Promise<Signer> {
-    const { signer, logger } = this.#options;
-    return signer ?? openIdentity(join(folder, keyFile), this.time.wallNow(), logger);
+    const { signer, logger, platform } = this.#options;
+    return signer ?? openIdentity(join(folder, keyFile), this.time.wallNow(), logger, platform);
   }
 
   close(): void {

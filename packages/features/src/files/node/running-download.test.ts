@@ -1,7 +1,9 @@
 /** How a download looks for the members that have the file, in virtual time. */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test } from "vitest";
 import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
 import type { Manifest } from "../protocol/manifest.ts";
@@ -51,7 +53,7 @@ async function search(
       return encodeReplyHead({ status, waitMs: 0, peers: [], have: new Uint8Array(1) });
     },
   } satisfies Partial<FileNetwork>;
-  const file = await StoredFile.create(folder, manifest, false, 0);
+  const file = await StoredFile.create(folder, manifest, false, 0, realDisk);
   const running = new RunningDownload(file, network as unknown as FileNetwork, {
     ...{ maxRequests: 8, pacer: new Pacer(Number.POSITIVE_INFINITY) },
     ...{ onProgress() {}, onPeer() {}, makeSpace: async () => {} },

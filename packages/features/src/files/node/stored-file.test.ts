@@ -1,7 +1,9 @@
 /** Tests what a node has of a file after restarts and damage, with a real folder. */
+
 import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterEach, expect, test } from "vitest";
 import { addChunk } from "../protocol/chunk-set.ts";
 import type { Manifest } from "../protocol/manifest.ts";
@@ -27,7 +29,7 @@ const id = idOf(manifest);
 const at = (part: string) => join(folder, `${id}.${part}`);
 
 async function begun(...numbers: readonly number[]): Promise<StoredFile> {
-  const file = await StoredFile.create(folder, manifest, false, 5000);
+  const file = await StoredFile.create(folder, manifest, false, 5000, realDisk);
   expect(await file.setHashes(hashes)).toBe(true);
   for (const number of numbers) {
     await file.write(number, chunks[number]!);
@@ -39,7 +41,7 @@ async function begun(...numbers: readonly number[]): Promise<StoredFile> {
 /** The file as the next process finds it. */
 async function restarted(file: StoredFile): Promise<StoredFile> {
   await file.close();
-  return (await StoredFile.read(folder, id))!;
+  return (await StoredFile.read(folder, id, realDisk))!;
 }
 
 test("a download goes on with the chunks that it has", async () => {
@@ -71,7 +73,7 @@ test("chunks that were damaged, and numbers that cannot be, do not count", async
   appendFileSync(at("have"), Uint8Array.of(0, 0, 0, 9, 0, 0, 0, 0, 0, 0));
   appendFileSync(at("part"), "x");
   truncateSync(at("part"), chunkBytes + 7);
-  const again = (await StoredFile.read(folder, id))!;
+  const again = (await StoredFile.read(folder, id, realDisk))!;
   expect([[...again.have], again.isComplete]).toEqual([[0b001], false]);
   // The half number at the end is not continued.
   await again.write(2, chunks[2]!);
@@ -79,7 +81,7 @@ test("chunks that were damaged, and numbers that cannot be, do not count", async
 });
 
 test("wrong hashes and chunks are refused", async () => {
-  const file = await StoredFile.create(folder, manifest, true, 0);
+  const file = await StoredFile.create(folder, manifest, true, 0, realDisk);
   const wrong = hashes.slice();
   wrong[0]!++;
   expect([await file.setHashes(wrong), await file.setHashes(hashes.subarray(32)), file.isChunk(0, chunks[0]!)]).toEqual(
@@ -98,10 +100,10 @@ test("a file whose description is damaged, or belongs to another one, is not rea
   await file.close();
   const other = idOf({ ...manifest, version: "2" });
   writeFileSync(join(folder, `${other}.json`), JSON.stringify({ manifest: "AAAA" }));
-  expect(await StoredFile.read(folder, other)).toBeUndefined();
+  expect(await StoredFile.read(folder, other, realDisk)).toBeUndefined();
   for (const text of ["", "{", "null", "{}", '{"manifest": 5}']) {
     writeFileSync(at("json"), text);
-    expect(await StoredFile.read(folder, id), text).toBeUndefined();
+    expect(await StoredFile.read(folder, id, realDisk), text).toBeUndefined();
   }
 });
 

@@ -9,9 +9,10 @@
  *
  * A number is appended after its chunk was written. After a crash each listed chunk is checked again, and only these.
  */
+
 import { constants } from "node:fs";
-import { chmod, type FileHandle, lstat, open, readFile, rename, rm, stat, truncate, utimes } from "node:fs/promises";
 import { join } from "node:path";
+import type { Disk, DiskFile } from "@hearsay/node/disk/disk";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { systemCode } from "@hearsay/node/errors";
 import { addChunk, allChunks, chunkSetBytes, countChunks, deleteChunk, hasChunk } from "../protocol/chunk-set.ts";
@@ -46,14 +47,16 @@ export class StoredFile {
   /** The last replacement of one of the small files. */
   #replacing: Promise<unknown> = Promise.resolve();
   #checking: Promise<boolean> | undefined;
+  readonly #disk: Disk;
   readonly #base: string;
   readonly #record: Record;
-  #content: Promise<FileHandle> | undefined;
-  #listHandle: Promise<FileHandle> | undefined;
+  #content: Promise<DiskFile> | undefined;
+  #listHandle: Promise<DiskFile> | undefined;
   /** Number of chunks in the list. */
   #listed = 0;
 
-  private constructor(folder: string, manifest: Manifest, record: Record, usedAt: number) {
+  private constructor(folder: string, manifest: Manifest, record: Record, usedAt: number, disk: Disk) {
+    this.#disk = disk;
     this.id = idOf(manifest);
     this.manifest = manifest;
     this.#base = join(folder, this.id);
@@ -64,35 +67,25 @@ export class StoredFile {
   }
 
   /** Begins a file of which nothing is stored. */
-  static async create(folder: string, manifest: Manifest, pinned: boolean, usedAt: number): Promise<StoredFile> {
+  static async create(
+    folder: string,
+    manifest: Manifest,
+    pinned: boolean,
+    usedAt: number,
+    disk: Disk,
+  ): Promise<StoredFile> {
     const record = { manifest: textOf(manifest), pinned, wanted: true };
-    const file = new StoredFile(folder, manifest, record, usedAt);
+    const file = new StoredFile(folder, manifest, record, usedAt, disk);
     await file.#save();
     return file;
   }
 
-  /**
-   * Adds a file whose content this node has.
-   * @param content path of the content, which is moved
-   */
-  static async adopt(
-    folder: string,
-    manifest: Manifest,
-    hashes: Uint8Array,
-    content: string,
-    usedAt: number,
-  ): Promise<StoredFile> {
-    const file = await StoredFile.create(folder, manifest, true, usedAt);
-    await file.fill(hashes, content);
-    return file;
-  }
-
   /** Reads a file of an earlier run. Undefined if it is damaged. */
-  static async read(folder: string, id: string): Promise<StoredFile | undefined> {
-    const record = parsed(await readFile(join(folder, `${id}.json`), "utf8"));
+  static async read(folder: string, id: string, disk: Disk): Promise<StoredFile | undefined> {
+    const record = parsed(String(await disk.readFile(join(folder, `${id}.json`))));
     const manifest = record && decodeManifest(Buffer.from(record.manifest, "base64"));
     if (manifest === undefined || idOf(manifest) !== id) return undefined;
-    const file = new StoredFile(folder, manifest, record!, 0);
+    const file = new StoredFile(folder, manifest, record!, 0, disk);
     await file.#restore();
     return file;
   }
@@ -137,7 +130,7 @@ export class StoredFile {
     await this.#inTurn(async () => {
       if (this.hashes) return;
       const copy = hashes.slice();
-      await replaceFile(`${this.#base}.hashes`, [copy]);
+      await replaceFile(`${this.#base}.hashes`, [copy], { disk: this.#disk });
       this.hashes = copy;
     });
     return true;
@@ -183,9 +176,9 @@ export class StoredFile {
   async finish(): Promise<void> {
     await (await this.#open()).sync();
     await this.#closeHandles();
-    await rename(`${this.#base}.part`, `${this.#base}.data`);
+    await this.#disk.rename(`${this.#base}.part`, `${this.#base}.data`);
     this.isComplete = true;
-    await rm(`${this.#base}.have`, { force: true });
+    await this.#disk.rm(`${this.#base}.have`, { force: true });
   }
 
   /**
@@ -194,11 +187,11 @@ export class StoredFile {
    */
   async fill(hashes: Uint8Array, content: string): Promise<void> {
     await this.setHashes(hashes);
-    await rename(content, `${this.#base}.data`);
+    await this.#disk.rename(content, `${this.#base}.data`);
     this.isComplete = true;
     this.have.set(allChunks(this.chunks));
     await this.#closeHandles();
-    for (const part of ["part", "have"]) await rm(`${this.#base}.${part}`, { force: true });
+    for (const part of ["part", "have"]) await this.#disk.rm(`${this.#base}.${part}`, { force: true });
     // This syncs the folder, and with it the new name.
     await this.#save();
   }
@@ -224,27 +217,27 @@ export class StoredFile {
       });
       if (data) sound.push(chunk);
     }
-    const size = (await stat(this.path).catch(() => undefined))?.size;
-    if (sound.length === this.chunks && size === this.manifest.size) return true;
+    const size = (await this.#disk.stat(this.path).catch(() => undefined))?.size;
+    if (sound.length === this.chunks && Number(size) === this.manifest.size) return true;
     if (!this.#isClosed) await this.#inTurn(() => this.#reopen(sound));
     return this.isComplete && !this.#isClosed;
   }
 
   /** Makes a damaged file an unfinished one with these chunks. A file whose only damage is appended bytes stays finished. */
   async #reopen(sound: number[]): Promise<void> {
-    const stats = await lstat(this.path).catch(() => undefined);
+    const stats = await this.#disk.lstat(this.path).catch(() => undefined);
     // A program may have linked the file to another place, which a repair must not change.
-    const isOwn = stats?.isFile() === true && stats.nlink === 1;
+    const isOwn = stats?.isFile() === true && stats.nlink === 1n;
     const kept = isOwn ? sound : [];
     if (isOwn) {
-      await chmod(this.path, 0o600);
-      if (stats.size > this.manifest.size) await truncate(this.path, this.manifest.size);
+      await this.#disk.chmod(this.path, 0o600);
+      if (stats.size > this.manifest.size) await this.#disk.truncate(this.path, this.manifest.size);
       if (kept.length === this.chunks) return;
     }
     const list = Buffer.alloc(4 * kept.length);
     for (const [i, chunk] of kept.entries()) list.writeUInt32BE(chunk, 4 * i);
-    await replaceFile(`${this.#base}.have`, [list]);
-    await (isOwn ? rename(this.path, `${this.#base}.part`) : rm(this.path, { force: true }));
+    await replaceFile(`${this.#base}.have`, [list], { disk: this.#disk });
+    await (isOwn ? this.#disk.rename(this.path, `${this.#base}.part`) : this.#disk.rm(this.path, { force: true }));
     this.isComplete = false;
     this.#listed = kept.length;
     this.have.fill(0);
@@ -253,7 +246,7 @@ export class StoredFile {
 
   async use(wallMs: number): Promise<void> {
     this.usedAt = wallMs;
-    if (this.isComplete) await utimes(this.path, wallMs / 1000, wallMs / 1000).catch(() => {});
+    if (this.isComplete) await this.#disk.touch(this.path, wallMs).catch(() => {});
   }
 
   /** Closes the file for good: a chunk that arrives later is not written. */
@@ -273,21 +266,22 @@ export class StoredFile {
     this.#isRemoved = true;
     await this.close();
     await this.#replacing;
-    for (const part of ["json", "part", "data", "have", "hashes"]) await rm(`${this.#base}.${part}`, { force: true });
+    for (const part of ["json", "part", "data", "have", "hashes"])
+      await this.#disk.rm(`${this.#base}.${part}`, { force: true });
   }
 
   async #restore(): Promise<void> {
-    const hashes = await readFile(`${this.#base}.hashes`).catch(() => undefined);
+    const hashes = await this.#disk.readFile(`${this.#base}.hashes`).catch(() => undefined);
     if (hashes && this.#areHashes(hashes)) this.hashes = hashes;
-    const data = await stat(`${this.#base}.data`).catch(() => undefined);
-    if (this.hashes && data?.size === this.manifest.size) {
+    const data = await this.#disk.stat(`${this.#base}.data`).catch(() => undefined);
+    if (this.hashes && data?.size === BigInt(this.manifest.size)) {
       this.isComplete = true;
-      this.usedAt = data.mtimeMs;
+      this.usedAt = Number(data.mtimeMs);
       this.have.set(allChunks(this.chunks));
       return;
     }
-    this.usedAt = (await stat(this.path).catch(() => undefined))?.mtimeMs ?? 0;
-    const listed = await readFile(`${this.#base}.have`).catch(() => Buffer.alloc(0));
+    this.usedAt = Number((await this.#disk.stat(this.path).catch(() => undefined))?.mtimeMs ?? 0);
+    const listed = await this.#disk.readFile(`${this.#base}.have`).catch(() => Buffer.alloc(0));
     this.#listed = Math.ceil(listed.length / 4);
     for (let at = 0; at + 4 <= listed.length; at += 4) {
       const chunk = listed.readUInt32BE(at);
@@ -306,7 +300,7 @@ export class StoredFile {
   async #read(chunk: number): Promise<Uint8Array | undefined> {
     const length = chunkLength(this.manifest, chunk);
     const buffer = Buffer.allocUnsafe(length);
-    const content = await open(this.path, "r");
+    const content = await this.#disk.open(this.path, "r");
     try {
       for (let at = 0; at < length; ) {
         const { bytesRead } = await content.read(buffer, at, length - at, chunk * this.manifest.chunkBytes + at);
@@ -320,9 +314,9 @@ export class StoredFile {
   }
 
   /** The unfinished file, for writing. */
-  #open(): Promise<FileHandle> {
+  #open(): Promise<DiskFile> {
     if (this.#content === undefined) {
-      this.#content = openForWriting(this.path);
+      this.#content = openForWriting(this.path, this.#disk);
       this.#content.catch(() => {
         this.#content = undefined;
       });
@@ -330,9 +324,9 @@ export class StoredFile {
     return this.#content;
   }
 
-  #list(): Promise<FileHandle> {
+  #list(): Promise<DiskFile> {
     if (this.#listHandle === undefined) {
-      this.#listHandle = openForWriting(`${this.#base}.have`);
+      this.#listHandle = openForWriting(`${this.#base}.have`, this.#disk);
       this.#listHandle.catch(() => {
         this.#listHandle = undefined;
       });
@@ -341,7 +335,9 @@ export class StoredFile {
   }
 
   #save(): Promise<void> {
-    return this.#inTurn(() => replaceFile(`${this.#base}.json`, [`${JSON.stringify(this.#record)}\n`]));
+    return this.#inTurn(() =>
+      replaceFile(`${this.#base}.json`, [`${JSON.stringify(this.#record)}\n`], { disk: this.#disk }),
+    );
   }
 
   /** Replaces files one after the other: two replacements of one file at the same time would fail. */
@@ -355,11 +351,11 @@ export class StoredFile {
 const textOf = (manifest: Manifest) => Buffer.from(encodeManifest(manifest)).toString("base64");
 
 /** Unlike the flag `w`, keeps the content of the file; unlike `r+`, creates it. */
-function openForWriting(path: string): Promise<FileHandle> {
-  return open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
+function openForWriting(path: string, disk: Disk): Promise<DiskFile> {
+  return disk.open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
 }
 
-async function writeAll(file: FileHandle, data: Uint8Array, position: number): Promise<void> {
+async function writeAll(file: DiskFile, data: Uint8Array, position: number): Promise<void> {
   for (let at = 0; at < data.length; ) {
     const { bytesWritten } = await file.write(data, at, data.length - at, position + at);
     at += bytesWritten;

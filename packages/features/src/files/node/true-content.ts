@@ -1,5 +1,5 @@
 /** Checks of content that is read from a file or a stream: that it is what was published, and that its file has not changed meanwhile. */
-import type { BigIntStats } from "node:fs";
+import type { FileStats } from "@hearsay/node/disk/disk";
 import { NodeError } from "@hearsay/node/errors";
 import { chunkBytesFor } from "../protocol/manifest.ts";
 import { leafHash, merkleRoot } from "../protocol/merkle.ts";
@@ -10,7 +10,7 @@ import { sha256 } from "./hash.ts";
  * Compares the status of an open file before and after it was read.
  * @throws NodeError FILE_STORAGE
  */
-export function requireUnchanged(path: string, before: BigIntStats, after: BigIntStats): void {
+export function requireUnchanged(path: string, before: FileStats, after: FileStats): void {
   // A writer can set `mtime` back, but not `ctime`. A rename over the file changes `ctime` and `nlink`, and leaves the open file intact.
   const isTouched = before.ctimeNs !== after.ctimeNs && before.nlink === after.nlink;
   if (isTouched || before.size !== after.size || before.mtimeNs !== after.mtimeNs) throw changedError(path);

@@ -1,14 +1,6 @@
 /** Ed25519 keys and signatures with `node:crypto`, for the signed claims of `@hearsay/extended`. */
 
-import {
-  createHash,
-  createPrivateKey,
-  createPublicKey,
-  generateKeyPairSync,
-  randomBytes,
-  sign,
-  verify,
-} from "node:crypto";
+import { createHash, createPrivateKey, createPublicKey, randomBytes, sign, verify } from "node:crypto";
 import type { Signer } from "../protocol/signer.ts";
 
 /** Both keys are 32 bytes as base64url, as in a JSON Web Key (RFC 8037). */
@@ -19,20 +11,16 @@ export interface KeyPair {
 
 const ED25519 = { kty: "OKP", crv: "Ed25519" } as const;
 
-/** Node.js accepts JWK encodings here, but `@types/node` declares only PEM and DER. */
-const generateJwkPair = generateKeyPairSync as unknown as (
-  type: "ed25519",
-  options: Record<"publicKeyEncoding" | "privateKeyEncoding", { format: "jwk" }>,
-) => { privateKey: { x: string; d: string } };
+/** The bytes before the 32 of a private key in PKCS #8 (RFC 8410, section 10.3). */
+const PKCS8_HEAD = Buffer.from("302e020100300506032b657004220420", "hex");
 
-/**
- * The generating call also exports the keys. A later `export()` can deadlock Node.js 20: it holds the key's lock while
- * it allocates, and a garbage collection that frees the finished generation job waits for the same lock.
- */
-export function newKeyPair(): KeyPair {
-  const jwk = { format: "jwk" } as const;
-  const { x, d } = generateJwkPair("ed25519", { publicKeyEncoding: jwk, privateKeyEncoding: jwk }).privateKey;
-  return { publicKey: x, privateKey: d };
+type RandomBytes = (length: number) => Uint8Array;
+
+/** A private key is 32 random bytes (RFC 8032, section 5.1.5). */
+export function newKeyPair(random: RandomBytes = randomBytes): KeyPair {
+  const key = createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, random(32)]), format: "der", type: "pkcs8" });
+  const { x, d } = key.export({ format: "jwk" });
+  return { publicKey: x!, privateKey: d! };
 }
 
 /** Whether the two keys belong together. */
@@ -46,7 +34,11 @@ export function isKeyPair({ publicKey, privateKey }: KeyPair): boolean {
 }
 
 /** @param start see `Signer.start` */
-export function createSigner({ publicKey, privateKey }: KeyPair, start: number): Signer {
+export function createSigner(
+  { publicKey, privateKey }: KeyPair,
+  start: number,
+  random: RandomBytes = randomBytes,
+): Signer {
   const key = createPrivateKey({ key: { ...ED25519, x: publicKey, d: privateKey }, format: "jwk" });
   return {
     publicKey,
@@ -54,7 +46,7 @@ export function createSigner({ publicKey, privateKey }: KeyPair, start: number):
     sign: (bytes) => sign(null, bytes, key),
     verify: verifySignature,
     hash: (bytes) => createHash("sha256").update(bytes).digest(),
-    randomBytes: (length) => randomBytes(length),
+    randomBytes: random,
   };
 }
 

@@ -1,6 +1,7 @@
 import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { systemPlatform } from "@hearsay/node/platform";
 import { afterAll, describe, expect, test } from "vitest";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 import { createSigner, newKeyPair } from "./ed25519.ts";
@@ -13,11 +14,11 @@ const posix = process.platform !== "win32";
 describe("the identity file", () => {
   test("is created for its owner alone, keeps the key, and counts the starts", async () => {
     const path = join(folder, "new.json");
-    const first = await openIdentity(path, 1000);
+    const first = await openIdentity(path, 1000, undefined, systemPlatform());
     if (posix) expect(statSync(path).mode & 0o777).toBe(0o600);
-    const second = await openIdentity(path, 5000);
+    const second = await openIdentity(path, 5000, undefined, systemPlatform());
     // The clock was set back.
-    const third = await openIdentity(path, 10);
+    const third = await openIdentity(path, 10, undefined, systemPlatform());
     expect([first.start, second.start, third.start]).toEqual([1000, 5000, 5001]);
     expect(new Set([first, second, third].map(({ publicKey }) => publicKey)).size).toBe(1);
     const bytes = Uint8Array.of(1, 2, 3);
@@ -26,10 +27,10 @@ describe("the identity file", () => {
 
   test.skipIf(!posix)("that other users can read causes a warning", async () => {
     const path = join(folder, "open.json");
-    await openIdentity(path, 1);
+    await openIdentity(path, 1, undefined, systemPlatform());
     chmodSync(path, 0o644);
     const { logger, lines } = recordingLogger();
-    await openIdentity(path, 2, logger);
+    await openIdentity(path, 2, logger, systemPlatform());
     expect(lines.map(({ message }) => message).join()).toContain(`chmod 600 ${path}`);
   });
 
@@ -43,19 +44,22 @@ describe("the identity file", () => {
   ])("with wrong content is refused and kept: %#", async (content, problem) => {
     const path = join(folder, "wrong.json");
     writeFileSync(path, content);
-    const error = await openIdentity(path, 1).catch((cause: unknown) => cause);
+    const error = await openIdentity(path, 1, undefined, systemPlatform()).catch((cause: unknown) => cause);
     expect(error).toMatchObject({ code: "IDENTITY_FILE", message: expect.stringContaining(`${path}${problem}`) });
     expect(String(error)).not.toContain(pair.privateKey);
     expect(readFileSync(path, "utf8")).toBe(content);
   });
 
   test("in a missing folder is an error", async () => {
-    const opened = openIdentity(join(folder, "none", "a.json"), 1);
+    const opened = openIdentity(join(folder, "none", "a.json"), 1, undefined, systemPlatform());
     await expect(opened).rejects.toMatchObject({ code: "IDENTITY_FILE", option: "identityFile" });
   });
 
   test("is not needed: each start then has a new key", async () => {
-    const [a, b] = [await openIdentity(undefined, 1), await openIdentity(undefined, 1)];
+    const [a, b] = [
+      await openIdentity(undefined, 1, undefined, systemPlatform()),
+      await openIdentity(undefined, 1, undefined, systemPlatform()),
+    ];
     expect(a.publicKey).not.toBe(b.publicKey);
   });
 });

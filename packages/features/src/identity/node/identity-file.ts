@@ -3,13 +3,14 @@
  * its owner alone (mode 0600). No message contains the private key.
  */
 
-import { readFile, stat } from "node:fs/promises";
 import type { Logger } from "@hearsay/node/api";
+import { type Disk, realDisk } from "@hearsay/node/disk/disk";
 import { JsonFile } from "@hearsay/node/disk/json-file";
 import { isDiskTrouble, replaceFile } from "@hearsay/node/disk/replace-file";
 import { TextFileError } from "@hearsay/node/disk/text-file";
 import { requireWritableFolder } from "@hearsay/node/disk/writable-folder";
 import { NodeError, systemCode } from "@hearsay/node/errors";
+import type { Platform } from "@hearsay/node/platform";
 import type { Signer } from "../protocol/signer.ts";
 import { createSigner, isKeyPair, type KeyPair, newKeyPair } from "./ed25519.ts";
 
@@ -30,12 +31,17 @@ const DETAILS = { option: "identityFile" };
  * written, such as a mounted secret, is enough.
  * @throws NodeError IDENTITY_FILE
  */
-export async function openIdentity(path: string | undefined, wallMs: number, logger?: Logger): Promise<Signer> {
-  const known = path === undefined ? undefined : await readIdentity(path);
-  const { publicKey, privateKey, start: last } = known ?? { ...newKeyPair(), start: 0 };
+export async function openIdentity(
+  path: string | undefined,
+  wallMs: number,
+  logger: Logger | undefined,
+  { disk, randomBytes }: Pick<Platform, "disk" | "randomBytes">,
+): Promise<Signer> {
+  const known = path === undefined ? undefined : await readIdentity(path, disk);
+  const { publicKey, privateKey, start: last } = known ?? { ...newKeyPair(randomBytes), start: 0 };
   const start = Math.min(MAX_START, Math.max(Math.floor(wallMs), last + 1));
-  if (path !== undefined) await save(path, { publicKey, privateKey, start }, known !== undefined, logger);
-  return createSigner({ publicKey, privateKey }, start);
+  if (path !== undefined) await save(path, { publicKey, privateKey, start }, known !== undefined, logger, disk);
+  return createSigner({ publicKey, privateKey }, start, randomBytes);
 }
 
 /**
@@ -44,7 +50,7 @@ export async function openIdentity(path: string | undefined, wallMs: number, log
  */
 export async function createIdentity(path: string): Promise<Identity> {
   const identity = { ...newKeyPair(), start: 0 };
-  await save(path, identity, false, undefined);
+  await save(path, identity, false, undefined, realDisk);
   return identity;
 }
 
@@ -52,10 +58,10 @@ export async function createIdentity(path: string): Promise<Identity> {
  * Undefined if the file does not exist.
  * @throws NodeError IDENTITY_FILE
  */
-export async function readIdentity(path: string): Promise<Identity | undefined> {
+export async function readIdentity(path: string, disk = realDisk): Promise<Identity | undefined> {
   let json: JsonFile;
   try {
-    json = await JsonFile.parse(await readFile(path), path);
+    json = await JsonFile.parse(await disk.readFile(path), path);
   } catch (error) {
     if (systemCode(error) === "ENOENT") return undefined;
     if (error instanceof TextFileError) throw new NodeError("IDENTITY_FILE", `identityFile: ${error.message}`, DETAILS);
@@ -83,11 +89,17 @@ export async function checkIdentity(path: string): Promise<void> {
   }
 }
 
-async function save(path: string, identity: Identity, exists: boolean, logger: Logger | undefined): Promise<void> {
+async function save(
+  path: string,
+  identity: Identity,
+  exists: boolean,
+  logger: Logger | undefined,
+  disk: Disk,
+): Promise<void> {
   try {
-    await replaceFile(path, [`${JSON.stringify(identity, undefined, 2)}\n`], { allowInPlace: true });
-    const { mode } = await stat(path);
-    if ((mode & 0o077) !== 0 && process.platform !== "win32") {
+    await replaceFile(path, [`${JSON.stringify(identity, undefined, 2)}\n`], { allowInPlace: true, disk });
+    const { mode } = await disk.stat(path);
+    if ((mode & 0o077n) !== 0n && process.platform !== "win32") {
       logger?.warn({ path }, `other users can read the private key in ${path}; run: chmod 600 ${path}`);
     }
   } catch (error) {

@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test } from "vitest";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 import { issueRevocation } from "../protocol/revocation.ts";
@@ -18,7 +19,7 @@ const [first, second, third] = revocations as [Uint8Array, Uint8Array, Uint8Arra
 test("revocations survive a restart, and changes during a write are written together", async () => {
   const path = join(folder, "kept.json");
   const { logger, lines } = recordingLogger();
-  const file = await RevocationFile.open(path, logger);
+  const file = await RevocationFile.open(path, logger, realDisk);
   expect(file.saved).toEqual([]);
   const known = [first];
   let reads = 0;
@@ -37,7 +38,7 @@ test("revocations survive a restart, and changes during a write are written toge
   void save();
   await file.close();
   await running;
-  expect((await RevocationFile.open(path, logger)).saved).toEqual(revocations);
+  expect((await RevocationFile.open(path, logger, realDisk)).saved).toEqual(revocations);
   expect(readFileSync(path, "utf8")).toBe(`${JSON.stringify(revocations.map(revocationText), undefined, 2)}\n`);
   expect(lines).toEqual([]);
 });
@@ -47,7 +48,7 @@ test("what is no revocation is left out, and a damaged file is reported", async 
   const read = async (text: string) => {
     writeFileSync(path, text);
     const { logger, lines } = recordingLogger();
-    const { saved } = await RevocationFile.open(path, logger);
+    const { saved } = await RevocationFile.open(path, logger, realDisk);
     return [saved.length, ...lines.map(({ level, message }) => `${level} ${message.replaceAll(path, "FILE")}`)];
   };
   expect([
@@ -64,7 +65,7 @@ test("what is no revocation is left out, and a damaged file is reported", async 
 test("a file that cannot be written is reported, and the revocation still counts", async () => {
   const { logger, lines } = recordingLogger();
   const path = join(folder, "missing", "file.json");
-  const file = await RevocationFile.open(path, logger);
+  const file = await RevocationFile.open(path, logger, realDisk);
   await file.save(() => [first]);
   expect(lines.map(({ level, message }) => `${level} ${message}`)).toEqual([
     `warn ${path} cannot be written (ENOENT); after a restart this node learns the revoked keys from other members`,

@@ -3,8 +3,8 @@
  * It has the form in which `hearsay identity revoke` prints them, as a JSON array. The signatures are checked when they are used.
  */
 
-import { readFile } from "node:fs/promises";
 import type { Logger } from "@hearsay/node/api";
+import type { Disk } from "@hearsay/node/disk/disk";
 import { JsonFile } from "@hearsay/node/disk/json-file";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { systemCode } from "@hearsay/node/errors";
@@ -14,21 +14,23 @@ export class RevocationFile {
   /** The revocations of earlier runs. */
   readonly saved: readonly Uint8Array[];
   readonly #path: string;
+  readonly #disk: Disk;
   readonly #logger: Logger | undefined;
   #running: Promise<void> = Promise.resolve();
   #next: Promise<void> | undefined;
 
-  private constructor(path: string, saved: readonly Uint8Array[], logger: Logger | undefined) {
+  private constructor(path: string, saved: readonly Uint8Array[], logger: Logger | undefined, disk: Disk) {
+    this.#disk = disk;
     this.#path = path;
     this.saved = saved;
     this.#logger = logger;
   }
 
   /** Reads the file if it exists. A file that cannot be read is reported, and replaced by the next revocation. */
-  static async open(path: string, logger?: Logger): Promise<RevocationFile> {
+  static async open(path: string, logger: Logger | undefined, disk: Disk): Promise<RevocationFile> {
     let texts: unknown = [];
     try {
-      texts = (await JsonFile.parse(await readFile(path), path)).value;
+      texts = (await JsonFile.parse(await disk.readFile(path), path)).value;
       if (!Array.isArray(texts)) throw new Error("want a list");
     } catch (error) {
       const reason = systemCode(error) ?? (error as Error).message;
@@ -39,7 +41,7 @@ export class RevocationFile {
         );
     }
     const saved = Array.isArray(texts) ? texts.flatMap((text) => revocationBytesOf(text) ?? []) : [];
-    return new RevocationFile(path, saved, logger);
+    return new RevocationFile(path, saved, logger, disk);
   }
 
   /**
@@ -64,7 +66,9 @@ export class RevocationFile {
 
   async #write(revocations: readonly Uint8Array[]): Promise<void> {
     try {
-      await replaceFile(this.#path, [`${JSON.stringify(revocations.map(revocationText), undefined, 2)}\n`]);
+      await replaceFile(this.#path, [`${JSON.stringify(revocations.map(revocationText), undefined, 2)}\n`], {
+        disk: this.#disk,
+      });
     } catch (error) {
       const reason = systemCode(error) ?? String(error);
       this.#logger?.warn(

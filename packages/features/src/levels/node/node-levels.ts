@@ -141,6 +141,7 @@ export class NodeLevels {
         settings: settings.state!,
         maxValueBytes: machine.state.config.maxValueBytes,
         time: scheduler.time,
+        disk: platform.disk,
         logger: this.#logger,
         listener: options.listeners[scope],
         requireOpen: () => {

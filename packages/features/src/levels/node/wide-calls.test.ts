@@ -1,4 +1,5 @@
 /** Tests the calls to the data of several zones, with a fake protocol machine and in virtual time. */
+import { realDisk } from "@hearsay/node/disk/disk";
 import { expect, test } from "vitest";
 import { turns } from "../../../../node/src/testing/fake-machine.ts";
 import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
@@ -25,6 +26,7 @@ function stand(handover: (ms: number) => Outcome = () => "done", options: Partia
   };
   const levels = { upperName: "a.eu", refuseData: note("refuses"), wideState: () => state, useWideState: () => state };
   const calls = new WideCalls({
+    disk: realDisk,
     ...{ levels: levels as never, scope: "all", settings: {} as never, maxValueBytes: 100, time, logger },
     listener: { sharedChanged: note("changed"), lost: note("lost") } as never,
     requireOpen: () => {},

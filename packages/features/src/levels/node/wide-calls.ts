@@ -3,8 +3,8 @@
  * write, here or in another zone. With a state file, it is saved in a file of its own, whose path ends in `.all` or `.region-NAME`.
  */
 
-import { existsSync } from "node:fs";
 import type { Logger } from "@hearsay/node/api";
+import type { Disk } from "@hearsay/node/disk/disk";
 import { abortable, throwIfAborted } from "@hearsay/node/errors";
 import type { TimeSource } from "@hearsay/node/scheduler";
 import type { CounterTable } from "../../counters/protocol/counter-table.ts";
@@ -29,6 +29,7 @@ export interface WideCallsOptions {
   readonly settings: StateSettings;
   readonly maxValueBytes: number;
   readonly time: TimeSource;
+  readonly disk: Disk;
   readonly logger: Logger | undefined;
   readonly listener: SharedListener;
   /** @throws NodeError CLOSED, LEFT, REENTRANT */
@@ -98,7 +99,7 @@ export class WideCalls implements SharedPort {
    */
   async restore(): Promise<void> {
     const { file } = this.#options.settings;
-    if (file === undefined || !existsSync(this.#pathFor(file))) return;
+    if (file === undefined || !this.#options.disk.sync.exists(this.#pathFor(file))) return;
     this.#options.levels.useWideState(this.#now, this.#options.scope);
     this.reviewStore();
     await this.#store;
@@ -178,7 +179,12 @@ export class WideCalls implements SharedPort {
 
   async #openStore(file: string): Promise<StateStore | undefined> {
     const { settings, logger } = this.#options;
-    const store = await StateStore.open({ ...settings, file: this.#pathFor(file) }, logger);
+    const store = await StateStore.open(
+      { ...settings, file: this.#pathFor(file) },
+      logger,
+      this.#options.disk,
+      this.#options.time,
+    );
     await store?.begin(this.#state!, this.#now);
     return store;
   }

@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test } from "vitest";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 import type { Plan } from "../protocol/plan.ts";
@@ -13,7 +14,13 @@ afterAll(() => rmSync(folder, { recursive: true }));
 test("of several attempts that are saved at the same time, the file has the last one", async () => {
   const { logger, lines } = recordingLogger();
   const records = { participants: () => [], attempt: () => undefined, writeAttempt: async () => {} };
-  const context = { self: "a", records: records as unknown as Records, logger, stateFile: join(folder, "state") };
+  const context = {
+    disk: realDisk,
+    self: "a",
+    records: records as unknown as Records,
+    logger,
+    stateFile: join(folder, "state"),
+  };
   const plan = { id: "r" } as Plan;
   const attempts = Array.from({ length: 5 }, (_, failures) => ({ version: "2", before: "1", failures }));
   const before = new Attempts("app", context);

@@ -4,6 +4,7 @@
  */
 
 import type { Logger } from "@hearsay/node/api";
+import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { type Attempt, readAttempt, remembersAttempts } from "../protocol/attempt.ts";
@@ -18,6 +19,7 @@ export interface AttemptsContext {
   readonly logger: Logger | undefined;
   /** Path of the node's state file. */
   readonly stateFile: string | undefined;
+  readonly disk: Disk;
 }
 
 interface Saved {
@@ -47,7 +49,9 @@ export class Attempts {
   async load(): Promise<void> {
     if (this.#path === undefined) return;
     try {
-      const { rollout, attempt } = Object(await readSavedJson(this.#path)) as Partial<Record<keyof Saved, unknown>>;
+      const { rollout, attempt } = Object(await readSavedJson(this.#path, this.#context.disk)) as Partial<
+        Record<keyof Saved, unknown>
+      >;
       const read = readAttempt(attempt);
       if (read && typeof rollout === "string") this.#saved = { rollout, attempt: read };
     } catch (error) {
@@ -72,7 +76,7 @@ export class Attempts {
     const path = this.#path;
     this.#saved = saved;
     this.#writing = this.#writing
-      .then(() => replaceFile(path, [JSON.stringify(saved)]))
+      .then(() => replaceFile(path, [JSON.stringify(saved)], { disk: this.#context.disk }))
       .then(
         () => {},
         (error: unknown) => this.#logProblem("written", error),

@@ -1,6 +1,7 @@
 /** The roll-outs that a member or device obeys if it has a list of operators. `signed.ts` of the package `content` has the rules. */
 
 import type { Logger } from "@hearsay/node/api";
+import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import type { PoolFile } from "../../files/node/file-api.ts";
@@ -14,6 +15,7 @@ export interface GuardContext {
   readonly operators: () => readonly string[] | undefined;
   /** The file that keeps the roll-outs across a restart. */
   readonly path: string | undefined;
+  readonly disk: Disk;
   readonly logger: Logger | undefined;
 }
 
@@ -34,9 +36,9 @@ export class Guard {
 
   /** Reads the file of an earlier process. */
   async load(): Promise<this> {
-    const { path } = this.#context;
+    const { path, disk } = this.#context;
     try {
-      const saved = path === undefined ? undefined : await readSavedJson(path);
+      const saved = path === undefined ? undefined : await readSavedJson(path, disk);
       for (const [name, value] of Object.entries(Object(saved))) {
         const rollout = readSignedRollout(value);
         if (rollout) this.#held.set(name, rollout);
@@ -76,13 +78,13 @@ export class Guard {
   }
 
   #save(): void {
-    const { path } = this.#context;
+    const { path, disk } = this.#context;
     if (path === undefined || this.#isDirty) return;
     this.#isDirty = true;
     this.#saving = this.#saving.then(async () => {
       this.#isDirty = false;
       const text = JSON.stringify(Object.fromEntries(this.#held));
-      await replaceFile(path, [text]).catch((error: unknown) => this.#logProblem("written", error));
+      await replaceFile(path, [text], { disk }).catch((error: unknown) => this.#logProblem("written", error));
     });
   }
 

@@ -75,6 +75,7 @@ export class RolloutsImplementation implements RolloutApi {
       scheduler: this.#port.scheduler,
       logger: this.#logger,
       stateFile: this.#stateFile,
+      disk: this.#port.disk,
       meanOf: (aggregate) => this.#state.reading(aggregate)?.mean,
       hasJoined: () => this.#port.joinProblem === undefined,
       clockRefusals: () => (this.#port.measures() as NodeMeasures & StateMeasureValues).clockRefusals,
@@ -138,7 +139,7 @@ export class RolloutsImplementation implements RolloutApi {
     this.#loading ??= import("./parts.ts").then(async (parts) => {
       const path = this.#stateFile && `${this.#stateFile}.signed-rollouts`;
       const operators = () => this.#settings.rolloutOperators;
-      const guard = await new parts.Guard({ operators, path, logger: this.#logger }).load();
+      const guard = await new parts.Guard({ operators, path, logger: this.#logger, disk: this.#port.disk }).load();
       const records = parts.guardedRecords(
         parts.recordsOf(state, () => this.#port.members()),
         guard,

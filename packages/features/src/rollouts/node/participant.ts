@@ -3,6 +3,7 @@
  * when the next stage begins.
  */
 
+import type { Disk } from "@hearsay/node/disk/disk";
 import { pause } from "@hearsay/node/pause";
 import type { Scheduler, TimerHandle } from "@hearsay/node/scheduler";
 import { isVersion } from "../../files/protocol/manifest.ts";
@@ -42,6 +43,7 @@ export interface ParticipantContext extends JudgeContext {
   readonly scheduler: Scheduler;
   /** Path of the node's state file. */
   readonly stateFile: string | undefined;
+  readonly disk: Disk;
   /** False while this node has not found its pool. */
   readonly hasJoined: () => boolean;
   /** Fetches the file of a version. Resolves to its path. */

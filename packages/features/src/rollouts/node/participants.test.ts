@@ -2,9 +2,11 @@
  * Roll-outs among members in virtual time, with all times that users can notice, recorded in `participants.txt`. After an intended
  * change, `npm test -- rollout/participants -u` writes the new text.
  */
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { Scheduler } from "@hearsay/node/scheduler";
 import { afterAll, describe, expect, test } from "vitest";
 import { turns } from "../../../../node/src/testing/fake-machine.ts";
@@ -65,6 +67,7 @@ class Story {
       self: name,
       records: this.pool.join(name),
       stateFile,
+      disk: realDisk,
       logger: { trace() {}, debug() {}, info: log("info"), warn: log("warn"), error: log("error") },
       meanOf: () => mean?.(this.pool.time.now() - this.#startedAt),
       scheduler: this.#scheduler,
@@ -244,7 +247,15 @@ test("a part that is closed reports nothing more, and a signal closes it", async
   const abort = new AbortController();
   const records = story.pool.join("a");
   const context = {
-    ...{ self: "a", records, logger: undefined, stateFile: undefined, meanOf: () => undefined, hasJoined: () => true },
+    ...{
+      self: "a",
+      records,
+      logger: undefined,
+      stateFile: undefined,
+      disk: realDisk,
+      meanOf: () => undefined,
+      hasJoined: () => true,
+    },
     ...{ scheduler: new Scheduler(story.pool.time), fetch: async () => "", clockRefusals: () => 0 },
   };
   let closed = 0;

@@ -1,4 +1,5 @@
 /** Roll-outs among real nodes: wrong clocks, and the files that outlast a process. */
+
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +12,7 @@ import { Attempts } from "./attempts.ts";
 import { stateFiles } from "./devices/state-files.ts";
 import { Guard } from "./guard.ts";
 import { FakeRecords } from "./testing/fake-records.ts";
+import { realDisk } from "@hearsay/node/disk/disk";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-real-rollouts-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -80,7 +82,7 @@ test("the first format of each file opens", async () => {
   const key = "5XHfeT3KS0WYX3BT1pP4_Haqc7zr5kZywi-P4eTt3bo";
   const copy = join(folder, "stored");
   cpSync(new URL("../../../../../tests/stored-rollouts", import.meta.url), copy, { recursive: true });
-  const context = { self: "a", records: new FakeRecords().join("a"), logger: undefined };
+  const context = { disk: realDisk, self: "a", records: new FakeRecords().join("a"), logger: undefined };
   const guard = await new Guard({
     ...context,
     operators: () => [key],
@@ -96,5 +98,5 @@ test("the first format of each file opens", async () => {
   await attempts.load();
   expect(attempts.last(plan)).toEqual({ version: "2", before: "1", failures: 0 });
   const report = { version: "2", target: "2", health: "healthy", rollout: plan.id, before: "1" };
-  expect(await stateFiles(copy).load("app")).toEqual({ report, failures: 0, waits: 0 });
+  expect(await stateFiles(copy, realDisk).load("app")).toEqual({ report, failures: 0, waits: 0 });
 });

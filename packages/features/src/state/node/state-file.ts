@@ -7,9 +7,8 @@
  *     a line for each counter generation (generation-lines.ts)
  */
 
-import { closeSync, openSync, readSync } from "node:fs";
-import { copyFile, type FileHandle, link, open, realpath, rm } from "node:fs/promises";
 import zlib from "node:zlib";
+import { type Disk, type DiskFile, exact, type SyncFile } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { NodeError, systemCode } from "@hearsay/node/errors";
@@ -57,8 +56,11 @@ export interface LoadedState {
  * Undefined if there is no file.
  * @throws NodeError STATE_FILE for a file of another program or of a later format; nothing was changed
  */
-export async function readStateFile(path: string): Promise<LoadedState | undefined> {
-  const bytes = await readWhole(path);
+export async function readStateFile(path: string, disk: Disk): Promise<LoadedState | undefined> {
+  const bytes = await readWhole(path, disk, MAX_FILE_BYTES, {
+    noFile: "give the path of a file, which is made if missing",
+    tooLarge: "is it the right one?",
+  });
   if (bytes === undefined) return undefined;
   if (bytes.length === 0 || bytes[0] === 0) {
     const found = bytes.length === 0 ? "is empty" : "begins with NUL bytes";
@@ -104,12 +106,11 @@ function damageOf(isSharedWhole: boolean, written: number, read: number): string
  * Keeps a damaged file under a second name, because the next save replaces it. Resolves to that name.
  * @throws the system's error
  */
-export async function keepDamagedFile(path: string): Promise<string> {
-  const file = await realpath(path);
+export async function keepDamagedFile(path: string, disk: Disk): Promise<string> {
+  const file = await disk.realpath(path);
   const kept = `${file}.damaged`;
-  await rm(kept, { force: true });
-  // Not every file system has hard links.
-  await link(file, kept).catch(() => copyFile(file, kept));
+  await disk.rm(kept, { force: true });
+  await disk.link(file, kept);
   return kept;
 }
 
@@ -117,26 +118,26 @@ export async function keepDamagedFile(path: string): Promise<string> {
  * Resolves when the file is on the disk.
  * @throws NodeError STATE_FILE; the old file is unchanged then
  */
-export async function writeStateFile(path: string, state: SavedState): Promise<void> {
+export async function writeStateFile(path: string, state: SavedState, disk: Disk): Promise<void> {
   try {
-    await replaceFile(path, partsOf(state));
+    await replaceFile(path, partsOf(state), { disk });
   } catch (error) {
     throw stateFileError(path, `cannot be written: ${fileProblem(error)}`, error);
   }
 }
 
 /** The generation that wrote the file; undefined if there is none. Synchronous; reads only the first line. */
-export function writerOfStateFile(path: string): number | undefined {
-  let fd: number | undefined;
+export function writerOfStateFile(path: string, disk: Disk): number | undefined {
+  let file: SyncFile | undefined;
   try {
-    fd = openSync(path, "r");
+    file = disk.sync.open(path, "r");
     const bytes = Buffer.alloc(MAX_HEADER_BYTES);
-    const line = bytes.toString("utf8", 0, readSync(fd, bytes)).split("\n")[0]!;
+    const line = bytes.toString("utf8", 0, file.read(bytes, 0, bytes.length, 0).bytesRead).split("\n")[0]!;
     return headerOf(line)?.generation;
   } catch {
     return undefined;
   } finally {
-    if (fd !== undefined) closeSync(fd);
+    file?.close();
   }
 }
 
@@ -162,15 +163,23 @@ function* partsOf({ generation, savedMs, shared, lives }: SavedState): Generator
   yield* lines;
 }
 
-async function readWhole(path: string): Promise<Buffer | undefined> {
-  let file: FileHandle | undefined;
+/**
+ * Undefined if there is no file.
+ * @param hints the ends of the error messages
+ * @throws NodeError STATE_FILE
+ */
+export async function readWhole(
+  path: string,
+  disk: Disk,
+  maxBytes: number,
+  hints: Record<"noFile" | "tooLarge", string>,
+): Promise<Buffer | undefined> {
+  let file: DiskFile | undefined;
   try {
-    file = await open(path, "r");
-    const stats = await file.stat();
-    if (!stats.isFile())
-      throw stateFileError(path, "is no regular file; give the path of a file, which is made if missing");
-    if (stats.size > MAX_FILE_BYTES)
-      throw stateFileError(path, `is larger than ${MAX_FILE_BYTES >> 20} MiB; is it the right one?`);
+    file = await disk.open(path, "r");
+    const stats = await file.stat(exact);
+    if (!stats.isFile()) throw stateFileError(path, `is no regular file; ${hints.noFile}`);
+    if (stats.size > maxBytes) throw stateFileError(path, `is larger than ${maxBytes >> 20} MiB; ${hints.tooLarge}`);
     return await file.readFile();
   } catch (error) {
     if (error instanceof NodeError) throw error;

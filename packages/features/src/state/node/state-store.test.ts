@@ -4,6 +4,8 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Rng } from "@hearsay/core";
+import { realDisk } from "@hearsay/node/disk/disk";
+import { systemTime } from "@hearsay/node/scheduler";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { fileVersion } from "../../../../node/src/testing/file-version.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
@@ -52,7 +54,12 @@ async function begin(path: string, saveIntervalMs = 3_600_000, lines: string[] =
     saveIntervalMs,
   };
   const log = (_: object, line: string) => void lines.push(line);
-  const store = (await StateStore.open(settings, { trace: log, debug: log, info: log, warn: log, error: log }))!;
+  const store = (await StateStore.open(
+    settings,
+    { trace: log, debug: log, info: log, warn: log, error: log },
+    realDisk,
+    systemTime,
+  ))!;
   const made = machine();
   await store.begin(made, 0);
   return { store, ...made };
@@ -107,9 +114,9 @@ test("without changes nothing is written; a failure is reported, and the save re
   state.setShared("k", value, 5);
   await expect(store.save()).rejects.toMatchObject({ code: "STATE_FILE", option: "stateFile" });
   await expect.poll(() => lines.join("\n")).toContain("cannot be written");
-  expect((await readStateFile(path))!.shared!.length).toBeLessThan(state.saveShared().length);
+  expect((await readStateFile(path, realDisk))!.shared!.length).toBeLessThan(state.saveShared().length);
   rmSync(`${path}.new`, { recursive: true });
-  await expect.poll(async () => (await readStateFile(path))!.shared).toEqual(state.saveShared());
+  await expect.poll(async () => (await readStateFile(path, realDisk))!.shared).toEqual(state.saveShared());
   await store.close();
 });
 
@@ -120,7 +127,7 @@ test("simultaneous saves are combined; a save requested during another one follo
   await Promise.resolve();
   state.setShared("late", value, 6);
   await store.save();
-  expect((await readStateFile(join(folder, `${files}`)))!.shared).toEqual(state.saveShared());
+  expect((await readStateFile(join(folder, `${files}`), realDisk))!.shared).toEqual(state.saveShared());
   const closing = store.close();
   expect(store.close()).toBe(closing);
   await Promise.all([...saves, closing]);
@@ -138,15 +145,15 @@ test("the intact parts of a truncated or changed file are read, and the loss is 
   const path = freshPath();
   const lives = [counted("n", "0123456789abcdef"), counted("m", "0123456789abcde0")];
   const shared = Uint8Array.of(1, 10, 3);
-  await writeStateFile(path, { generation: 1, savedMs: 2, shared, lives });
-  expect(await readStateFile(path)).toEqual({ generation: 1, savedMs: 2, shared, lives, damage: undefined });
+  await writeStateFile(path, { generation: 1, savedMs: 2, shared, lives }, realDisk);
+  expect(await readStateFile(path, realDisk)).toEqual({ generation: 1, savedMs: 2, shared, lives, damage: undefined });
   const whole = readFileSync(path);
   const body = whole.indexOf(10) + 1;
   const firstLine = body + shared.length;
   const secondLine = whole.indexOf(10, firstLine) + 1;
   for (let length = body; length < whole.length; length++) {
     writeFileSync(path, whole.subarray(0, length));
-    const read = (await readStateFile(path))!;
+    const read = (await readStateFile(path, realDisk))!;
     expect(read.damage, `${length} bytes`).toContain("is damaged");
     expect(read.shared !== undefined).toBe(length >= firstLine);
     expect(read.lives).toEqual(lives.slice(0, length < secondLine ? 0 : 1));
@@ -155,7 +162,7 @@ test("the intact parts of a truncated or changed file are read, and the loss is 
     const changed = Buffer.from(whole);
     changed[i]! ^= 4;
     writeFileSync(path, changed);
-    const read = (await readStateFile(path))!;
+    const read = (await readStateFile(path, realDisk))!;
     expect(read.damage, `byte ${i}`).toContain("is damaged");
     expect((read.shared === undefined ? 0 : 1) + read.lives.length).toBeLessThan(3);
     expect(read.shared === undefined).toBe(i < firstLine);
@@ -164,7 +171,7 @@ test("the intact parts of a truncated or changed file are read, and the loss is 
 
 test("a file of another program or a later release is refused", async () => {
   const path = freshPath();
-  await writeStateFile(path, { generation: 1, savedMs: 2, shared: new Uint8Array(), lives: [] });
+  await writeStateFile(path, { generation: 1, savedMs: 2, shared: new Uint8Array(), lives: [] }, realDisk);
   const whole = readFileSync(path, "utf8");
   // A generation that no run can have: the header has no checksum.
   const contents = [
@@ -176,10 +183,10 @@ test("a file of another program or a later release is refused", async () => {
   ];
   for (const content of contents) {
     writeFileSync(path, content);
-    await expect(readStateFile(path)).rejects.toMatchObject({ code: "STATE_FILE" });
+    await expect(readStateFile(path, realDisk)).rejects.toMatchObject({ code: "STATE_FILE" });
   }
   writeFileSync(path, whole.replace('"version":1', '"version":2'));
-  await expect(readStateFile(path)).rejects.toThrow("later release (format 2)");
+  await expect(readStateFile(path, realDisk)).rejects.toThrow("later release (format 2)");
 });
 
 test("after a power cut a node starts with the remaining data, and keeps the damaged files", async () => {
@@ -235,7 +242,7 @@ test("on a full disk a node starts with the data that it can read, and saves rej
   expect([readFileSync(path), readFileSync(`${path}.log`)]).toEqual(before);
   expect(lines[0]).toContain("the disk is full");
   disk.isFull = false;
-  await expect.poll(async () => (await readStateFile(path))!.lives).toHaveLength(2);
+  await expect.poll(async () => (await readStateFile(path, realDisk))!.lives).toHaveLength(2);
   second.counters.add("n", 1);
   await second.store.counted();
   // The files as a kill would leave them. The store itself goes on saving.
@@ -258,14 +265,14 @@ test("additions that do not fit in the log when the node closes are saved in the
   vi.spyOn(performance, "now").mockReturnValue(performance.now() + 2000);
   counters.add("n", 2);
   await store.close();
-  expect((await readStateFile(path))!.lives.map(({ to }) => to)).toEqual([2]);
+  expect((await readStateFile(path, realDisk))!.lives.map(({ to }) => to)).toEqual([2]);
   expect(lines.join("\n")).toContain("was not brought to the disk");
 });
 
 test("a node that is closed during its start sets no timer", async () => {
   const path = freshPath();
   const settings = { config: {}, phi: {}, detector: "swim", crashGraceMs: 250, channels: {}, file: path } as const;
-  const store = (await StateStore.open({ ...settings, saveIntervalMs: 100 }, undefined))!;
+  const store = (await StateStore.open({ ...settings, saveIntervalMs: 100 }, undefined, realDisk, systemTime))!;
   const setTimer = vi.spyOn(globalThis, "setInterval");
   const beginning = store.begin(machine(), 0);
   await store.close();
@@ -282,7 +289,7 @@ test("a relative path means the same file after the process has changed its work
     process.chdir(home);
     counters.add("n", 1);
     await store.close();
-    expect((await readStateFile(join(folder, name)))!.lives).toHaveLength(1);
+    expect((await readStateFile(join(folder, name), realDisk))!.lives).toHaveLength(1);
   } finally {
     process.chdir(home);
     rmSync(name, { force: true });
@@ -321,7 +328,7 @@ test("saved values over a lowered size limit are an error, not lost silently", a
   const path = freshPath();
   const shared = new ReplicatedState({ name: "a", generation: 1, rng: new Rng(1), config: { maxValueBytes: 100_000 } });
   shared.setShared("large", new Uint8Array(90_000), 5);
-  await writeStateFile(path, { generation: 1, savedMs: 5, shared: shared.saveShared(), lives: [] });
+  await writeStateFile(path, { generation: 1, savedMs: 5, shared: shared.saveShared(), lives: [] }, realDisk);
   const whole = readFileSync(path);
   await expect(begin(path)).rejects.toMatchObject({
     code: "STATE_FILE",

@@ -3,15 +3,16 @@
  * at the start, and updates them.
  */
 
-import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { Logger } from "@hearsay/node/api";
 import { ConditionLog } from "@hearsay/node/condition-log";
+import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { isDiskTrouble } from "@hearsay/node/disk/replace-file";
 import { NodeError } from "@hearsay/node/errors";
-import { MAX_DELAY_MS } from "@hearsay/node/scheduler";
+import { within } from "@hearsay/node/pause";
+import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/scheduler";
 import { CounterLog, readCounterLog } from "../../counters/node/counter-log.ts";
 import type { GenerationDelta } from "../../counters/protocol/counter-generation.ts";
 import { StateError } from "../protocol/errors.ts";
@@ -37,6 +38,8 @@ export class StateStore {
   /** Generation of the run that saved the file. Each later run of this node has a higher one. */
   readonly lastGeneration: number;
   #highestGeneration = 0;
+  readonly #disk: Disk;
+  readonly #time: TimeSource;
   readonly #path: string;
   readonly #intervalMs: number;
   readonly #logger: Logger | undefined;
@@ -47,7 +50,7 @@ export class StateStore {
   /** Undefined until the state file was written for the first time. If the disk is full, that can be long after the start. */
   #log: CounterLog | undefined;
   #beginning: Promise<void> | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: unknown;
   #savedChecksum = "";
   /** Time of the last save in all runs of this node: wall-clock ms. */
   #savedMs = 0;
@@ -59,12 +62,17 @@ export class StateStore {
    * Reads the files. Undefined without `stateFile`.
    * @throws NodeError STATE_FILE; nothing was changed
    */
-  static async open(settings: StateSettings | undefined, logger: Logger | undefined): Promise<StateStore | undefined> {
+  static async open(
+    settings: StateSettings | undefined,
+    logger: Logger | undefined,
+    disk: Disk,
+    time: TimeSource,
+  ): Promise<StateStore | undefined> {
     if (settings?.file === undefined) return undefined;
     // An absolute path, because the process may change its working directory.
     const path = resolve(settings.file);
-    const saved = await readStateFile(path);
-    const log = await readCounterLog(`${path}.log`);
+    const saved = await readStateFile(path, disk);
+    const log = await readCounterLog(`${path}.log`, disk);
     const damaged: string[] = [];
     if (saved?.damage !== undefined) {
       logger?.warn({ file: path }, `stateFile: ${JSON.stringify(path)} ${saved.damage}`);
@@ -83,7 +91,7 @@ export class StateStore {
       lives: [...(saved?.lives ?? []), ...log.generations],
       damaged,
     };
-    return new StateStore(path, settings.saveIntervalMs, savedData, saved?.generation ?? 0, logger);
+    return new StateStore(path, settings.saveIntervalMs, savedData, saved?.generation ?? 0, logger, disk, time);
   }
 
   private constructor(
@@ -92,14 +100,18 @@ export class StateStore {
     savedData: SavedData,
     lastGeneration: number,
     logger: Logger | undefined,
+    disk: Disk,
+    time: TimeSource,
   ) {
+    this.#disk = disk;
+    this.#time = time;
     this.lastGeneration = lastGeneration;
     this.#path = path;
     this.#logPath = `${path}.log`;
     this.#intervalMs = intervalMs;
     this.#savedData = savedData;
     this.#logger = logger;
-    this.#conditions = new ConditionLog(logger);
+    this.#conditions = new ConditionLog(logger, () => time.now());
   }
 
   /**
@@ -118,8 +130,11 @@ export class StateStore {
       if (!isDiskTrouble(error)) throw error;
       this.#report(error);
     }
-    if (this.#closed) return;
-    this.#timer = setInterval(() => this.#saveChanges(), Math.min(this.#intervalMs, MAX_DELAY_MS)).unref();
+    if (!this.#closed) this.#saveLater();
+  }
+
+  #saveLater(): void {
+    this.#timer = this.#time.setTimer(() => this.#saveChanges(), Math.min(this.#intervalMs, MAX_DELAY_MS));
   }
 
   /** Writes the state file first: it includes the log of the last run, which is then emptied. */
@@ -135,6 +150,8 @@ export class StateStore {
     if (this.#log !== undefined) return;
     try {
       this.#log = new CounterLog(this.#logPath, this.#machine!.counters, {
+        disk: this.#disk,
+        now: () => this.#time.now(),
         problem: (error) => this.#report(error),
         requireOwnership: () => this.#requireOwnership(),
       });
@@ -145,7 +162,7 @@ export class StateStore {
 
   async #keepDamaged(path: string): Promise<void> {
     try {
-      const kept = await keepDamagedFile(path);
+      const kept = await keepDamagedFile(path, this.#disk);
       this.#logger?.warn({ file: kept }, `stateFile: the damaged file is kept as ${JSON.stringify(kept)}`);
     } catch (error) {
       this.#report(stateFileError(path, `cannot be kept under a second name: ${fileProblem(error)}`, error));
@@ -188,21 +205,17 @@ export class StateStore {
   }
 
   async #close(): Promise<void> {
-    clearInterval(this.#timer);
-    let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<never>((_, reject) => {
-      const problem = `was not brought to the disk: that took longer than ${DISK_TIMEOUT_MS} ms`;
-      timer = setTimeout(() => reject(stateFileError(this.#path, problem)), DISK_TIMEOUT_MS);
-    });
+    this.#time.clearTimer(this.#timer);
     try {
       // The log comes first, because it is short and its additions were confirmed to callers. If that fails, the state file may
       // still save them.
       this.#closeLog();
-      await Promise.race([this.#machine && this.save(), late]);
+      if (!this.#machine) return;
+      await within(this.#time, DISK_TIMEOUT_MS, this.save(), () => {
+        throw stateFileError(this.#path, `was not brought to the disk: that took longer than ${DISK_TIMEOUT_MS} ms`);
+      });
     } catch (error) {
       this.#report(error instanceof NodeError ? error : stateFileError(this.#path, String(error), error));
-    } finally {
-      clearTimeout(timer);
     }
   }
 
@@ -220,7 +233,7 @@ export class StateStore {
     this.#savedMs = savedMs;
     // Some computers have a wrong clock until they have contacted a time server. This node's own keys would then seem to come
     // from the future, and would be refused and lost. The protocol machine receives the actual time when it starts.
-    machine.setWallClock(Math.max(Date.now(), savedMs), now);
+    machine.setWallClock(Math.max(this.#time.wallNow(), savedMs), now);
     try {
       if (shared) machine.restoreShared(shared, now);
     } catch (error) {
@@ -236,7 +249,8 @@ export class StateStore {
   }
 
   #saveChanges(): void {
-    if (this.#log && this.#checksum() === this.#savedChecksum && existsSync(this.#path)) return;
+    this.#saveLater();
+    if (this.#log && this.#checksum() === this.#savedChecksum && this.#disk.sync.exists(this.#path)) return;
     const saved = this.#log ? this.save() : this.#beginFiles();
     saved.catch((error: unknown) => this.#report(error));
   }
@@ -252,7 +266,7 @@ export class StateStore {
    * confirmed as saved.
    */
   #requireOwnership(): void {
-    const writer = writerOfStateFile(this.#path) ?? 0;
+    const writer = writerOfStateFile(this.#path, this.#disk) ?? 0;
     if (writer > this.#generation())
       throw new Error("a node that started later has taken it over; give each node its own");
   }
@@ -275,8 +289,12 @@ export class StateStore {
     const generation = this.#generation();
     const lives = counters.deltas();
     // The time never decreases, so that saved keys do not seem to come from the future after the next start.
-    this.#savedMs = Math.max(Date.now(), this.#savedMs);
-    await writeStateFile(this.#path, { generation, savedMs: this.#savedMs, shared: state.saveShared(), lives });
+    this.#savedMs = Math.max(this.#time.wallNow(), this.#savedMs);
+    await writeStateFile(
+      this.#path,
+      { generation, savedMs: this.#savedMs, shared: state.saveShared(), lives },
+      this.#disk,
+    );
     this.#savedChecksum = checksum;
   }
 

@@ -1,5 +1,7 @@
 /** What replicated state adds to the tables of a node. */
 
+import { systemTime } from "@hearsay/node/scheduler";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { resolve } from "node:path";
 import type { DropReason } from "@hearsay/core";
 import { formatEndpoint } from "@hearsay/core";
@@ -106,7 +108,7 @@ export const stateTables: FeatureTables = {
         return data.flatMap((file) => ["", ".log", ".new", ".log.new"].map((ending) => file + ending));
       },
       async check(path, logger) {
-        await StateStore.open(state, logger);
+        await StateStore.open(state, logger, realDisk, systemTime);
         await checkFolder(resolve(path));
       },
     },

@@ -1,5 +1,6 @@
 /** Roll-outs of sleeping devices, with several gateways, in virtual time. */
 
+import { realDisk } from "@hearsay/node/disk/disk";
 import { expect, test } from "vitest";
 import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
 import { decodeDeviceReport, encodeDeviceOrder } from "../../protocol/device-messages.ts";
@@ -197,7 +198,7 @@ test("orders of several wake-ups that meet install a version once", async () => 
       periodMs,
       time: new FakeTime(),
       logger: undefined,
-      files: stateFiles(undefined),
+      files: stateFiles(undefined, realDisk),
       fetch: async () => "",
     },
   );
@@ -223,7 +224,7 @@ test("a large file, which takes many wake-ups, keeps no other roll-out waiting",
       periodMs,
       time: new FakeTime(),
       logger: undefined,
-      files: stateFiles(undefined),
+      files: stateFiles(undefined, realDisk),
       fetch,
     };
     const options = { version: "1", apply: resolve };

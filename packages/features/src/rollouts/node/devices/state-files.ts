@@ -1,6 +1,7 @@
 /** Keeps the state of a device's roll-outs on its disk, because the device may restart while it installs a version. */
 
 import { join } from "node:path";
+import type { Disk } from "@hearsay/node/disk/disk";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import type { DeviceState } from "../../protocol/device-part.ts";
 import { readReport } from "../../protocol/member.ts";
@@ -13,14 +14,14 @@ export interface StateFiles {
 }
 
 /** @param folder undefined: nothing is kept */
-export function stateFiles(folder: string | undefined): StateFiles {
+export function stateFiles(folder: string | undefined, disk: Disk): StateFiles {
   const pathOf = (name: string) => join(folder!, `rollout-${name}.state`);
   return {
     async load(name) {
-      return folder === undefined ? undefined : readState(await readSavedJson(pathOf(name)));
+      return folder === undefined ? undefined : readState(await readSavedJson(pathOf(name), disk));
     },
     async save(name, state) {
-      if (folder !== undefined) await replaceFile(pathOf(name), [JSON.stringify(state)]);
+      if (folder !== undefined) await replaceFile(pathOf(name), [JSON.stringify(state)], { disk });
     },
   };
 }

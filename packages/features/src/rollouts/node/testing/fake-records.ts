@@ -1,6 +1,7 @@
 /** Members of a pool that share the records of roll-outs at once, in virtual time and without a network. */
 
 import type { Member } from "@hearsay/node/api";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
 import type { StatePort, StoredShared } from "../../../state/node/state-port.ts";
 import { Guard } from "../guard.ts";
@@ -60,6 +61,6 @@ export const operatorOf = (records: Records): OperatorContext => ({
 
 /** The parts of a device's context for a device without operators that never sleeps. */
 export const plainDevice = (time: FakeTime) => ({
-  guard: new Guard({ operators: () => undefined, path: undefined, logger: undefined }),
+  guard: new Guard({ operators: () => undefined, path: undefined, disk: realDisk, logger: undefined }),
   awakeMs: () => time.now(),
 });

@@ -1,0 +1,22 @@
+/** Temporary folders. A process that is killed leaves them behind, with up to gigabytes of data. */
+import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+const prefix = "hearsay-files-";
+
+/** The caller locks the folder, so that a later process deletes it after a crash. */
+export function temporaryFolder(): Promise<string> {
+  void removeLeftovers();
+  return mkdtemp(join(tmpdir(), prefix));
+}
+
+/** Deletes the temporary folders of nodes whose process has ended. Never rejects. */
+export async function removeLeftovers(): Promise<void> {
+  const names = await readdir(tmpdir()).catch(() => []);
+  for (const name of names.filter((one) => one.startsWith(prefix))) {
+    const { FolderLock } = await import("./folder-lock.ts");
+    const folder = join(tmpdir(), name);
+    if (await FolderLock.isAbandoned(folder)) await rm(folder, { recursive: true, force: true }).catch(() => {});
+  }
+}
