@@ -129,6 +129,12 @@ test("copies that a crash has interrupted are deleted at the next start", async 
   await again.close();
 });
 
+test("a store closes after a cleaner has deleted its temporary folder", async () => {
+  const store = await FileStore.open(undefined, 1000, () => false, realDisk);
+  rmSync(store.folder, { recursive: true });
+  await expect(store.close()).resolves.toBeUndefined();
+});
+
 test("errors of the disk", () => {
   const text = (code: string) => errorText(storageError("FOLDER", Object.assign(new Error("odd"), { code })));
   expect(["ENOSPC", "EDQUOT", "EIO"].map(text)).toEqual([

@@ -237,13 +237,14 @@ export class FileStore {
 
   async close(): Promise<void> {
     await Promise.all(this.files().map((file) => file.close()));
-    if (this.#isTemporary) {
-      // The lock goes last: if the process ends meanwhile, the next one deletes the rest.
-      const names = (await this.#disk.readdir(this.folder)).filter((name) => name !== lockName);
-      await Promise.all(names.map((name) => this.#disk.rm(join(this.folder, name), { recursive: true, force: true })));
-    }
+    if (!this.#isTemporary) return this.#lock.release();
+    // A cleaner of temporary files may have been faster, and no error of the disk keeps a node from closing.
+    const remove = (path: string) => this.#disk.rm(path, { recursive: true, force: true }).catch(() => {});
+    const names = await this.#disk.readdir(this.folder).catch(() => []);
+    // The lock goes last: if the process ends meanwhile, the next one deletes the rest.
+    await Promise.all(names.filter((name) => name !== lockName).map((name) => remove(join(this.folder, name))));
     await this.#lock.release();
-    if (this.#isTemporary) await this.#disk.rm(this.folder, { recursive: true, force: true });
+    await remove(this.folder);
   }
 
   async #load(): Promise<void> {
