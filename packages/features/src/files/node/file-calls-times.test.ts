@@ -1,7 +1,9 @@
 /** Tests when a node loads the code for files, retries after failures, and announces that it sends files, in virtual time. */
+import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { turns, until } from "../../../../node/src/testing/fake-machine.ts";
 import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
@@ -52,7 +54,7 @@ function stand(options: object = {}, shared: readonly string[] = []) {
   const calls = new FileCalls({
     machine: pool("members").machine as never,
     commands: { closed: false, requireOpen: () => {}, requireCanSend: () => {}, run: (command) => command(time.now()) },
-    platform: { scheduler: { time }, newRng: () => ({ uint32: () => 1 }) } as never,
+    platform: { disk: realDisk, randomBytes, scheduler: { time }, newRng: () => ({ uint32: () => 1 }) } as never,
     settings: fileSettings({ folder, ...options }),
     state: { wide: { all: { sharedEntries: () => shared.map((key) => ({ key })) } } } as never,
     ...{ signer: undefined, logger, onProgress: () => {} },

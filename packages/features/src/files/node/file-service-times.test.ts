@@ -1,7 +1,9 @@
 /** Tests the waits and limits of the distribution of files, in virtual time and with a real folder. */
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test } from "vitest";
 import { turns } from "../../../../node/src/testing/fake-machine.ts";
 import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
@@ -26,6 +28,7 @@ async function stand(options: object = {}, more: Partial<FileNetwork> = {}) {
   const keys = new Map<string, Uint8Array>();
   const network: Partial<FileNetwork> = {
     ...{ name: "me", time, logger, seed: 1, servers: () => [], isNear: () => true, isNeeded: () => false },
+    disk: realDisk,
     request: async () => undefined,
     published: () => Array.from(keys, ([key, value]) => ({ key, value })),
     publish: async (key, value) => void keys.set(key, value),

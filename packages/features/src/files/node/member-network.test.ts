@@ -1,4 +1,6 @@
 /** Tests the choice between the pool of the zone and that of the bridges. */
+import { randomBytes } from "node:crypto";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { expect, test } from "vitest";
 import { turns } from "../../../../node/src/testing/fake-machine.ts";
 import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
@@ -27,7 +29,7 @@ function stand(bridges: ReturnType<typeof fakePool> | undefined) {
   const network = new MemberNetwork({
     machine: zone.machine,
     commands: commands as never,
-    platform: { scheduler: { time }, newRng: () => ({ uint32: () => 5 }) } as never,
+    platform: { disk: realDisk, randomBytes, scheduler: { time }, newRng: () => ({ uint32: () => 5 }) } as never,
     state: { sharedEntries: () => [{ key: "x" }], wide: undefined } as never,
     signer: undefined,
     logger: undefined,
