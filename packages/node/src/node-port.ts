@@ -15,12 +15,12 @@ import type { KeyOperation, QueryRequest } from "@hearsay/serf";
 import type { NodeEventMap } from "hearsay/api";
 import type { AllSettings } from "./all-tables.ts";
 import type { JoinResult, Logger, Member, MemberEvent, NodeStats, Replay, WallEvidence } from "./api.ts";
+import type { Disk } from "./disk/disk.ts";
 import type { NodeError } from "./errors.ts";
 import type { NodeMeasures } from "./metrics/measures.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { Coordinate, IncomingQuery, KeyResult, QueryCall } from "./serf-api.ts";
 import type { EventToSend } from "./waiting-events.ts";
-import type { Disk } from "./disk/disk.ts";
 
 type Signal = AbortSignal | undefined;
 

@@ -3,16 +3,16 @@
  * in memory.
  */
 
+import { randomBytes } from "node:crypto";
 import { type Member, Rng, type SwimOptions } from "@hearsay/core";
 import { NameTable } from "@hearsay/serf";
 import { type Binding, openBinding } from "./binding.ts";
+import { type Disk, realDisk } from "./disk/disk.ts";
 import type { Hardware } from "./hardware.ts";
 import { type Resolver, systemResolver } from "./resolve.ts";
 import { type Scheduler, sharedScheduler } from "./scheduler.ts";
 import type { PoolSettings } from "./settings.ts";
 import { freshRng, seenMembers, sharedNames } from "./shared-parts.ts";
-import { randomBytes } from "node:crypto";
-import { type Disk, realDisk } from "./disk/disk.ts";
 
 export interface Platform {
   /** What identifies this machine. */

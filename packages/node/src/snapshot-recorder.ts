@@ -5,11 +5,11 @@
 import { eventHash, type RestoredState, type SerfStats, type SerfUserEvent } from "@hearsay/serf";
 import type { Logger, Member, MemberEventType } from "./api.ts";
 import { ConditionLog } from "./condition-log.ts";
+import type { Platform } from "./platform.ts";
 import type { RememberedPool } from "./rejoin.ts";
 import type { NodeSettings } from "./settings.ts";
 import { openSnapshot, type Snapshot } from "./snapshot/snapshot.ts";
 import type { RememberedMember } from "./snapshot/state.ts";
-import type { Platform } from "./platform.ts";
 
 export class SnapshotRecorder {
   /** The highest Lamport times and the latest events that the earlier run has seen. Undefined if the snapshot has none. */

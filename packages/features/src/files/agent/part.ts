@@ -48,7 +48,7 @@ export const part: AgentPart<FilesConfig> = {
   omittedOptions: ({ filesPublishers }) => [filesPublishers.length === 0 && "files.publishers"],
   async start({ config: { filesDir }, log }) {
     // A static import would put this module, which the library needs too, into the agent's file.
-    void import("../node/leftovers.ts").then(({ removeLeftovers }) => removeLeftovers());
+    void import("@hearsay/node/disk/temporary-folder").then(({ removeLeftovers }) => removeLeftovers());
     const warning = filesDir && (await (await import("./folder-warning.ts")).folderWarning(filesDir));
     if (warning) log.warn({}, warning);
   },

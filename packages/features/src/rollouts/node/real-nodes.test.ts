@@ -3,6 +3,7 @@
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { createNode, createNodeOn } from "@hearsay/node/node";
 import { systemPlatform } from "@hearsay/node/platform";
 import { Scheduler, systemTime } from "@hearsay/node/scheduler";
@@ -12,7 +13,6 @@ import { Attempts } from "./attempts.ts";
 import { stateFiles } from "./devices/state-files.ts";
 import { Guard } from "./guard.ts";
 import { FakeRecords } from "./testing/fake-records.ts";
-import { realDisk } from "@hearsay/node/disk/disk";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-real-rollouts-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -1,12 +1,11 @@
 /** What replicated state adds to the tables of a node. */
 
-import { systemTime } from "@hearsay/node/scheduler";
-import { realDisk } from "@hearsay/node/disk/disk";
 import { resolve } from "node:path";
 import type { DropReason } from "@hearsay/core";
 import { formatEndpoint } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { duration } from "@hearsay/node/condition-log";
+import { realDisk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { isDiskTrouble } from "@hearsay/node/disk/replace-file";
 import { requireWritableFolder } from "@hearsay/node/disk/writable-folder";
@@ -17,6 +16,7 @@ import type { HistogramValues } from "@hearsay/node/metrics/histogram";
 import { Histogram } from "@hearsay/node/metrics/histogram";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";
 import type { MetricSpec } from "@hearsay/node/metrics/metric-table";
+import { systemTime } from "@hearsay/node/scheduler";
 import type { NodeSettings } from "@hearsay/node/settings";
 import type { StateDropReason } from "../protocol/types.ts";
 import type { KeysOptions } from "./state-api.ts";
