@@ -25,8 +25,8 @@ import { abortable, closedError, leftError, NodeError, throwIfAborted } from "./
 import type { Platform } from "./platform.ts";
 import { Rejoiner, type RememberedPool } from "./rejoin.ts";
 import { type ResolveContext, resolveTarget } from "./resolve.ts";
-import { MAX_DELAY_MS, type Scheduler, type TimerHandle } from "./scheduler.ts";
-import { SeedAliases, SeedPlan, type SeedTask } from "./seeds.ts";
+import { MAX_DELAY_MS, type Scheduler } from "./scheduler.ts";
+import { type Joined, SeedRounds } from "./seed-rounds.ts";
 import type { PoolSettings } from "./settings.ts";
 import { systemWords } from "./system-words.ts";
 
@@ -71,14 +71,9 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
   readonly #joins = new Map<number, Waiter>();
   readonly #broadcasts = new Map<number, Waiter>();
   readonly #leaveWaiters: Waiter[] = [];
-  #seeds: readonly string[] = [];
-  #plan: SeedPlan | undefined;
-  readonly #aliases = new SeedAliases();
-  #seedTimer: TimerHandle | undefined;
+  readonly #seeds: SeedRounds;
   readonly #rejoiner: Rejoiner | undefined;
   readonly #address: AddressWatch;
-  /** The last error of each seed, so that a lasting error is logged once. */
-  readonly #seedTrouble = new Map<string, string>();
   /** Aborts DNS queries when the engine closes. */
   readonly #lifetime = new AbortController();
   #onFirstSuccess: (() => void) | undefined;
@@ -130,6 +125,15 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
       conditions,
       now: () => this.driver.now(),
     });
+    this.#seeds = new SeedRounds({
+      ...{ swim, platform, logger: options.logger, isLazy: settings.lazySeeds },
+      now: () => this.driver.now(),
+      isEnding: () => this.closed || this.#leaving,
+      isClosed: () => this.closed,
+      ownAddresses: () => this.#ownAddresses(),
+      livingAddresses: () => new Set(this.#living().map(formatEndpoint)),
+      join: (targets, isMerge, wanted) => this.#joinAll(targets, isMerge || this.#isReturning, wanted),
+    });
     this.setSeeds(settings.seeds);
     if (options.remembered) this.#rejoiner = this.#makeRejoiner(options.remembered, scheduler);
   }
@@ -146,18 +150,18 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
   /** See `NodePort`. */
   get joinProblem(): string | undefined {
     const isNew = !this.#wasMember && this.#options.swim.aliveCount <= 1;
-    return isNew && this.#seeds.length > 0 ? this.#joinProblem : undefined;
+    return isNew && this.#seeds.targets.length > 0 ? this.#joinProblem : undefined;
   }
 
   /** Whether this node has seeds, or members of an earlier run, to join. */
   get expectsPool(): boolean {
-    return this.#seeds.length > 0 || (this.#rejoiner?.hasMembers ?? false);
+    return this.#seeds.targets.length > 0 || (this.#rejoiner?.hasMembers ?? false);
   }
 
   get joinProgress(): JoinProgress {
     if (this.joinProblem !== undefined) return "unjoined";
     // Gossip may name some members before a seed has sent the whole list.
-    if (this.#seeds.length > 0 && !this.#hasJoinResult) return "searching";
+    if (this.#seeds.targets.length > 0 && !this.#hasJoinResult) return "searching";
     return this.#rejoiner?.isFirstRound && this.#options.swim.aliveCount <= 1 ? "searching" : "settled";
   }
 
@@ -185,14 +189,14 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
   async start(signal?: AbortSignal): Promise<void> {
     this.driver.start();
     this.#rejoiner?.start();
-    if (!this.#plan || this.#options.settings.lazySeeds) return;
+    if (this.#seeds.targets.length === 0 || this.#options.settings.lazySeeds) return;
     const deadline = new AbortController();
     const first = new Promise<void>((resolve) => {
       this.#onFirstSuccess = resolve;
       const { time } = this.#options.platform.scheduler;
       const timer = time.setTimer(resolve, FIRST_ROUND_MS, true);
       deadline.signal.addEventListener("abort", () => time.clearTimer(timer), { once: true });
-      void this.#trySeeds().then(resolve);
+      void this.#seeds.run().then(resolve);
     });
     try {
       await abortable(first, signal, "starting");
@@ -200,6 +204,11 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
       deadline.abort();
       this.#onFirstSuccess = undefined;
     }
+  }
+
+  /** Replaces the seeds, from the next attempt on. */
+  setSeeds(seeds: readonly string[]): void {
+    this.#seeds.set(seeds);
   }
 
   /** Runs a command in the protocol machine, then drains it. */
@@ -272,7 +281,7 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
         this.#leaving = false;
         throw error;
       }
-      this.#seedTimer?.close();
+      this.#seeds.stop();
       this.#rejoiner?.stop();
       // Without other members the machine reports at once that it has left.
       if (this.#left) return;
@@ -289,7 +298,7 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
 
   async #close(): Promise<void> {
     this.#lifetime.abort();
-    this.#seedTimer?.close();
+    this.#seeds.stop();
     this.#rejoiner?.stop();
     this.#address.close();
     const done = this.driver.close();
@@ -333,16 +342,16 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
         break;
       case "member-join":
         this.#rejoiner?.onMembersChanged();
-        this.#updateSeedPlan();
+        this.#seeds.update();
         break;
       case "member-leave":
       case "reconnected":
-        this.#updateSeedPlan();
+        this.#seeds.update();
         break;
       case "isolated":
         this.#wasMember = true;
         this.#rejoiner?.onMembersChanged();
-        this.#updateSeedPlan();
+        this.#seeds.update();
         break;
       default:
     }
@@ -366,11 +375,7 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
 
   // Joining
 
-  async #joinAll(
-    targets: readonly string[],
-    replay: boolean,
-    wanted: (to: Endpoint) => boolean,
-  ): Promise<JoinResult & { readonly answered: readonly Endpoint[] }> {
+  async #joinAll(targets: readonly string[], replay: boolean, wanted: (to: Endpoint) => boolean): Promise<Joined> {
     const failures: { address: string; error: string }[] = [];
     const answered: Endpoint[] = [];
     const endpoints = new Map<string, Endpoint>();
@@ -402,7 +407,7 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
     await Promise.all(Array.from({ length: Math.min(JOIN_WIDTH, queue.length) }, worker));
     if (answered.length > 0 && !this.closed && !this.#leaving) this.run((now) => this.#options.joined(now));
     this.#wasMember ||= answered.some((to) => !own.has(formatEndpoint(to)));
-    if (targets.some((target) => this.#seeds.includes(target))) {
+    if (targets.some((target) => this.#seeds.targets.includes(target))) {
       // A name without an address belongs to a member that has never started. An address that does not let this node in belongs
       // to its pool. If the seeds lead only to this node, it is the first member.
       const refusal = failures.find(({ address }) => endpoints.has(address)) ?? (leadsHere ? undefined : failures[0]);
@@ -462,10 +467,6 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
     return alive.map(({ endpoint }) => endpoint);
   }
 
-  #livingAddresses(): ReadonlySet<string> {
-    return new Set(this.#living().map(formatEndpoint));
-  }
-
   #resolveContext(): ResolveContext {
     const { family, address, port } = this.binding.bound;
     const reach = family === 4 ? 4 : address === "::" ? "both" : 6;
@@ -479,78 +480,5 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
 
   #ownAddresses(): ReadonlySet<string> {
     return new Set([formatEndpoint(this.#options.swim.endpoint), formatEndpoint(this.binding.bound)]);
-  }
-
-  // Seeds
-
-  /** Replaces the seeds, from the next attempt on. */
-  setSeeds(seeds: readonly string[]): void {
-    this.#seeds = seeds;
-    if (seeds.length === 0 || this.#plan) return;
-    const { platform, settings, swim } = this.#options;
-    const rng = platform.newRng();
-    this.#plan = new SeedPlan({ random: () => rng.float(), lazy: settings.lazySeeds });
-    this.#seedTimer = platform.scheduler.add(this.#onSeedsDue);
-    if (swim.aliveCount > 1) this.#updateSeedPlan();
-  }
-
-  /** Informs the seed plan whether other members are alive. */
-  #updateSeedPlan(): void {
-    if (!this.#plan || this.#leaving || this.closed) return;
-    const now = this.driver.now();
-    if (this.#options.swim.aliveCount > 1) this.#plan.connected(now);
-    else this.#plan.isolated(now);
-    this.#seedTimer!.set(this.#plan.deadline);
-  }
-
-  readonly #onSeedsDue = (): void => void this.#trySeeds();
-
-  async #trySeeds(): Promise<void> {
-    const plan = this.#plan!;
-    const task = plan.take(this.driver.now());
-    if (task) {
-      try {
-        await this.#runSeedTask(task);
-      } catch (error) {
-        // After a close or leave the error is expected. Any other error is logged, and the seeds are tried again.
-        if (!this.closed && !this.#leaving) this.#options.logger?.warn({ err: error }, `seeds: ${String(error)}`);
-      }
-      plan.done(this.driver.now());
-    }
-    if (!this.closed && !this.#leaving) this.#seedTimer!.set(plan.deadline);
-  }
-
-  async #runSeedTask(task: SeedTask): Promise<void> {
-    const { logger } = this.#options;
-    const own = this.#ownAddresses();
-    const known = task === "look" ? this.#livingAddresses() : undefined;
-    const result = await this.#joinAll(this.#seeds, task === "look" || this.#isReturning, (to) => {
-      const text = formatEndpoint(to);
-      return !own.has(text) && !(known && (known.has(text) || !this.#aliases.worthTrying(text)));
-    });
-    if (this.closed) return;
-    if (result.answered.length > 0) {
-      const members = this.#livingAddresses();
-      for (const to of result.answered) {
-        const text = formatEndpoint(to);
-        this.#aliases.answered(text, members.has(text));
-        if (task === "look") logger?.info({ seed: text }, `joined seed ${text}, which was not in the member list`);
-      }
-    }
-    this.#reportSeeds(result);
-  }
-
-  /** Logs a warning for each seed whose error is new; repeated errors have the level debug. */
-  #reportSeeds({ contacted, failures }: JoinResult): void {
-    const { logger } = this.#options;
-    const trouble = new Map(failures.map(({ address, error }) => [address, error]));
-    for (const [address, error] of trouble) {
-      const line = `seed ${address}: ${error}`;
-      if (this.#seedTrouble.get(address) === error) logger?.debug({ seed: address }, line);
-      else logger?.warn({ seed: address }, line);
-    }
-    this.#seedTrouble.clear();
-    for (const [address, error] of trouble) this.#seedTrouble.set(address, error);
-    if (contacted > 0) logger?.info({ contacted }, `joined by way of ${contacted} of the seeds`);
   }
 }
