@@ -415,23 +415,22 @@ describe.skipIf(!hasSerf)("our client against Serf's agents", () => {
   test("keys on an encrypted pool", async () => {
     const client = await dial(a);
     const second = randomBytes(16).toString("base64");
-    const counts = { error: "", numNodes: 2, numErr: 0, numResp: 2 };
+    const counts = { ok: true, error: "", nodes: 2, errors: 0, responses: 2 };
     expect(await client.listKeys()).toEqual({
       ...counts,
       messages: {},
       keys: { [key]: 2 },
       primaryKeys: {},
       silent: [],
-      zones: [],
     });
     expect(await client.installKey(second)).toMatchObject(counts);
     expect(await client.useKey(second)).toMatchObject(counts);
     const refused = await client.removeKey(second);
-    expect(refused).toMatchObject({ error: "2/2 nodes reported failure", numErr: 2 });
+    expect(refused).toMatchObject({ error: "2/2 nodes reported failure", errors: 2 });
     expect(refused.messages[a.name]).toBe("Removing the primary key is not allowed");
     expect(await client.removeKey(key)).toMatchObject(counts);
     expect(await client.listKeys()).toMatchObject({ ...counts, keys: { [second]: 2 } });
-    expect(await client.useKey("AAE")).toMatchObject({ error: "illegal base64 data at input byte 0", numNodes: 0 });
+    expect(await client.useKey("AAE")).toMatchObject({ error: "illegal base64 data at input byte 0", nodes: 0 });
   });
 
   test("coordinate", async () => {

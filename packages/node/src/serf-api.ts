@@ -3,7 +3,10 @@
  * `BaseNode` in `api.ts`.
  */
 
+import type { KeyResult } from "@hearsay/mesh/key-result";
 import type { CallOptions } from "./cancellation.ts";
+
+export type { KeyResult, KeyResultOfZone } from "@hearsay/mesh/key-result";
 
 /** Receivers: the members of this pool, of all zones in its region, or of all zones. */
 export type Scope = "zone" | "region" | "all";
@@ -119,44 +122,6 @@ export interface QueryCall extends AsyncIterable<QueryAnswer>, Disposable {
   records(): AsyncIterable<QueryRecord>;
   /** Ends the query. Later answers are dropped. */
   close(): void;
-}
-
-/**
- * Result of a key operation in the whole pool. The operation also resolves if members failed or did not answer: check `ok`
- * before the next step.
- */
-export interface KeyResult {
-  /** Whether every member that was alive at the start has carried out the operation. */
-  readonly ok: boolean;
-  /** Empty if `ok`; otherwise Serf's message, such as `1/3 nodes reported failure` or `2/3 nodes reported success`. */
-  readonly error: string;
-  /** Number of members alive at the start, this node included. */
-  readonly nodes: number;
-  /** Number of members that answered. */
-  readonly responses: number;
-  /** Number of answers that report a failure or cannot be read. */
-  readonly errors: number;
-  /** Texts from the answers by member: reasons of failures, and remarks such as that a list was cut. */
-  readonly messages: Readonly<Record<string, string>>;
-  /** Members that were alive and have not answered, in name order. */
-  readonly silent: readonly string[];
-  /** `list` only: number of members that have each key, by the key in base64. */
-  readonly keys: Readonly<Record<string, number>>;
-  /** `list` only: number of members that encrypt with each key, by the key in base64. */
-  readonly primaryKeys: Readonly<Record<string, number>>;
-  /**
-   * With the scope `"all"`: the result of each zone, that of this node first. The fields above then have the sums, members of other zones are
-   * called `name.zone`, and at most 100 of each zone are named.
-   */
-  readonly zones?: readonly KeyResultOfZone[];
-}
-
-/**
- * Result of a key operation in one zone. If the zone has not carried it out, all counts are 0, and `error` is the reason, such as `no answer`
- * or `not begun`.
- */
-export interface KeyResultOfZone extends Omit<KeyResult, "zones"> {
-  readonly zone: string;
 }
 
 export interface KeyOptions extends CallOptions {

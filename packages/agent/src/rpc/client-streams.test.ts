@@ -130,13 +130,13 @@ describe("with Hearsay's server", () => {
 
   test("keys: results of success and failure", async () => {
     await using client = await dial();
-    expect(await client.listKeys()).toMatchObject({ error: "2/2 nodes reported failure", numErr: 2, keys: {} });
+    expect(await client.listKeys()).toMatchObject({ error: "2/2 nodes reported failure", errors: 2, keys: {} });
     node.ring = ["AAECAwQFBgcICQoLDA0ODw=="];
     const second = Buffer.alloc(16, 7).toString("base64");
-    expect(await client.installKey(second)).toMatchObject({ error: "", numNodes: 2, numErr: 0, numResp: 2 });
+    expect(await client.installKey(second)).toMatchObject({ error: "", nodes: 2, errors: 0, responses: 2 });
     expect(await client.useKey(second)).toMatchObject({ error: "" });
     expect(await client.listKeys()).toEqual({
-      ...{ zones: [], error: "", messages: {}, numNodes: 2, numErr: 0, numResp: 2 },
+      ...{ ok: true, error: "", messages: {}, nodes: 2, errors: 0, responses: 2 },
       keys: { "AAECAwQFBgcICQoLDA0ODw==": 2, [second]: 2 },
       primaryKeys: { [second]: 2 },
       silent: [],
@@ -146,7 +146,7 @@ describe("with Hearsay's server", () => {
       a: "Removing the primary key is not allowed",
       b: "Removing the primary key is not allowed",
     });
-    expect(await client.useKey("?")).toMatchObject({ error: "illegal base64 data at input byte 0", numNodes: 0 });
+    expect(await client.useKey("?")).toMatchObject({ error: "illegal base64 data at input byte 0", nodes: 0 });
   });
 
   test("getCoordinate", async () => {

@@ -1,5 +1,5 @@
 /** The body of the answer to a key command, which is sent even if the command failed. */
-import type { KeyResult } from "@hearsay/node";
+import type { KeyResult, KeyResultOfZone } from "@hearsay/mesh/key-result";
 import type { MsgpackInput, Reader } from "@hearsay/wire";
 import { decodeStruct } from "./messages.ts";
 
@@ -28,40 +28,16 @@ export function keyBody(result: KeyResult, list: boolean): { readonly [field: st
   };
 }
 
-/** The result of a key operation as returned by the client. */
-export interface KeyBody {
-  /** The agent's error message. Empty if all members have succeeded. */
-  readonly error: string;
-  /** Errors and remarks by member. */
-  readonly messages: Record<string, string>;
-  /** Number of members that have each key (base64). Only for `listKeys`. */
-  readonly keys: Record<string, number>;
-  /** Number of members that encrypt with each key. Only for `listKeys`, and only from Hearsay agents. */
-  readonly primaryKeys: Record<string, number>;
-  /** Names of members that have not answered, sorted. Only from Hearsay agents. */
-  readonly silent: readonly string[];
-  /** Members alive when the operation started. */
-  readonly numNodes: number;
-  readonly numErr: number;
-  readonly numResp: number;
-  /** The result of each zone, with the scope `all`. Otherwise empty. */
-  readonly zones: readonly ZoneKeyBody[];
-}
-
-export interface ZoneKeyBody extends Omit<KeyBody, "zones"> {
-  readonly zone: string;
-}
-
 const ZONE_FIELDS = [
   ...(["Messages", "Keys", "NumNodes", "NumErr", "NumResp", "PrimaryKeys", "Silent"] as const),
   ...(["Name", "Error"] as const),
 ] as const;
 const FIELDS = [...ZONE_FIELDS, "Zones"] as const;
 
-/** Throws RefusedRequest. */
-export function decodeKeyBody(bytes: Uint8Array, error: string): KeyBody {
+/** Serf agents report neither `primaryKeys` nor `silent`. Throws RefusedRequest. */
+export function decodeKeyBody(bytes: Uint8Array, error: string): KeyResult {
   const body = new BodyReader();
-  const zones: ZoneKeyBody[] = [];
+  const zones: KeyResultOfZone[] = [];
   decodeStruct(bytes, FIELDS, (field, reader) => {
     if (field < ZONE_FIELDS.length) body.read(field, reader);
     else {
@@ -69,11 +45,11 @@ export function decodeKeyBody(bytes: Uint8Array, error: string): KeyBody {
       for (let i = 0; i < count && reader.ok; i++) {
         const zone = new BodyReader();
         reader.struct(ZONE_FIELDS, (of) => zone.read(of, reader));
-        zones.push({ ...zone.body(), zone: zone.name, error: zone.error });
+        zones.push({ ...zone.body(zone.error), zone: zone.name });
       }
     }
   });
-  return { ...body.body(), error, zones };
+  return { ...body.body(error), ...(zones.length > 0 ? { zones } : {}) };
 }
 
 /** Collects the fields of the whole result, or of one zone. */
@@ -98,10 +74,10 @@ class BodyReader {
     else this.#counts[field - 2] = count();
   }
 
-  body(): Omit<KeyBody, "error" | "zones"> {
-    const [numNodes, numErr, numResp] = this.#counts;
+  body(error: string): KeyResult {
+    const [nodes, errors, responses] = this.#counts;
     const [messages, keys, primaryKeys, silent] = [this.#messages, this.#keys, this.#primaryKeys, this.#silent];
-    return { messages, keys, primaryKeys, silent, numNodes, numErr, numResp };
+    return { ok: error === "", error, messages, keys, primaryKeys, silent, nodes, errors, responses };
   }
 }
 

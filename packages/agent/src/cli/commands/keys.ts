@@ -1,6 +1,7 @@
 /** `hearsay keys`: manages the encryption keys of the whole pool. */
+import type { KeyResult, KeyResultOfZone } from "@hearsay/mesh/key-result";
 import type { KeyOptions } from "@hearsay/node";
-import type { KeyBody, RpcClient, ZoneKeyBody } from "../../rpc/client/client.ts";
+import type { RpcClient } from "../../rpc/client/client.ts";
 import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { json, parseFormat, printable, sorted, table } from "../output.ts";
 import { scopeOf } from "../scope.ts";
@@ -15,7 +16,7 @@ interface Change {
   readonly begin: string;
   readonly done: string;
   readonly failing: string;
-  readonly ask: (client: RpcClient, key: string, options: { readonly scope: KeyScope }) => Promise<KeyBody>;
+  readonly ask: (client: RpcClient, key: string, options: { readonly scope: KeyScope }) => Promise<KeyResult>;
 }
 
 const CHANGES: Readonly<Record<string, Change>> = {
@@ -59,7 +60,7 @@ function change(call: Call, { begin, done, failing, ask }: Change, key: string, 
   return withHearsayAgent(call, failing, lacking, async (client) => {
     call.io.out(`==> ${begin}${placeOf(scope)}...\n`);
     const answer = await ask(client, key, { scope });
-    call.io.out(table(answer.zones.map(zoneRow)));
+    call.io.out(table(answer.zones?.map(zoneRow) ?? []));
     printMessages(call.io, answer);
     if (answer.error !== "") throw new CommandError(`${failing}: ${problem(answer)}`);
     call.io.out(`==> ${done}\n`);
@@ -67,8 +68,8 @@ function change(call: Call, { begin, done, failing, ask }: Change, key: string, 
   });
 }
 
-function zoneRow({ zone, numNodes, numErr, numResp, error }: ZoneKeyBody): string[] {
-  const count = numNodes === 0 ? "" : `[${numResp - numErr}/${numNodes}]`;
+function zoneRow({ zone, nodes, errors, responses, error }: KeyResultOfZone): string[] {
+  const count = nodes === 0 ? "" : `[${responses - errors}/${nodes}]`;
   return [zone, count, ...(error === "" ? [] : [printable(error)])];
 }
 
@@ -88,8 +89,8 @@ function list(call: Call, scope: KeyScope, asJson: boolean): Promise<number> {
       if (answer.error === "") io.out("==> Keys gathered, listing cluster keys...\n\n");
       // Printed even if members are missing: during a key rotation, the keys of the others matter.
       const rows = Object.entries(sorted(answer.keys)).map(([key, n]) => [
-        ...[key, `[${n}/${answer.numNodes}]`],
-        ...missingIn(answer.zones, key),
+        ...[key, `[${n}/${answer.nodes}]`],
+        ...missingIn(answer.zones ?? [], key),
       ]);
       io.out(table(rows));
     }
@@ -100,40 +101,40 @@ function list(call: Call, scope: KeyScope, asJson: boolean): Promise<number> {
 }
 
 /** The zones in which not all members have a key. */
-function missingIn(zones: readonly ZoneKeyBody[], key: string): string[] {
-  const some = zones.filter(({ keys, numNodes }) => (keys[key] ?? 0) < numNodes);
-  return some.length === 0 ? [] : [some.map((of) => `${of.zone} ${of.keys[key] ?? 0}/${of.numNodes}`).join(", ")];
+function missingIn(zones: readonly KeyResultOfZone[], key: string): string[] {
+  const some = zones.filter(({ keys, nodes }) => (keys[key] ?? 0) < nodes);
+  return some.length === 0 ? [] : [some.map((of) => `${of.zone} ${of.keys[key] ?? 0}/${of.nodes}`).join(", ")];
 }
 
 /** Prints the messages of members, which are errors or remarks, then the members that have not answered. */
-function printMessages(io: Io, { messages, numErr, silent }: KeyBody): void {
-  const word = numErr > 0 ? "failed:" : "note:";
+function printMessages(io: Io, { messages, errors, silent }: KeyResult): void {
+  const word = errors > 0 ? "failed:" : "note:";
   const said = Object.entries(sorted(messages)).map(([name, message]) => [word, name, message]);
   io.err(table([...said, ...silent.map((name) => ["silent:", name, "no answer"])]));
 }
 
-function problem({ error, numErr, numNodes, numResp, silent }: KeyBody): string {
+function problem({ error, errors, nodes, responses, silent }: KeyResult): string {
   // Serf agents do not name the members that have not answered.
-  const unknown = numErr === 0 && numResp < numNodes && silent.length === 0;
+  const unknown = errors === 0 && responses < nodes && silent.length === 0;
   return `${printable(error)}${unknown ? '; "hearsay reachability" shows who does not answer' : ""}`;
 }
 
-function jsonKeys({ zones, ...answer }: KeyBody): unknown {
+function jsonKeys({ zones, ...answer }: KeyResult): unknown {
   return {
     ...jsonResult(answer),
-    ...(zones.length > 0 ? { zones: zones.map((of) => ({ zone: of.zone, ...jsonResult(of) })) } : {}),
+    ...(zones ? { zones: zones.map((of) => ({ zone: of.zone, ...jsonResult(of) })) } : {}),
   };
 }
 
-function jsonResult(answer: Omit<KeyBody, "zones">): object {
+function jsonResult(answer: Omit<KeyResult, "zones">): object {
   const primary = Object.keys(answer.primaryKeys).length > 0;
   return {
     keys: sorted(answer.keys),
     // Serf agents do not report primary keys.
     primaryKeys: primary ? sorted(answer.primaryKeys) : null,
-    members: answer.numNodes,
-    responses: answer.numResp,
-    failures: answer.numErr,
+    members: answer.nodes,
+    responses: answer.responses,
+    failures: answer.errors,
     messages: sorted(answer.messages),
     silent: answer.silent,
     error: answer.error === "" ? null : answer.error,

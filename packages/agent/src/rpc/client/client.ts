@@ -10,6 +10,7 @@ import { IdentityCalls } from "@hearsay/features/identity/agent/identity-command
 import { decodeZones } from "@hearsay/features/levels/agent/zone-messages";
 import { RolloutCalls } from "@hearsay/features/rollouts/agent/rollout-commands";
 import { AggregateCalls, CounterCalls, StateCalls } from "@hearsay/features/state/agent/client-state";
+import type { KeyResult } from "@hearsay/mesh/key-result";
 import type {
   CallOptions,
   Coordinate,
@@ -31,7 +32,7 @@ import {
   type RpcQueryRecord,
   type StreamRecord,
 } from "../event-messages.ts";
-import { decodeKeyBody, type KeyBody } from "../key-messages.ts";
+import { decodeKeyBody } from "../key-messages.ts";
 import {
   decodeGroups,
   decodeMembers,
@@ -53,7 +54,6 @@ export type { CounterRecord } from "@hearsay/features/counters/agent/counter-com
 export type { StateChoice, StateSelector } from "@hearsay/features/state/agent/client-state";
 export type { StateChangeRecord, StateRecord } from "@hearsay/features/state/agent/state-messages";
 export type { RpcQueryRecord, StreamRecord } from "../event-messages.ts";
-export type { KeyBody, ZoneKeyBody } from "../key-messages.ts";
 export { RpcError, type RpcErrorCode } from "./rpc-error.ts";
 
 export interface RpcClientOptions extends CallOptions {
@@ -262,26 +262,26 @@ export class RpcClient implements AsyncDisposable {
     return this.#connection.open({ command: "monitor", body: { LogLevel: level } }, decodeLog, options);
   }
 
-  // ---- keys: these resolve even if the operation failed on some members, see `KeyBody`
+  // ---- keys: these resolve even if the operation failed on some members, see `KeyResult`
 
   /** @param key base64 */
-  installKey(key: string, options?: KeyOptions): Promise<KeyBody> {
+  installKey(key: string, options?: KeyOptions): Promise<KeyResult> {
     return this.#keys("install-key", { Key: key }, options);
   }
 
-  useKey(key: string, options?: KeyOptions): Promise<KeyBody> {
+  useKey(key: string, options?: KeyOptions): Promise<KeyResult> {
     return this.#keys("use-key", { Key: key }, options);
   }
 
-  removeKey(key: string, options?: KeyOptions): Promise<KeyBody> {
+  removeKey(key: string, options?: KeyOptions): Promise<KeyResult> {
     return this.#keys("remove-key", { Key: key }, options);
   }
 
-  listKeys(options?: KeyOptions): Promise<KeyBody> {
+  listKeys(options?: KeyOptions): Promise<KeyResult> {
     return this.#keys("list-keys", undefined, options);
   }
 
-  async #keys(name: string, body: MsgpackInput | undefined, options: KeyOptions | undefined): Promise<KeyBody> {
+  async #keys(name: string, body: MsgpackInput | undefined, options: KeyOptions | undefined): Promise<KeyResult> {
     const isWide = options?.scope === "all";
     const command = commandFor(name, options?.scope);
     const spec = { command, body, expectBody: unlessRefused, limitMs: isWide ? WIDE_KEY_ROUND_MS : KEY_ROUND_MS };

@@ -9,7 +9,9 @@
  *
  * Structures are arrays of their fields in the order below. Later versions may append fields.
  */
+
 import { levelsMessageType } from "@hearsay/core";
+import type { KeyResult } from "@hearsay/mesh/key-result";
 import type { KeyOperation } from "@hearsay/serf";
 import { Reader, Writer } from "@hearsay/wire";
 import { messageKind } from "./messages.ts";
@@ -28,20 +30,7 @@ export interface ZoneKeyRequest {
 }
 
 /** Result of a key operation in one zone. */
-export interface ZoneKeyResult {
-  /** Empty: all members that were alive have done it. */
-  readonly error: string;
-  readonly nodes: number;
-  readonly responses: number;
-  readonly errors: number;
-  /** Errors and remarks by member. */
-  readonly messages: Readonly<Record<string, string>>;
-  /** Members that have not answered. */
-  readonly silent: readonly string[];
-  /** Number of members that have each key, and that encrypt with it, by the key in base64. */
-  readonly keys: Readonly<Record<string, number>>;
-  readonly primaryKeys: Readonly<Record<string, number>>;
-}
+export type ZoneKeyResult = Omit<KeyResult, "ok" | "zones">;
 
 export interface ReachableZone {
   readonly zone: string;
