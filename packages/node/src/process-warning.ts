@@ -3,8 +3,8 @@
  * receives them. `code` does not change between releases.
  */
 
-import type { NodeEventMap } from "hearsay/api";
-import type { Logger } from "./api.ts";
+import type { BaseNode, Conflict, Logger } from "./api.ts";
+import type { BaseOptions } from "./options-api.ts";
 
 /**
  * | code | meaning |
@@ -27,7 +27,7 @@ const given = new Set<string>();
 export function warnOfTakenName(
   node: { listenerCount(event: "conflict"): number },
   logger: Logger | undefined,
-  { name, own, held, claimed }: NodeEventMap["conflict"][0],
+  { name, own, held, claimed }: Conflict,
 ): void {
   if (!own || logger || node.listenerCount("conflict") > 0) return;
   warnOnce(

@@ -1,17 +1,19 @@
 /** Changes the options of a running node, for the reload of an agent. Not part of the public API. */
-import type { HearsayNode, NodeOptions } from "hearsay/api";
+
+import type { BaseNode, Conflict } from "./api.ts";
+import type { BaseOptions } from "./options-api.ts";
 
 export const reconfigureMethod = Symbol("reconfigure");
 
 export interface Reconfigurable {
-  [reconfigureMethod](options: NodeOptions): Promise<void>;
+  [reconfigureMethod](options: BaseOptions): Promise<void>;
 }
 
 /**
- * Applies `seeds`, `memberKeys`, `revokedKeys`, `unsignedMembers`, `rolloutOperators` and `files.publishers`. Resolves when they are in force.
+ * Applies `seeds`, and the options that features can change while the node runs. Resolves when they are in force.
  * @param options all options of the node; the other ones must be as at its start
  * @throws NodeError BAD_OPTION, synchronously and before any change
  */
-export function reconfigure(node: HearsayNode & Partial<Reconfigurable>, options: NodeOptions): Promise<void> {
+export function reconfigure(node: BaseNode & Partial<Reconfigurable>, options: BaseOptions): Promise<void> {
   return node[reconfigureMethod]?.(options) ?? Promise.resolve();
 }

@@ -1,6 +1,7 @@
 /** Adds the metrics of nodes to a registry of prom-client, or to one with the same interface. */
 
-import type { HearsayNode } from "hearsay/api";
+import type { BaseNode, Conflict } from "../api.ts";
+import type { BaseOptions } from "../options-api.ts";
 import type { MetricFamily, MetricsOptions, MetricType } from "./metric-api.ts";
 
 /** The part of prom-client's `Registry` that is used. */
@@ -35,7 +36,7 @@ const registries = new WeakMap<MetricRegistry, RegisteredNodes>();
  * @param options used for the first node of a registry
  */
 export function registerMetrics(
-  node: Pick<HearsayNode, "name" | "metrics">,
+  node: Pick<BaseNode, "name" | "metrics">,
   registry: MetricRegistry,
   options: MetricsOptions = {},
 ): () => void {
@@ -48,7 +49,7 @@ export function registerMetrics(
   return nodes.add(node);
 }
 
-type Source = Pick<HearsayNode, "name" | "metrics">;
+type Source = Pick<BaseNode, "name" | "metrics">;
 
 class RegisteredNodes {
   readonly #nodes = new Set<Source>();
