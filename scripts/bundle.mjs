@@ -22,7 +22,10 @@ const groups = [
   { name: "node-version", test: /node\/dist\/node-version\.js$/ },
   { name: "msgpack", test: /wire\/dist\/msgpack-\w+\.js$|core\/dist\/endpoint\.js$/ },
   { name: "settings", test: /core\/dist\/(settings|text)\.js$/ },
-  { name: "cli", test: /hearsay\/dist\/command-line\.js$|agent\/dist\/cli\/(output|commands\/version)\.js$/ },
+  {
+    name: "cli",
+    test: /hearsay\/dist\/command-line\.js$|agent\/dist\/(cli\/(output|tags|commands\/version)|log\/level)\.js$/,
+  },
   // Help and completion need the flags of the agent, and nothing else of it.
   { name: "agent-settings", test: /agent\/dist\/config\/config\.js$|features\/dist\/[\w-]+\/agent\/part\.js$/ },
   {

@@ -1,7 +1,10 @@
 /** The events that an agent passes to its event handlers and RPC streams: the same set as in Serf's agent. */
-import type { IncomingQuery, Member, UserEvent } from "@hearsay/node";
 
-export type MemberEventKind = "member-join" | "member-leave" | "member-failed" | "member-update" | "member-reap";
+import type { Member } from "@hearsay/node/api";
+import type { IncomingQuery, UserEvent } from "@hearsay/node/serf-api";
+
+export const MEMBER_KINDS = ["member-join", "member-leave", "member-failed", "member-update", "member-reap"] as const;
+export type MemberEventKind = (typeof MEMBER_KINDS)[number];
 
 export type AgentEvent =
   /** Events of several members may be coalesced into one. */

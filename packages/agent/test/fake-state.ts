@@ -250,6 +250,7 @@ export class FakeStateNode extends Emitter implements StateApi {
   }
 
   aggregates(): string[] {
+    if (this.stateOff) throw new NodeError("UNSUPPORTED", "this node has no replicated state");
     return [...this.#shares.aggregates].filter(([, sources]) => sources.has(this.#name)).map(([name]) => name);
   }
 

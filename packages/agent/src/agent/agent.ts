@@ -5,8 +5,9 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
-import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions, Replay } from "@hearsay/node";
+import type { Health, JoinResult, Logger, Replay } from "@hearsay/node/api";
 import { ConditionLog } from "@hearsay/node/condition-log";
+import type { MetricsOptions } from "@hearsay/node/metrics/metric-api";
 import { reconfigure } from "@hearsay/node/reconfigure";
 import type { AgentEvent } from "../agent-event.ts";
 import { parseRpcAddress } from "../cli/client/rpc-connection.ts";
@@ -41,7 +42,7 @@ import { statGroups } from "./stats.ts";
 export type Ending = { readonly type: "left" } | { readonly type: "failed" | "name-taken"; readonly message: string };
 
 export class Agent implements RpcHost, AsyncDisposable {
-  readonly node: HearsayNode;
+  readonly node: RpcHost["node"];
   readonly log: Logger;
   readonly logBuffer: LogRingBuffer;
   readonly #log: AgentLog;
@@ -72,7 +73,7 @@ export class Agent implements RpcHost, AsyncDisposable {
   #leaving: Promise<void> | undefined;
 
   private constructor(
-    node: HearsayNode,
+    node: RpcHost["node"],
     lifetime: AbortController,
     config: AgentConfig,
     derived: Derived,

@@ -1,6 +1,6 @@
 /** Logs the events of a node, in Serf's words where Serf logs the same event. */
-import { RateLimiter } from "@hearsay/core";
-import type { Logger, Member, MemberEventType, SerfNode } from "@hearsay/node";
+import { formatEndpoint, RateLimiter } from "@hearsay/core";
+import type { BaseNode, Logger, Member, MemberEventType } from "@hearsay/node/api";
 
 /** Shortest time between two lines with the same cause: ms. */
 const REPEAT_MS = 60_000;
@@ -11,9 +11,9 @@ export interface EventLoggers {
 }
 
 /** Logs a join line for each present member, then each event, until the returned function is called. */
-export function logEvents(node: SerfNode, { serf, memberlist }: EventLoggers): () => void {
+export function logEvents(node: BaseNode, { serf, memberlist }: EventLoggers): () => void {
   const ends: (() => void)[] = [];
-  const on: SerfNode["on"] = (event, listener) => {
+  const on: BaseNode["on"] = (event, listener) => {
     node.on(event, listener);
     ends.push(() => node.off(event, listener));
     return node;
@@ -83,13 +83,9 @@ export function logEvents(node: SerfNode, { serf, memberlist }: EventLoggers): (
 
 /** Fields of the JSON log. */
 function facts(event: MemberEventType, member: Member): object {
-  return { event, member: member.name, address: endpoint(member) };
+  return { event, member: member.name, address: formatEndpoint(member) };
 }
 
 function where(member: Member): string {
-  return `${member.name} (${endpoint(member)})`;
-}
-
-function endpoint({ address, port }: Member): string {
-  return `${address.includes(":") ? `[${address}]` : address}:${port}`;
+  return `${member.name} (${formatEndpoint(member)})`;
 }

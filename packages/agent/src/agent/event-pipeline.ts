@@ -3,13 +3,11 @@
  * coalesced for one to three seconds (`coalesce.go coalesceLoop`), so that a burst arrives as one event. Queries and other user
  * events are passed at once and can overtake them.
  */
-import type { IncomingQuery, Member, SerfNode, UserEvent } from "@hearsay/node";
-import { agentCoalescing, type CoalesceSettings, EventCoalescer, MemberCoalescer } from "@hearsay/serf";
-import type { AgentEvent, MemberEventKind } from "../agent-event.ts";
 
-const MEMBER_KINDS: readonly MemberEventKind[] = [
-  ...(["member-join", "member-leave", "member-failed", "member-update", "member-reap"] as const),
-];
+import type { BaseNode, Member } from "@hearsay/node/api";
+import type { IncomingQuery, UserEvent } from "@hearsay/node/serf-api";
+import { agentCoalescing, type CoalesceSettings, EventCoalescer, MemberCoalescer } from "@hearsay/serf";
+import { type AgentEvent, MEMBER_KINDS, type MemberEventKind } from "../agent-event.ts";
 
 export class EventPipeline {
   readonly #members: MemberCoalescer<Member>;
@@ -19,7 +17,7 @@ export class EventPipeline {
   #timer: NodeJS.Timeout | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
 
-  constructor(node: SerfNode, settings: CoalesceSettings = agentCoalescing) {
+  constructor(node: BaseNode, settings: CoalesceSettings = agentCoalescing) {
     this.#members = new MemberCoalescer(settings);
     this.#events = new EventCoalescer(settings);
     // Members that joined before the listeners were added, usually only this node, get a join event too.

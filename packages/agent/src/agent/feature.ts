@@ -1,7 +1,10 @@
 /** The contract between the agent with its command line and the features. The agent knows features only through it. */
-import type { HearsayNode, Logger, NodeError, NodeOptions, NodeStats } from "@hearsay/node";
+import type { BaseNode, Logger, NodeStats } from "@hearsay/node/api";
+import type { NodeError } from "@hearsay/node/errors";
+import type { BaseOptions } from "@hearsay/node/options-api";
 import type { CommandSpec } from "../cli/spec.ts";
 import type { AgentConfig, SettingGroup } from "../config/config.ts";
+import type { RpcHost } from "../operations/host.ts";
 
 /** Every command line loads this object, so all code is behind its functions. */
 export interface AgentFeature {
@@ -10,12 +13,11 @@ export interface AgentFeature {
 }
 
 /** What a feature adds to an agent. Help and completion load it for its flags, so it imports heavy code on demand. */
-export interface AgentPart<Config extends AgentConfig = AgentConfig, Node extends HearsayNode = HearsayNode>
-  extends SettingGroup<Config> {
+export interface AgentPart<Config extends AgentConfig = AgentConfig, Api = unknown> extends SettingGroup<Config> {
   /** Runs in the background when the agent has started. */
-  start?(host: PartHost<Config, Node>): Promise<void>;
+  start?(host: PartHost<Config, BaseNode & Api>): Promise<void>;
   /** Figures of `stats` by group. Those of several features with one name are added. UNSUPPORTED means that there are none. */
-  stats?(node: Node, stats: NodeStats): Readonly<Record<string, Readonly<Record<string, number>>>>;
+  stats?(node: BaseNode & Api, stats: NodeStats): Readonly<Record<string, Readonly<Record<string, number>>>>;
   /** Longest time from a member's answer to a join until the node lists the member: ms. */
   admissionMs?(config: Config): number;
 }
@@ -33,9 +35,9 @@ export interface PartHost<Config, Node> {
 /** The features, and the node that has the same ones. */
 export interface Program {
   readonly features: readonly AgentFeature[];
-  createNode(options: NodeOptions): Promise<HearsayNode>;
+  createNode(options: BaseOptions): Promise<RpcHost["node"]>;
   /** The errors with which `createNode` would reject, except those of the network. */
-  checkStart(options: NodeOptions): Promise<readonly NodeError[]>;
+  checkStart(options: BaseOptions): Promise<readonly NodeError[]>;
 }
 
 export async function loadParts({ features }: Program): Promise<readonly AgentPart[]> {

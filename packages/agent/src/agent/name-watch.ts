@@ -8,7 +8,8 @@
  * which joins no address.
  */
 import { hostname } from "node:os";
-import type { Member, NameVote, NodeEventMap, SerfNode } from "@hearsay/node";
+import type { BaseEventMap, BaseNode, Member } from "@hearsay/node/api";
+import type { NameVote } from "@hearsay/node/serf-api";
 import { type AgentConfig, ConfigError } from "../config/config.ts";
 
 /** A conflict counts as caused by this agent's start for this long: ms. */
@@ -17,7 +18,7 @@ const NAME_TRIAL_MS = 60_000;
 const ACCEPTED_MS = 3000;
 
 /** Calls `stop` with a one-line message when the name belongs to another process, until the returned function is called. */
-export function watchName(node: SerfNode, config: AgentConfig, stop: (message: string) => void): () => void {
+export function watchName(node: BaseNode, config: AgentConfig, stop: (message: string) => void): () => void {
   if (config.disableNameResolution) return () => {};
   const newcomer = config.startJoin.length + config.retryJoin.length > 0;
   const started = performance.now();
@@ -25,7 +26,7 @@ export function watchName(node: SerfNode, config: AgentConfig, stop: (message: s
   const onJoin = ({ name }: Member) => {
     if (name !== node.name) accepted = Math.min(accepted, performance.now());
   };
-  const onConflict = ({ own, name, claimed }: NodeEventMap["conflict"][0]) => {
+  const onConflict = ({ own, name, claimed }: BaseEventMap["conflict"][0]) => {
     const now = performance.now();
     if (!own || !newcomer || now - started > NAME_TRIAL_MS || now - accepted > ACCEPTED_MS) return;
     stop(`node name "${name}" is already in use by ${claimed}; choose another with -node`);

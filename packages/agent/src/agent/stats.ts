@@ -1,6 +1,7 @@
 /** The output of `stats` and `info`: Serf's groups and keys (`agent.go Stats`), then groups that only Hearsay has. */
 import { availableParallelism, cpus } from "node:os";
-import type { HearsayNode, NodeError } from "@hearsay/node";
+import type { BaseNode } from "@hearsay/node/api";
+import type { NodeError } from "@hearsay/node/errors";
 import type { StatGroups } from "../operations/host.ts";
 import { VERSION } from "../version.ts";
 import { wireTags } from "../wire-tags.ts";
@@ -21,7 +22,7 @@ export interface AgentFacts {
 }
 
 export function statGroups(
-  node: HearsayNode,
+  node: BaseNode,
   parts: readonly AgentPart[],
   { handlers, lostEvents, coordinates }: AgentFacts,
 ): StatGroups {

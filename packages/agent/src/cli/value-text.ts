@@ -1,6 +1,5 @@
-/** Formats values of replicated state for terminals and for programs. */
+/** Formats values, which are JSON or bytes, for terminals and for programs. */
 
-import type { StateValue } from "@hearsay/node";
 import { printable, printableText, textOf } from "./output.ts";
 import type { Io } from "./spec.ts";
 
@@ -13,19 +12,19 @@ export function named(name: string): string {
 }
 
 /** A value on one line: texts unchanged, bytes as their number, all others as JSON. */
-export function valueText(value: StateValue): string {
+export function valueText(value: unknown): string {
   if (value instanceof Uint8Array) return `(${value.length} ${value.length === 1 ? "byte" : "bytes"})`;
   return printable(typeof value === "string" ? value : JSON.stringify(value));
 }
 
 /** The JSON field for a value: `value`, or `bytes` in base64. Empty if there is no value. */
-export function jsonValue(value: StateValue | undefined): { readonly value?: unknown; readonly bytes?: string } {
+export function jsonValue(value: unknown): { readonly value?: unknown; readonly bytes?: string } {
   if (value === undefined) return {};
   return value instanceof Uint8Array ? { bytes: Buffer.from(value).toString("base64") } : { value };
 }
 
 /** Writes a whole value. On a terminal, control characters are escaped and a final line break is added. */
-export function writeValue(io: Io, value: StateValue): void {
+export function writeValue(io: Io, value: unknown): void {
   if (value instanceof Uint8Array) {
     writeBytes(io, value);
     return;

@@ -9,7 +9,7 @@
  * configuration.
  */
 import { Pattern } from "@hearsay/serf";
-import type { AgentEvent } from "../agent-event.ts";
+import { type AgentEvent, MEMBER_KINDS } from "../agent-event.ts";
 import { wireTags } from "../wire-tags.ts";
 
 interface TagFilter {
@@ -38,7 +38,6 @@ export class HandlerSpecError extends Error {
   override readonly name = "HandlerSpecError";
 }
 
-const MEMBER_KINDS = ["member-join", "member-leave", "member-failed", "member-update", "member-reap"] as const;
 const EVERYTHING: EventFilterPart = { text: "*", kind: "*", name: "", tags: [] };
 
 /** @throws HandlerSpecError */

@@ -1,5 +1,6 @@
 /** Converts the agent's settings to the options of a node. */
-import type { Logger, NodeOptions } from "@hearsay/node";
+import type { Logger } from "@hearsay/node/api";
+import type { BaseOptions } from "@hearsay/node/options-api";
 import { type AgentConfig, ConfigError, valueIn } from "./config.ts";
 
 const GOSSIP_PORT = 7946;
@@ -14,7 +15,7 @@ export interface Derived {
   readonly bind: string;
 }
 
-export function nodeOptions(config: AgentConfig, { keys, tags, bind }: Derived, logger: Logger): NodeOptions {
+export function nodeOptions(config: AgentConfig, { keys, tags, bind }: Derived, logger: Logger): BaseOptions {
   const { advertise, startJoin, retryJoin, keyringFile, disableCoordinates } = config;
   return {
     ...settingOptions(config),
@@ -31,7 +32,7 @@ export function nodeOptions(config: AgentConfig, { keys, tags, bind }: Derived, 
 }
 
 /** The settings that are options of the node, without those that have no value. */
-function settingOptions(config: AgentConfig): NodeOptions {
+function settingOptions(config: AgentConfig): BaseOptions {
   const options: Record<string, unknown> = {};
   const omitted = config.table.groups.flatMap((group) => group.omittedOptions?.(config) ?? []);
   for (const [name, { option }] of config.table.entries) {

@@ -6,6 +6,7 @@
  * The default decides how a setting of several sources is merged: lists are appended, objects are merged by key, and a switch
  * that is off by default stays on after a source has turned it on. For all other settings the last value applies.
  */
+import type { BaseOptions } from "@hearsay/node/options-api";
 import type { LogLevel } from "../log/level.ts";
 import { SERF_PROTOCOL } from "../version.ts";
 import type { HandlerSpec } from "./handler-spec.ts";
@@ -29,13 +30,19 @@ export interface SettingValues {
   handlers: readonly HandlerSpec[];
 }
 
-interface Uses {
+/** The names of the options that accept a value of type T. `config.x` is the field `x` of the option `config`. */
+type OptionFor<Options, T> = {
+  [K in keyof Options & string]-?: T extends Options[K] ? K : `${K}.${FieldFor<NonNullable<Options[K]>, T>}`;
+}[keyof Options & string];
+type FieldFor<Option, T> = { [K in keyof Option & string]-?: T extends Option[K] ? K : never }[keyof Option & string];
+
+interface Uses<Option extends string = string> {
   /** The placeholder of the value is for help. A flag without one is a switch. */
   readonly flag?: readonly [name: string, placeholder?: string];
   /** The flag turns the setting off. */
   readonly flagTurnsOff?: boolean;
-  /** The node's option that receives the value. `config.x` is the field `x` of the option `config`. */
-  readonly option?: string;
+  /** The node's option that receives the value. */
+  readonly option?: Option;
   /** A reload applies a change. For all other settings, a reload says that the change needs a restart. */
   readonly reloads?: true;
   /** Keys of other settings. This setting has no effect unless one of them is set, or is on. Empty: it never has one. */
@@ -61,25 +68,26 @@ export const isRepeatable = (setting: AgentSetting): boolean => typeof setting.d
 export const isSecret = ({ kind, key }: AgentSetting): boolean =>
   kind === "encryptionKey" || /(auth|token|secret|password)$/.test(key);
 
-export const ofKind =
-  <K extends keyof SettingValues>(kind: K) =>
-  <D extends SettingValues[K] | undefined>(
+/** Functions that describe settings, whose values go to these options of the node. */
+export function settingsFor<Options>() {
+  const ofKind =
+    <K extends keyof SettingValues>(kind: K) =>
+    <D extends SettingValues[K] | undefined>(
+      key: string,
+      fallback: D,
+      uses: Uses<OptionFor<Options, SettingValues[K]>>,
+    ): AgentSetting<SettingValues[K] | D> => ({ kind, key, default: fallback, ...uses });
+  const choice = <W extends string>(
     key: string,
-    fallback: D,
-    uses: Uses,
-  ): AgentSetting<SettingValues[K] | D> => ({ kind, key, default: fallback, ...uses });
+    choices: readonly W[],
+    fallback: W,
+    uses: Uses<OptionFor<Options, W>>,
+  ): AgentSetting<W> => ({ kind: "choice", key, choices, default: fallback, ...uses });
+  const [text, onOff, duration] = [ofKind("text"), ofKind("switch"), ofKind("duration")];
+  return { ofKind, choice, text, onOff, duration, size: ofKind("size"), list: ofKind("list") };
+}
 
-export const text = ofKind("text");
-export const onOff = ofKind("switch");
-export const duration = ofKind("duration");
-export const size = ofKind("size");
-export const list = ofKind("list");
-export const choice = <W extends string>(
-  key: string,
-  choices: readonly W[],
-  fallback: W,
-  uses: Uses,
-): AgentSetting<W> => ({ kind: "choice", key, choices, default: fallback, ...uses });
+const { ofKind, choice, text, onOff, duration, size, list } = settingsFor<BaseOptions>();
 
 /** The settings that belong to no feature, by name in `AgentConfig`. */
 export const agentSettings = {
@@ -293,11 +301,6 @@ export const agentSettings = {
     flag: ["cidrs-allowed", "CIDR"],
     option: "cidrsAllowed",
     help: "Range of addresses, such as 10.0.0.0/8, in which members may be. Messages from other addresses are dropped. May be repeated. Default: all.",
-  }),
-  flapDamping: onOff("flap_damping", true, {
-    flag: ["flap-damping"],
-    option: "flapDamping",
-    help: "Hold back the returns of members that fail and return again and again. On by default; -flap-damping=false turns it off.",
   }),
   beaconIntervalMs: duration("beacon_interval", 0, {
     flag: ["beacon-interval", "DURATION"],

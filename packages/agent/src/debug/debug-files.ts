@@ -2,7 +2,7 @@
 import { availableParallelism, freemem, loadavg, release, totalmem } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import type { Health, HearsayNode, Member } from "@hearsay/node";
+import type { BaseNode, Health, Member } from "@hearsay/node/api";
 import type { AgentConfig } from "../config/config.ts";
 import { REMOVED, shownConfig } from "../config/shown-config.ts";
 import type { LogRingBuffer } from "../log/log-ring-buffer.ts";
@@ -11,7 +11,7 @@ import { VERSION } from "../version.ts";
 import { secretsOf, shownLine, shownMember } from "./without-secrets.ts";
 
 export interface DebugSource {
-  readonly node: HearsayNode;
+  readonly node: BaseNode;
   /** The configuration in force. */
   readonly config: AgentConfig;
   readonly logBuffer: LogRingBuffer;
@@ -101,7 +101,7 @@ function* memberList(members: readonly Member[]): Generator<string> {
 }
 
 /** The evidence for members that are not alive or are suspected, and for this agent's own member. */
-function* evidence(node: HearsayNode, members: readonly Member[]): Generator<string> {
+function* evidence(node: BaseNode, members: readonly Member[]): Generator<string> {
   const others = members.filter(({ name, state }) => name !== node.name && state !== "alive");
   const latest = others.sort((a, b) => b.since.getTime() - a.since.getTime()).slice(0, MAX_EXPLAINED);
   let head = "{";

@@ -1,5 +1,5 @@
 /** All event handlers of an agent. A reload can replace them: new handlers get the next event. */
-import type { Logger } from "@hearsay/node";
+import type { Logger } from "@hearsay/node/api";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import type { AgentEvent } from "../agent-event.ts";
 import type { HandlerSpec } from "../config/handler-spec.ts";

@@ -1,16 +1,16 @@
 /** The health of an agent: that of its node, with the failures of the agent, the warnings in its log, and jumps of the clock. */
-import type { Health, HealthReason, HearsayNode } from "@hearsay/node";
+import type { BaseNode, Health, HealthReason } from "@hearsay/node/api";
 import { verdict } from "@hearsay/node/health";
 import { ClockJumps } from "./clock-jumps.ts";
 import type { RecentConditions } from "./recent-conditions.ts";
 
 export class HealthWatch {
-  readonly #node: HearsayNode;
+  readonly #node: BaseNode;
   readonly #conditions: RecentConditions;
   readonly #clock = new ClockJumps();
   #failure: HealthReason | undefined;
 
-  constructor(node: HearsayNode, conditions: RecentConditions) {
+  constructor(node: BaseNode, conditions: RecentConditions) {
     this.#node = node;
     this.#conditions = conditions;
   }

@@ -1,6 +1,8 @@
 /** The metrics of an agent: those of its node, and those of its event handlers, RPC clients, log and process. */
-import { type HearsayNode, type MetricsOptions, metricsText } from "@hearsay/node";
+import type { BaseNode } from "@hearsay/node/api";
+import type { MetricsOptions } from "@hearsay/node/metrics/metric-api";
 import { type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
+import { metricsText } from "@hearsay/node/metrics/text";
 import { VERSION } from "../version.ts";
 
 /** The agent's own numbers. */
@@ -13,7 +15,7 @@ export interface AgentNumbers {
   readonly logLinesLost: number;
 }
 
-export function agentMetricsText(node: HearsayNode, numbers: AgentNumbers, options: MetricsOptions): string {
+export function agentMetricsText(node: BaseNode, numbers: AgentNumbers, options: MetricsOptions): string {
   const specs = options.serfNames ? [...agentMetricSpecs, ...serfSpecs] : agentMetricSpecs;
   return metricsText([...node.metrics(options), ...readMetrics(specs, numbers)]);
 }

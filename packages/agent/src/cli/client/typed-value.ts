@@ -1,13 +1,14 @@
 /** Values that a user types, or passes in a file or by standard input. */
 
-import type { JsonValue, StateValue } from "@hearsay/node";
 import { roundedInteger } from "../../rounded-integer.ts";
 import { MAX_SENT_VALUE_BYTES } from "../../rpc/value-splitter.ts";
 import { CommandError, UsageError } from "../spec.ts";
 import { isText, wordBytes } from "../typed-words.ts";
 
+type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
+
 /** The text itself, its bytes if it is not UTF-8, or with `-json` the content of the JSON document. */
-export function typedValue(text: string, isJson: boolean): StateValue {
+export function typedValue(text: string, isJson: boolean): JsonValue | Uint8Array {
   if (!isJson) return isText(text) ? text : wordBytes(text);
   if (!isText(text)) throw new UsageError("VALUE is no JSON: it is not UTF-8");
   let value: JsonValue;

@@ -181,11 +181,10 @@ async function reload(agent: Agent, { flags }: Call): Promise<void> {
 
 function banner(agent: Agent, config: AgentConfig, keys: readonly string[]): string {
   const { node } = agent;
-  const address = `${node.address.includes(":") ? `[${node.address}]` : node.address}:${node.port}`;
   const lines: readonly (readonly [string, string])[] = [
     ["Node name", `'${printable(node.name)}'`],
     ["Bind addr", `'${agent.bindAddress}'`],
-    ["Advertise addr", `'${address}'`],
+    ["Advertise addr", `'${formatEndpoint(node)}'`],
     ["RPC addr", `'${agent.rpcAddress}'`],
     ["Encrypted", String(keys.length > 0)],
     ["Snapshot", String(config.snapshotPath !== undefined)],

@@ -1,5 +1,5 @@
 /** `hearsay owner KEY`: prints the member that owns a key, computed as in `node.owner`. */
-import { rendezvous } from "@hearsay/node";
+import { rendezvous } from "@hearsay/node/rendezvous";
 import { hasTags } from "../client/member-choice.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { parseFormat } from "../output.ts";

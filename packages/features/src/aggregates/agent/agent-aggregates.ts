@@ -2,7 +2,7 @@
  * The aggregates (cluster-wide sums, averages and so on) for which this agent has a value set over the RPC. A value stays
  * until it is set again or removed, or the node stops.
  */
-import type { Aggregate, AggregateOptions, AggregateReading, StateApi } from "@hearsay/node";
+import type { Aggregate, AggregateApi, AggregateOptions, AggregateReading } from "../node/aggregate-api.ts";
 
 /** The settings that were given: see `AggregateOptions`. */
 export type AggregateParams = Pick<AggregateOptions, "roundMs" | "epochRounds">;
@@ -23,16 +23,16 @@ interface Taken {
 }
 
 export class AgentAggregates {
-  readonly #node: StateApi;
+  readonly #node: AggregateApi;
   readonly #taken = new Map<string, Taken>();
 
-  constructor(node: StateApi) {
+  constructor(node: AggregateApi) {
     this.#node = node;
   }
 
   /**
    * Sets this agent's value, which counts from the next epoch. Changed settings restart the aggregate.
-   * @throws NodeError as `StateApi.aggregate` does; an earlier value and its settings are then kept
+   * @throws NodeError as `AggregateApi.aggregate` does; an earlier value and its settings are then kept
    */
   set(name: string, value: number, params: AggregateParams): void {
     const known = this.#taken.get(name);

@@ -6,8 +6,8 @@ import { type Call, CommandError, type Flags, UsageError } from "@hearsay/agent/
 import { named } from "@hearsay/agent/cli/value-text";
 import { formatDuration, parseDuration } from "@hearsay/agent/duration";
 import { STATE_ERRORS } from "@hearsay/agent/rpc/errors";
-import type { AggregateReading } from "@hearsay/node";
 import type { AggregateView } from "../agent/agent-aggregates.ts";
+import type { AggregateReading } from "../node/aggregate-api.ts";
 
 const NO_AGGREGATES = "has no statistics";
 

@@ -2,8 +2,8 @@
 import { readFile } from "node:fs/promises";
 import { fileProblem } from "@hearsay/agent/cli/client/typed-value";
 import { CommandError } from "@hearsay/agent/cli/spec";
-import type { SavedPosition } from "@hearsay/node";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
+import type { SavedPosition } from "../node/channel-api.ts";
 
 export class PositionFile {
   readonly #path: string;

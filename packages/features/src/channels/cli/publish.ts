@@ -5,7 +5,8 @@ import { readBytes, typedValue } from "@hearsay/agent/cli/client/typed-value";
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { named } from "@hearsay/agent/cli/value-text";
-import type { Scope, StateValue } from "@hearsay/node";
+import type { Scope } from "@hearsay/node/serf-api";
+import type { StateValue } from "../../state/node/state-api.ts";
 
 /** What an agent lacks that refuses the commands for channels. */
 export function noChannels(scope: Scope): string {

@@ -1,8 +1,10 @@
 /** The settings of the failure detectors in an agent. */
 import type { AgentPart } from "@hearsay/agent/agent/feature";
 import type { AgentConfig, Values } from "@hearsay/agent/config/config";
-import { choice, duration } from "@hearsay/agent/config/settings";
+import { settingsFor } from "@hearsay/agent/config/settings";
+import type { DetectorOptions } from "../node/detector-api.ts";
 
+const { choice, duration, onOff } = settingsFor<DetectorOptions>();
 const settings = {
   detector: choice("detector", ["swim", "phi", "cut"], "swim", {
     flag: ["detector", "DETECTOR"],
@@ -14,6 +16,11 @@ const settings = {
     option: "crashGraceMs",
     needs: ["state"],
     help: "Time from the first refused connection to a member until it is declared dead. 0 turns this off. Default 250ms.",
+  }),
+  flapDamping: onOff("flap_damping", true, {
+    flag: ["flap-damping"],
+    option: "flapDamping",
+    help: "Hold back the returns of members that fail and return again and again. On by default; -flap-damping=false turns it off.",
   }),
 };
 

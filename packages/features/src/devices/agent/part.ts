@@ -1,8 +1,10 @@
 /** The setting that makes an agent a gateway for devices. */
 import type { AgentPart } from "@hearsay/agent/agent/feature";
 import type { AgentConfig, Values } from "@hearsay/agent/config/config";
-import { onOff } from "@hearsay/agent/config/settings";
+import { settingsFor } from "@hearsay/agent/config/settings";
+import type { GatewayOptions } from "../node/device-api.ts";
 
+const { onOff } = settingsFor<GatewayOptions>();
 const settings = {
   devices: onOff("devices", false, {
     flag: ["devices"],

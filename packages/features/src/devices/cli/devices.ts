@@ -3,7 +3,7 @@
 import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import type { Call } from "@hearsay/agent/cli/spec";
-import type { DeviceOverview } from "@hearsay/node";
+import type { DeviceOverview } from "../../rollouts/node/rollout-api.ts";
 
 export async function run(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));

@@ -1,8 +1,10 @@
 /** Files in an agent: their settings, and the care of their folders at the start. */
 import type { AgentPart } from "@hearsay/agent/agent/feature";
 import type { AgentConfig, Values } from "@hearsay/agent/config/config";
-import { list, size, text } from "@hearsay/agent/config/settings";
+import { settingsFor } from "@hearsay/agent/config/settings";
+import type { FileNodeOptions } from "../node/file-api.ts";
 
+const { list, size, text } = settingsFor<FileNodeOptions>();
 const settings = {
   filesDir: text("files_dir", undefined, {
     flag: ["files-dir", "FOLDER"],

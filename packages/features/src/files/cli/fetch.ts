@@ -13,8 +13,8 @@ import { printable } from "@hearsay/agent/cli/output";
 import { ProgressLine } from "@hearsay/agent/cli/progress-line";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
 import type { RpcClient } from "@hearsay/agent/rpc/client/client";
-import type { PoolFile } from "@hearsay/node";
 import { replaceFileFrom } from "@hearsay/node/disk/replace-file";
+import type { PoolFile } from "../node/file-api.ts";
 import { checkedContent } from "../node/true-content.ts";
 import { NO_FILES } from "./publish.ts";
 

@@ -5,7 +5,7 @@ import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { clockText, dateText } from "@hearsay/agent/cli/time-text";
-import type { PoolFile } from "@hearsay/node";
+import type { PoolFile } from "../node/file-api.ts";
 import { NO_FILES } from "./publish.ts";
 
 const HEAD = ["NAME", "VERSION", "SIZE", "PUBLISHED", "BY", "ON THIS AGENT"] as const;

@@ -1,8 +1,10 @@
 /** Signed claims in an agent: their settings, and the number of proven members in `stats`. */
 import type { AgentPart } from "@hearsay/agent/agent/feature";
 import type { AgentConfig, Values } from "@hearsay/agent/config/config";
-import { choice, list, ofKind, onOff, text } from "@hearsay/agent/config/settings";
+import { settingsFor } from "@hearsay/agent/config/settings";
+import type { IdentityOptions } from "../node/identity-api.ts";
 
+const { choice, list, ofKind, onOff, text } = settingsFor<IdentityOptions>();
 const settings = {
   signedClaims: choice("signed_claims", ["off", "observe", "enforce"], "off", {
     flag: ["signed-claims", "MODE"],

@@ -5,8 +5,8 @@ import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { dateText } from "@hearsay/agent/cli/time-text";
 import type { RpcClient } from "@hearsay/agent/rpc/client/client";
-import type { IdentityInfo, KnownMemberKey } from "@hearsay/node";
 import { issueRevocationText, readExisting } from "../node/authority.ts";
+import type { IdentityInfo, KnownMemberKey } from "../node/identity-api.ts";
 import { isPublicKey, withFile } from "./identity.ts";
 
 const NO_KEYS = "has no signed claims";

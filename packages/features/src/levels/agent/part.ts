@@ -1,8 +1,10 @@
 /** The settings that join an agent's pool to those of other zones. */
 import type { AgentPart } from "@hearsay/agent/agent/feature";
 import type { AgentConfig, Values } from "@hearsay/agent/config/config";
-import { list, ofKind, text } from "@hearsay/agent/config/settings";
+import { settingsFor } from "@hearsay/agent/config/settings";
+import type { LevelsNodeOptions } from "../node/levels-api.ts";
 
+const { list, ofKind, text } = settingsFor<LevelsNodeOptions>();
 const settings = {
   retryJoinWan: list("retry_join_wan", [], {
     flag: ["retry-join-wan", "ADDRESS"],

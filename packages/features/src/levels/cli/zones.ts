@@ -4,7 +4,7 @@ import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import type { Call } from "@hearsay/agent/cli/spec";
 import { formatEndpoint } from "@hearsay/core";
-import type { ZoneOverview } from "@hearsay/node";
+import type { ZoneOverview } from "../node/levels-api.ts";
 
 export async function run(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));

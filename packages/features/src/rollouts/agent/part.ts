@@ -2,8 +2,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AgentPart } from "@hearsay/agent/agent/feature";
 import type { AgentConfig, Values } from "@hearsay/agent/config/config";
-import { duration, list, ofKind } from "@hearsay/agent/config/settings";
+import { settingsFor } from "@hearsay/agent/config/settings";
+import type { RolloutApi, RolloutNodeOptions } from "../node/rollout-api.ts";
 
+const { duration, list, ofKind } = settingsFor<RolloutNodeOptions>();
 const settings = {
   rollouts: ofKind("tags")(
     "rollouts",
@@ -31,7 +33,7 @@ const settings = {
 
 export type RolloutsConfig = AgentConfig & Values<typeof settings>;
 
-export const part: AgentPart<RolloutsConfig> = {
+export const part: AgentPart<RolloutsConfig, RolloutApi> = {
   settings,
   after: "eventHandlers",
   warnedEvents: ["rollout-unguarded"],

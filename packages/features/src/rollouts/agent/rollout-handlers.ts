@@ -9,7 +9,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { runScript } from "@hearsay/agent/handlers/run-script";
 import { oneLine } from "@hearsay/agent/rpc/join-error";
-import { type HearsayNode, type Logger, NodeError, type RolloutOptions } from "@hearsay/node";
+import type { BaseNode, Logger } from "@hearsay/node/api";
+import { NodeError } from "@hearsay/node/errors";
+import type { RolloutApi, RolloutOptions } from "../node/rollout-api.ts";
 
 /** Time between two attempts to learn the installed version: ms. */
 const RETRY_MS = 30_000;
@@ -18,7 +20,7 @@ const CHECK_MS = 60_000;
 
 /** Starts in the background. Ends when the signal fires. */
 export function takePart(
-  node: HearsayNode,
+  node: BaseNode & RolloutApi,
   commands: Readonly<Record<string, string>>,
   log: Logger,
   signal: AbortSignal,
@@ -89,7 +91,7 @@ function withStdoutLast(command: string): string {
 }
 
 async function begin(
-  node: HearsayNode,
+  node: BaseNode & RolloutApi,
   name: string,
   options: RolloutOptions,
   log: Logger,

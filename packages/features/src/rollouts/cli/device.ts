@@ -8,8 +8,10 @@ import { agentSettings } from "@hearsay/agent/config/settings";
 import { parseDuration } from "@hearsay/agent/duration";
 import { AgentLog } from "@hearsay/agent/log/agent-log";
 import { oneLine } from "@hearsay/agent/rpc/join-error";
-import type { Device, DeviceOptions, Logger, RolloutOptions } from "@hearsay/node";
+import type { Logger } from "@hearsay/node/api";
+import type { Device, DeviceOptions } from "../../devices/node/device-api.ts";
 import { commandOptions } from "../agent/rollout-handlers.ts";
+import type { RolloutOptions } from "../node/rollout-api.ts";
 
 export async function run({ flags, io }: Call): Promise<number> {
   const options = deviceOptions(flags, io.env);
@@ -35,7 +37,7 @@ export async function run({ flags, io }: Call): Promise<number> {
       const { signal: _, ...part } = commandOptions(() => name, rollout, command, stop.signal, checkTimeoutMs);
       rollouts[rollout] = { ...part, apply: (...given) => noted(installing, part.apply(...given)) };
     }
-    const { createDevice } = await import("@hearsay/node");
+    const { createDevice } = await import("../../devices/node/create-device.ts");
     await using device = await createDevice({ ...options, rollouts, logger, signal: stop.signal });
     running = device;
     ({ name } = device);

@@ -6,8 +6,8 @@ import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { clockText, dateText } from "@hearsay/agent/cli/time-text";
 import { formatDuration, parseDuration } from "@hearsay/agent/duration";
 import type { RpcClient } from "@hearsay/agent/rpc/client/client";
-import type { RolloutDevices, RolloutFindings, RolloutStartOptions, RolloutStatus } from "@hearsay/node";
 import type { RolloutChange } from "../agent/rollout-commands.ts";
+import type { RolloutDevices, RolloutFindings, RolloutStartOptions, RolloutStatus } from "../node/rollout-api.ts";
 
 /** Time between two looks of `wait`: ms. */
 const LOOK_MS = 1000;

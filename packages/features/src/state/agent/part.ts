@@ -1,11 +1,13 @@
 /** Replicated keys in an agent: their settings, and the group `state` of `stats`, which Serf does not have. */
 import { type AgentPart, dropCount } from "@hearsay/agent/agent/feature";
 import type { AgentConfig, Values } from "@hearsay/agent/config/config";
-import { onOff, text } from "@hearsay/agent/config/settings";
+import { settingsFor } from "@hearsay/agent/config/settings";
+import type { KeysApi, KeysOptions } from "../node/state-api.ts";
 
 /** Lowest Serf protocol with replicated state. */
 const STATE_PROTOCOL = 3;
 
+const { onOff, text } = settingsFor<KeysOptions>();
 const settings = {
   state: onOff("state", true, {
     flag: ["state"],
@@ -21,7 +23,7 @@ const settings = {
 
 export type StateConfig = AgentConfig & Values<typeof settings>;
 
-export const part: AgentPart<StateConfig> = {
+export const part: AgentPart<StateConfig, KeysApi> = {
   settings,
   warnings: ({ state, stateFile }) => [
     !state &&

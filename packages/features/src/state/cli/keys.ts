@@ -6,7 +6,7 @@ import { json, parseFormat } from "@hearsay/agent/cli/output";
 import { type Call, type Flags, UsageError } from "@hearsay/agent/cli/spec";
 import { readTtl } from "@hearsay/agent/cli/ttl";
 import { jsonValue, named, writeValue } from "@hearsay/agent/cli/value-text";
-import type { StateValue } from "@hearsay/node";
+import type { StateValue } from "../node/state-api.ts";
 import { readPlace } from "./place.ts";
 
 export const NO_STATE = "has no replicated state";
