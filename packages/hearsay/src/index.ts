@@ -10,11 +10,9 @@ export type {
   SubscribeOptions,
 } from "@hearsay/features/channels/node/channel-api";
 export type { Counter } from "@hearsay/features/counters/node/counter-api";
-export { createDevice } from "@hearsay/features/devices/node/create-device";
 export type {
   Device,
   DeviceEventMap,
-  DeviceOptions,
   DevicePower,
   DeviceStats,
 } from "@hearsay/features/devices/node/device-api";
@@ -28,7 +26,9 @@ export type {
 } from "@hearsay/features/files/node/file-api";
 export type { IdentityInfo, KnownMemberKey, NodeIdentity } from "@hearsay/features/identity/node/identity-api";
 export type { LevelsOptions, RemoteMember, ZoneOverview } from "@hearsay/features/levels/node/levels-api";
+export { createDevice } from "@hearsay/features/rollouts/node/devices/create-device";
 export type {
+  DeviceOptions,
   DeviceOverview,
   RolloutApi,
   RolloutDevices,

@@ -8,11 +8,11 @@ export type {
   SubscribeOptions,
 } from "@hearsay/features/channels/node/channel-api";
 export type * from "@hearsay/features/counters/node/counter-api";
-export { createDevice } from "@hearsay/features/devices/node/create-device";
 export type * from "@hearsay/features/devices/node/device-api";
 export type * from "@hearsay/features/files/node/file-api";
 export type { IdentityInfo, KnownMemberKey, NodeIdentity } from "@hearsay/features/identity/node/identity-api";
 export type * from "@hearsay/features/levels/node/levels-api";
+export { createDevice } from "@hearsay/features/rollouts/node/devices/create-device";
 export type * from "@hearsay/features/rollouts/node/rollout-api";
 export type * from "@hearsay/features/state/node/state-api";
 export type * from "hearsay/api";

@@ -1,7 +1,7 @@
 /** `createTestPool`: nodes with the public API, on a simulated network in virtual time. */
 
 import { type Endpoint, Rng } from "@hearsay/core";
-import { createDeviceOn } from "@hearsay/features/devices/node/create-device";
+import { createDeviceOn } from "@hearsay/features/rollouts/node/devices/create-device";
 import type { Device, HearsayNode, NodeOptions } from "@hearsay/node";
 import type { Binding } from "@hearsay/node/binding";
 import { NodeError, optionError } from "@hearsay/node/errors";
@@ -104,6 +104,7 @@ export class MemoryPool implements TestPool {
       import("@hearsay/features/devices/node/running-device"),
       import("@hearsay/features/files/node/parts"),
       import("@hearsay/features/levels/node/node-levels"),
+      import("@hearsay/features/rollouts/node/devices/device-rollouts"),
       import("@hearsay/features/rollouts/node/parts"),
     ]);
     for (const options of nodes) this.#enter(options);

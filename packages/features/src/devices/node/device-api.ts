@@ -4,12 +4,11 @@ import type { CallOptions } from "@hearsay/node/cancellation";
 import type { TypedEmitter } from "@hearsay/node/emitter-api";
 import type { PoolOptions } from "@hearsay/node/options-api";
 import type { FetchOptions, FileOptions, PoolFile, RemoveOptions } from "../../files/node/file-api.ts";
-import type { RolloutOptions } from "../../rollouts/node/rollout-api.ts";
 
 /** `battery`: the device answers no requests, opens no port, and sleeps as soon as it has nothing to do. */
 export type DevicePower = "mains" | "battery";
 
-export interface DeviceOptions
+export interface BaseDeviceOptions
   extends Pick<
     PoolOptions,
     "keys" | "verifyIncoming" | "verifyOutgoing" | "label" | "cidrsAllowed" | "compression" | "logger"
@@ -34,16 +33,6 @@ export interface DeviceOptions
   readonly periodMs?: number;
   /** Default `mains`. */
   readonly power?: DevicePower;
-  /**
-   * The staged roll-outs that this device takes part in, by name. As with `node.rollout`, but `apply` and `isHealthy` are called during a
-   * time awake, and `apply` goes on while the device sleeps.
-   */
-  readonly rollouts?: Readonly<Record<string, Omit<RolloutOptions, "signal">>>;
-  /**
-   * Public keys of the operators whose roll-outs this device obeys. `files.folder` keeps the newest signed plan. Default: the device obeys
-   * its gateways.
-   */
-  readonly rolloutOperators?: readonly string[];
   /** Aborted, the device closes at once. */
   readonly signal?: AbortSignal;
 }

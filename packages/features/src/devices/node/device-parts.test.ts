@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test } from "vitest";
 import { errorText, plainText } from "../../../../node/src/testing/plain-text.ts";
+import { rolloutDuty } from "../../rollouts/node/devices/device-rollouts.ts";
 import { maxScheduleMs } from "../protocol/schedule.ts";
 import { readDevice, saveDevice } from "./device-file.ts";
 import { checkPower, deviceSettings } from "./device-options.ts";
@@ -21,10 +22,9 @@ const apply = () => {};
 test("options", () => {
   const describe = (options: object) => {
     try {
-      const { isNamed, name, bindPort, files, awakeMs, periodMs, power, rollouts } = deviceSettings({
-        seeds,
-        ...options,
-      });
+      const { rollouts = {}, ...others } = options as { rollouts?: object };
+      const { isNamed, name, bindPort, files, awakeMs, periodMs, power } = deviceSettings({ seeds, ...others });
+      rolloutDuty(rollouts);
       const { maxRequests, maxUploads } = files;
       const who = isNamed ? name : "unnamed";
       return plainText([who, bindPort, maxRequests, maxUploads, awakeMs, periodMs, power, Object.keys(rollouts)]);

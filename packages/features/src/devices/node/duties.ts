@@ -1,5 +1,19 @@
 /** Further work of devices and gateways, whose messages travel in the greetings. */
 
+import type { Logger } from "@hearsay/node/api";
+import type { Platform } from "@hearsay/node/platform";
+import type { Device } from "./device-api.ts";
+import type { DeviceSettings } from "./device-options.ts";
+
+/** Called when the device's folder is open. `awakeMs` is the sum of its times awake. */
+export type OpenDuty = (context: {
+  readonly device: Pick<Device, "fetchFile">;
+  readonly settings: DeviceSettings;
+  readonly platform: Platform;
+  readonly logger: Logger | undefined;
+  awakeMs(): number;
+}) => Promise<DeviceDuty>;
+
 export interface OrdersContext {
   /** Sends a report to the home gateway at once. Resolves to its orders; undefined if it does not answer. */
   exchange(report: Uint8Array): Promise<Uint8Array | undefined>;

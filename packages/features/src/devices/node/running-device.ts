@@ -1,6 +1,5 @@
 /** A running device: checks the calls of the program, and owns the parts that do the work. */
 import { randomBytes } from "node:crypto";
-import { join } from "node:path";
 import { emptyBytes, Rng } from "@hearsay/core";
 import type { Logger } from "@hearsay/node/api";
 import { callOptions } from "@hearsay/node/call-options";
@@ -11,10 +10,6 @@ import { SafeEmitter } from "@hearsay/node/safe-emitter";
 import type { FetchOptions, PoolFile, RemoveOptions } from "../../files/node/file-api.ts";
 import { checkFetch, checkRemove } from "../../files/node/file-checks.ts";
 import { FileService } from "../../files/node/file-service.ts";
-import { DeviceRollouts } from "../../rollouts/node/devices/device-rollouts.ts";
-import { stateFiles } from "../../rollouts/node/devices/state-files.ts";
-import { Guard } from "../../rollouts/node/guard.ts";
-import { warnOfAnyOperator } from "../../rollouts/node/option-checks.ts";
 import { PeerBook } from "../protocol/peer-book.ts";
 import type { ConnectionParts } from "./connection.ts";
 import type { Device, DeviceEventMap, DevicePower, DeviceStats } from "./device-api.ts";
@@ -24,7 +19,7 @@ import { deviceFileNetwork } from "./device-file-network.ts";
 import { DeviceNetwork } from "./device-network.ts";
 import { checkPower, type DeviceSettings } from "./device-options.ts";
 import { DeviceRequests } from "./device-requests.ts";
-import type { DeviceDuty, OrdersContext } from "./duties.ts";
+import type { DeviceDuty, OpenDuty, OrdersContext } from "./duties.ts";
 import { FileLookup } from "./file-lookup.ts";
 import { Greetings } from "./greetings.ts";
 import { isOtherMachine, joined, nameOfCopy } from "./hardware.ts";
@@ -37,6 +32,7 @@ const saveMs = 3_600_000;
 export interface DeviceParts extends ConnectionParts {
   readonly logger: Logger | undefined;
   readonly signal: AbortSignal | undefined;
+  readonly openDuty: OpenDuty;
 }
 
 export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device {
@@ -77,17 +73,7 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
     const device = new RunningDevice(name, saved?.port ?? 0, hardware, settings, parts);
     await device.#openFiles();
     try {
-      const { rolloutOperators: operators, files } = settings;
-      const path = folder && join(folder, "signed-rollouts.state");
-      const guard = await new Guard({ operators: () => operators, path, logger, disk }).load();
-      if (!operators) for (const rollout of Object.keys(settings.rollouts)) warnOfAnyOperator(logger, rollout);
-      device.#duty = await DeviceRollouts.open(settings.rollouts, {
-        ...{ periodMs: settings.periodMs, time, logger, files: stateFiles(folder, disk), guard },
-        awakeMs: () => device.#awakeMs,
-        fetch: async (rollout, version, aborted) => {
-          return guard.pathOf(await device.fetchFile(rollout, { version, signal: aborted }), files.publishers);
-        },
-      });
+      device.#duty = await parts.openDuty({ device, settings, platform, logger, awakeMs: () => device.#awakeMs });
       throwIfAborted(signal, "starting");
     } catch (error) {
       await device.#files.close();

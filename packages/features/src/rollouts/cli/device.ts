@@ -9,9 +9,9 @@ import { parseDuration } from "@hearsay/agent/duration";
 import { AgentLog } from "@hearsay/agent/log/agent-log";
 import { oneLine } from "@hearsay/agent/rpc/join-error";
 import type { Logger } from "@hearsay/node/api";
-import type { Device, DeviceOptions } from "../../devices/node/device-api.ts";
+import type { Device } from "../../devices/node/device-api.ts";
 import { commandOptions } from "../agent/rollout-handlers.ts";
-import type { RolloutOptions } from "../node/rollout-api.ts";
+import type { DeviceOptions, RolloutOptions } from "../node/rollout-api.ts";
 
 export async function run({ flags, io }: Call): Promise<number> {
   const options = deviceOptions(flags, io.env);

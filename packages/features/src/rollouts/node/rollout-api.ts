@@ -1,6 +1,7 @@
 /** The public API of staged roll-outs. Part of `HearsayNode` in `api.ts`. */
 
 import type { CallOptions } from "@hearsay/node/cancellation";
+import type { BaseDeviceOptions } from "../../devices/node/device-api.ts";
 
 /** How this process takes part in the roll-outs of a name. */
 export interface RolloutOptions extends CallOptions {
@@ -227,6 +228,20 @@ export interface RolloutNodeOptions {
   /**
    * Public keys of the operators (`node.rollouts.key()`) whose roll-outs, pauses, stops and rollbacks this node obeys, and passes on to its
    * devices. Default: obey any member.
+   */
+  readonly rolloutOperators?: readonly string[];
+}
+
+/** Options of `createDevice`. */
+export interface DeviceOptions extends BaseDeviceOptions {
+  /**
+   * The staged roll-outs that this device takes part in, by name. As with `node.rollout`, but `apply` and `isHealthy` are called during a
+   * time awake, and `apply` goes on while the device sleeps.
+   */
+  readonly rollouts?: Readonly<Record<string, Omit<RolloutOptions, "signal">>>;
+  /**
+   * Public keys of the operators whose roll-outs this device obeys. `files.folder` keeps the newest signed plan. Default: the device obeys
+   * its gateways.
    */
   readonly rolloutOperators?: readonly string[];
 }

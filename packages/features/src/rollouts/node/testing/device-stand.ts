@@ -5,9 +5,10 @@ import { join } from "node:path";
 import { createNode } from "@hearsay/node/node";
 import type { HearsayNode } from "hearsay/api";
 import { afterAll, afterEach } from "vitest";
-import { createDevice } from "../../../devices/node/create-device.ts";
-import type { Device, DeviceOptions } from "../../../devices/node/device-api.ts";
+import type { Device } from "../../../devices/node/device-api.ts";
 import type { PoolFile } from "../../../files/node/file-api.ts";
+import { createDevice } from "../devices/create-device.ts";
+import type { DeviceOptions } from "../rollout-api.ts";
 
 /** To be called once in a test file. Closes and deletes everything after the tests. */
 export function deviceStand() {

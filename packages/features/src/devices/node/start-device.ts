@@ -1,0 +1,30 @@
+/** Starts a device. The code of devices is loaded with the first one. */
+
+import { debugLogger } from "@hearsay/node/debug-logger";
+import { throwIfAborted } from "@hearsay/node/errors";
+import { requireSupportedNode } from "@hearsay/node/node-version";
+import type { Platform } from "@hearsay/node/platform";
+import { quietLogger } from "@hearsay/node/quiet-logger";
+import { codecFor, keyringOf } from "@hearsay/node/shared-parts";
+import type { BaseDeviceOptions, Device } from "./device-api.ts";
+import type { OpenDuty } from "./duties.ts";
+
+/**
+ * Starts a device, as `createDevice`.
+ * @param loadDuty checks the options of the device's duty
+ */
+export async function startDevice(
+  platform: Platform,
+  options: BaseDeviceOptions,
+  loadDuty: () => Promise<OpenDuty>,
+): Promise<Device> {
+  requireSupportedNode();
+  const { deviceSettings } = await import("./device-options.ts");
+  const settings = deviceSettings(options);
+  const openDuty = await loadDuty();
+  throwIfAborted(options.signal, "starting");
+  const { RunningDevice } = await import("./running-device.ts");
+  const logger = quietLogger(options.logger ?? debugLogger("device"));
+  const codec = codecFor(settings, keyringOf(settings.keys));
+  return RunningDevice.start(settings, { platform, codec, logger, signal: options.signal, openDuty });
+}

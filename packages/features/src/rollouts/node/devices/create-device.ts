@@ -1,0 +1,24 @@
+/** `createDevice`: a device whose duty is to take part in roll-outs. */
+
+import { type Platform, systemPlatform } from "@hearsay/node/platform";
+import type { Device } from "../../../devices/node/device-api.ts";
+import { startDevice } from "../../../devices/node/start-device.ts";
+import type { DeviceOptions } from "../rollout-api.ts";
+
+/**
+ * Starts a device that sleeps most of the time: it wakes up, greets a gateway, fetches files, and sleeps again. Resolves when its folder is
+ * open; the device then wakes up for the first time, unless `periodMs` is 0. Keeps the process alive until `close`, except between the
+ * calls of `wake()` if `periodMs` is 0.
+ * @throws NodeError BAD_OPTION, BAD_KEY, FILE_STORAGE, UNSUPPORTED (Node.js is too old), ABORTED
+ */
+export async function createDevice(options: DeviceOptions): Promise<Device> {
+  return createDeviceOn(systemPlatform(), options);
+}
+
+/** As `createDevice`, on another platform, such as a simulated network. */
+export async function createDeviceOn(platform: Platform, options: DeviceOptions): Promise<Device> {
+  const { rollouts, rolloutOperators, ...others } = options;
+  return startDevice(platform, others, async () =>
+    (await import("./device-rollouts.ts")).rolloutDuty(rollouts, rolloutOperators),
+  );
+}
