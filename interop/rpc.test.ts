@@ -5,12 +5,12 @@
 import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import type { IncomingQuery } from "@hearsay/node";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { RpcClient, type RpcQueryRecord, type StreamRecord } from "../packages/agent/src/rpc/client/client.ts";
 import { encode } from "../packages/agent/src/rpc/messages.ts";
 import { RpcServer } from "../packages/agent/src/rpc/server.ts";
-import { FakeHost } from "../packages/agent/test/fake-host.ts";
-import { FakeNode, fakeMember } from "../packages/agent/test/fake-node.ts";
+import { TestHost } from "../packages/agent/test/host.ts";
+import { changeMembers, memberRecord, showCoordinates } from "../packages/agent/test/members.ts";
 import { closedAddress } from "../tests/loopback.ts";
 import {
   type Agent,
@@ -128,20 +128,19 @@ describe.skipIf(!hasSerf)("our command line against Serf's agents", () => {
 });
 
 describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
-  let host: FakeHost;
+  let host: TestHost;
   let server: RpcServer;
   let at: string;
-  beforeAll(async () => {
-    const node = new FakeNode(fakeMember("a", { address: "10.0.0.1", tags: { role: "web" } }), [
-      fakeMember("b", { address: "10.0.0.2", status: "failed" }),
-      fakeMember("c", { address: "fd00::3", status: "left", delegateCur: 4 }),
-    ]);
-    node.reachable.add("10.0.0.9");
-    host = new FakeHost(node);
+  const first = randomBytes(32).toString("base64");
+  beforeEach(async () => {
+    const plain = { state: false, keys: [first] };
+    const others = ["b", "c"].map((name) => ({ ...plain, name, hasFailed: true as const }));
+    host = await TestHost.start({ ...plain, name: "a", tags: { role: "web" } }, ...others);
+    changeMembers(host.node, { c: { address: "fd00::3", status: "left", delegateCur: 4 } });
     server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0, token: "sesame" });
     at = `-rpc-addr=127.0.0.1:${server.port}`;
   });
-  afterAll(() => server.close());
+  afterEach(() => server.close());
   const serf = (command: string, ...args: string[]) => run("serf", command, at, "-rpc-auth=sesame", ...args);
 
   test("members", async () => {
@@ -166,12 +165,12 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
   });
 
   test("join", async () => {
-    expect((await serf("join", "10.0.0.9", "10.0.0.8")).out).toBe(
+    expect((await serf("join", "10.0.0.1", "10.0.0.2")).out).toBe(
       "Successfully joined cluster by contacting 1 nodes.\n",
     );
-    const { error } = await serf("join", "10.0.0.8");
+    const { error } = await serf("join", "10.0.0.2");
     expect(error).toContain(
-      "Error joining the cluster: 1 error occurred:\n\t* Failed to join 10.0.0.8: connection refused",
+      "Error joining the cluster: 1 error occurred:\n\t* Failed to join 10.0.0.2:7946: connection refused",
     );
   });
 
@@ -180,7 +179,7 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
     expect((await serf("force-leave", "-prune", "b")).error).toBe("");
     expect((await serf("tags", "-set", "dc=east", "-delete", "role")).out).toBe("Successfully updated agent tags\n");
     expect((await serf("leave")).out).toBe("Graceful leave complete\n");
-    expect(host.node.calls.slice(-4)).toEqual([
+    expect(host.pool.calls.slice(-4)).toEqual([
       ["forceLeave", "b", false],
       ["forceLeave", "b", true],
       ["setTags", { dc: "east" }],
@@ -197,7 +196,7 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
     });
     try {
       await waitFor(() => {
-        host.node.emit("member-join", fakeMember("d", { address: "10.0.0.4", tags: { k: "v" } }));
+        host.node.emit("member-join", memberRecord("d", { address: "10.0.0.4", tags: { k: "v" } }));
         return out.includes('"d"');
       });
       expect(out).toContain("[INFO] agent: hello");
@@ -217,13 +216,13 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
     expect((await serf("event", "-coalesce=false", "deploy", "1.2.3")).out).toBe(
       "Event 'deploy' dispatched! Coalescing enabled: false\n",
     );
-    expect(host.node.calls.at(-1)).toEqual(["userEvent", "deploy", "1.2.3", false]);
+    expect(host.pool.calls.at(-1)).toEqual(["userEvent", "deploy", "1.2.3", false]);
     const { error } = await serf("event", "deploy", "x".repeat(600));
     expect(error).toContain("Error sending event: user event exceeds configured limit of 512 bytes before encoding");
   });
 
   test("query, as text and as JSON, with its filters", async () => {
-    host.node.scripts.set("a load", "0.42\n");
+    host.pool.answer("a", "load", "0.42\n");
     const { out } = await serf("query", "-timeout=300ms", "-relay-factor=2", "-node=a", "-tag=role=.*", "load", "15m");
     // Serf's command reads acks and responses from two channels, in random order if both are ready.
     expect(out.trimEnd().split("\n").sort()).toEqual([
@@ -233,7 +232,7 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
       "Total Acks: 1",
       "Total Responses: 1",
     ]);
-    expect(host.node.calls.at(-1)).toMatchObject([
+    expect(host.pool.calls.at(-1)).toMatchObject([
       ...["query", "load", "15m"],
       {
         ...{ filterNodes: ["a"], filterTags: { role: ".*" }, acks: true },
@@ -246,11 +245,11 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
   });
 
   test("keys: all four commands, and messages of members", async () => {
-    const [first, second] = [randomBytes(32).toString("base64"), randomBytes(16).toString("base64")];
-    expect((await serf("keys", "-list")).error).toContain(
+    const second = randomBytes(16).toString("base64");
+    await using plain = await RpcServer.listen(await TestHost.start("a"), { host: "127.0.0.1", port: 0 });
+    expect((await run("serf", "keys", `-rpc-addr=127.0.0.1:${plain.port}`, "-list")).error).toContain(
       "failed:  a  Keyring is empty (encryption not enabled)\n\nFailed to gather member keys: 1/1 nodes reported failure",
     );
-    host.node.ring = [first];
     expect((await serf("keys", `-install=${second}`)).out).toContain("Successfully installed key!");
     expect((await serf("keys", `-use=${second}`)).out).toContain("Successfully changed primary key!");
     // The answer to `list-keys` has a field that Serf's client does not know.
@@ -262,26 +261,22 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
         ?.map((row) => row.trim().split(/\s+/)[0])
         ?.sort(),
     ).toEqual([first, second].sort());
-    expect((await serf("keys", `-remove=${second}`)).error).toContain("Removing the primary key is not allowed");
+    expect((await serf("keys", `-remove=${second}`)).error).toContain("removing the primary key is not allowed");
     expect((await serf("keys", `-remove=${first}`)).out).toContain("Successfully removed key!");
     expect((await serf("keys", "-use=AAE")).error).toContain("illegal base64 data at input byte 0");
-    host.node.ring = undefined;
   });
 
   test("rtt and reachability", async () => {
     const place = (x: number) => ({ vec: [x, 0, 0, 0, 0, 0, 0, 0], error: 0.2, adjustment: 0, height: 1e-5 });
-    host.node.coordinates.set("a", place(0)).set("b", place(0.012));
+    showCoordinates(host.node, { a: place(0), b: place(0.012) });
     expect((await serf("rtt", "b")).out).toBe("Estimated b <-> a rtt: 12.020 ms\n");
     expect((await serf("rtt", "a", "c")).error).toContain('Could not find a coordinate for node "c"');
-    host.node.timeScale = 0.1;
     const { out } = await serf("reachability", "-verbose");
     expect(out).toContain("Total members: 3, live members: 1");
     expect(out).toContain("Ack from 'a'");
     expect(out).toContain("Successfully contacted all live nodes");
-    host.node.silent.add("a");
-    expect((await serf("reachability")).error).toContain("Missing acks from:\n\ta\n");
-    host.node.silent.clear();
-    host.node.timeScale = 1;
+    changeMembers(host.node, { b: { status: "alive" } });
+    expect((await serf("reachability")).error).toContain("Missing acks from:\n\tb\n");
   });
 
   test("monitor: user events, and queries with their IDs", async () => {

@@ -12,8 +12,7 @@ import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { afterEach, describe, expect, it } from "vitest";
 import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { RpcServer } from "../packages/agent/src/rpc/server.ts";
-import { FakeHost } from "../packages/agent/test/fake-host.ts";
-import { FakeNode, fakeMember } from "../packages/agent/test/fake-node.ts";
+import { TestHost } from "../packages/agent/test/host.ts";
 import { identities } from "./identities.ts";
 import { tableSizes } from "./table-sizes.ts";
 
@@ -161,7 +160,7 @@ describe("after calls", () => {
   });
 
   it("an RPC server and its client", async () => {
-    const host = new FakeHost(new FakeNode(fakeMember("a")));
+    const host = await TestHost.start("a");
     const server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
     const lasting = await RpcClient.connect({ host: "127.0.0.1", port: server.port });
     opened.push(server, lasting);

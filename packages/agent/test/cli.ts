@@ -1,11 +1,12 @@
-/** Runs command lines in this process with an RPC server whose agent is a fake, and returns their output. */
+/** Runs command lines in this process with an RPC server for a node of a test pool, and returns their output. */
 
+import type { HearsayNode } from "@hearsay/node";
 import type { Io } from "../src/cli/spec.ts";
 import type { RpcHost } from "../src/operations/host.ts";
 import { RpcServer } from "../src/rpc/server.ts";
 import { main } from "./composed.ts";
-import { FakeHost } from "./fake-host.ts";
-import { FakeNode, fakeMember } from "./fake-node.ts";
+import { TestHost } from "./host.ts";
+import { type AgentPool, inZone, type MemberOptions } from "./pool.ts";
 
 export interface Outcome {
   readonly code: number;
@@ -14,28 +15,36 @@ export interface Outcome {
   readonly err: string;
 }
 
-/** Members `n1`, the agent's own, and `n2` are alive, `n3` has failed. Queries take a hundredth of their time. */
+/** `n1` is the agent's own. */
+export const MEMBERS = [
+  { name: "n1", tags: { role: "web" } },
+  { name: "n2", tags: { role: "db" } },
+] as const satisfies MemberOptions[];
+
+/** The same members with all scopes. */
+export const IN_ZONE = MEMBERS.map(({ name, tags }) => inZone(name, tags));
+
 export class CliStand implements AsyncDisposable {
-  readonly node: FakeNode;
-  readonly host: FakeHost;
+  readonly pool: AgentPool;
+  readonly node: HearsayNode;
+  readonly host: TestHost;
   readonly #server: RpcServer;
   /** Output of the running command so far. */
   printed = "";
 
-  private constructor(host: FakeHost, server: RpcServer) {
+  private constructor(host: TestHost, server: RpcServer) {
     this.host = host;
+    this.pool = host.pool;
     this.node = host.node;
     this.#server = server;
   }
 
   /** @param wrap changes the agent as the RPC server sees it */
-  static async open(wrap = (host: FakeHost): RpcHost => host): Promise<CliStand> {
-    const node = new FakeNode(fakeMember("n1", { address: "10.0.0.1", tags: { role: "web" } }), [
-      fakeMember("n2", { address: "10.0.0.2", tags: { role: "db" } }),
-      fakeMember("n3", { address: "10.0.0.3", status: "failed" }),
-    ]);
-    node.timeScale = 0.01;
-    const host = new FakeHost(node);
+  static async open(
+    members: readonly MemberOptions[] = MEMBERS,
+    wrap = (host: TestHost): RpcHost => host,
+  ): Promise<CliStand> {
+    const host = await TestHost.start(...members);
     return new CliStand(host, await RpcServer.listen(wrap(host), { host: "127.0.0.1", port: 0, token: "sesame" }));
   }
 

@@ -1,6 +1,15 @@
 /** What a node can show of its pool, for tests of outputs. Each number is there once, so that a wrong one is noticed. */
-import type { DeviceOverview, IdentityInfo, PoolFile, RolloutStatus, ZoneOverview } from "@hearsay/node";
-import type { FakeNode } from "./fake-node.ts";
+import type {
+  Channel,
+  ChannelMessage,
+  ChannelOptions,
+  DeviceOverview,
+  HearsayNode,
+  IdentityInfo,
+  PoolFile,
+  RolloutStatus,
+  ZoneOverview,
+} from "@hearsay/node";
 
 const KEY = "K".repeat(43);
 
@@ -70,10 +79,11 @@ export function examples(time: Date, path: string): Examples {
 }
 
 /** Lets a node show these examples. */
-export function show(node: FakeNode, { zones, rollout, devices, identity, files }: Examples): void {
-  node.overview = zones;
-  node.rolloutStatus = rollout;
-  node.deviceOverview = devices;
+export function show(node: HearsayNode, { zones, rollout, devices, identity, files }: Examples): void {
+  node.zones = async () => zones;
+  node.devices = async () => devices;
+  showRollout(node, rollout);
+  for (const verb of ["start", "pause", "resume", "stop", "back"] as const) node.rollouts[verb] = async () => {};
   node.identity.show = async () => identity;
   Object.assign(node, {
     files: async () => files,
@@ -81,4 +91,50 @@ export function show(node: FakeNode, { zones, rollout, devices, identity, files 
     publishFile: async (_: string, { name }: { readonly name: string }) => ({ ...files.at(-1), name }),
     removeFile: async () => {},
   });
+}
+
+/** Lets a node show this roll-out, and no other. */
+export function showRollout({ rollouts }: HearsayNode, status: RolloutStatus): void {
+  rollouts.names = async () => [status.name];
+  rollouts.status = async (name) => (name === status.name ? status : undefined);
+}
+
+/** Lets each aggregate of a node have a result at once, as if the node were its only member. */
+export function showReading(node: HearsayNode): void {
+  const { aggregate } = node;
+  node.aggregate = (name, source, options) => {
+    const read = () => {
+      const value = source()!;
+      return {
+        ...{ age: 2100, epoch: 3, count: 1, sum: value, mean: value, min: value, max: value, variance: 0 },
+        quantiles: { p01: value, p05: value, p25: value, p50: value, p75: value, p95: value, p99: value },
+        ...{ meanError: 0.0012, countError: 0.034, quantileError: 0.01 },
+      };
+    };
+    return Object.assign(aggregate.call(node, name, source, options), { read });
+  };
+}
+
+/** Lets all shared keys of a node have this time, whatever virtual time has passed. */
+export function showWriteTime({ shared }: HearsayNode, time: Date): void {
+  const { scan } = shared;
+  shared.scan = (...args) => [...scan(...args)].map((entry) => ({ ...entry, time })).values();
+}
+
+/** Lets the subscriptions of a node get the messages of one sender with other values in some fields. */
+export function changeMessages(node: HearsayNode, from: string, fields: Partial<ChannelMessage>): void {
+  const { channel } = node;
+  node.channel = <T>(name: string, options?: ChannelOptions): Channel<T> => {
+    const real = channel<T>(name, options);
+    const subscribe: Channel<T>["subscribe"] = (wanted) => {
+      const subscription = real.subscribe(wanted);
+      const next = subscription.next.bind(subscription);
+      subscription.next = async () => {
+        const result = await next();
+        return result.done || result.value.from !== from ? result : { value: { ...result.value, ...fields } as never };
+      };
+      return subscription;
+    };
+    return { ...real, subscribe };
+  };
 }

@@ -1,5 +1,6 @@
-/** An HTTP server of a fake agent, for tests. Each answer and each event is compared with the schema of its route. */
+/** An HTTP server for a node of a test pool. Each answer and each event is compared with the schema of its route. */
 
+import type { HearsayNode } from "@hearsay/node";
 import * as v from "valibot";
 import { expect } from "vitest";
 import { problemSchema } from "../src/http/base/problem.ts";
@@ -7,8 +8,8 @@ import type { Route } from "../src/http/base/route.ts";
 import { Router } from "../src/http/router.ts";
 import { ROUTES } from "../src/http/routes/index.ts";
 import { HttpServer } from "../src/http/server.ts";
-import { FakeHost } from "./fake-host.ts";
-import { FakeNode, fakeMember } from "./fake-node.ts";
+import { TestHost } from "./host.ts";
+import type { AgentPool, MemberOptions } from "./pool.ts";
 import { recording } from "./recording.ts";
 
 export const TOKEN = "sesame";
@@ -30,25 +31,27 @@ export interface StreamedEvent {
 }
 
 export class HttpTest implements AsyncDisposable {
-  readonly node: FakeNode;
-  readonly host: FakeHost;
+  readonly pool: AgentPool;
+  readonly node: HearsayNode;
+  readonly host: TestHost;
   readonly server: HttpServer;
 
-  private constructor(host: FakeHost, server: HttpServer) {
+  private constructor(host: TestHost, server: HttpServer) {
+    this.pool = host.pool;
     this.node = host.node;
     this.host = host;
     this.server = server;
   }
 
-  /** A server with a token, for an agent called `a` unless `node` is given. `calls` gets the calls of the agent and its node. */
+  /** A server with a token, for the first of `members`. `calls` gets the calls of the agent and its node. */
   static async start({
-    node = new FakeNode(fakeMember("a")),
+    members = ["a"] as readonly MemberOptions[],
     token = TOKEN,
     idleTimeoutMs = 60_000,
     maxConnections = 1000,
     calls = [] as string[],
   } = {}): Promise<HttpTest> {
-    const host = new FakeHost(node);
+    const host = await TestHost.start(...members);
     const options = { host: "127.0.0.1", port: 0, token, idleTimeoutMs, maxConnections };
     return new HttpTest(host, await HttpServer.listen(recording(host, calls), options));
   }

@@ -1,25 +1,25 @@
-/** An agent with a fake node: events, handlers, tags, reloads, name conflict votes. */
+/** An agent with a node of a test pool: events, handlers, tags, reloads, name conflict votes. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { NodeError } from "@hearsay/node";
+import { type HearsayNode, NodeError } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type AgentConfig, DEFAULT_CONFIG, program } from "../../test/composed.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { AgentPool, type MemberOptions } from "../../test/pool.ts";
 import { parseHandlerSpec } from "../config/handler-spec.ts";
 import { bindAddress } from "../config/node-options.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { Agent } from "./agent.ts";
 
 let directory: string;
-let node: FakeNode;
+let pool: AgentPool;
+let node: HearsayNode;
 let open: Agent[];
 let text: string;
 /** Error of the next writes to the log. */
 let logError: Error | undefined;
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "hearsay-agent-"));
-  node = new FakeNode(fakeMember("me", { tags: { role: "web" } }));
   open = [];
   text = "";
   logError = undefined;
@@ -38,15 +38,17 @@ const config = (fields: Partial<AgentConfig>): AgentConfig => ({
 });
 const handlers = (...specs: string[]) => ({ eventHandlers: specs.map(parseHandlerSpec) });
 
-async function start(fields: Partial<AgentConfig> = {}): Promise<Agent> {
+/** @param others the other members of the pool */
+async function start(fields: Partial<AgentConfig> = {}, ...others: MemberOptions[]): Promise<Agent> {
   const write = (line: string, done: (error?: Error) => void) => {
     if (logError === undefined) text += line;
     done(logError);
   };
   const log = new AgentLog({ level: "INFO", format: "text", write });
   log.open();
-  const createNode: typeof program.createNode = async ({ tags }) => {
-    node.table = node.table.map((member) => (member.name === "me" ? { ...member, tags: tags ?? {} } : member));
+  const createNode: typeof program.createNode = async ({ tags = {}, state = true }) => {
+    pool = await AgentPool.start({ name: "me", tags, state }, ...others);
+    node = pool.node;
     return node;
   };
   const agent = await Agent.start(config(fields), [], log, { ...program, createNode });
@@ -61,7 +63,8 @@ test("events are logged and passed to handlers and listeners", async () => {
   const seen: string[] = [];
   const stop = agent.follow(({ kind }) => seen.push(kind));
   event("deploy");
-  await node.query("load").started;
+  node.query("load");
+  await pool.settle();
   expect(text).toMatch(
     /\[INFO\] agent: Received event: user-event: deploy\n.*\[INFO\] agent: Received event: query: load\n/,
   );
@@ -86,39 +89,39 @@ test("stats: current handlers, lost events and coordinate resets", async () => {
 });
 
 test("stats: counts, traffic and refusals of replicated state; no such group if it is off", async () => {
-  const agent = await start();
+  const agent = await start({}, "b");
   await node.state.set("a", 1);
-  node.writeAs("b", "x", 1);
-  node.writeAs("b", "y", 1);
+  await pool.write("b", "x", 1);
+  await pool.write("b", "y", 1);
   await node.shared.set("s", 1);
   await node.counter("n").add();
   node.aggregate("load", () => 1);
   expect(agent.stats()).not.toHaveProperty("drops");
-  Object.assign(node.drops, {
+  const drops = {
     "state: delta-gap": 2,
     "extension-stranger": 3,
     "counters: full": 4,
     "unknown-ack": 1,
     "label-mismatch": 0,
-  });
+  };
+  const stats = node.stats();
+  node.stats = () => ({ ...stats, drops });
   expect(agent.stats()).toMatchObject({
     state: {
       ...{ own_keys: "1", keys: "3", members_with_keys: "2", shared_keys: "1", counters: "1", aggregates: "1" },
-      ...{ packets_sent: "7", packets_received: "6", bytes_sent: "700", bytes_received: "600", refused: "9" },
+      ...{ packets_sent: `${stats.statePacketsSent}`, packets_received: `${stats.statePacketsReceived}` },
+      ...{ bytes_sent: `${stats.stateBytesSent}`, bytes_received: `${stats.stateBytesReceived}`, refused: "9" },
     },
   });
   expect(agent.stats().drops).toEqual({
     ...{ "state: delta-gap": "2", "extension-stranger": "3", "counters: full": "4", "unknown-ack": "1" },
   });
-  node.stateOff = true;
-  expect(agent.stats()).not.toHaveProperty("state");
+  expect((await start({ state: false })).stats()).not.toHaveProperty("state");
 });
 
 test("the log of its commands", async () => {
-  const agent = await start();
+  const agent = await start({}, "b", { name: "old", hasFailed: true });
   text = "";
-  node.reachable.add("10.0.0.2");
-  node.table.push(fakeMember("old", { status: "failed", state: "dead" }));
   await agent.join(["10.0.0.2", "10.0.0.3"], true);
   await agent.join(["10.0.0.3"], false);
   await agent.forceLeave("old", false);
@@ -128,14 +131,17 @@ test("the log of its commands", async () => {
   await agent.reload(config({ logLevel: "DEBUG" }));
   await agent.leave();
   await agent.leave();
-  const lines = text.split("\n").map((line) => line.replace(/^ +\S+ \S+ /, ""));
+  const lines = text
+    .split("\n")
+    .map((line) => line.replace(/^ +\S+ \S+ /, ""))
+    .filter((line) => !/ (serf|memberlist): |Received event/.test(line));
   expect(lines).toMatchInlineSnapshot(`
     [
       "[INFO] agent: joining: [10.0.0.2 10.0.0.3] replay: true",
       "[INFO] agent: joined: 1 nodes",
-      "[WARN] agent: error joining 10.0.0.3: connection refused",
+      "[WARN] agent: error joining 10.0.0.3:7946: cannot be reached (connection refused)",
       "[INFO] agent: joining: [10.0.0.3] replay: false",
-      "[WARN] agent: error joining 10.0.0.3: connection refused",
+      "[WARN] agent: error joining 10.0.0.3:7946: cannot be reached (connection refused)",
       "[INFO] agent: Force leaving node: old",
       "[INFO] agent: Force leaving node: old (prune)",
       "[INFO] agent: Force leaving node: nobody",
@@ -147,7 +153,7 @@ test("the log of its commands", async () => {
       "",
     ]
   `);
-  expect(node.calls.map((call) => JSON.stringify(call))).toMatchInlineSnapshot(`
+  expect(pool.calls.map((call) => JSON.stringify(call))).toMatchInlineSnapshot(`
     [
       "["join",["10.0.0.2","10.0.0.3"]]",
       "["join",["10.0.0.3"]]",
@@ -171,10 +177,10 @@ test("a reload replaces handlers and tags", async () => {
   await expect.poll(() => content("seen")).toBe("new\n");
   expect(node.local().tags).toEqual({ c: "3" });
   // The same tags again must not cause a broadcast.
-  const before = node.calls.length;
+  const before = pool.calls.length;
   await agent.reload(config({ tags: { c: "3" } }));
-  expect(node.calls).toHaveLength(before);
-  node.failures.set("setTags", new NodeError("TAGS_TOO_LARGE", "too many"));
+  expect(pool.calls).toHaveLength(before);
+  vi.spyOn(node, "setTags").mockRejectedValue(new NodeError("TAGS_TOO_LARGE", "too many"));
   await agent.reload(config({ tags: { d: "4" } }));
   expect(text).toContain("[ERR] agent: tags not reloaded: too many\n");
   expect(text).toContain('configuration reloaded, except "tags"\n');
@@ -182,11 +188,11 @@ test("a reload replaces handlers and tags", async () => {
 
 test("of many reloads at the same time, only the first and the last broadcast their tags", async () => {
   const agent = await start({ tags: { a: "0" } });
-  const before = node.calls.length;
+  const before = pool.calls.length;
   const first = agent.reload(config({ tags: { a: "1" } }));
-  await expect.poll(() => node.calls.length).toBeGreaterThan(before);
+  await expect.poll(() => pool.calls.length).toBeGreaterThan(before);
   await Promise.all([first, ...["2", "3", "4"].map((a) => agent.reload(config({ tags: { a } })))]);
-  expect(node.calls.slice(before)).toEqual([
+  expect(pool.calls.slice(before)).toEqual([
     ["setTags", { a: "1" }],
     ["setTags", { a: "4" }],
   ]);
@@ -200,7 +206,7 @@ test("the tags file: read at the start, written before the broadcast, restored i
   await Promise.all([agent.changeTags({ a: "1" }, []), agent.changeTags({ b: "2" }, ["role"])]);
   expect(node.local().tags).toEqual({ a: "1", b: "2" });
   expect(JSON.parse(content("tags.json"))).toEqual({ a: "1", b: "2" });
-  node.failures.set("setTags", new NodeError("TAGS_TOO_LARGE", "too many"));
+  vi.spyOn(node, "setTags").mockRejectedValue(new NodeError("TAGS_TOO_LARGE", "too many"));
   await expect(agent.changeTags({ c: "3" }, [])).rejects.toThrow("too many");
   expect(JSON.parse(content("tags.json"))).toEqual({ a: "1", b: "2" });
 });
@@ -224,7 +230,7 @@ test("a reload reads the tags file again; a missing, invalid or contradictory fi
   expect(text).toContain("[ERR] agent: tags not reloaded: Failed to decode tags file");
   // A reload must not change the file, even if the node refuses its tags.
   writeFileSync(tagsFile, '{"d": "4"}');
-  node.failures.set("setTags", new NodeError("TAGS_TOO_LARGE", "too many"));
+  vi.spyOn(node, "setTags").mockRejectedValue(new NodeError("TAGS_TOO_LARGE", "too many"));
   await agent.reload(config({ tagsFile }));
   expect([node.local().tags, content("tags.json")]).toEqual([{ b: "2" }, '{"d": "4"}']);
 });
@@ -236,7 +242,7 @@ test("events before the end of a graceful leave are handled; then the handlers e
   node.emit("user-event", { name: "gathered", lTime: 2, coalesce: true, payload: Buffer.from("") });
   await agent.leave();
   const finished = agent.finish();
-  await expect.poll(() => node.calls).toContainEqual(["close"]);
+  await expect.poll(() => pool.calls).toContainEqual(["close"]);
   event("late");
   await finished;
   expect(content("seen")).toBe("user a\nuser b\nuser gathered\n");
@@ -255,6 +261,7 @@ test("events of unfinished handlers are reported when the agent is closed", asyn
 });
 
 test("refused before anything starts", async () => {
+  const started = vi.spyOn(AgentPool, "start");
   await expect(start({ tagsFile: path("t"), tags: { a: "b" } })).rejects.toThrow(
     "Tags config not allowed while using tag files",
   );
@@ -263,10 +270,11 @@ test("refused before anything starts", async () => {
   await expect(start({ interfaceName: "nowhere9" })).rejects.toThrow(/^Invalid network interface: .*"nowhere9"/);
   await expect(start({ bind: "192.0.2.7", interfaceName: "lo" })).rejects.toThrow(/does not have the bind address/);
   await expect(start({ nodeName: "a_b", validateNodeNames: true })).rejects.toThrow('-node: "a_b" is not a valid name');
-  expect(node.calls).toEqual([]);
+  expect(started).not.toHaveBeenCalled();
+  started.mockRestore();
   await expect(start({ discover: "x", mdnsInterface: "nowhere9" })).rejects.toThrow(/^-discover: .*nowhere9/);
   // Only in this case was a node started.
-  expect(node.calls).toEqual([["close"]]);
+  expect(pool.calls).toEqual([["close"]]);
 });
 
 test("-iface replaces a wildcard by the interface's address", async () => {
@@ -315,8 +323,9 @@ test("events that a slow handler loses, and log lines that cannot be written, ar
 
 test("the tags file keeps tags that the node has set, although their broadcast has failed", async () => {
   const agent = await start({ tagsFile: path("tags.json") });
+  const { setTags } = node;
   node.setTags = async (tags) => {
-    node.table = [fakeMember("me", { tags })];
+    await setTags(tags);
     throw new NodeError("TIMED_OUT", "not broadcast within 5 s");
   };
   await expect(agent.changeTags({ a: "1" }, [])).rejects.toThrow("not broadcast");
@@ -331,5 +340,5 @@ test.each([
   [{ bind: "::", advertise: "10.0.0.1" }, false],
 ])("the log names the address chosen with %j: %s", async (fields, isLogged) => {
   await start(fields);
-  expect(text.includes("agent: advertising 127.0.0.1:7946 (set -advertise to choose another)")).toBe(isLogged);
+  expect(text.includes("agent: advertising 10.0.0.1:7946 (set -advertise to choose another)")).toBe(isLogged);
 });

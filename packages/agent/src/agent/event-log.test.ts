@@ -1,9 +1,10 @@
-import type { Explanation, Logger, Member } from "@hearsay/node";
+import type { Explanation, HearsayNode, Logger, Member } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { memberRecord, showMembers } from "../../test/members.ts";
+import { startNode } from "../../test/pool.ts";
 import { logEvents } from "./event-log.ts";
 
-let node: FakeNode;
+let node: HearsayNode;
 let lines: string[];
 let stop: () => void;
 let lastFields: object;
@@ -15,8 +16,8 @@ const logger = (component: string): Logger => {
   return { trace: at("TRACE"), debug: at("DEBUG"), info: at("INFO"), warn: at("WARN"), error: at("ERR") };
 };
 
-beforeEach(() => {
-  node = new FakeNode(fakeMember("me", { address: "10.0.0.1" }));
+beforeEach(async () => {
+  node = await startNode("me");
   lines = [];
   stop = logEvents(node, { serf: logger("serf"), memberlist: logger("memberlist") });
   expect(lines.splice(0)).toEqual(["INFO serf: EventMemberJoin: me 10.0.0.1"]);
@@ -25,17 +26,17 @@ beforeEach(() => {
 afterEach(() => vi.useRealTimers());
 
 test("member events in Serf's words, and the reason for a failure", () => {
-  const b: Member = fakeMember("b", { address: "10.0.0.2" });
+  const b: Member = memberRecord("b", { address: "10.0.0.2" });
   const failed: Member = { ...b, status: "failed", state: "dead" };
   const explanation: Explanation = { name: "b", member: failed, evidence: [], summary: "failed because" };
-  node.explanations.set("b", explanation);
+  node.why = () => explanation;
   node.emit("member-join", b);
   node.emit("member-update", b);
   node.emit("member-suspect", b);
   node.emit("member-refuted", b);
   node.emit("member-failed", failed);
   // The member is alive again before its failure can be explained.
-  node.explanations.set("b", { ...explanation, member: b, summary: "alive" });
+  node.why = () => ({ ...explanation, member: b, summary: "alive" });
   node.emit("member-failed", failed);
   node.emit("member-leave", { ...b, state: "dead" });
   node.emit("member-leave", { ...b, state: "left" });
@@ -92,7 +93,7 @@ test.each([
   ["member-suspect", "::1", "[::1]:7946"],
   ["member-refuted", "::1", "[::1]:7946"],
 ] as const)("fields of the JSON log for %s", (event, address, endpoint) => {
-  node.emit(event, fakeMember("b", { address }));
+  node.emit(event, memberRecord("b", { address }));
   expect(lastFields).toEqual({ event, member: "b", address: endpoint });
 });
 
@@ -108,10 +109,11 @@ test("the result of a vote on a name: only a majority for this agent is no warni
 });
 
 test("isolation and reconnection; nothing is logged after the end", () => {
-  node.table.push(fakeMember("b", { status: "failed", state: "dead" }));
+  const me = node.local();
+  showMembers(node, [memberRecord("b", { status: "failed", state: "dead" }), me]);
   node.emit("isolated");
   node.emit("reconnected");
-  node.table.splice(1, 1, fakeMember("b", { status: "left", state: "left" }));
+  showMembers(node, [memberRecord("b", { status: "left", state: "left" }), me]);
   node.emit("isolated");
   expect(lines).toEqual([
     "WARN serf: no other member can be reached; still trying",

@@ -1,16 +1,18 @@
-import type { UserEvent } from "@hearsay/node";
+import { once } from "node:events";
+import type { HearsayNode, UserEvent } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { memberRecord } from "../../test/members.ts";
+import { startNode } from "../../test/pool.ts";
 import type { AgentEvent } from "../agent-event.ts";
 import { EventPipeline } from "./event-pipeline.ts";
 
-let node: FakeNode;
+let node: HearsayNode;
 let pipeline: EventPipeline;
 let told: string[];
 
-beforeEach(() => {
-  vi.useFakeTimers();
-  node = new FakeNode(fakeMember("me"), [fakeMember("gone", { status: "failed" })]);
+beforeEach(async () => {
+  node = await startNode("me", { name: "gone", hasFailed: true });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance", "Date"] });
   pipeline = new EventPipeline(node);
   told = [];
   pipeline.follow((event) => told.push(text(event)));
@@ -55,12 +57,12 @@ test("a burst becomes one event, after at most three seconds", () => {
   vi.advanceTimersByTime(1001);
   told.length = 0;
   for (let i = 0; i < 4; i++) {
-    node.emit("member-join", fakeMember(`n${i}`));
+    node.emit("member-join", memberRecord(`n${i}`));
     vi.advanceTimersByTime(900);
   }
   expect(told).toEqual(["member-join n0,n1,n2,n3"]);
-  node.emit("member-failed", fakeMember("n1"));
-  node.emit("member-leave", fakeMember("n0"));
+  node.emit("member-failed", memberRecord("n1"));
+  node.emit("member-leave", memberRecord("n0"));
   vi.advanceTimersByTime(1001);
   expect(told.slice(1)).toEqual(["member-leave n0", "member-failed n1"]);
 });
@@ -68,7 +70,7 @@ test("a burst becomes one event, after at most three seconds", () => {
 test("queries and user events without coalescing pass at once; of the others, the latest of each name is passed later", async () => {
   node.emit("user-event", userEvent("deploy", 1, true));
   node.emit("user-event", userEvent("now", 2, false));
-  await node.query("load").started;
+  await Promise.all([once(node as never, "query"), node.query("load").started]);
   node.emit("user-event", userEvent("deploy", 3, true));
   expect(told).toEqual(["user now 2", "query load"]);
   vi.advanceTimersByTime(1001);

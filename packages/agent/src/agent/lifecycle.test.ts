@@ -1,10 +1,11 @@
-/** An agent with a fake node: what it asks of the node, how parts that fail end it, and what remains when it is closed. */
+/** An agent with a node of a test pool: what it asks of the node, how parts that fail end it, and what remains when it is closed. */
 import { type AddressInfo, createServer } from "node:net";
-import type { CallOptions, NodeOptions } from "@hearsay/node";
+import type { CallOptions, HearsayNode, NodeOptions } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
 import { type ConfigLayer, mergeConfig, program } from "../../test/composed.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { memberRecord, showMembers } from "../../test/members.ts";
+import { AgentPool, startNode } from "../../test/pool.ts";
 import { withoutWaits } from "../../test/sleeps.ts";
 import { parseHandlerSpec } from "../config/handler-spec.ts";
 import { AgentLog } from "../log/agent-log.ts";
@@ -12,13 +13,14 @@ import { RpcClient } from "../rpc/client/client.ts";
 import { RpcServer } from "../rpc/server.ts";
 import { Agent } from "./agent.ts";
 
-let node: FakeNode;
+let pool: AgentPool;
+let node: HearsayNode;
 let agent: Agent | undefined;
 let given: NodeOptions;
 let text: string;
-beforeEach(() => {
-  node = new FakeNode(fakeMember("me"), [fakeMember("n2", { address: "10.0.0.2" })]);
-  node.reachable.add("10.0.0.2:7946");
+beforeEach(async () => {
+  pool = await AgentPool.start("me", "n2");
+  node = pool.node;
   text = "";
 });
 afterEach(async () => {
@@ -125,7 +127,7 @@ test.each([
 ])("the RPC server cannot start: %s", async (code, problem) => {
   vi.spyOn(RpcServer, "listen").mockRejectedValue(Object.assign(new Error("too many files"), { code }));
   await expect(start()).rejects.toThrow(`-rpc-addr: ${problem}`);
-  expect(node.calls).toEqual([["close"]]);
+  expect(pool.calls).toEqual([["close"]]);
 });
 
 test("the HTTP server cannot start: nothing else remains", async () => {
@@ -135,7 +137,7 @@ test("the HTTP server cannot start: nothing else remains", async () => {
   const problem = `-http-addr: ${address} is in use by another process; stop it, or listen elsewhere`;
   await expect(start({ httpAddr: address })).rejects.toThrow(problem);
   other.close();
-  expect([node.calls, node.eventNames()]).toEqual([[["close"]], ["error"]]);
+  expect([pool.calls, node.eventNames()]).toEqual([[["close"]], ["error"]]);
 });
 
 test("a warning if other machines can reach the RPC server without a token", async () => {
@@ -146,6 +148,7 @@ test("a warning if other machines can reach the RPC server without a token", asy
   await (await start()).close();
   expect(text).toMatch(/\[WARN\] agent: the RPC at 10\.0\.0\.1:\d+ can be reached from other machines and asks for no/);
   text = "";
+  node = await startNode("me");
   await start({ rpcAuth: "sesame" });
   expect(text).not.toContain("WARN");
 });
@@ -163,7 +166,8 @@ test("a closed agent leaves no listeners and servers", async () => {
 
 test("a client that still reads an answer over HTTP gets the rest, and does not delay the end of the node", async () => {
   // More than the system buffers for a connection.
-  node.table.push(...Array.from({ length: 140 }, (_, i) => fakeMember(`x${i}`, { tags: { a: "x".repeat(100_000) } })));
+  const large = Array.from({ length: 140 }, (_, i) => memberRecord(`x${i}`, { tags: { a: "x".repeat(100_000) } }));
+  showMembers(node, [...node.members(), ...large]);
   const started = await start({ httpAddr: `${loopback}:0` });
   const response = await fetch(`${started.httpUrl}/v1/members`);
   const close = vi.spyOn(node, "close");
@@ -197,13 +201,14 @@ test("discovery gets the settings, and joins what it finds", async () => {
   const started = await start({ discover: "c", bind: "127.0.0.1:0", interfaceName: "lo", mdnsDisableIpv6: true });
   const [options] = begin.mock.calls[0]!;
   expect(options).toMatchObject({
-    ...{ cluster: "c", nodeName: "me", address: "127.0.0.1", port: 7946, interfaceName: "lo", ipv4: true, ipv6: false },
+    ...{ cluster: "c", nodeName: "me", address: "10.0.0.1", port: 7946, interfaceName: "lo", ipv4: true, ipv6: false },
   });
   // One is reached, one belongs to a member that is alive, one must be tried again.
-  node.table.push(fakeMember("n3", { address: "10.0.0.3" }));
+  showMembers(node, [...node.members(), memberRecord("n3", { address: "10.0.0.3" })]);
   expect(await options.onFound(["10.0.0.2:7946", "10.0.0.3:7946", "10.0.0.4:7946"])).toEqual(["10.0.0.4:7946"]);
   await started.close();
   expect([dispose.mock.calls.length, options.signal?.aborted]).toEqual([1, true]);
+  node = await startNode("me");
   await start({ discover: "c", interfaceName: "lo", mdnsInterface: "eth7", mdnsDisableIpv4: true });
   expect(begin.mock.calls[1]![0]).toMatchObject({ interfaceName: "eth7", ipv4: false, ipv6: true });
 });
@@ -218,7 +223,7 @@ test("a new agent deletes the temporary files of agents that were killed", async
 test("an agent that waits for its pool before it takes part in roll-outs stops waiting when it is closed", async () => {
   const waits: number[] = [];
   using _ = withoutWaits(waits);
-  node.table = [fakeMember("me")];
+  node = await startNode("me");
   const started = await start({ retryJoin: ["10.0.0.9:7946"], rollouts: { app: "true" } });
   await expect.poll(() => waits.includes(1000)).toBe(true);
   await started.close();

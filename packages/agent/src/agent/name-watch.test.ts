@@ -1,7 +1,10 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { mergeConfig } from "../../test/composed.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { memberRecord } from "../../test/members.ts";
+import { startNode } from "../../test/pool.ts";
 import { checkNodeName, watchName } from "./name-watch.ts";
+
+const node = await startNode("me");
 
 afterEach(() => vi.useRealTimers());
 
@@ -24,13 +27,12 @@ test.each([
 /** Whether an agent ends at a name conflict, some time after its start and after it has learned of other members. */
 function ends({ joins = ["b"], startedMs = 0, acceptedMs = 0, own = true, members = ["me", "b"] } = {}): boolean {
   vi.useFakeTimers({ toFake: ["performance"] });
-  const node = new FakeNode(fakeMember("me"));
   const stop = vi.fn();
   const end = watchName(node, mergeConfig([{ startJoin: joins }]), stop);
   vi.advanceTimersByTime(startedMs);
-  for (const name of members) node.emit("member-join", fakeMember(name));
+  for (const name of members) node.emit("member-join", memberRecord(name));
   vi.advanceTimersByTime(acceptedMs);
-  node.emit("member-join", fakeMember("c"));
+  node.emit("member-join", memberRecord("c"));
   node.emit("conflict", { name: "me", own, held: "10.0.0.1:1", claimed: "10.0.0.2:1" });
   end();
   expect(node.eventNames()).toEqual([]);

@@ -2,11 +2,12 @@ import { availableParallelism, cpus } from "node:os";
 import type { NodeStats } from "@hearsay/node";
 import { expect, test } from "vitest";
 import { parts } from "../../test/composed.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { memberRecord, showMembers } from "../../test/members.ts";
+import { startNode } from "../../test/pool.ts";
 import { statGroups } from "./stats.ts";
 
-test("each figure has the value that its name says", () => {
-  const node = new FakeNode(fakeMember("me"));
+test("each figure has the value that its name says", async () => {
+  const node = await startNode("me");
   const { drops, ...stats } = node.stats();
   const names = Object.keys(stats);
   const numbered = Object.fromEntries(names.map((name, i) => [name, 100 + i]));
@@ -26,12 +27,12 @@ test.each([
   ["linux", "x64", { os: "linux", arch: "amd64" }],
   ["win32", "ia32", { os: "windows", arch: "386" }],
   ["darwin", "arm64", { os: "darwin", arch: "arm64" }],
-])("the machine has Go's names: %s, %s", (platform, arch, names) => {
+])("the machine has Go's names: %s, %s", async (platform, arch, names) => {
   const own = { platform: process.platform, arch: process.arch };
   const pretend = (values: object) => {
     for (const [key, value] of Object.entries(values)) Object.defineProperty(process, key, { value });
   };
-  const node = new FakeNode(fakeMember("me"));
+  const node = await startNode("me");
   pretend({ platform, arch });
   try {
     const { runtime } = statGroups(node, parts, {
@@ -46,10 +47,11 @@ test.each([
   }
 });
 
-test("with signed claims, the number of members whose key is proven; the tags include the reserved ones", () => {
-  const proven = [true, true, false].map((isProven, i) => fakeMember(`n${i}`, isProven ? { proven: true } : {}));
+test("with signed claims, the number of members whose key is proven; the tags include the reserved ones", async () => {
+  const proven = [true, true, false].map((isProven, i) => memberRecord(`n${i}`, isProven ? { proven: true } : {}));
+  const node = await startNode("me");
   const groups = (reservedTags: Record<string, string>) => {
-    const node = new FakeNode(fakeMember("me", { tags: { role: "web" }, reservedTags }), proven);
+    showMembers(node, [memberRecord("me", { tags: { role: "web" }, reservedTags }), ...proven]);
     return statGroups(node, parts, { handlers: {}, lostEvents: 0, coordinates: true });
   };
   expect(groups({ hk: "key" })).toMatchObject({ hearsay: { proven_members: "2" }, tags: { role: "web", hk: "key" } });

@@ -54,7 +54,7 @@ test("bytes that Node.js has replaced are restored for a payload, and refused el
   const exact = vi.spyOn(await import("./typed-words.ts"), "exactWords");
   exact.mockImplementation((words) => words.map((word) => word.replace("\ufffd", "\udce9")));
   expect(await stand.run(["event", "deploy", "caf\ufffd"], { ownsProcess: true })).toMatchObject({ code: 0 });
-  expect(stand.node.calls).toEqual([["userEvent", "deploy", "café", true]]);
+  expect(stand.pool.calls).toEqual([["userEvent", "deploy", "café", true]]);
   expect(await stand.run(["members", "-name=caf\ufffd"], { ownsProcess: true })).toMatchObject({
     ...{ code: 1, err: '"-name=caf\\xe9" is not UTF-8 (see "hearsay members -h")\n' },
   });
@@ -95,7 +95,7 @@ describe("help and version", () => {
       ["--", "-h"],
     ])
       await stand.ok("event", ...words);
-    expect(stand.node.calls).toEqual([
+    expect(stand.pool.calls).toEqual([
       ["userEvent", "deploy", "-h", true],
       ["userEvent", "deploy", "--version", true],
       ["userEvent", "-h", "", true],

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { fakeMember } from "../../test/fake-node.ts";
+import { memberRecord } from "../../test/members.ts";
 import type { AgentEvent } from "../agent-event.ts";
 import { handlerStats, parseHandlerSpec, wantedPart } from "./handler-spec.ts";
 
@@ -17,7 +17,7 @@ const query = (name: string): AgentEvent => ({
 });
 const join = (...members: (readonly [name: string, role?: string])[]): AgentEvent => ({
   kind: "member-join",
-  members: members.map(([name, role]) => fakeMember(name, { tags: role === undefined ? {} : { role } })),
+  members: members.map(([name, role]) => memberRecord(name, { tags: role === undefined ? {} : { role } })),
 });
 const wants = (spec: string, event: AgentEvent) => wantedPart(parseHandlerSpec(spec), event) !== undefined;
 

@@ -4,19 +4,21 @@ import hooks from "node:perf_hooks";
 import type { Member } from "@hearsay/node";
 import { expect, test, vi } from "vitest";
 import { mergeConfig } from "../../test/composed.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { memberRecord, showMembers } from "../../test/members.ts";
+import { startNode } from "../../test/pool.ts";
 import { withoutWaits } from "../../test/sleeps.ts";
 import { VERSION } from "../version.ts";
 import { type DebugSource, debugFiles } from "./debug-files.ts";
 
 test("the evidence of the own member, and of the 100 others that changed last", async () => {
-  const node = new FakeNode(fakeMember("own"));
+  const node = await startNode("own");
+  const members = [node.local()];
+  showMembers(node, members);
   for (let i = 0; i < 103; i++) {
     const state = i === 102 ? "alive" : i % 2 === 0 ? "dead" : "suspect";
-    node.table.push(fakeMember(`n${i}`, { state, since: new Date(i * 1000) }));
+    members.push(memberRecord(`n${i}`, { state, since: new Date(i * 1000) }));
   }
-  for (const { name } of node.table)
-    node.explanations.set(name, { name, member: undefined, summary: name, evidence: [] });
+  node.why = (name) => ({ name, member: undefined, summary: name, evidence: [] });
   const source = {
     ...{ node, config: mergeConfig([]), logBuffer: { history: () => [] } },
     ...{ stats: () => ({}), health: () => ({}), metrics: async () => "" },
@@ -43,12 +45,14 @@ test("the evidence of the own member, and of the 100 others that changed last", 
 test("the node gets many turns while a report lists a large pool", async () => {
   let listed = 0;
   let mostAtOnce = 0;
-  const node = new FakeNode(fakeMember("a"));
+  const node = await startNode("a");
+  const members = [node.local()];
+  showMembers(node, members);
   for (let i = 0; i < 1000; i++) {
-    const member = fakeMember(`member-${i}`) as Member & { seen: number };
-    node.table.push(Object.defineProperty(member, "seen", { enumerable: true, get: () => ++listed }));
+    const member = memberRecord(`member-${i}`) as Member & { seen: number };
+    members.push(Object.defineProperty(member, "seen", { enumerable: true, get: () => ++listed }));
   }
-  node.explanations.set("a", { name: "a", member: undefined, summary: "alive", evidence: [] });
+  node.why = (name) => ({ name, member: undefined, summary: "alive", evidence: [] });
   const source = {
     ...{ node, config: mergeConfig([]), logBuffer: { history: () => [] } },
     ...{ stats: () => ({}), health: () => ({}), metrics: async () => "" },
@@ -65,7 +69,7 @@ test("the node gets many turns while a report lists a large pool", async () => {
   isDone = true;
   expect([listed, mostAtOnce]).toEqual([1000, 100]);
   const names: string[] = JSON.parse(files["members.json"]!).map(({ name }: Member) => name);
-  expect(names.sort()).toEqual(node.table.map(({ name }) => name).sort());
+  expect(names.sort()).toEqual(members.map(({ name }) => name).sort());
   expect(JSON.parse(files["evidence.json"]!)).toEqual({ a: { summary: "alive", evidence: [] } });
 });
 
@@ -85,7 +89,7 @@ test("the delay of the event loop during a second, in ms, without the sampling i
   try {
     using _ = withoutWaits(waits);
     const source = {
-      ...{ node: new FakeNode(fakeMember("a")), config: mergeConfig([]), logBuffer: { history: () => [] } },
+      ...{ node: await startNode("a"), config: mergeConfig([]), logBuffer: { history: () => [] } },
       ...{ stats: () => ({}), health: () => ({}), metrics: async () => "" },
     } as unknown as DebugSource;
     const { eventLoopDelayMs } = JSON.parse((await debugFiles(source))["process.json"]!);

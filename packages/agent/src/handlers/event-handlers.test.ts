@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Logger } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { memberRecord } from "../../test/members.ts";
+import { AgentPool } from "../../test/pool.ts";
 import type { AgentEvent } from "../agent-event.ts";
 import { parseHandlerSpec } from "../config/handler-spec.ts";
 import { EventHandlers } from "./event-handlers.ts";
@@ -35,7 +36,7 @@ const content = (name: string) => (existsSync(path(name)) ? readFileSync(path(na
 const busy = () => `while [ -e ${path("busy")} ]; do sleep 0.02; done`;
 
 function start(...specs: string[]): EventHandlers {
-  const handlers = new EventHandlers(specs.map(parseHandlerSpec), () => fakeMember("me"), log);
+  const handlers = new EventHandlers(specs.map(parseHandlerSpec), () => memberRecord("me"), log);
   open.push(handlers);
   return handlers;
 }
@@ -61,7 +62,9 @@ test("one run for each event, however many parts of the filter match", async () 
 });
 
 test("the output of a command answers a query; without output, or after a failure, there is no answer", async () => {
-  const node = new FakeNode(fakeMember("me"));
+  const pool = await AgentPool.start("me");
+  const { node } = pool;
+  pool.queryMs = 0;
   const handlers = start(
     "query:load=echo 0.42",
     "query:fails=echo no; exit 1",
@@ -71,7 +74,9 @@ test("the output of a command answers a query; without output, or after a failur
   );
   node.on("query", (query) => handlers.handle({ kind: "query", query }));
   const calls = ["load", "fails", "silent", "raw", "short"].map((name) => node.query(name, "", { timeout: 600_000 }));
+  await pool.settle();
   await handlers.idle();
+  await pool.settle();
   const answers = await Promise.all(
     calls.map(async (call) => {
       call.close();
@@ -99,10 +104,13 @@ test.each([
 });
 
 test("a second answer, and one that is too long, are only logged", async () => {
-  const node = new FakeNode(fakeMember("me"));
+  const pool = await AgentPool.start("me");
+  const { node } = pool;
+  pool.queryMs = 0;
   const handlers = start("query:twice=echo first", "query:twice=echo second", "query:long=yes | head -c 2000");
   node.on("query", (query) => handlers.handle({ kind: "query", query }));
   for (const name of ["twice", "long"]) node.query(name, "", { timeout: 600_000 });
+  await pool.settle();
   await handlers.idle();
   expect(lines.filter((line) => line.startsWith("WARN")).sort()).toEqual([
     "WARN Failed to respond to query 'query: long': response exceeds limit of 1024 bytes",
@@ -178,7 +186,7 @@ test("a slow handler loses its oldest events; they are counted and logged once",
 
 test("events about many members count as much as long payloads", () => {
   const handlers = start(busy());
-  const members = Array(100_000).fill(fakeMember("a"));
+  const members = Array(100_000).fill(memberRecord("a"));
   for (let i = 0; i < 4; i++) handlers.handle({ kind: "member-join", members });
   // One runs, and two fit into the queue.
   expect(handlers.lost).toBe(1);

@@ -1,9 +1,13 @@
 import { expect, test } from "vitest";
-import { fakeMember } from "../../test/fake-node.ts";
+import { memberRecord } from "../../test/members.ts";
 import type { AgentEvent } from "../agent-event.ts";
 import { scriptEnvironment, scriptInput } from "./script-input.ts";
 
-const SELF = fakeMember("me", { address: "10.0.0.1", port: 7000, tags: { role: "web", "x.y-z": "1\n2", straße: "s" } });
+const SELF = memberRecord("me", {
+  address: "10.0.0.1",
+  port: 7000,
+  tags: { role: "web", "x.y-z": "1\n2", straße: "s" },
+});
 const input = (event: AgentEvent) => Buffer.from(scriptInput(event)).toString();
 const user = (payload: string): AgentEvent => ({
   kind: "user",
@@ -41,8 +45,8 @@ test("the environment: the event and its name, this member and its tags", () => 
 
 test("one line per member, with tabs and line breaks escaped", () => {
   const members = [
-    fakeMember("a\tb", { address: "10.0.0.2", tags: { role: "w\teb", dc: "e,a=st\n" } }),
-    fakeMember("c", { address: "::1" }),
+    memberRecord("a\tb", { address: "10.0.0.2", tags: { role: "w\teb", dc: "e,a=st\n" } }),
+    memberRecord("c", { address: "::1" }),
   ];
   expect(input({ kind: "member-failed", members })).toBe(
     "a\\tb\t10.0.0.2\tw\\teb\tdc=e,a=st\\n,role=w\\teb\nc\t::1\t\t\n",

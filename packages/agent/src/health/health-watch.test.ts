@@ -1,13 +1,14 @@
 /** The reasons that an agent adds to those of its node. */
+
 import { expect, test } from "vitest";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { startNode } from "../../test/pool.ts";
 import { ClockJumps } from "./clock-jumps.ts";
 import { HealthWatch } from "./health-watch.ts";
 import { RecentConditions } from "./recent-conditions.ts";
 
-test("the agent's own failure, conditions in the log, and the reasons of the node", () => {
+test("the agent's own failure, conditions in the log, and the reasons of the node", async () => {
   const conditions = new RecentConditions();
-  const watch = new HealthWatch(new FakeNode(fakeMember("a"), [fakeMember("b", { status: "failed" })]), conditions);
+  const watch = new HealthWatch(await startNode("a", { name: "b", hasFailed: true }), conditions);
   conditions.note({ condition: "snapshot" }, "the disk is full");
   expect(watch.health()).toMatchObject({
     live: true,

@@ -3,9 +3,10 @@
  * `answers.txt`. After an intended change, `npm test -- http/answers -u` writes the new ones.
  */
 import { afterEach, expect, test, vi } from "vitest";
-import { examples, show } from "../../test/examples.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { examples, show, showReading, showWriteTime } from "../../test/examples.ts";
 import { HttpTest } from "../../test/http-server.ts";
+import { changeMembers, showCoordinates } from "../../test/members.ts";
+import { inZone } from "../../test/pool.ts";
 import { Router } from "./router.ts";
 import { ROUTES } from "./routes/index.ts";
 
@@ -32,12 +33,12 @@ const requests: readonly (readonly [route: string, body?: unknown])[] = [
   ["GET /livez"],
   ["GET /readyz"],
   ["GET /v1/reachability"],
-  ["POST /v1/join", { addresses: ["10.0.0.9:7946", "10.0.0.8"] }],
-  ["POST /v1/join", { addresses: ["10.0.0.9:7946"], replay: true }],
-  ["POST /v1/join", { addresses: ["10.0.0.8"] }],
+  ["POST /v1/join", { addresses: ["10.0.0.2:7946", "10.0.0.4"] }],
+  ["POST /v1/join", { addresses: ["10.0.0.2:7946"], replay: true }],
+  ["POST /v1/join", { addresses: ["10.0.0.4"] }],
   ["POST /v1/join", { addresses: [] }],
   ["POST /v1/join", { adresses: ["10.0.0.9"] }],
-  ["PATCH /v1/tags", { role: "api", zone: null }],
+  ["PATCH /v1/tags", { role: "api", rack: null }],
   ["PATCH /v1/tags", { role: 7 }],
   ["POST /v1/members/gone/force-leave"],
   ["POST /v1/members/gone/force-leave?prune=true"],
@@ -120,27 +121,39 @@ afterEach(() => vi.useRealTimers());
 
 test("answers of all routes", async () => {
   vi.useFakeTimers({ toFake: ["Date", "performance"], now: since });
-  const node = new FakeNode(fakeMember("web", { since, tags: { role: "web", zone: "a" } }), [
-    fakeMember("db", { since, address: "10.0.0.2", tags: { role: "db" }, incarnation: 3, capabilities: "sc" }),
-    fakeMember("ending", { since, state: "suspect", port: 7000, stopping: true, damped: true }),
-    fakeMember("gone", { since, address: "10.0.0.3", status: "failed", state: "dead", cause: "connection refused" }),
-  ]);
-  node.timeScale = 0.01;
-  node.ring = [Buffer.alloc(32, 1).toString("base64")];
-  node.reachable.add("10.0.0.9:7946");
-  const place = (x: number) => ({ vec: [x, 0, 0, 0, 0, 0, 0, 0], height: 0.001, error: 0.5, adjustment: 0 });
-  node.coordinates = new Map([
-    ["web", place(0)],
-    ["db", place(0.02)],
-  ]);
-  node.explanations.set("db", {
-    member: node.member("db")!,
-    summary: "alive since 12:00:00",
-    evidence: [{ type: "joined", time: since, from: "web" }],
-  } as never);
-  show(node, examples(since, "/nowhere"));
   const calls: string[] = [];
-  await using server = await HttpTest.start({ node, calls });
+  const keys = [Buffer.alloc(32, 1).toString("base64")];
+  const members = [
+    inZone("web", { role: "web", rack: "a" }),
+    inZone("db", { role: "db" }),
+    inZone("ending"),
+    { ...inZone("gone"), hasFailed: true as const },
+    { name: "far", tags: { zone: "us" }, levels: {} },
+  ];
+  await using server = await HttpTest.start({ members: members.map((member) => ({ ...member, keys })), calls });
+  const { node } = server;
+  // Values that depend on the protocol's timing are fixed.
+  const steady = { since, incarnation: 1, capabilities: "", reservedTags: {} };
+  changeMembers(node, {
+    web: steady,
+    db: { ...steady, incarnation: 3, capabilities: "sc" },
+    ending: { ...steady, state: "suspect", port: 7000, stopping: true, damped: true },
+    gone: { ...steady, cause: "connection refused" },
+  });
+  const { alive } = node;
+  node.alive = (tags) => alive(tags).flatMap(({ name }) => (name === "ending" ? [] : node.member(name)!));
+  const stats = Object.entries(node.stats()).map(([name, value]) => [name, typeof value === "number" ? 0 : value]);
+  node.stats = () => ({ ...Object.fromEntries(stats), drops: {} });
+  node.metrics = () => [];
+  const place = (x: number) => ({ vec: [x, 0, 0, 0, 0, 0, 0, 0], height: 0.001, error: 0.5, adjustment: 0 });
+  showCoordinates(node, { web: place(0), db: place(0.02) });
+  const evidence = [{ type: "joined", time: since, from: "web" }];
+  node.why = (name) =>
+    name === "db" ? ({ member: node.member(name), summary: "alive since 12:00:00", evidence } as never) : undefined;
+  node.forceLeave = async () => {};
+  show(node, examples(since, "/nowhere"));
+  showReading(node);
+  showWriteTime(node, since);
   const lines: string[] = [];
   for (const [route, body] of requests) {
     calls.length = 0;

@@ -2,8 +2,8 @@
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
-import { fakeMember } from "../../test/fake-node.ts";
 import { HttpTest, TOKEN } from "../../test/http-server.ts";
+import { memberRecord } from "../../test/members.ts";
 import { ROUTES } from "./routes/index.ts";
 
 const agent = await HttpTest.start();
@@ -117,11 +117,11 @@ describe("preconditions", () => {
 
   test("no route acts on a false condition", async () => {
     const headers = { "if-match": '"1"' };
-    agent.node.calls.length = 0;
+    agent.pool.calls.length = 0;
     for (const route of ["POST /v1/leave", "POST /v1/counters/c", "DELETE /v1/keys/a", "GET /v1/events"]) {
       expect(await agent.ask(route, { headers }), route).toMatchObject({ body: { code: "PRECONDITION_FAILED" } });
     }
-    expect(agent.node.calls).toEqual([]);
+    expect(agent.pool.calls).toEqual([]);
   });
 });
 
@@ -148,7 +148,7 @@ test("a stream must begin within 50 s, and then has no time limit", async () => 
   vi.advanceTimersByTime(50_000);
   vi.useRealTimers();
   expect(await late).toMatch(/^504 .*TIMED_OUT/);
-  agent.node.emit("member-failed", fakeMember("b"));
+  agent.node.emit("member-failed", memberRecord("b"));
   expect((await parts.next()).value).toContain("event: member-failed");
   socket.destroy();
 });

@@ -3,8 +3,7 @@ import http from "node:http";
 import { syncBuiltinESMExports } from "node:module";
 import net from "node:net";
 import { afterEach, expect, test, vi } from "vitest";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { TestHost } from "../../test/host.ts";
 import { RpcServer } from "../rpc/server.ts";
 import { HttpServer } from "./server.ts";
 
@@ -13,12 +12,12 @@ afterEach(() => {
   syncBuiltinESMExports();
 });
 
-const host = () => new FakeHost(new FakeNode(fakeMember("a")));
+const host = () => TestHost.start("a");
 
 test("HTTP", async () => {
   const create = vi.spyOn(http, "createServer");
   syncBuiltinESMExports();
-  await using _ = await HttpServer.listen(host(), { host: "127.0.0.1", port: 0, token: "" });
+  await using _ = await HttpServer.listen(await host(), { host: "127.0.0.1", port: 0, token: "" });
   const [options] = create.mock.calls[0] as unknown as [object];
   expect(options).toMatchObject({ maxHeaderSize: 65_536, headersTimeout: 10_000, requestTimeout: 30_000 });
   // Node.js applies both time limits only in this interval.
@@ -29,7 +28,7 @@ test("HTTP", async () => {
 test("RPC", async () => {
   const create = vi.spyOn(net, "createServer");
   syncBuiltinESMExports();
-  await using _ = await RpcServer.listen(host(), { host: "127.0.0.1", port: 0 });
+  await using _ = await RpcServer.listen(await host(), { host: "127.0.0.1", port: 0 });
   const [options] = create.mock.calls[0] as unknown as [object];
   expect(options).toMatchObject({ keepAlive: true, keepAliveInitialDelay: 15_000, noDelay: true, allowHalfOpen: true });
   expect(create.mock.results[0]!.value).toMatchObject({ maxConnections: 256 });
@@ -43,7 +42,7 @@ test.each([
   async (_, from, ...line) => {
     const create = vi.spyOn(from as typeof net, "createServer");
     syncBuiltinESMExports();
-    const agent = host();
+    const agent = await host();
     const errors: unknown[] = [];
     agent.log.error = (fields, message) => void errors.push([message, fields]);
     const at = { host: "127.0.0.1", port: 0, token: "" };

@@ -5,8 +5,8 @@ import { connect, Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterAll, describe, expect, test, vi } from "vitest";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
 import { HttpTest, TOKEN } from "../../test/http-server.ts";
+import { memberRecord, showMembers } from "../../test/members.ts";
 import { ROUTES } from "./routes/index.ts";
 
 const guarded = await HttpTest.start();
@@ -95,7 +95,7 @@ describe("access", () => {
     for (const route of ["GET /v1/reachability", "GET /v1/keys", "GET /v1/channels/c"]) {
       expect(await open.ask(route, noToken), route).toMatchObject({ status: 403, body: { code: "READ_ONLY" } });
     }
-    expect(open.node.calls).toEqual([]);
+    expect(open.pool.calls).toEqual([]);
   });
 });
 
@@ -159,9 +159,10 @@ describe("requests with mistakes", () => {
 });
 
 test("the longest timeout of a query, and the largest relay factor", async () => {
+  guarded.pool.answer("a", "a", "ends it early");
   const query = { name: "a", timeoutMs: 86_400_000, relayFactor: 255 };
   for await (const { event } of guarded.events("POST /v1/queries", { body: query })) expect(event).not.toBe("problem");
-  expect(guarded.node.calls.at(-1)).toMatchObject(["query", "a", "", { timeoutMs: 86_400_000, relayFactor: 255 }]);
+  expect(guarded.pool.calls.at(-1)).toMatchObject(["query", "a", "", { timeoutMs: 86_400_000, relayFactor: 255 }]);
 });
 
 test("answers may not be kept by caches, nor taken for another type", async () => {
@@ -224,8 +225,9 @@ test.each([
 ])("clients that do not read their answers do not fill the memory: %s", async (_, idleTimeoutMs) => {
   // An answer of 14 MB, more than the system buffers for a connection.
   const tags = { text: "x".repeat(100_000) };
-  const others = Array.from({ length: 140 }, (_, i) => fakeMember(`member-${i}`, { tags }));
-  await using pool = await HttpTest.start({ node: new FakeNode(fakeMember("a"), others), idleTimeoutMs });
+  const others = Array.from({ length: 140 }, (_, i) => memberRecord(`member-${i}`, { tags }));
+  await using pool = await HttpTest.start({ idleTimeoutMs });
+  showMembers(pool.node, [pool.node.local(), ...others]);
   const sockets = Array.from({ length: 8 }, () => {
     const socket = connect(pool.server.port, "127.0.0.1").on("error", () => {});
     socket.write("GET /v1/members HTTP/1.1\r\nhost: localhost\r\nauthorization: Bearer sesame\r\n\r\n");
@@ -248,8 +250,11 @@ test.each([
 });
 
 test("health checks are answered while other clients do not read", async () => {
-  const poolWith = (length: number) =>
-    HttpTest.start({ node: new FakeNode(fakeMember("a", { tags: { text: "x".repeat(length) } })) });
+  const poolWith = async (length: number) => {
+    const agent = await HttpTest.start();
+    showMembers(agent.node, [memberRecord("a", { tags: { text: "x".repeat(length) } })]);
+    return agent;
+  };
   await using empty = await poolWith(0);
   const { body } = await empty.ask("GET /v1/members");
   // Four answers are exactly as long as the limit.
@@ -361,7 +366,9 @@ test("a bug of the agent is logged, and its client gets an answer", async () => 
   const call = agent.node.query.bind(agent.node);
   agent.node.query = (...query) => {
     const answers = call(...query);
-    answers.finish(new TypeError("y is undefined"));
+    answers.records = () => {
+      throw new TypeError("y is undefined");
+    };
     return answers;
   };
   const events = [];
@@ -429,8 +436,9 @@ describe("a client that has not read its answer when the server closes", () => {
   /** An agent whose member list is larger than what the system buffers for a connection, and a client that has asked for it. */
   async function reading() {
     const tags = { text: "x".repeat(100_000) };
-    const others = Array.from({ length: 140 }, (_, i) => fakeMember(`member-${i}`, { tags }));
-    const agent = await HttpTest.start({ node: new FakeNode(fakeMember("a"), others) });
+    const others = Array.from({ length: 140 }, (_, i) => memberRecord(`member-${i}`, { tags }));
+    const agent = await HttpTest.start();
+    showMembers(agent.node, [agent.node.local(), ...others]);
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       // The connection would be used again.
       const client = new Agent({ keepAlive: true });

@@ -2,7 +2,7 @@
 import { createServer } from "node:net";
 import { createNode, metricsText } from "@hearsay/node";
 import { afterEach, expect, test, vi } from "vitest";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { startNode } from "../../test/pool.ts";
 import { agent, endAgents, failure, ok } from "../../test/running-agents.ts";
 import { RPC_ERRORS } from "../rpc/errors.ts";
 import { encodeResponse } from "../rpc/messages.ts";
@@ -72,12 +72,13 @@ test("an agent without metrics", async () => {
   await new Promise((resolve) => server.close(resolve));
 });
 
-test("each number has the value that its name says; times are in seconds", () => {
+test("each number has the value that its name says; times are in seconds", async () => {
   const numbers = {
     ...{ handlerEventsLost: 1, handlerEventsWaiting: 2, rpcClients: 3, rpcConnections: 4, rpcRequests: 5 },
     logLinesLost: 6,
   };
-  const textWith = (options: object) => agentMetricsText(new FakeNode(fakeMember("a")), numbers, options);
+  const node = await startNode("a");
+  const textWith = (options: object) => agentMetricsText(node, numbers, options);
   expect(textWith({})).not.toContain("agent_ipc");
   const cpu = vi.spyOn(process, "cpuUsage").mockReturnValue({ user: 1_500_000, system: 250_000 });
   const text = textWith({ serfNames: true });

@@ -1,6 +1,5 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { TestHost } from "../../test/host.ts";
 import { HANDSHAKE, Peer, request } from "../../test/peer.ts";
 import { COMMANDS } from "./commands.ts";
 import { RpcServer } from "./server.ts";
@@ -18,7 +17,7 @@ const open = ["auth", "handshake"];
 const protectedCommands = [...COMMANDS].filter(([name]) => !open.includes(name));
 
 async function listen() {
-  const host = new FakeHost(new FakeNode(fakeMember("a"), [fakeMember("b", { port: 7947 })]));
+  const host = await TestHost.start("a");
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0, token: "sesame" });
   const dial = () => {
     const peer = new Peer(server!.port);
@@ -34,7 +33,7 @@ test.each(protectedCommands)("%s needs the token", async (name, { hasBody }) => 
   expect(await peer.header()).toEqual({ seq: 0, error: "" });
   // The second answer shows that the first command's body was read as a body.
   for (const seq of [1, 2]) expect(await peer.header()).toEqual({ seq, error: "Authentication required" });
-  expect([host.node.calls, host.ended]).toEqual([[], false]);
+  expect([host.pool.calls, host.ended]).toEqual([[], false]);
 });
 
 test.each([...COMMANDS.keys()].filter((name) => name !== "handshake"))("%s needs a handshake", async (name) => {
@@ -42,7 +41,7 @@ test.each([...COMMANDS.keys()].filter((name) => name !== "handshake"))("%s needs
   const peer = dial().send(request(name, 1));
   expect(await peer.header()).toEqual({ seq: 1, error: "Handshake required" });
   expect(await peer.next()).toBe("closed");
-  expect([host.node.calls, host.ended]).toEqual([[], false]);
+  expect([host.pool.calls, host.ended]).toEqual([[], false]);
 });
 
 test("a connection without the right token is closed after 10 s, whatever it has sent", async () => {

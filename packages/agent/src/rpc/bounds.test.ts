@@ -2,25 +2,25 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { TestHost } from "../../test/host.ts";
+import { memberRecord, showMembers } from "../../test/members.ts";
 import { Peer, request } from "../../test/peer.ts";
 import { BackpressureWriter } from "./backpressure-writer.ts";
 import { encode } from "./messages.ts";
 import { OpenQueries } from "./open-queries.ts";
 import { RpcServer } from "./server.ts";
 
-let node: FakeNode;
-let host: FakeHost;
+let node: HearsayNode;
+let host: TestHost;
 let server: RpcServer;
 const peers: Peer[] = [];
 
 beforeEach(async () => {
-  node = new FakeNode(fakeMember("a"), [fakeMember("b")]);
-  node.timeScale = 0.05;
-  host = new FakeHost(node);
+  host = await TestHost.start("a");
+  node = host.node;
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
 });
 afterEach(async () => {
@@ -38,7 +38,7 @@ async function connected(): Promise<Peer> {
 const buffered = (): number => process.memoryUsage().arrayBuffers;
 
 test("200 clients at once, each with a stream, a query, an event and the members", async () => {
-  node.scripts.set("b load", "0.42");
+  host.pool.answer("a", "load", "0.42");
   const clients = await Promise.all(Array.from({ length: 200 }, connected));
   for (const client of clients) client.send(request("stream", 1), { Type: "user:go" });
   for (const client of clients) expect(await client.header()).toEqual({ seq: 1, error: "" });
@@ -54,7 +54,7 @@ test("200 clients at once, each with a stream, a query, an event and the members
         if (value.has("Type")) seen.push(value.get("Type"));
         if (value.has("Members")) seen.push("members");
       }
-      expect(seen.sort()).toEqual(["ack", "ack", "done", "members", "response"]);
+      expect(seen.sort()).toEqual(["ack", "done", "members", "response"]);
     }),
   );
   expect(server.connections).toBe(200);
@@ -63,7 +63,8 @@ test("200 clients at once, each with a stream, a query, an event and the members
   for (const client of clients) client.socket.destroy();
   await expect.poll(() => server.connections).toBe(0);
   await server.close();
-  expect([node.listenerCount("user-event"), node.listenerCount("query")]).toEqual([0, 0]);
+  // The listener that answers the queries stays.
+  expect([node.listenerCount("user-event"), node.listenerCount("query")]).toEqual([0, 1]);
 });
 
 test("a client with the maximum number of streams that never reads", async () => {
@@ -77,7 +78,7 @@ test("a client with the maximum number of streams that never reads", async () =>
   const before = buffered();
   const tags = { big: "x".repeat(30_000) };
   for (let i = 0; i < 600; i++) {
-    host.tell({ kind: "member-update", members: [fakeMember(`m${i}`, { tags })] });
+    host.tell({ kind: "member-update", members: [memberRecord(`m${i}`, { tags })] });
     expect(await keen.record()).toMatchObject({ seq: 1, Event: "member-update" });
   }
   // All records together would have 1.1 GB.
@@ -86,10 +87,10 @@ test("a client with the maximum number of streams that never reads", async () =>
 });
 
 test("a client that sends requests and never reads: the requests wait in its own connection", async () => {
-  node.table = [
+  showMembers(node, [
     node.local(),
-    ...Array.from({ length: 500 }, (_, i) => fakeMember(`m${i}`, { tags: { k: "x".repeat(400) } })),
-  ];
+    ...Array.from({ length: 500 }, (_, i) => memberRecord(`m${i}`, { tags: { k: "x".repeat(400) } })),
+  ]);
   const lazy = await connected();
   lazy.socket.pause();
   const before = buffered();
@@ -197,7 +198,7 @@ test("a client that does not read the answers to its query is disconnected", asy
   expect(count.open).toBe(1);
   answer.after!();
   await expect.poll(() => stalled).toBe(1);
-  expect([queries.size, count.open, node.queries[0]!.closed, waits]).toEqual([0, 0, true, [60_000]]);
+  expect([queries.size, count.open, host.pool.queries[0]!.isClosed, waits]).toEqual([0, 0, true, [60_000]]);
 });
 
 test("a query waits again if another one has used the space in the socket", async () => {
@@ -212,8 +213,8 @@ test("a query waits again if another one has used the space in the socket", asyn
   const request = { name: "q", payload: new Uint8Array(0), filterNodes: [], filterTags: {}, requestAck: true };
   const answer = await queries.open(node, 1n, { ...request, relayFactor: 0, timeout: 0n, endEarly: false });
   answer.after!();
-  // Two acks, then `done`.
-  await expect.poll(() => sent).toBe(3);
+  // An ack, then `done`.
+  await expect.poll(() => sent).toBe(2);
 });
 
 test("waitForSpace: no space, then space, then a closed connection", async () => {

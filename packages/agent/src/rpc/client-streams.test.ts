@@ -1,10 +1,11 @@
 /** The client's streams, with Hearsay's server and with a fake server that sends any data. */
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
+import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { TestHost } from "../../test/host.ts";
+import { memberRecord, showCoordinates } from "../../test/members.ts";
 import { RpcClient, type RpcQueryRecord, type StreamRecord } from "./client/client.ts";
 import { encode } from "./messages.ts";
 import { RpcServer } from "./server.ts";
@@ -23,13 +24,12 @@ async function collect<T>(records: AsyncIterable<T>, count = Number.POSITIVE_INF
 }
 
 describe("with Hearsay's server", () => {
-  let host: FakeHost;
-  let node: FakeNode;
+  let host: TestHost;
+  let node: HearsayNode;
   let server: RpcServer;
   beforeEach(async () => {
-    node = new FakeNode(fakeMember("a", { tags: { role: "web" } }), [fakeMember("b")]);
-    node.timeScale = 0.05;
-    host = new FakeHost(node);
+    host = await TestHost.start({ name: "a", tags: { role: "web" } }, "b");
+    node = host.node;
     server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
   });
   afterEach(() => server.close());
@@ -40,7 +40,7 @@ describe("with Hearsay's server", () => {
     await client.event("deploy", "1.2.3", { coalesce: true });
     await client.event("deploy", Uint8Array.of(1, 2));
     await client.tags({ dc: "east" }, ["role"]);
-    expect(node.calls).toEqual([
+    expect(host.pool.calls).toEqual([
       ["userEvent", "deploy", "1.2.3", true],
       ["userEvent", "deploy", "\x01\x02", false],
       ["setTags", { dc: "east" }],
@@ -53,7 +53,7 @@ describe("with Hearsay's server", () => {
 
   test("query: acks and answers, then its end", async () => {
     await using client = await dial();
-    node.scripts.set("b load", "0.42");
+    host.pool.answer("b", "load", "0.42");
     const request = { name: "load", payload: Buffer.from("15m"), filterNodes: ["a", "b"], requestAck: true };
     const records = await collect(
       await client.query({ ...request, relayFactor: 2, timeoutMs: 1000.5, endEarly: true }),
@@ -63,7 +63,7 @@ describe("with Hearsay's server", () => {
       ["ack", "b", ""],
       ["response", "b", "0.42"],
     ]);
-    expect(node.calls).toMatchObject([
+    expect(host.pool.calls).toMatchObject([
       [
         "query",
         "load",
@@ -78,11 +78,11 @@ describe("with Hearsay's server", () => {
 
   test("stream: member events, user events, and queries, which are answered while reading", async () => {
     await using client = await dial();
-    node.timeScale = 100;
+    host.pool.queryMs = 0;
     const stream = await client.stream("*");
-    host.tell({ kind: "member-failed", members: [fakeMember("b", { status: "failed" }), fakeMember("c")] });
+    host.tell({ kind: "member-failed", members: [memberRecord("b", { status: "failed" }), memberRecord("c")] });
     await node.userEvent("deploy", "now", { coalesce: true });
-    const call = node.query("ask", "what?");
+    const call = node.query("ask", "what?", { timeout: 600_000 });
     const seen: StreamRecord[] = [];
     for await (const record of stream) {
       seen.push(record);
@@ -98,17 +98,18 @@ describe("with Hearsay's server", () => {
       { event: "user", lTime: 1, name: "deploy", coalesce: true },
       { event: "query", id: 1n, lTime: 1, name: "ask" },
     ]);
-    call.finish();
+    await host.pool.settle();
+    call.close();
     expect((await collect(call)).map(({ payload }) => text(payload))).toEqual(["that"]);
     await expect(client.stream("nonesuch")).rejects.toMatchObject({ message: "Invalid event filter" });
   });
 
   test("a reader that stops early ends the stream or query at the agent", async () => {
     await using client = await dial();
-    node.timeScale = 100;
+    host.pool.queryMs = 0;
     const query = await client.query({ name: "q", requestAck: true });
     expect((await collect(query, 1)).length).toBe(1);
-    await expect.poll(() => node.queries[0]!.closed).toBe(true);
+    await expect.poll(() => host.pool.queries[0]!.isClosed).toBe(true);
     const stream = await client.stream("user");
     await node.userEvent("x");
     expect(await collect(stream, 1)).toHaveLength(1);
@@ -129,9 +130,12 @@ describe("with Hearsay's server", () => {
   });
 
   test("keys: results of success and failure", async () => {
-    await using client = await dial();
-    expect(await client.listKeys()).toMatchObject({ error: "2/2 nodes reported failure", errors: 2, keys: {} });
-    node.ring = ["AAECAwQFBgcICQoLDA0ODw=="];
+    await using plain = await dial();
+    expect(await plain.listKeys()).toMatchObject({ error: "2/2 nodes reported failure", errors: 2, keys: {} });
+    const keys = ["AAECAwQFBgcICQoLDA0ODw=="];
+    const encrypted = await TestHost.start({ name: "a", keys }, { name: "b", keys });
+    await using other = await RpcServer.listen(encrypted, { host: "127.0.0.1", port: 0 });
+    await using client = await RpcClient.connect({ host: "127.0.0.1", port: other.port });
     const second = Buffer.alloc(16, 7).toString("base64");
     expect(await client.installKey(second)).toMatchObject({ error: "", nodes: 2, errors: 0, responses: 2 });
     expect(await client.useKey(second)).toMatchObject({ error: "" });
@@ -143,8 +147,8 @@ describe("with Hearsay's server", () => {
     });
     const refused = await client.removeKey(second);
     expect(refused.messages).toEqual({
-      a: "Removing the primary key is not allowed",
-      b: "Removing the primary key is not allowed",
+      a: "removing the primary key is not allowed",
+      b: "removing the primary key is not allowed",
     });
     expect(await client.useKey("?")).toMatchObject({ error: "illegal base64 data at input byte 0", nodes: 0 });
   });
@@ -152,7 +156,7 @@ describe("with Hearsay's server", () => {
   test("getCoordinate", async () => {
     await using client = await dial();
     const place = { vec: [1, -0.5, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: -1e-4, height: 1e-5 };
-    node.coordinates.set("b", place);
+    showCoordinates(node, { b: place });
     expect(await client.getCoordinate("b")).toEqual(place);
     expect(await client.getCoordinate("nobody")).toBeUndefined();
   });
@@ -201,7 +205,7 @@ describe("with Hearsay's server", () => {
     const stream = await client.stream("member-update");
     const tags = { big: "x".repeat(60_000) };
     for (let i = 0; i < 800; i++) {
-      host.tell({ kind: "member-update", members: [fakeMember(`m${i}`, { tags })] });
+      host.tell({ kind: "member-update", members: [memberRecord(`m${i}`, { tags })] });
       if (i % 20 === 0) await new Promise((resolve) => setImmediate(resolve));
     }
     // The answer follows unread records.

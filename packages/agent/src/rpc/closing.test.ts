@@ -1,16 +1,21 @@
 /** Clients that do not close their connection, or do not read, do not delay the end of the server for long. */
+
+import type { HearsayNode } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { TestHost } from "../../test/host.ts";
+import { memberRecord, showMembers } from "../../test/members.ts";
 import { Peer, request } from "../../test/peer.ts";
+import { AgentPool } from "../../test/pool.ts";
 import { RpcServer } from "./server.ts";
 
-let node: FakeNode;
+let pool: AgentPool;
+let node: HearsayNode;
 let server: RpcServer;
 let peer: Peer;
 beforeEach(async () => {
-  node = new FakeNode(fakeMember("a"));
-  server = await RpcServer.listen(new FakeHost(node), { host: "127.0.0.1", port: 0 });
+  pool = await AgentPool.start("a");
+  node = pool.node;
+  server = await RpcServer.listen(new TestHost(pool), { host: "127.0.0.1", port: 0 });
   peer = await Peer.greeted(server.port);
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
 });
@@ -45,15 +50,16 @@ test("a refused client that keeps its side open is disconnected after 2 s", asyn
 });
 
 test("idle clients, and open streams and queries, do not delay the end of the server", async () => {
+  pool.queryMs = 0;
   peer.send(request("stream", 1), { Type: "user" }, request("query", 2), { Name: "load" });
   for (const seq of [1, 2]) expect(await peer.header()).toEqual({ seq, error: "" });
   // The time after which the server would cut connections does not come.
   await server.close();
-  expect(node.queries[0]!.closed).toBe(true);
+  expect(pool.queries[0]!.isClosed).toBe(true);
 });
 
 test("the server waits 2 s for a client that does not read its last answer", async () => {
-  node.table = [fakeMember("a", { tags: { text: "x".repeat(16 * 1024 * 1024) } })];
+  showMembers(node, [memberRecord("a", { tags: { text: "x".repeat(16 * 1024 * 1024) } })]);
   const members = vi.spyOn(node, "members");
   peer.socket.pause();
   peer.send(request("members", 1));

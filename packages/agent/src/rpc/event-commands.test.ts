@@ -1,8 +1,10 @@
+import type { HearsayNode } from "@hearsay/node";
 import { NodeError } from "@hearsay/node";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { TestHost } from "../../test/host.ts";
+import { memberRecord, showCoordinates } from "../../test/members.ts";
 import { Peer, request } from "../../test/peer.ts";
+import type { AgentPool } from "../../test/pool.ts";
 import { RpcServer } from "./server.ts";
 
 /** The limits of docs/limits.md. */
@@ -10,15 +12,17 @@ const MAX_STREAMS = 64;
 const MAX_QUERIES = 64;
 const MAX_QUERIES_OF_ALL = 512;
 
-let host: FakeHost;
-let node: FakeNode;
+const KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=";
+
+let host: TestHost;
+let pool: AgentPool;
+let node: HearsayNode;
 let server: RpcServer;
 const peers: Peer[] = [];
 
 beforeEach(async () => {
-  node = new FakeNode(fakeMember("a"), [fakeMember("b"), fakeMember("c", { status: "failed" })]);
-  node.timeScale = 0.05;
-  host = new FakeHost(node);
+  host = await TestHost.start({ name: "a", keys: [KEY] }, { name: "b", keys: [KEY] });
+  ({ pool, node } = host);
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
 });
 afterEach(async () => {
@@ -57,7 +61,7 @@ describe("events", () => {
     const peer = await connected();
     peer.send(request("stream", 1), { Type: "*" });
     await peer.header();
-    host.tell({ kind: "member-reap", members: [fakeMember("x"), fakeMember("y")] });
+    host.tell({ kind: "member-reap", members: [memberRecord("x"), memberRecord("y")] });
     const { Event, Members } = await peer.record();
     expect(Event).toBe("member-reap");
     expect((Members as Map<string, unknown>[]).map((member) => member.get("Name"))).toEqual(["x", "y"]);
@@ -70,11 +74,11 @@ describe("events", () => {
       seq: 1,
       error: "user event exceeds configured limit of 512 bytes before encoding",
     });
-    node.failures.set("userEvent", new NodeError("LEFT", "the node has left its pool"));
+    vi.spyOn(node, "userEvent").mockRejectedValue(new NodeError("LEFT", "the node has left its pool"));
     peer.send(request("event", 2), { Name: "x" });
     expect(await peer.header()).toEqual({ seq: 2, error: "the node has left its pool" });
     for (const code of ["EVENT_QUEUE_FULL", "ABORTED"] as const) {
-      node.failures.set("userEvent", new NodeError(code, "no place within 30 s"));
+      vi.spyOn(node, "userEvent").mockRejectedValue(new NodeError(code, "no place within 30 s"));
       peer.send(request("event", 3), { Name: "x" });
       expect(await peer.header()).toEqual({ seq: 3, error: "User event queue is full" });
     }
@@ -82,9 +86,12 @@ describe("events", () => {
 });
 
 describe("queries", () => {
+  const refuse = (error: Error) =>
+    vi.spyOn(node, "query").mockImplementation(() => ({ started: Promise.reject(error), close() {} }) as never);
+
   test("an answer, then records, then `done`; all options reach the node", async () => {
     const peer = await connected();
-    node.scripts.set("b q", "42");
+    pool.answer("b", "q", "42");
     const request = { FilterNodes: ["b"], FilterTags: { role: "" }, RelayFactor: 3, RequestAck: true };
     peer.send(...query(1, { ...request, Timeout: 1_500_000_000, Payload: "p", EndEarly: true }));
     expect(await peer.header()).toEqual({ seq: 1, error: "" });
@@ -92,15 +99,15 @@ describe("queries", () => {
     expect(await peer.record()).toEqual({ seq: 1, error: "", Type: "response", From: "b", Payload: "42" });
     expect(await peer.record()).toEqual({ seq: 1, error: "", Type: "done", From: "", Payload: null });
     const options = { filterNodes: ["b"], filterTags: { role: "" }, acks: true, relayFactor: 3 };
-    expect(node.calls).toMatchObject([["query", "q", "p", { ...options, timeout: 1500, endEarly: true }]]);
+    expect(pool.calls).toMatchObject([["query", "q", "p", { ...options, timeout: 1500, endEarly: true }]]);
   });
 
   test("defaults: all members, no acks, the node's timeout, and no early end", async () => {
     const peer = await connected();
     peer.send(...query(1, { FilterNodes: [], FilterTags: {} }));
     await peer.header();
-    expect(node.calls).toMatchObject([["query", "q", "", { acks: false, relayFactor: 0, endEarly: false }]]);
-    for (const field of ["filterNodes", "filterTags", "timeout"]) expect(node.calls[0]![3]).not.toHaveProperty(field);
+    expect(pool.calls).toMatchObject([["query", "q", "", { acks: false, relayFactor: 0, endEarly: false }]]);
+    for (const field of ["filterNodes", "filterTags", "timeout"]) expect(pool.calls[0]![3]).not.toHaveProperty(field);
   });
 
   test.each([
@@ -114,7 +121,7 @@ describe("queries", () => {
     const peer = await connected();
     peer.send(...query(1, { Name: name, ...(payload === undefined ? {} : { Payload: payload }) }));
     expect(await peer.header()).toEqual({ seq: 1, error });
-    expect(node.queries).toHaveLength(error === "" ? 1 : 0);
+    expect(pool.queries).toHaveLength(error === "" ? 1 : 0);
   });
 
   test.each([
@@ -122,7 +129,7 @@ describe("queries", () => {
     [new NodeError("BAD_OPTION", "timeout: -1 is negative"), "timeout: -1 is negative"],
   ])("refused by the node: %s", async (failure, error) => {
     const peer = await connected();
-    node.failures.set("query", failure);
+    refuse(failure);
     peer.send(...query(1), request("stats", 2));
     expect(await peer.header()).toEqual({ seq: 1, error });
     expect(await peer.header()).toEqual({ seq: 2, error: "" });
@@ -130,46 +137,47 @@ describe("queries", () => {
 
   test("refused queries do not count as open ones", async () => {
     const peer = await connected();
-    node.failures.set("query", new NodeError("BAD_OPTION", "no"));
+    refuse(new NodeError("BAD_OPTION", "no"));
     for (let i = 0; i < MAX_QUERIES; i++) peer.send(...query(i));
     for (let i = 0; i < MAX_QUERIES; i++) expect(await peer.header()).toEqual({ seq: i, error: "no" });
-    node.failures.clear();
+    vi.restoreAllMocks();
     expect(await peer.send(...query(99)).header()).toEqual({ seq: 99, error: "" });
   });
 
   test("`done` if the node ends during the query", async () => {
     const peer = await connected();
-    node.timeScale = 100;
+    pool.queryMs = 0;
     peer.send(...query(1));
     await peer.header();
-    node.queries[0]!.finish(new NodeError("LEFT", "gone"));
+    await node.close();
     expect(await peer.record()).toMatchObject({ Type: "done" });
   });
 
   test("`stop` ends the query in the node; the connection stays usable", async () => {
     const peer = await connected();
-    node.timeScale = 100;
+    pool.queryMs = 0;
     peer.send(...query(7));
     await peer.header();
     peer.send(request("stop", 8), { Stop: 7 }, request("stats", 9));
     expect(await peer.header()).toEqual({ seq: 8, error: "" });
     expect(await peer.header()).toEqual({ seq: 9, error: "" });
-    expect(node.queries[0]!.closed).toBe(true);
+    expect(pool.queries[0]!.isClosed).toBe(true);
   });
 
   test.each(["destroy", "end"] as const)("when a client disconnects (%s), its queries end in the node", async (how) => {
     const peer = await connected();
-    node.timeScale = 100;
+    pool.queryMs = 0;
     peer.send(...query(1), ...query(2));
     await peer.header();
     await peer.header();
     peer.socket[how]();
-    await expect.poll(() => node.queries.map(({ closed }) => closed)).toEqual([true, true]);
+    await expect.poll(() => pool.queries.map(({ isClosed }) => isClosed)).toEqual([true, true]);
   });
 
   test("two queries at the same time, even with the same sequence number, as in Serf", async () => {
     const peer = await connected();
-    node.scripts.set("b q", "one").set("b r", "two");
+    pool.answer("b", "q", "one");
+    pool.answer("b", "r", "two");
     peer.send(...query(1), request("query", 1), { Name: "r" });
     const seen: unknown[] = [];
     for (let done = 0; done < 2; ) {
@@ -183,7 +191,7 @@ describe("queries", () => {
 
   test("the number per connection is limited", async () => {
     const peer = await connected();
-    node.timeScale = 100;
+    pool.queryMs = 0;
     for (let i = 0; i <= MAX_QUERIES; i++) peer.send(...query(i));
     for (let i = 0; i < MAX_QUERIES; i++) expect(await peer.header()).toEqual({ seq: i, error: "" });
     expect(await peer.header()).toEqual({
@@ -197,7 +205,7 @@ describe("queries", () => {
 });
 
 test("the number of queries of all connections is limited; a disconnected client frees its share", async () => {
-  node.timeScale = 100;
+  pool.queryMs = 0;
   const crowd = await Promise.all(Array.from({ length: MAX_QUERIES_OF_ALL / MAX_QUERIES }, connected));
   for (const peer of crowd) {
     for (let i = 0; i < MAX_QUERIES; i++) peer.send(...query(i));
@@ -215,14 +223,14 @@ test("the number of queries of all connections is limited; a disconnected client
 describe("answering", () => {
   test("each record has its own ID; each query can be answered once", async () => {
     const peer = await connected();
-    node.timeScale = 100;
+    pool.queryMs = 0;
     peer.send(request("stream", 1), { Type: "query:ask" }, request("stream", 2), { Type: "query" });
     await peer.header();
     await peer.header();
     const other = await connected();
     other.send(request("stream", 5), { Type: "*" });
     await other.header();
-    const call = node.query("ask", "what?");
+    const call = node.query("ask", "what?", { timeout: 600_000 });
     expect(await peer.record()).toMatchObject({ seq: 1, Event: "query", ID: 1, Name: "ask", Payload: "what?" });
     expect(await peer.record()).toMatchObject({ seq: 2, Event: "query", ID: 2 });
     // Each connection has its own IDs.
@@ -235,7 +243,8 @@ describe("answering", () => {
       error: "failed to respond to key query: response already sent",
     });
     expect(await peer.header()).toEqual({ seq: 5, error: "No pending queries matching ID" });
-    call.finish();
+    await pool.settle();
+    call.close();
     const answers: string[] = [];
     for await (const { payload } of call) answers.push(Buffer.from(payload).toString());
     expect(answers).toEqual(["that"]);
@@ -243,10 +252,10 @@ describe("answering", () => {
 
   test("after a response that is too long, another may follow; after the deadline the ID is unknown", async () => {
     const peer = await connected();
-    node.timeScale = 100;
+    pool.queryMs = 0;
     peer.send(request("stream", 1), { Type: "query" });
     await peer.header();
-    node.query("ask", "", { timeout: 2000 });
+    node.query("ask", "", { timeout: 600_000 });
     expect(await peer.record()).toMatchObject({ ID: 1, Payload: null });
     peer.send(request("respond", 2), { ID: 1, Payload: "x".repeat(1024) }, request("respond", 3), { ID: 1 });
     expect(await peer.header()).toEqual({
@@ -254,7 +263,7 @@ describe("answering", () => {
       error: "failed to respond to key query: response exceeds limit of 1024 bytes",
     });
     expect(await peer.header()).toEqual({ seq: 3, error: "" });
-    vi.spyOn(Date, "now").mockReturnValue(Date.now() + 201_000);
+    vi.spyOn(Date, "now").mockReturnValue(Date.now() + 600_001);
     peer.send(request("respond", 4), { ID: 1 });
     expect(await peer.header()).toEqual({ seq: 4, error: "No pending queries matching ID" });
   });
@@ -272,11 +281,9 @@ describe("answering", () => {
 });
 
 describe("keys", () => {
-  const KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=";
   const none = { Messages: {}, NumErr: 0, NumNodes: 0, NumResp: 0 };
 
   test("change and list; the counts do not include silent members", async () => {
-    node.ring = [KEY];
     const peer = await connected();
     peer.send(request("install-key", 1), { Key: "AAECAwQFBgcICQoLDA0ODw==" }, request("list-keys", 2));
     expect(await peer.record()).toEqual({ seq: 1, error: "", ...none, Keys: null, NumNodes: 2, NumResp: 2 });
@@ -284,22 +291,22 @@ describe("keys", () => {
       Keys: { [KEY]: 2, "AAECAwQFBgcICQoLDA0ODw==": 2 },
       PrimaryKeys: { [KEY]: 2 },
     });
-    node.silent.add("b");
+    pool.silence("b");
     peer.send(request("use-key", 3), { Key: KEY });
     expect(await peer.record()).toMatchObject({ seq: 3, error: "1/2 nodes reported success", NumNodes: 2, NumResp: 1 });
-    expect(node.calls.at(-1)).toEqual(["keys.use", KEY]);
+    expect(pool.calls.at(-1)).toEqual(["keys.use", KEY]);
   });
 
   test("invalid base64: Serf's error, a body of zeros, and no member is asked", async () => {
     const peer = await connected();
     peer.send(request("remove-key", 1), { Key: "AAE" });
     expect(await peer.record()).toEqual({ seq: 1, error: "illegal base64 data at input byte 0", ...none, Keys: null });
-    expect(node.calls).toEqual([]);
+    expect(pool.calls).toEqual([]);
   });
 
   test("an error of the node: also a body of zeros", async () => {
     const peer = await connected();
-    node.failures.set("keys.list", new NodeError("LEFT", "the node has left its pool"));
+    vi.spyOn(node.keys, "list").mockRejectedValue(new NodeError("LEFT", "the node has left its pool"));
     peer.send(request("list-keys", 1), request("stats", 2));
     expect(await peer.record()).toEqual({ seq: 1, error: "the node has left its pool", ...none, Keys: null });
     expect(await peer.header()).toEqual({ seq: 2, error: "" });
@@ -311,7 +318,6 @@ describe("keys", () => {
     host.gate = new Promise((resolve) => {
       open = resolve;
     });
-    node.ring = [KEY];
     peer.send(request("join", 1), { Existing: [] }, request("list-keys", 2));
     const other = await connected();
     other.send(request("list-keys", 1));
@@ -324,7 +330,7 @@ describe("keys", () => {
 
 test("get-coordinate of a member without one", async () => {
   const peer = await connected();
-  node.coordinates.set("b", { vec: [1, 0, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: 0, height: 1e-5 });
+  showCoordinates(node, { b: { vec: [1, 0, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: 0, height: 1e-5 } });
   peer.send(request("get-coordinate", 1), { Node: "b" }, request("get-coordinate", 2), { Node: "c" });
   expect(await peer.record()).toMatchObject({ Ok: true, Coord: { Vec: [1, 0, 0, 0, 0, 0, 0, 0], Height: 1e-5 } });
   expect(await peer.record()).toMatchObject({ Ok: false, Coord: { Vec: null, Error: 0 } });
@@ -342,5 +348,5 @@ test.each([
   const peer = await connected();
   peer.send(...values);
   expect(await peer.next()).toBe("closed");
-  expect(node.calls).toEqual([]);
+  expect(pool.calls).toEqual([]);
 });

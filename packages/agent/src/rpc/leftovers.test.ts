@@ -2,16 +2,15 @@
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { freePort, loopback } from "../../../../tests/loopback.ts";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { TestHost } from "../../test/host.ts";
 import { RpcClient } from "./client/client.ts";
 import { RpcServer } from "./server.ts";
 
-let host: FakeHost;
+let host: TestHost;
 let server: RpcServer;
 
 beforeEach(async () => {
-  host = new FakeHost(new FakeNode(fakeMember("a")));
+  host = await TestHost.start("a");
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
 });
@@ -33,7 +32,7 @@ test("after calls and streams", async () => {
   const client = await RpcClient.connect({ host: "127.0.0.1", port: server.port, signal });
   await client.members({ signal });
   await client.event("deploy", "v2", { signal });
-  await expect(client.join(["x"], { signal })).rejects.toMatchObject({ code: "REFUSED" });
+  await expect(client.join(["10.0.0.9"], { signal })).rejects.toMatchObject({ code: "REFUSED" });
   expect([vi.getTimerCount(), listeners(signal)]).toEqual([0, 0]);
   const stream = await client.stream("user", { signal });
   await client.event("deploy", "v2");
@@ -51,7 +50,7 @@ test("after an abort in the middle of a call", async () => {
   const client = await RpcClient.connect({ host: "127.0.0.1", port: server.port });
   let open = () => {};
   host.gate = new Promise((resolve) => (open = resolve));
-  const calls = [client.join(["x"], { signal }), client.members({ signal })];
+  const calls = [client.join(["10.0.0.9"], { signal }), client.members({ signal })];
   controller.abort();
   for (const call of calls) await expect(call).rejects.toMatchObject({ code: "ABORTED" });
   // The server sees that the client has gone when it has finished the request.
@@ -89,7 +88,7 @@ test("no time limit is longer than Node.js allows: such a timer would fire at on
   const set = vi.spyOn(globalThis, "setTimeout");
   const client = await RpcClient.connect({ host: "127.0.0.1", port: server.port, timeoutMs: 1e12 });
   await client.members();
-  host.node.reachable.add("x");
+  host.node.join = async () => ({ contacted: 1, failures: [] });
   await client.join(Array(10_000).fill("x"));
   const limits = set.mock.calls.map(([, ms]) => ms!);
   set.mockRestore();

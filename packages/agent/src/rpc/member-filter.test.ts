@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { fakeMember } from "../../test/fake-node.ts";
+import { memberRecord } from "../../test/members.ts";
 import { filterMembers } from "./member-filter.ts";
 
 afterEach(() => vi.useRealTimers());
@@ -9,7 +9,7 @@ test("a filter has patterns for up to 256 tags; a missing tag counts as empty", 
     ...{ name: "", status: "" },
     tags: Object.fromEntries(Array.from({ length: count }, (_, i) => [`t${i}`, pattern])),
   });
-  const members = [fakeMember("a"), fakeMember("b", { tags: { t0: "x" } })];
+  const members = [memberRecord("a"), memberRecord("b", { tags: { t0: "x" } })];
   expect((await filterMembers(members, filter(256, ""))).map(({ name }) => name)).toEqual(["a"]);
   await expect(filterMembers(members, filter(257, ""))).rejects.toThrow("patterns for more than 256 tags");
 });
@@ -21,7 +21,7 @@ test("patterns for many members let other tasks run every 10 ms, and are refused
     vi.advanceTimersByTime(1);
     return "a";
   };
-  const members = Array.from({ length: 2500 }, () => Object.defineProperty(fakeMember("a"), "name", { get }));
+  const members = Array.from({ length: 2500 }, () => Object.defineProperty(memberRecord("a"), "name", { get }));
   let turns = 0;
   let isDone = false;
   const count = () => {

@@ -1,14 +1,14 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import type { MsgpackInput, MsgpackValue } from "@hearsay/wire";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { TestHost } from "../../test/host.ts";
+import { memberRecord } from "../../test/members.ts";
 import { HANDSHAKE, Peer, request } from "../../test/peer.ts";
 import { encode } from "./messages.ts";
 import { RpcServer } from "./server.ts";
 
-let host: FakeHost;
+let host: TestHost;
 let server: RpcServer;
 const sockets: Socket[] = [];
 
@@ -29,7 +29,7 @@ async function listen(options: { token?: string; maxConnections?: number } = {})
 }
 
 beforeEach(async () => {
-  host = new FakeHost(new FakeNode(fakeMember("a", { tags: { role: "web" } }), [fakeMember("b", { port: 7947 })]));
+  host = await TestHost.start({ name: "a", tags: { role: "web" } }, "b");
 });
 afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy();
@@ -44,7 +44,12 @@ describe("order", () => {
     host.gate = new Promise((resolve) => {
       open = resolve;
     });
-    peer.send(request("join", 1), { Existing: ["x"], Replay: false }, request("stats", 2), request("members", 3));
+    peer.send(
+      request("join", 1),
+      { Existing: ["10.0.0.9"], Replay: false },
+      request("stats", 2),
+      request("members", 3),
+    );
     await new Promise((resolve) => setTimeout(resolve, 30));
     open();
     expect(await peer.header()).toMatchObject({ seq: 1 });
@@ -58,7 +63,7 @@ describe("order", () => {
     await listen();
     const slow = await connected();
     host.gate = new Promise(() => {});
-    slow.send(request("join", 1), { Existing: ["x"] });
+    slow.send(request("join", 1), { Existing: ["10.0.0.9"] });
     const other = await connected();
     other.send(request("members", 1));
     expect(await other.header()).toEqual({ seq: 1, error: "" });
@@ -141,7 +146,7 @@ describe("refusals", () => {
   test("without the token: one error, the body is consumed, the connection stays open", async () => {
     await listen({ token: "sesame" });
     const peer = await connected();
-    peer.send(request("join", 1), { Existing: ["x"] }, request("members", 2), request("nonesuch", 3));
+    peer.send(request("join", 1), { Existing: ["10.0.0.9"] }, request("members", 2), request("nonesuch", 3));
     for (const seq of [1, 2, 3]) expect(await peer.header()).toEqual({ seq, error: "Authentication required" });
     peer.send(request("auth", 4), { AuthKey: "sesam" }, request("members", 4));
     expect(await peer.header()).toEqual({ seq: 4, error: "Invalid authentication token" });
@@ -151,7 +156,7 @@ describe("refusals", () => {
     peer.send(request("auth", 6), { AuthKey: "wrong again" }, request("members", 7));
     expect(await peer.header()).toEqual({ seq: 6, error: "Invalid authentication token" });
     expect(await peer.header()).toEqual({ seq: 7, error: "" });
-    expect(host.node.calls).toEqual([]);
+    expect(host.pool.calls).toEqual([]);
   });
 });
 
@@ -161,30 +166,30 @@ describe("commands", () => {
     const peer = await connected();
     peer.send(request("force-leave", 1), { Node: "b", Prune: true });
     expect(await peer.header()).toEqual({ seq: 1, error: "" });
-    expect(host.node.calls).toEqual([["forceLeave", "b", true]]);
-    host.node.failures.set("forceLeave", Object.assign(new Error("no"), { code: "TIMED_OUT" }));
+    expect(host.pool.calls).toEqual([["forceLeave", "b", true]]);
+    vi.spyOn(host.node, "forceLeave").mockRejectedValue(Object.assign(new Error("no"), { code: "TIMED_OUT" }));
     peer.send(request("force-leave", 2), { Node: "b" });
     expect(await peer.header()).toEqual({ seq: 2, error: "timed out broadcasting node removal" });
   });
 
-  test.each<[string, object, string, string, string]>([
+  test.each<[string, object, "forceLeave" | "setTags" | "join", string, string]>([
     ["force-leave", { Node: "b" }, "forceLeave", "TIMED_OUT", "timed out broadcasting node removal"],
     ["tags", { Tags: { a: "b" } }, "setTags", "TIMED_OUT", "timeout waiting for update broadcast"],
     ["tags", { Tags: { a: "b" } }, "setTags", "TAGS_TOO_LARGE", "Encoded length of tags exceeds limit of 512 bytes"],
-    ["join", { Existing: ["x"] }, "join", "CLOSED", "Serf can't Join after Leave or Shutdown"],
-    ["join", { Existing: ["x"] }, "join", "BAD_ADDRESS", "its own words"],
+    ["join", { Existing: ["10.0.0.9"] }, "join", "CLOSED", "Serf can't Join after Leave or Shutdown"],
+    ["join", { Existing: ["10.0.0.9"] }, "join", "BAD_ADDRESS", "its own words"],
   ])("%s %j: if %s fails with %s, Serf's words", async (command, body, method, code, error) => {
     await listen();
     const peer = await connected();
-    host.node.failures.set(method, Object.assign(new Error("its own words"), { code }));
+    vi.spyOn(host.node, method).mockRejectedValue(Object.assign(new Error("its own words"), { code }));
     expect(await peer.send(request(command, 1), body as MsgpackInput).header()).toEqual({ seq: 1, error });
   });
 
   test("join after a leave: Serf's error, with a body", async () => {
     await listen();
     const peer = await connected();
-    host.node.failures.set("join", Object.assign(new Error("no"), { code: "LEFT" }));
-    peer.send(request("join", 1), { Existing: ["x"] });
+    await host.node.leave();
+    peer.send(request("join", 1), { Existing: ["10.0.0.9"] });
     expect(await peer.record()).toEqual({ seq: 1, error: "Serf can't Join after Leave or Shutdown", Num: 0 });
   });
 
@@ -216,14 +221,14 @@ describe("commands", () => {
     const peer = await connected();
     peer.send(request("tags", 1), { Tags: { role: "db", dc: "x" }, DeleteTags: ["role", "nope"] });
     expect(await peer.header()).toEqual({ seq: 1, error: "" });
-    expect(host.node.calls).toEqual([["setTags", { role: "db", dc: "x" }]]);
+    expect(host.pool.calls).toEqual([["setTags", { role: "db", dc: "x" }]]);
   });
 
   test("why: the evidence, and an unknown member", async () => {
     await listen();
     const peer = await connected();
     const time = new Date(1_700_000_000_123);
-    host.node.explanations.set("b", {
+    vi.spyOn(host.node, "why").mockReturnValueOnce({
       name: "b",
       member: host.node.member("b"),
       summary: "because",
@@ -268,15 +273,15 @@ describe("streams", () => {
     peer.send(request("stream", 1), { Type: "*" }, request("stream", 1), { Type: "member-bogus" });
     expect(await peer.header()).toEqual({ seq: 1, error: "Stream with given sequence exists" });
     expect(await peer.header()).toEqual({ seq: 1, error: "Invalid event filter" });
-    host.node.emit("member-join", fakeMember("c"));
-    host.node.emit("member-failed", fakeMember("b", { status: "failed" }));
+    host.node.emit("member-join", memberRecord("c"));
+    host.node.emit("member-failed", memberRecord("b", { status: "failed" }));
     expect(await peer.header()).toEqual({ seq: 1, error: "" });
     const record = (await peer.next()) as Map<string, MsgpackValue>;
     expect(record.get("Event")).toBe("member-failed");
     expect((record.get("Members") as Map<string, MsgpackValue>[])[0]!.get("Name")).toBe("b");
     peer.send(request("stop", 3), { Stop: 1 });
     expect(await peer.header()).toEqual({ seq: 3, error: "" });
-    host.node.emit("member-failed", fakeMember("b"));
+    host.node.emit("member-failed", memberRecord("b"));
     peer.send(request("stats", 4));
     expect(await peer.header()).toEqual({ seq: 4, error: "" });
   });
@@ -311,7 +316,7 @@ describe("streams", () => {
     lazy.socket.pause();
     const tags = { big: "x".repeat(60_000) };
     for (let i = 0; i < 700; i++) {
-      host.node.emit("member-update", fakeMember(`m${i}`, { tags }));
+      host.node.emit("member-update", memberRecord(`m${i}`, { tags }));
       await keen.header();
       await keen.next();
     }

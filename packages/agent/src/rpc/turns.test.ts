@@ -1,20 +1,20 @@
 /** Requests that take long let gossip and other clients have their turn every 2 ms. */
-import type { SharedChange, StateEntry, Watched } from "@hearsay/node";
+import type { HearsayNode, SharedChange, StateEntry, Watched } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { TestHost } from "../../test/host.ts";
 import { Peer, request } from "../../test/peer.ts";
 import { mostInOneTurn, work } from "../../test/turns.ts";
 import { RpcClient } from "./client/client.ts";
 import { RpcServer } from "./server.ts";
 
 const COUNT = 100;
-let node: FakeNode;
+let node: HearsayNode;
 let server: RpcServer;
 let client: RpcClient;
 beforeEach(async () => {
-  node = new FakeNode(fakeMember("a"));
-  server = await RpcServer.listen(new FakeHost(node), { host: "127.0.0.1", port: 0 });
+  const host = await TestHost.start("a");
+  node = host.node;
+  server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
   client = await RpcClient.connect({ host: "127.0.0.1", port: server.port });
   vi.useFakeTimers({ toFake: ["performance"] });
 });
@@ -29,7 +29,7 @@ async function drain(records: AsyncIterable<unknown>): Promise<void> {
 }
 
 const entry = { key: "k", value: 1, writer: "a", time: new Date(0) };
-const shared = (methods: object) => Object.defineProperty(node, "shared", { value: { ...node.shared, ...methods } });
+const shared = (methods: object) => Object.assign(node.shared, methods);
 
 test("many requests in one packet", async () => {
   const members = node.members.bind(node);

@@ -1,13 +1,14 @@
 /**
- * Replays RPC sessions recorded with real Serf agents: Hearsay's server must give the same answers. Fake nodes imitate the
- * recorded pool. Each entry of `STORIES` names the values that vary between runs; all others are compared.
+ * Replays RPC sessions recorded with real Serf agents: Hearsay's server must give the same answers. A test pool stands for the
+ * recorded one. Each entry of `STORIES` names the values that vary between runs; all others are compared.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { Reader, readValue } from "@hearsay/wire";
 import { expect, test } from "vitest";
-import { FakeHost } from "../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../test/fake-node.ts";
+import { TestHost } from "../../test/host.ts";
+import { changeMembers, showCoordinates } from "../../test/members.ts";
+import { AgentPool } from "../../test/pool.ts";
 import { RpcServer } from "./server.ts";
 import { ValueSplitter } from "./value-splitter.ts";
 
@@ -36,7 +37,7 @@ function load(file: string): Vector {
   return JSON.parse(readFileSync(new URL(`${file}.json`, folder), "utf8")) as Vector;
 }
 
-type Hosts = ReadonlyMap<string, FakeHost>;
+type Hosts = ReadonlyMap<string, TestHost>;
 
 interface Story {
   /** The agent of a connection whose label does not name it. Default: the first. */
@@ -68,13 +69,20 @@ const STORIES: Readonly<Record<string, Story>> = {
       hosts.get("n1")!.tell({ kind: "member-join", members: [node.member("n1")!, node.member("n2")!] });
     },
   },
-  "03-stream-filters": { mask: without("LTime"), anyOrder: true },
+  "03-stream-filters": {
+    mask: without("LTime"),
+    anyOrder: true,
+    prepare(hosts) {
+      const { node, pool } = hosts.get("n2")!;
+      node.on("user-event", () => void pool.settle());
+    },
+  },
   "04-members": {},
   "05-members-filtered": {},
   "06-event": {
     bytes: true,
     check(hosts) {
-      const events = hosts.get("n1")!.node.calls.slice(0, 4);
+      const events = hosts.get("n1")!.pool.calls.slice(0, 4);
       expect(events).toEqual([
         ["userEvent", "a", "\x00\xff\x01", true],
         ["userEvent", "nilpayload", "", false],
@@ -85,9 +93,9 @@ const STORIES: Readonly<Record<string, Story>> = {
   },
   "07-query": {
     anyOrder: true,
-    prepare: (hosts) => playScripts(hosts, 0.05),
+    prepare: playScripts,
     check(hosts) {
-      const [first, second, nodes, tags] = hosts.get("n1")!.node.calls.map((call) => call[3]);
+      const [first, second, nodes, tags] = hosts.get("n1")!.pool.calls.map((call) => call[3]);
       expect(first).toMatchObject({ acks: true, relayFactor: 0, timeout: 2000 });
       expect(second).toMatchObject({ acks: false, timeout: 1000 });
       expect(nodes).toMatchObject({ filterNodes: ["n2", "nope"] });
@@ -97,21 +105,31 @@ const STORIES: Readonly<Record<string, Story>> = {
   "08-stream-query-respond": {
     at: { "B-asker": "n2" },
     mask: without("LTime"),
-    prepare: (hosts) => playScripts(hosts, 0.3),
+    prepare(hosts) {
+      // Time stands still until the client has made its last attempt to answer a query: the third and the fifth.
+      const { pool } = hosts.get("n2")!;
+      pool.queryMs = 500;
+      let attempts = 0;
+      const count = () => void ([3, 5].includes(++attempts) && pool.settle());
+      hosts.get("n1")!.node.prependListener("query", (query) => {
+        const { respond } = query;
+        Object.assign(query, { respond: (payload: string) => respond(payload).finally(count) });
+      });
+    },
   },
   "09-stats": { mask: statKeys },
-  // Coordinates vary between runs, but the fake node returns those of the recording.
+  // Coordinates vary between runs, so the node is given those of the recording.
   "10-get-coordinate": { bytes: true, prepare: placeMembers },
   "11-join": {
     mask: withoutJoinErrors,
     check(hosts) {
-      expect(hosts.get("n1")!.node.calls[0]).toEqual(["join", ["127.0.0.42:7946", "127.0.0.43"]]);
+      expect(hosts.get("n1")!.pool.calls[0]).toEqual(["join", ["127.0.0.42:7946", "127.0.0.43"]]);
     },
   },
   "12-keys-unencrypted": { mask: without("PrimaryKeys") },
   "13-encodings": {
     check(hosts) {
-      const [first, second] = hosts.get("n1")!.node.calls;
+      const [first, second] = hosts.get("n1")!.pool.calls;
       expect(first).toEqual(["userEvent", "n".repeat(40), "p".repeat(40), false]);
       expect(second).toEqual(["userEvent", "x", "", true]);
     },
@@ -119,8 +137,8 @@ const STORIES: Readonly<Record<string, Story>> = {
   "14-leave": { at: { "A-n2": "n2" }, bytes: true },
   "15-auth": { bytes: true },
   "16-auth-not-configured": { bytes: true },
-  // Only Hearsay sends `PrimaryKeys`. Serf's clients skip it.
-  "17-keys": { mask: without("PrimaryKeys") },
+  // Only Hearsay sends `PrimaryKeys`. Serf's clients skip it. The recorded version began memberlist's messages with a capital.
+  "17-keys": { mask: (value) => JSON.stringify(without("PrimaryKeys")(value)).replace(/"Re(mov|quest)/g, '"re$1') },
 };
 
 test("every recording has an entry", () => {
@@ -131,7 +149,7 @@ test("every recording has an entry", () => {
 
 test.each(Object.entries(STORIES))("%s", async (file, story) => {
   const vector = load(file);
-  const hosts = playPool(vector);
+  const hosts = await playPool(vector);
   story.prepare?.(hosts, vector);
   const running: Promise<void>[] = [];
   for (const connection of vector.connections) {
@@ -154,46 +172,43 @@ function agentOf(vector: Vector, { label }: Connection): string {
   return (vector.agents.find(({ name }) => label.includes(name)) ?? vector.agents[0]!).name;
 }
 
-function playPool(vector: Vector): Hosts {
-  const members = vector.agents.map(({ name }) =>
-    fakeMember(name, { address: `127.0.0.4${name.slice(1)}`, tags: TAGS[name] ?? {} }),
-  );
-  const nodes = members.map(
-    (local) =>
-      new FakeNode(
-        local,
-        members.filter((member) => member !== local),
-      ),
-  );
-  FakeNode.link(nodes);
-  nodes.forEach((node, i) => {
-    node.reachable = new Set(["127.0.0.42:7946", "127.0.0.43"]);
-    const key = vector.agents[i]!.flags.find((flag) => flag.startsWith("-encrypt="));
-    if (key !== undefined) node.ring = [key.slice("-encrypt=".length)];
+async function playPool({ agents }: Vector): Promise<Hosts> {
+  const members = agents.map(({ name, flags }) => {
+    const keys = flags.flatMap((flag) => (flag.startsWith("-encrypt=") ? flag.slice("-encrypt=".length) : []));
+    // Without replicated state a node has no tag that Serf's agents lack.
+    return { name, tags: TAGS[name] ?? {}, state: false, ...(keys.length > 0 && { keys }) };
   });
-  return new Map(nodes.map((node) => [node.name, new FakeHost(node)]));
+  const pool = await AgentPool.start(...members);
+  const hosts = agents.map(({ name }) => [name, new TestHost(pool.around(name))] as const);
+  const recorded = Object.fromEntries(agents.map(({ name }) => [name, { address: `127.0.0.4${name.slice(1)}` }]));
+  for (const [, { node }] of hosts) {
+    changeMembers(node, recorded);
+    const { join } = node;
+    node.join = (targets) => join(targets.map((target) => target.replace(/^127\.0\.0\.4/, "10.0.0.")));
+  }
+  return new Map(hosts);
 }
 
 /** The event handlers of the recorded agents. */
-function playScripts(hosts: Hosts, timeScale: number): void {
-  for (const { node } of hosts.values()) {
-    node.timeScale = timeScale;
-    node.scripts.set("n2 load", "0.42\n").set("n3 load", "0.77\n");
-  }
+function playScripts(hosts: Hosts): void {
+  const { pool } = hosts.get("n1")!;
+  for (const [name, load] of Object.entries({ n2: "0.42\n", n3: "0.77\n" }))
+    if (hosts.has(name)) pool.answer(name, "load", load);
 }
 
 function placeMembers(hosts: Hosts, vector: Vector): void {
   const answers = vector.connections[0]!.frames.filter(({ dir, decoded }) => dir === "response" && decoded!.length > 1);
-  ["n1", "n2"].forEach((name, i) => {
+  const places = ["n1", "n2"].map((name, i) => {
     const { Coord: coord } = comparable(answers[i]!.decoded![1]) as {
       Coord: { Vec: number[]; Error: number; Adjustment: number; Height: number };
     };
     const coordinate = { vec: coord.Vec, error: coord.Error, adjustment: coord.Adjustment, height: coord.Height };
-    hosts.get("n1")!.node.coordinates.set(name, coordinate);
+    return [name, coordinate];
   });
+  showCoordinates(hosts.get("n1")!.node, Object.fromEntries(places));
 }
 
-async function replay(host: FakeHost, token: string, { label, frames }: Connection, story: Story, onWait: () => void) {
+async function replay(host: TestHost, token: string, { label, frames }: Connection, story: Story, onWait: () => void) {
   await using server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0, token });
   const socket = connect(server.port, "127.0.0.1");
   const values = new ValueStream(socket[Symbol.asyncIterator]() as AsyncIterator<Buffer>);

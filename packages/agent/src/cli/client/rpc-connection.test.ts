@@ -2,8 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { expect, test, vi } from "vitest";
 import { main } from "../../../test/composed.ts";
-import { FakeHost } from "../../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../../test/fake-node.ts";
+import { TestHost } from "../../../test/host.ts";
 import { RpcClient, RpcError, type RpcErrorCode } from "../../rpc/client/client.ts";
 import { RpcServer } from "../../rpc/server.ts";
 import { parseRpcAddress } from "./rpc-connection.ts";
@@ -23,11 +22,11 @@ test.each(["", ":", "7373", "a:b", "a:65536", "::1", "[]:1", "a:70000", "a:1:2"]
 });
 
 test("a port alone, at both ends", async () => {
-  const host = new FakeHost(new FakeNode(fakeMember("n1")));
+  const host = await TestHost.start({ name: "n1", state: false });
   await using server = await RpcServer.listen(host, parseRpcAddress(":0"));
   let out = "";
   const io = { out: (text: string) => void (out += text), err: (text: string) => void (out += text), env: {} };
-  expect([await main(["members", `-rpc-addr=:${server.port}`], io), out]).toEqual([0, "n1  127.0.0.1:7946  alive\n"]);
+  expect([await main(["members", `-rpc-addr=:${server.port}`], io), out]).toEqual([0, "n1  10.0.0.1:7946  alive\n"]);
 });
 
 test.each([

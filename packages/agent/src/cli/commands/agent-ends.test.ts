@@ -1,11 +1,11 @@
-/** `hearsay agent` with a fake node: its banner, how it ends, and what it tells a service manager. */
+/** `hearsay agent` with a node of a test pool: its banner, how it ends, and what it tells a service manager. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { NodeError } from "@hearsay/node";
+import { type HearsayNode, NodeError } from "@hearsay/node";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import { main } from "../../../test/composed.ts";
-import { FakeNode, fakeMember } from "../../../test/fake-node.ts";
+import { AgentPool } from "../../../test/pool.ts";
 import { type Run, signal } from "../../../test/running-agents.ts";
 import { noteTimers } from "../../../test/sleeps.ts";
 import { Agent } from "../../agent/agent.ts";
@@ -14,15 +14,25 @@ import { ServiceManager } from "./service-manager.ts";
 const folder = mkdtempSync(join(tmpdir(), "hearsay-agent-ends-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-let node: FakeNode;
+let pool: AgentPool;
+let node: HearsayNode;
 let env: Record<string, string>;
 /** Bytes of the output that its reader has not read. */
 let unread: number;
+async function startPool(): Promise<void> {
+  pool = await AgentPool.start("me");
+  node = pool.node;
+}
+
 beforeEach(async () => {
-  node = new FakeNode(fakeMember("me"));
+  await startPool();
   env = {};
   unread = 0;
-  vi.spyOn(await import("@hearsay/node"), "createNode").mockImplementation(async () => node);
+  vi.spyOn(await import("@hearsay/node"), "createNode").mockImplementation(async () => {
+    // A further agent of a test needs a new node.
+    if (pool.calls.length > 0) await startPool();
+    return node;
+  });
 });
 afterEach(() => {
   vi.useRealTimers();
@@ -59,7 +69,7 @@ test("the banner shows the settings in force", async () => {
   expect(await banner(...all)).toMatchInlineSnapshot(`
     "                      Node name: 'me'
                           Bind addr: '127.0.0.1:7000'
-                     Advertise addr: '127.0.0.1:7946'
+                     Advertise addr: '10.0.0.1:7946'
                            RPC addr: '127.0.0.1:PORT'
                           Encrypted: true
                            Snapshot: true
@@ -71,7 +81,7 @@ test("the banner shows the settings in force", async () => {
   expect(await banner()).toMatchInlineSnapshot(`
     "                      Node name: 'me'
                           Bind addr: '127.0.0.1:7000'
-                     Advertise addr: '127.0.0.1:7946'
+                     Advertise addr: '10.0.0.1:7946'
                            RPC addr: '127.0.0.1:PORT'
                           Encrypted: false
                            Snapshot: false
@@ -102,10 +112,10 @@ test("nothing keeps the process alive after a leave", async () => {
 
 test("a leave that fails", async () => {
   const run = await start();
-  node.failures.set("leave", new Error("no\nway"));
+  node.leave = () => Promise.reject(new Error("no\nway"));
   signal("SIGINT");
   expect([await run.code, run.err]).toEqual([1, "==> Leaving failed: no way\n"]);
-  expect(node.calls.at(-1)).toEqual(["close"]);
+  expect(pool.calls.at(-1)).toEqual(["close"]);
 });
 
 test("event handlers get 3 s after a leave", async () => {
@@ -114,7 +124,7 @@ test("event handlers get 3 s after a leave", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout"] });
   signal("SIGINT");
   await vi.advanceTimersByTimeAsync(2999);
-  expect([finish.mock.calls.length, node.calls.at(-1)]).toEqual([1, ["leave"]]);
+  expect([finish.mock.calls.length, pool.calls.at(-1)]).toEqual([1, ["leave"]]);
   await vi.advanceTimersByTimeAsync(1);
   vi.useRealTimers();
   expect(await run.code).toBe(0);
@@ -127,7 +137,7 @@ test("a signal while it joins", async () => {
   signal("SIGTERM");
   expect(await run.code).toBe(1);
   expect(run.out).toMatch(/==> Caught signal: terminated\n$/);
-  expect(node.calls).toEqual([["close"]]);
+  expect(pool.calls).toEqual([["join", ["10.0.0.2"]], ["close"]]);
 });
 
 test.each([
@@ -151,13 +161,13 @@ test("a service manager learns when the agent is ready and when it stops", async
   const notify = vi.spyOn(ServiceManager.prototype, "notify");
   const run = await start();
   const told = () => readFileSync(seen, { encoding: "utf8", flag: "a+" });
-  await expect.poll(told).toBe("READY=1 STATUS=me at 127.0.0.1:7946\n");
+  await expect.poll(told).toBe("READY=1 STATUS=me at 10.0.0.1:7946\n");
   signal("SIGHUP");
   await expect.poll(() => run.out).toContain("configuration reloaded");
   signal("SIGTERM");
   expect(await run.code).toBe(1);
   await expect.poll(told).toMatch(/^READY.*\nSTOPPING=1\n$/);
-  expect(notify.mock.calls).toEqual([["READY=1", "STATUS=me at 127.0.0.1:7946"], ["STOPPING=1"]]);
+  expect(notify.mock.calls).toEqual([["READY=1", "STATUS=me at 10.0.0.1:7946"], ["STOPPING=1"]]);
   install("exit 3");
   const other = await start();
   const warning = "systemd does not know that this agent is ready: systemd-notify ended with exit code 3; without this";
@@ -189,7 +199,7 @@ test.each([
   await new Promise(setImmediate);
   signal("SIGTERM");
   await run.code;
-  const started = hasEnded ? [] : [["READY=1", "STATUS=me at 127.0.0.1:7946"]];
+  const started = hasEnded ? [] : [["READY=1", "STATUS=me at 10.0.0.1:7946"]];
   expect(notify.mock.calls).toEqual([...started, ["STOPPING=1"]]);
   expect(run.out.includes("although this agent is not ready")).toBe(!isInTime);
 });

@@ -3,11 +3,13 @@ import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Explanation, NodeStats } from "@hearsay/node";
+import type { Explanation } from "@hearsay/node";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
-import { CliStand } from "../../../test/cli.ts";
+import { CliStand, IN_ZONE } from "../../../test/cli.ts";
 import { COMMAND_SPECS, main } from "../../../test/composed.ts";
-import { examples, show } from "../../../test/examples.ts";
+import { examples, show, showReading, showWriteTime } from "../../../test/examples.ts";
+import { changeMembers, showCoordinates } from "../../../test/members.ts";
+import { inZone } from "../../../test/pool.ts";
 import { recording } from "../../../test/recording.ts";
 import { noteRpcValues } from "../../../test/rpc-values.ts";
 import { noteTimers } from "../../../test/sleeps.ts";
@@ -90,7 +92,8 @@ owner -tag=role=web -count=2 -format=json some-key
 publish FOLDER/notes
 publish -name=report -version=2 -scope=all FOLDER/notes
 query uptime
-query -node=n1 -node=n2 -tag=role=web -timeout=20s -end-early -no-ack -relay-factor=2 -scope=region uptime now
+query -node=n1 -node=n2 -tag=role=web -timeout=20s -end-early -no-ack -relay-factor=2 uptime now
+query -scope=region uptime
 query -end-early -scope=all -format=json uptime
 reachability
 reachability -verbose
@@ -150,6 +153,12 @@ const SERF_COMMANDS = [
 const TIME = new Date(2026, 10, 22, 9, 5, 3, 70);
 const HOUR_MS = 3_600_000;
 const KEY = "K".repeat(43);
+const KEYS = [Buffer.alloc(16, 1).toString("base64"), Buffer.alloc(16).toString("base64")];
+const ELSEWHERE = { name: "far", tags: { zone: "us" }, levels: {} };
+const MEMBERS = [...IN_ZONE, { ...inZone("n3"), hasFailed: true as const }, ELSEWHERE].map((member) => ({
+  ...member,
+  keys: KEYS,
+}));
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-commands-"));
 writeFileSync(join(folder, "notes"), "some notes\n");
@@ -163,7 +172,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 test("all commands and flags", async () => {
   vi.useFakeTimers({ toFake: ["Date"], now: TIME });
   const calls: string[] = [];
-  await using stand = await CliStand.open((host) => recording(host, calls));
+  await using stand = await CliStand.open(MEMBERS, (host) => recording(host, calls));
   fill(stand);
   const requests = vi.spyOn(RpcConnection.prototype, "call");
   const waitingTimers = noteTimers();
@@ -189,7 +198,7 @@ test("all commands and flags", async () => {
 
 test("the requests and answers on the wire", async () => {
   vi.useFakeTimers({ toFake: ["Date"], now: TIME });
-  await using stand = await CliStand.open();
+  await using stand = await CliStand.open(MEMBERS);
   fill(stand);
   const values = noteRpcValues();
   let record = "";
@@ -209,7 +218,7 @@ test("a Serf agent", async () => {
   const all = [...commands];
   for (const [name] of all) if (!SERF_COMMANDS.includes(name)) commands.delete(name);
   try {
-    await using stand = await CliStand.open();
+    await using stand = await CliStand.open(MEMBERS);
     const errors = new Set<string>();
     for (const line of LINES) {
       const printed = await run(stand, line);
@@ -255,25 +264,36 @@ test("the list above has every command and flag that asks an agent", () => {
 });
 
 /** Gives the agent something to show. Each number is there once, so that a wrong one is noticed. */
-function fill({ host, node }: CliStand): void {
+function fill({ host, node, pool }: CliStand): void {
   const stats = host.stats.bind(host);
   host.stats = () => ({ ...stats(), runtime: { os: "linux" } });
   const isolated = { code: "isolated", severity: "warning", message: "all other members have failed" } as const;
   host.health = () => ({ live: true, ready: true, reasons: [isolated] });
-  const counts = Object.entries(node.stats()).map(([name, value], at) => [name, value === 0 ? 100 + at : value]);
-  node.stats = () => Object.fromEntries(counts) as unknown as NodeStats;
+  // Figures that depend on the protocol's timing are fixed.
+  const counts = {
+    ...{ left: 103, healthScore: 104, memberTime: 3, eventTime: 1, queryTime: 1, encrypted: false, watchers: 3 },
+    ...{ memberQueue: 108, intentQueue: 109, eventQueue: 110, queryQueue: 111, coordinateResets: 113, drops: {} },
+    ...{ packetsSent: 115, packetsReceived: 116, bytesSent: 117, bytesReceived: 118 },
+    ...{ streamsSent: 119, streamsReceived: 120 },
+    ...{ statePacketsSent: 7, statePacketsReceived: 6, stateBytesSent: 700, stateBytesReceived: 600 },
+  };
+  const measured = node.stats();
+  node.stats = () => ({ ...measured, ...counts });
+  showReading(node);
+  showWriteTime(node, TIME);
 
-  node.reachable.add("10.0.0.2");
-  node.scripts.set("n2 uptime", "3 days\n");
-  node.ring = [Buffer.alloc(16, 1).toString("base64"), Buffer.alloc(16).toString("base64")];
+  pool.answer("n2", "uptime", "3 days\n");
   const place = (x: number) => ({ vec: [x, 0, 0, 0, 0, 0, 0, 0], error: 0.1, adjustment: 0, height: 0.001 });
-  node.coordinates.set("n1", place(0)).set("n2", place(0.01)).set("n3", place(0.05));
+  showCoordinates(node, { n1: place(0), n2: place(0.01), n3: place(0.05) });
   // Both sign their claims; n2 takes no revocations.
-  const letters: Readonly<Record<string, string>> = { n1: "ir", n2: "i" };
-  node.table = node.table.map((member) => {
-    const hs = letters[member.name];
-    return hs === undefined ? member : { ...member, reservedTags: { hs } };
+  changeMembers(node, {
+    n1: { reservedTags: { hs: "ir" } },
+    n2: { reservedTags: { hs: "i" } },
+    n3: { reservedTags: {} },
   });
+  // Later commands need n3 as it is.
+  node.forceLeave = async () => {};
+  Object.assign(node.identity, { revoke: async () => {}, forget: async () => {} });
 
   const later = (ms: number) => new Date(TIME.getTime() + ms);
   const explanation = {
@@ -284,7 +304,7 @@ function fill({ host, node }: CliStand): void {
       { type: "dead", from: "n2", suspectedForMs: 4000, incarnation: 2, time: later(24 * HOUR_MS + 4000), at: 3 },
     ],
   };
-  node.explanations.set("n3", explanation as unknown as Explanation);
+  node.why = (name) => (name === "n3" ? (explanation as unknown as Explanation) : undefined);
   const shown = examples(TIME, join(folder, "notes"));
   show(node, shown);
   // `fetch -o` checks the content. The root of one chunk is the hash of a zero byte and the chunk.

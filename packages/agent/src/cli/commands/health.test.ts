@@ -1,7 +1,7 @@
 /** `hearsay health`: output and exit codes. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CliStand } from "../../../test/cli.ts";
-import { fakeMember } from "../../../test/fake-node.ts";
+import { memberRecord, showMembers } from "../../../test/members.ts";
 import { COMMANDS } from "../../rpc/commands.ts";
 
 let stand: CliStand;
@@ -10,20 +10,18 @@ beforeEach(async () => {
 });
 afterEach(() => stand[Symbol.asyncDispose]());
 
-const isolate = () => {
-  stand.node.table = [fakeMember("n1"), fakeMember("n2", { status: "failed" })];
-};
+const isolate = () => stand.pool.fail("n2");
 
 test("ready, isolated and leaving", async () => {
   expect(await stand.run(["health"])).toEqual({ code: 0, out: "ready\n", err: "" });
-  isolate();
+  await isolate();
   const { code, out } = await stand.run(["health"]);
   expect([code, out]).toEqual([0, expect.stringMatching(/^ready\n {2}isolated: no other member can be reached .*\n$/)]);
   expect(await stand.run(["health", "-connected"])).toMatchObject({
     code: 3,
     out: expect.stringMatching(/^not ready\n/),
   });
-  stand.host.node.leaving = true;
+  await stand.node.leave();
   expect(await stand.run(["health"])).toMatchObject({ code: 3, out: expect.stringContaining("leaving: ") });
   expect(await stand.run(["health", "-live"])).toMatchObject({ code: 0, out: expect.stringMatching(/^not ready\n/) });
 });
@@ -38,7 +36,7 @@ test("an agent that has failed is not live", async () => {
 });
 
 test("json", async () => {
-  isolate();
+  await isolate();
   const { code, out } = await stand.run(["health", "-format=json", "-connected"]);
   const isolated = { code: "isolated", severity: "not-ready", message: expect.stringContaining("(1 failed)") };
   expect([code, JSON.parse(out)]).toEqual([3, { live: true, ready: false, reasons: [isolated] }]);
@@ -50,9 +48,9 @@ test("an older agent: judged from its members and counters", async () => {
   commands.delete("health");
   try {
     expect(await stand.run(["health"])).toEqual({ code: 0, out: "ready\n", err: "" });
-    isolate();
+    await isolate();
     expect(await stand.run(["health"])).toMatchObject({ code: 0, out: expect.stringContaining("isolated") });
-    stand.node.table = [fakeMember("n1", { status: "leaving" })];
+    showMembers(stand.node, [memberRecord("n1", { status: "leaving" })]);
     expect(await stand.run(["health"])).toMatchObject({ code: 3, out: expect.stringContaining("leaving") });
   } finally {
     commands.set("health", command);

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkKeys } from "@hearsay/node/encryption-key";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { CliStand } from "../../../test/cli.ts";
+import { CliStand, MEMBERS } from "../../../test/cli.ts";
 import { AGENT_SPEC, loadConfig } from "../../../test/composed.ts";
 import { parseCommand } from "../parse.ts";
 
@@ -13,10 +13,11 @@ const NEW = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=";
 
 let stand: CliStand;
 beforeEach(async () => {
-  stand = await CliStand.open();
-  stand.node.ring = [OLD];
+  stand = await CliStand.open(MEMBERS.map((member) => ({ ...member, keys: [OLD] })));
 });
 afterEach(() => stand[Symbol.asyncDispose]());
+
+const installed = async () => (await stand.node.keys.list()).keys;
 
 const ASKING = "==> Asking all members for installed keys...\n";
 const GATHERED = "==> Keys gathered, listing cluster keys...\n\n";
@@ -36,7 +37,6 @@ test("list", async () => {
 });
 
 test("changes reach the agent, in Serf's words", async () => {
-  // All members of the fake pool share one keyring.
   expect(await stand.ok("keys", `-install=${NEW}`)).toBe(
     "==> Installing key on all members...\n==> Successfully installed key!\n",
   );
@@ -46,7 +46,7 @@ test("changes reach the agent, in Serf's words", async () => {
   expect(await stand.ok("keys", "--remove", OLD)).toBe(
     "==> Removing key on all members...\n==> Successfully removed key!\n",
   );
-  expect(stand.node.ring).toEqual([NEW]);
+  expect(await installed()).toEqual({ [NEW]: 2 });
 });
 
 test.each([
@@ -57,7 +57,7 @@ test.each([
 ])("a key with %s is the same key in a flag, a file, an option and over RPC", async (_, written) => {
   const key = Buffer.from(NEW, "base64");
   await stand.ok("keys", "-install", written);
-  expect(stand.node.ring).toEqual([OLD, NEW]);
+  expect(await installed()).toEqual({ [OLD]: 2, [NEW]: 2 });
   const load = async (...argv: string[]) => (await loadConfig(parseCommand(AGENT_SPEC, argv).flags)).keys;
   const folder = mkdtempSync(join(tmpdir(), "hearsay-key-"));
   try {
@@ -82,17 +82,20 @@ test("members that refuse are named", async () => {
   expect([code, out]).toEqual([1, "==> Removing key on all members...\n"]);
   expect(err).toBe(
     [
-      "failed:  n1  Removing the primary key is not allowed",
-      "failed:  n2  Removing the primary key is not allowed",
+      "failed:  n1  removing the primary key is not allowed",
+      "failed:  n2  removing the primary key is not allowed",
       "Error removing key: 2/2 nodes reported failure\n",
     ].join("\n"),
   );
 });
 
 test("one member that refuses", async () => {
-  const ringOf = stand.node.ringOf.bind(stand.node);
-  stand.node.ringOf = (name) => (name === "n2" ? undefined : ringOf(name));
-  expect(await stand.fails("keys", `-install=${NEW}`)).toBe(
+  // n2 has no keys, and n1 talks to it in plain text.
+  await using mixed = await CliStand.open([
+    { name: "n1", keys: [OLD], verifyIncoming: false, verifyOutgoing: false },
+    "n2",
+  ]);
+  expect(await mixed.fails("keys", `-install=${NEW}`)).toBe(
     "1 failed:  n2  No keyring to modify (encryption not enabled)\nError installing key: 1/2 nodes reported failure\n",
   );
 });
@@ -104,7 +107,9 @@ test("a Serf agent reports no primary keys", async () => {
 });
 
 test("silent members are named, and the keys of the others are listed", async () => {
-  stand.node.silent.add("n2");
+  const patient = { keys: [OLD], config: { suspicionMult: 200 } };
+  await using stand = await CliStand.open(["n1", "n2"].map((name) => ({ ...patient, name })));
+  stand.pool.silence("n2");
   expect(await stand.fails("keys", "-install", NEW)).toBe(
     "1 silent:  n2  no answer\nError installing key: 1/2 nodes reported success\n",
   );
@@ -122,8 +127,8 @@ test("silent members are named, and the keys of the others are listed", async ()
 });
 
 test("a pool without encryption", async () => {
-  stand.node.ring = undefined;
-  expect(await stand.fails("keys", "-list")).toContain("Failed to gather member keys: 2/2 nodes reported failure");
+  await using plain = await CliStand.open();
+  expect(await plain.fails("keys", "-list")).toContain("Failed to gather member keys: 2/2 nodes reported failure");
 });
 
 test("the keys of all zones", async () => {

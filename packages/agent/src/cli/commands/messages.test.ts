@@ -1,6 +1,6 @@
 /** `hearsay event`, `query` and `tags`: calls to the agent, and output. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { CliStand } from "../../../test/cli.ts";
+import { CliStand, IN_ZONE } from "../../../test/cli.ts";
 
 let stand: CliStand;
 beforeEach(async () => {
@@ -20,13 +20,14 @@ describe("event", () => {
     [["-coalesce=false", "--", "-name", "--"], ["-name", "--", false], "false"],
   ])("%j", async (words, sent, shown) => {
     expect(await stand.ok("event", ...words)).toBe(`Event '${sent[0]}' dispatched! Coalescing enabled: ${shown}\n`);
-    expect(stand.node.calls).toEqual([["userEvent", ...sent]]);
+    expect(stand.pool.calls).toEqual([["userEvent", ...sent]]);
   });
 
   test("for all zones", async () => {
+    await using stand = await CliStand.open(IN_ZONE);
     await stand.ok("event", "-scope=all", "deploy", "v2");
     await stand.ok("event", "-scope=zone", "deploy", "v3");
-    expect(stand.node.calls).toEqual([
+    expect(stand.pool.calls).toEqual([
       ["userEvent", "deploy", "v2", true, "all"],
       ["userEvent", "deploy", "v3", true],
     ]);
@@ -44,8 +45,8 @@ describe("event", () => {
 
 describe("query", () => {
   test("text, printed as it arrives", async () => {
-    stand.node.scripts.set("n1 load", "0.42\n");
-    stand.node.scripts.set("n2 load", "0.50\n\n");
+    stand.pool.answer("n1", "load", "0.42\n");
+    stand.pool.answer("n2", "load", "0.50\n\n");
     expect(await stand.ok("query", "load", "now")).toBe(`Query 'load' dispatched
 Ack from 'n1'
 Response from 'n1': 0.42
@@ -55,25 +56,26 @@ Response from 'n2': 0.50
 Total Acks: 2
 Total Responses: 2
 `);
-    expect(stand.node.calls[0]!.slice(0, 3)).toEqual(["query", "load", "now"]);
+    expect(stand.pool.calls[0]!.slice(0, 3)).toEqual(["query", "load", "now"]);
   });
 
   test("to all zones", async () => {
+    await using stand = await CliStand.open(IN_ZONE);
     await stand.ok("query", "-scope=all", "load");
     await stand.ok("query", "load");
-    expect(stand.node.calls.map((call) => (call[3] as { readonly scope?: string }).scope)).toEqual(["all", undefined]);
+    expect(stand.pool.calls.map((call) => (call[3] as { readonly scope?: string }).scope)).toEqual(["all", undefined]);
   });
 
   test("without acks", async () => {
-    stand.node.scripts.set("n2 load", "1");
+    stand.pool.answer("n2", "load", "1");
     expect(await stand.ok("query", "-no-ack", "load")).toBe(
       "Query 'load' dispatched\nResponse from 'n2': 1\nTotal Responses: 1\n",
     );
   });
 
   test("JSON, printed at the end", async () => {
-    stand.node.scripts.set("n2 load", "<b>\n");
-    stand.node.scripts.set("n1 load", "é");
+    stand.pool.answer("n2", "load", "<b>\n");
+    stand.pool.answer("n1", "load", "é");
     expect(await stand.ok("query", "-format", "json", "load")).toBe(`{
   "Acks": [
     "n1",
@@ -93,7 +95,7 @@ Total Responses: 2
   test("every flag reaches the agent", async () => {
     const flags = ["-node=n1", "--node", "n2", "-tag", "role=w|d", "-tag=dc=", "-timeout=1m1.5s", "-relay-factor=3"];
     await stand.ok("query", ...flags, "-end-early", "load");
-    expect(stand.node.calls[0]![3]).toMatchObject({
+    expect(stand.pool.calls[0]![3]).toMatchObject({
       filterNodes: ["n1", "n2"],
       filterTags: { role: "w|d", dc: "" },
       timeout: 61_500,
@@ -104,8 +106,8 @@ Total Responses: 2
   });
 
   test("answers are written unchanged to a pipe, and escaped to a terminal", async () => {
-    stand.node.silent.add("n2");
-    stand.node.scripts.set("n1 ctl", "a\u001b[31m\tb\nc\u009b\n");
+    stand.pool.silence("n2");
+    stand.pool.answer("n1", "ctl", "a\u001b[31m\tb\nc\u009b\n");
     const piped = await stand.run(["query", "-no-ack", "ctl"]);
     const bytes = Buffer.from("a\u001b[31m\tb\nc\u009b").toString("latin1");
     expect(piped.out).toContain(`Response from 'n1': ${bytes}\n`);
@@ -127,8 +129,8 @@ Total Responses: 2
   });
 
   test("Ctrl-C ends it and prints the answers received", async () => {
-    stand.node.scripts.set("n1 load", "0.42");
-    stand.node.timeScale = 100;
+    stand.pool.answer("n1", "load", "0.42");
+    stand.pool.queryMs = 1000;
     const running = stand.run(["query", "load"]);
     await expect.poll(() => stand.printed).toContain("Ack from 'n2'");
     process.emit("SIGINT");
@@ -136,11 +138,11 @@ Total Responses: 2
     expect([code, err]).toEqual([130, ""]);
     expect(out).toMatch(/\nTotal Acks: 2\nTotal Responses: 1\n$/);
     // The query must also end at the agent.
-    await expect.poll(() => stand.node.queries[0]!.closed).toBe(true);
+    await expect.poll(() => stand.pool.queries[0]!.isClosed).toBe(true);
     expect(process.listenerCount("SIGINT")).toBe(0);
 
     const json = stand.run(["query", "-format=json", "load"]);
-    await expect.poll(() => stand.node.queries.length).toBe(2);
+    await expect.poll(() => stand.pool.queries.length).toBe(2);
     process.emit("SIGINT");
     expect(JSON.parse((await json).out)).toHaveProperty("Responses");
     expect((await json).code).toBe(130);
@@ -159,6 +161,6 @@ describe("tags", () => {
     expect(await stand.fails("tags")).toContain("1 nothing to change: give -set KEY=VALUE or -delete KEY");
     expect(await stand.fails("tags", "-set=x")).toContain("1 Invalid tag: 'x'; write -set KEY=VALUE");
     expect(await stand.fails("tags", "-set==x")).toContain("1 Invalid tag: '=x'");
-    expect(stand.node.calls).toEqual([]);
+    expect(stand.pool.calls).toEqual([]);
   });
 });

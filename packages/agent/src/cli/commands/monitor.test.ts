@@ -16,13 +16,16 @@ test("the log from its last lines on, and events in blocks", async () => {
   await expect.poll(() => stand.printed).toBe("2026/11/22 10:00:00 [INFO] agent: hello\n");
   host.logBuffer.add({ level: "WARN", text: "2026/11/22 10:00:01 [WARN] serf: \u001b[2J" });
   await node.userEvent("deploy", 'v"1\n', { coalesce: true });
-  node.query("load");
+  await node.query("load").started;
   host.tell({ kind: "member-join", members: [node.local(), node.member("n2")!] });
   await expect.poll(() => stand.printed).toContain("10.0.0.2");
   process.emit("SIGINT");
   const { code, out, err } = await running;
   expect([code, err]).toEqual([0, ""]);
-  const lines = out.split("\n").slice(1);
+  const lines = out
+    .replace(/hs=\w+/g, "hs=HS")
+    .split("\n")
+    .slice(1);
   expect(lines).toContain("2026/11/22 10:00:01 [WARN] serf: \\u001b[2J");
   expect(lines.filter((line) => !line.startsWith("2026")).join("\n")).toBe(`Event Info:
 	Event: "user"
@@ -39,8 +42,8 @@ Event Info:
 Event Info:
 	Event: "member-join"
 	Members:
-		n1  10.0.0.1:7946  alive  role=web
-		n2  10.0.0.2:7946  alive  role=db
+		n1  10.0.0.1:7946  alive  hs=HS,role=web
+		n2  10.0.0.2:7946  alive  hs=HS,role=db
 `);
   expect(process.listenerCount("SIGINT")).toBe(0);
 });

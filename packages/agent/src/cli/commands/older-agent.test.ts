@@ -1,7 +1,7 @@
 /** Commands with agents that report less: Serf agents, and earlier versions of Hearsay. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CliStand } from "../../../test/cli.ts";
-import { fakeMember } from "../../../test/fake-node.ts";
+import { memberRecord, showMembers } from "../../../test/members.ts";
 import { COMMANDS } from "../../rpc/commands.ts";
 
 let stand: CliStand;
@@ -26,13 +26,14 @@ test("the health of an older agent: its members and its queues are counted", asy
   const reasons = async () => (JSON.parse((await stand.run(["health", "-format=json"])).out) as Health).reasons;
   try {
     // The agent itself is not one of the others.
-    stand.node.table = ["n1", "n2", "n3", "n4"].map((name) =>
-      fakeMember(name, { status: ["n1", "n2"].includes(name) ? "alive" : "failed" }),
+    const members = ["n1", "n2", "n3", "n4"].map((name) =>
+      memberRecord(name, { status: ["n1", "n2"].includes(name) ? "alive" : "failed" }),
     );
+    showMembers(stand.node, members);
     expect(await reasons()).toEqual([]);
-    stand.node.table.push(fakeMember("n5", { status: "failed" }));
+    members.push(memberRecord("n5", { status: "failed" }));
     expect(await reasons()).toMatchObject([{ code: "minority", message: expect.stringMatching(/^3 of 5 members/) }]);
-    stand.node.table = [fakeMember("n1")];
+    members.length = 1;
     Object.assign(queues, {
       hearsay: { member_queue: "201" },
       serf: { intent_queue: "202", event_queue: "203", query_queue: "204" },

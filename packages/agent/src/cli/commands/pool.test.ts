@@ -1,22 +1,38 @@
 /** `hearsay reachability`, `rtt`, `info`, `alive`, `owner` and `force-leave`. */
 
-import { rendezvous } from "@hearsay/node";
+import { type QueryRecord, rendezvous } from "@hearsay/node";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { CliStand } from "../../../test/cli.ts";
-import { fakeMember } from "../../../test/fake-node.ts";
+import { CliStand, MEMBERS } from "../../../test/cli.ts";
+import { changeMembers, showCoordinates } from "../../../test/members.ts";
+
+const WITH_FAILED = [...MEMBERS, { name: "n3", hasFailed: true } as const];
 
 let stand: CliStand;
 beforeEach(async () => {
-  stand = await CliStand.open();
+  stand = await CliStand.open(WITH_FAILED);
 });
 afterEach(() => stand[Symbol.asyncDispose]());
 
 describe("reachability", () => {
+  /** Lets each query have the records that `more` yields after those of the pool. */
+  function addRecords(more: () => AsyncIterable<QueryRecord> | Iterable<QueryRecord>): void {
+    const { query } = stand.node;
+    stand.node.query = (...args) => {
+      const call = query(...args);
+      const records = call.records.bind(call);
+      call.records = async function* () {
+        yield* records();
+        yield* more();
+      };
+      return call;
+    };
+  }
+
   test("all live members answer", async () => {
     expect(await stand.ok("reachability")).toBe(
       "Total members: 3, live members: 2\nStarting reachability test...\nSuccessfully contacted all live nodes\n",
     );
-    expect(stand.node.calls[0]!.slice(0, 3)).toEqual(["query", "_serf_ping", ""]);
+    expect(stand.pool.calls[0]!.slice(0, 3)).toEqual(["query", "_serf_ping", ""]);
   });
 
   test("verbose", async () => {
@@ -26,17 +42,17 @@ describe("reachability", () => {
   });
 
   test("the times until the last ack and the end", async () => {
-    stand.node.timeScale = 100;
     let now = 1000;
     const clock = vi.spyOn(performance, "now").mockImplementation(() => now);
-    try {
-      const running = stand.run(["reachability", "-verbose"]);
+    addRecords(async function* () {
       await expect.poll(() => stand.printed).toContain("Ack from 'n2'");
       now += 1230;
-      stand.node.queries[0]!.ack("n3");
+      yield { type: "ack", from: "n3" };
       await expect.poll(() => stand.printed).toContain("Ack from 'n3'");
       now += 2000;
-      stand.node.queries[0]!.finish();
+    });
+    try {
+      const running = stand.run(["reachability", "-verbose"]);
       expect((await running).out).toContain("\nQuery time: 3.23 sec, time to last response: 1.23 sec\n");
     } finally {
       clock.mockRestore();
@@ -44,12 +60,12 @@ describe("reachability", () => {
   });
 
   test("responses to the ping are not counted as acks", async () => {
-    stand.node.scripts.set("n1 _serf_ping", "pong");
+    addRecords(() => [{ type: "response", from: "n1", payload: Buffer.from("pong") }]);
     expect(await stand.ok("reachability")).toMatch(/test\.\.\.\nSuccessfully contacted all live nodes\n$/);
   });
 
   test("a live member does not answer", async () => {
-    stand.node.silent.add("n2");
+    stand.pool.silence("n2");
     const { code, out, err } = await stand.run(["reachability"]);
     expect([code, err]).toEqual([1, ""]);
     expect(out).toContain("Received less acks than live nodes! Missing acks from:\n\tn2\nEither the question or ");
@@ -59,42 +75,30 @@ describe("reachability", () => {
   });
 
   test("a failed member answers", async () => {
-    stand.node.timeScale = 100;
-    const running = stand.run(["reachability"]);
-    await expect.poll(() => stand.node.queries.length).toBe(1);
-    stand.node.queries[0]!.ack("n3");
-    stand.node.queries[0]!.finish();
-    const { code, out } = await running;
+    addRecords(() => [{ type: "ack", from: "n3" }]);
+    const { code, out } = await stand.run(["reachability"]);
     expect(code).toBe(1);
     expect(out).toContain("Received more acks than live nodes! Acks from non-live nodes:\n\tn3\nThey can be reached ");
     expect(out).not.toContain("Received less");
   });
 
   test("a member that answers twice", async () => {
-    stand.node.timeScale = 100;
-    const running = stand.run(["reachability"]);
-    await expect.poll(() => stand.node.queries.length).toBe(1);
-    stand.node.queries[0]!.ack("n2");
-    stand.node.queries[0]!.finish();
-    const { code, out } = await running;
+    addRecords(() => [{ type: "ack", from: "n2" }]);
+    const { code, out } = await stand.run(["reachability"]);
     expect(code).toBe(1);
     expect(out).toContain("Duplicate response from 'n2'\nSome members answered twice: ");
   });
 
   test("the right number of answers from the wrong members is an error", async () => {
-    stand.node.timeScale = 100;
-    stand.node.silent.add("n2");
-    const running = stand.run(["reachability"]);
-    await expect.poll(() => stand.node.queries.length).toBe(1);
-    stand.node.queries[0]!.ack("n3");
-    stand.node.queries[0]!.finish();
-    const { code, out } = await running;
+    stand.pool.silence("n2");
+    addRecords(() => [{ type: "ack", from: "n3" }]);
+    const { code, out } = await stand.run(["reachability"]);
     expect(code).toBe(1);
     expect(out).toMatch(/Missing acks from:\n\tn2\n[\s\S]*non-live nodes:\n\tn3\n/);
   });
 
   test("Ctrl-C", async () => {
-    stand.node.timeScale = 100;
+    stand.pool.queryMs = 0;
     const running = stand.run(["reachability"]);
     await expect.poll(() => stand.printed).toContain("Starting");
     process.emit("SIGINT");
@@ -110,9 +114,8 @@ describe("rtt", () => {
     adjustment,
     height: 0.0001,
   });
-  beforeEach(() => {
-    stand.node.coordinates.set("n1", at(0)).set("n2", at(0.0105, 0.00005)).set("n3", at(0.002));
-  });
+  const places = { n1: at(0), n2: at(0.0105, 0.00005), n3: at(0.002) };
+  beforeEach(() => showCoordinates(stand.node, places));
 
   test("between two, and from the agent", async () => {
     expect(await stand.ok("rtt", "n3", "n2")).toBe("Estimated n3 <-> n2 rtt: 8.750 ms\n");
@@ -120,7 +123,7 @@ describe("rtt", () => {
   });
 
   test("a member without a coordinate", async () => {
-    stand.node.coordinates.delete("n2");
+    showCoordinates(stand.node, { n1: places.n1 });
     expect(await stand.fails("rtt", "n2")).toBe(
       '1 Could not find a coordinate for node "n2"; the agent has not measured it yet\n',
     );
@@ -132,7 +135,7 @@ describe("rtt", () => {
   });
 
   test("coordinates that cannot be compared", async () => {
-    stand.node.coordinates.set("n2", { ...at(0), vec: [0, 0] });
+    showCoordinates(stand.node, { ...places, n2: { ...at(0), vec: [0, 0] } });
     expect(await stand.fails("rtt", "n2")).toBe('1 The coordinates of "n2" and "n1" cannot be compared\n');
   });
 });
@@ -141,7 +144,7 @@ test("info, in groups", async () => {
   const out = await stand.ok("info");
   expect(out).toMatch(/^agent:\n\tname = n1\n/);
   expect(out).toContain("\nserf:\n");
-  expect(out).toContain("\ntags:\n\trole = web\n");
+  expect(out).toMatch(/\ntags:\n\ths = \w+\n\trole = web\n/);
   const groups = JSON.parse(await stand.ok("info", "-format=json")) as Record<string, Record<string, string>>;
   expect(Object.keys(groups)).toEqual(Object.keys(groups).sort());
   expect(groups.serf).toMatchObject({ members: "3", failed: "1", encrypted: "false" });
@@ -156,12 +159,11 @@ test("metrics without those of the process, which node_exporter exports", async 
 
 describe("alive and owner", () => {
   const names = (out: string) => out.split("\n").flatMap((line) => (line === "" ? [] : line.split(" ")[0]!));
-  beforeEach(() => {
-    stand.node.table.push(
-      fakeMember("n4", { address: "10.0.0.4", tags: { role: "web" } }),
-      fakeMember("n5", { address: "10.0.0.5", tags: { role: "web" }, status: "leaving" }),
-      fakeMember("n6", { address: "10.0.0.6", tags: { role: "webmail" } }),
-    );
+  beforeEach(async () => {
+    for (const [name, role] of Object.entries({ n4: "web", n5: "web", n6: "webmail" }))
+      await stand.pool.world.add({ name, tags: { role }, state: false });
+    await stand.pool.settle();
+    changeMembers(stand.node, { n5: { status: "leaving" } });
   });
 
   test("alive: by exact tags, without the agent itself", async () => {
@@ -174,8 +176,8 @@ describe("alive and owner", () => {
   });
 
   test("alive: without a member that has announced its stop", async () => {
-    stand.node.table.push(fakeMember("n7", { address: "10.0.0.7", stopping: true }));
-    expect(names(await stand.ok("alive"))).toEqual(["n2", "n4", "n6"]);
+    changeMembers(stand.node, { n4: { stopping: true } });
+    expect(names(await stand.ok("alive"))).toEqual(["n2", "n6"]);
   });
 
   test("members and alive: sorted by name, whatever the agent's order", async () => {
@@ -186,16 +188,14 @@ describe("alive and owner", () => {
   });
 
   test("alive: without suspects, which keep their status and what they own", async () => {
-    stand.node.table = stand.node.table.map((member) =>
-      member.name === "n4" ? { ...member, state: "suspect" } : member,
-    );
+    changeMembers(stand.node, { n4: { state: "suspect" } });
     expect(names(await stand.ok("alive"))).toEqual(["n2", "n6"]);
     expect(await stand.ok("members", "-name=n4")).toBe("n4  10.0.0.4:7946  alive  role=web\n");
     expect(names(await stand.ok("owner", "a", "-tag=role=web", "-count=9"))).toContain("n4");
   });
 
   test("alive: without damped members, unless all are damped; members marks them in JSON only", async () => {
-    stand.node.table = stand.node.table.map((member) => (member.name === "n4" ? { ...member, damped: true } : member));
+    changeMembers(stand.node, { n4: { damped: true } });
     expect(names(await stand.ok("alive"))).toEqual(["n2", "n6"]);
     expect(names(await stand.ok("alive", "-tag=role=web"))).toEqual(["n4"]);
     expect(await stand.ok("members", "-name=n4")).toBe("n4  10.0.0.4:7946  alive  role=web\n");
@@ -229,8 +229,8 @@ describe("force-leave", () => {
     ["web-l", 'Warning: the agent knows no member "web-l"; did you mean "web-1"? The message was sent anyway.\n'],
     ["db", 'Warning: the agent knows no member "db". The message was sent anyway.\n'],
   ])("%s", async (name, err) => {
-    stand.node.table.push(fakeMember("web-1"));
+    await using stand = await CliStand.open([...WITH_FAILED, "web-1"]);
     expect(await stand.run(["force-leave", name])).toEqual({ code: 0, out: "", err });
-    expect(stand.node.calls).toEqual([["forceLeave", name, false]]);
+    expect(stand.pool.calls).toEqual([["forceLeave", name, false]]);
   });
 });

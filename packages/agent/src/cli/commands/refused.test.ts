@@ -80,12 +80,12 @@ test("limits, values that do not fit together, and files", async () => {
     record += `$ ${line}\n${out}${err}`;
     expect([line, code]).toEqual([line, 1]);
   }
-  expect(stand.node.calls).toEqual([]);
+  expect(stand.pool.calls).toEqual([]);
   await expect(record.replaceAll(folder, "FOLDER")).toMatchFileSnapshot("refused.txt");
 });
 
 test.each([
-  ["aggregate set -round=1ms -epoch=1 load 1", undefined],
+  ["aggregate set -round=1ms -epoch=10 load 1", undefined],
   ["counter add hits 9007199254740991", undefined],
   ["counter add hits +1", undefined],
   ["state set -ttl=1ms k v", undefined],
@@ -96,8 +96,9 @@ test.each([
   ["rollout start -stages=0.1%,100% -healthy=100% app 2", { stages: [0.001, 1], healthy: 1 }],
   ["rollout start -at-least=1 -most=errors=-0.5 app 2", { atLeast: 1, aggregate: { name: "errors", most: -0.5 } }],
 ])("accepted: %s", async (line, sent) => {
+  await stand.node.rollout("app", { version: "1", apply: () => {} });
   expect(await stand.run(wordsOf(line))).toMatchObject({ code: 0, err: "" });
-  if (sent !== undefined) expect(stand.node.calls[0]!.at(-1)).toMatchObject(sent);
+  if (sent !== undefined) expect(stand.pool.calls[0]!.at(-1)).toMatchObject(sent);
 });
 
 const specs = COMMAND_SPECS.flatMap((spec) => spec.verbs ?? [spec]);
@@ -124,5 +125,5 @@ test("each command with -format and -scope refuses unknown ones", async () => {
     const line = [...spec.name.split(" "), "-scope=world", ...argsOf(spec), ...value];
     expect(await stand.fails(...line)).toMatch(/^1 -scope: "world" is no scope; write zone, region or all /);
   }
-  expect(stand.node.calls).toEqual([]);
+  expect(stand.pool.calls).toEqual([]);
 });

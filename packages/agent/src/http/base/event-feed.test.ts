@@ -1,19 +1,23 @@
 import { getEventListeners } from "node:events";
-import { afterEach, expect, test, vi } from "vitest";
-import { FakeNode, fakeMember } from "../../../test/fake-node.ts";
+import type { HearsayNode } from "@hearsay/node";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { startNode } from "../../../test/pool.ts";
 import { EventFeed } from "./event-feed.ts";
 
+let node: HearsayNode;
+beforeEach(async () => {
+  node = await startNode("a");
+});
 afterEach(() => vi.useRealTimers());
 
 function feedOf() {
-  const node = new FakeNode(fakeMember("a"));
   const feed = new EventFeed(node);
   const add = (count: number, bytes = 0) => {
     const event = { name: "x", payload: Buffer.alloc(bytes, "a"), lTime: 1, coalesce: false };
     for (let i = 0; i < count; i++) node.emit("user-event", event);
     return feed.after(0)?.number;
   };
-  return { node, feed, add };
+  return { feed, add };
 }
 
 test("4,096 events are kept; beyond it a quarter is dropped at once", () => {
@@ -78,7 +82,7 @@ test("of many clients, 16 are woken before other tasks have their turn", async (
 });
 
 test("ids of an earlier run, or of the future, are not known", () => {
-  const { node, feed, add } = feedOf();
+  const { feed, add } = feedOf();
   add(2);
   expect(feed.numberOf(feed.idOf(2))).toBe(2);
   for (const id of [feed.idOf(3), "0-1", "", "x"]) expect(feed.numberOf(id), id).toBeUndefined();

@@ -1,4 +1,4 @@
-/** The client, with the server of a fake agent. */
+/** The client, with the server of an agent. */
 import { expect, expectTypeOf, test, vi } from "vitest";
 import { HttpTest, TOKEN } from "../../../test/http-server.ts";
 import { HttpServer } from "../server.ts";

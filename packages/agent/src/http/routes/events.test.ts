@@ -1,7 +1,8 @@
 /** Events and queries over HTTP. */
-import { expect, test } from "vitest";
-import { fakeMember } from "../../../test/fake-node.ts";
+import { expect, test, vi } from "vitest";
 import { HttpTest, type StreamedEvent, TOKEN } from "../../../test/http-server.ts";
+import { memberRecord } from "../../../test/members.ts";
+import { inZone } from "../../../test/pool.ts";
 
 /** The next events of a stream. */
 async function take(events: AsyncGenerator<StreamedEvent>, count: number): Promise<StreamedEvent[]> {
@@ -20,7 +21,7 @@ test("streams events of members, user events and queries", async () => {
   expect(await take(events, 1)).toMatchObject([
     { event: "missed", data: { reason: expect.stringContaining("restarted") } },
   ]);
-  agent.node.emit("member-failed", fakeMember("b", { status: "failed", state: "dead", cause: "connection refused" }));
+  agent.node.emit("member-failed", memberRecord("b", { status: "failed", state: "dead", cause: "connection refused" }));
   expect(await agent.ask("POST /v1/events", { body: { name: "deploy", payload: "é" } })).toMatchObject({ status: 204 });
   await agent.ask("POST /v1/events", { body: { name: "raw", payloadBase64: "/w==" } });
   expect(await take(events, 3)).toMatchObject([
@@ -55,7 +56,7 @@ test("a client continues after its last event, also if it has selected types", a
   const events = agent.events("GET /v1/events?type=user-event&type=query&after=0-0");
   const [missed] = await take(events, 1);
   await agent.node.userEvent("one");
-  agent.node.emit("member-join", fakeMember("b"));
+  agent.node.emit("member-join", memberRecord("b"));
   await agent.node.userEvent("two");
   const [one, two] = await take(events, 2);
   expect([one, two]).toMatchObject([{ data: { name: "one" } }, { data: { name: "two" } }]);
@@ -86,11 +87,15 @@ test("a program without the library answers a query, once and in time", async ()
   await using agent = await HttpTest.start();
   const events = agent.events("GET /v1/events?type=query&after=0-0");
   await take(events, 1);
+  agent.pool.queryMs = 0;
+  // The agent compares the deadline with its clock.
+  using _ = vi.spyOn(Date, "now").mockImplementation(() => agent.pool.world.now());
   const call = agent.node.query("load", "now?", { acks: false, timeoutMs: 60_000 });
   const [query] = await take(events, 1);
   expect(query).toMatchObject({ event: "query", data: { name: "load", payload: "now?", from: "a" } });
   const answer = { body: { payload: "0.3" } };
   expect(await agent.ask(`POST /v1/queries/${query!.data.id}/answer`, answer)).toMatchObject({ status: 204 });
+  await agent.pool.settle();
   const { value } = await call[Symbol.asyncIterator]().next();
   expect([value.from, Buffer.from(value.payload).toString()]).toEqual(["a", "0.3"]);
   expect(await agent.ask(`POST /v1/queries/${query!.data.id}/answer`, answer)).toMatchObject({
@@ -107,9 +112,8 @@ test("a program without the library answers a query, once and in time", async ()
 });
 
 test("streams the answers to a query", async () => {
-  await using agent = await HttpTest.start();
-  agent.node.table.push(fakeMember("b", { tags: { role: "db" } }));
-  agent.node.scripts.set("b load", "0.3");
+  await using agent = await HttpTest.start({ members: ["a", { name: "b", tags: { role: "db" } }] });
+  agent.pool.answer("b", "load", "0.3");
   const ask = (body: object) => take(agent.events("POST /v1/queries", { body }), 9);
   expect(await ask({ name: "load", tags: { role: "^db$" } })).toEqual([
     { event: "started", data: { deadline: expect.any(String) } },
@@ -131,13 +135,16 @@ test("a query has all options of its request", async () => {
   await using agent = await HttpTest.start();
   const body = {
     ...{ name: "load", payloadBase64: "AAE=", members: ["a", "b"], tags: { role: "db" } },
-    ...{ timeoutMs: 60_000, relayFactor: 2, scope: "region" },
+    ...{ timeoutMs: 60_000, relayFactor: 2 },
   };
   await take(agent.events("POST /v1/queries", { body }), 9);
-  const options = { filterNodes: ["a", "b"], filterTags: { role: "db" }, relayFactor: 2, scope: "region" };
-  expect(agent.node.calls).toEqual([
+  const options = { filterNodes: ["a", "b"], filterTags: { role: "db" }, relayFactor: 2, scope: "zone" };
+  expect(agent.pool.calls).toEqual([
     ["query", "load", "\x00\x01", { ...options, timeoutMs: 60_000, endEarly: true, signal: expect.any(AbortSignal) }],
   ]);
+  await using wide = await HttpTest.start({ members: [inZone("a")] });
+  await take(wide.events("POST /v1/queries", { body: { name: "load", scope: "region" } }), 9);
+  expect(wide.pool.calls).toMatchObject([["query", "load", "", { scope: "region" }]]);
 });
 
 test("a stream begins at once, with the id of the latest event", async () => {
@@ -151,9 +158,8 @@ test("a stream begins at once, with the id of the latest event", async () => {
 });
 
 test("reachability compares the answers with the member list", async () => {
-  await using agent = await HttpTest.start();
-  agent.node.table.push(fakeMember("b"), fakeMember("c"), fakeMember("d", { status: "failed" }));
-  agent.node.silent.add("c");
+  await using agent = await HttpTest.start({ members: ["a", "b", "c", { name: "d", hasFailed: true }] });
+  agent.pool.silence("c");
   expect(await agent.ask("GET /v1/reachability")).toEqual({
     status: 200,
     body: { answered: 2, silent: ["c"], unexpected: [] },

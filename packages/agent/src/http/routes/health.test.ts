@@ -1,13 +1,13 @@
 /** `/livez`, `/readyz` and `/v1/health`. */
+
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { FakeHost } from "../../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../../test/fake-node.ts";
+import { TestHost } from "../../../test/host.ts";
 import { HttpServer } from "../server.ts";
 
-let host: FakeHost;
+let host: TestHost;
 let server: HttpServer;
 beforeEach(async () => {
-  host = new FakeHost(new FakeNode(fakeMember("a"), [fakeMember("b", { status: "failed" })]));
+  host = await TestHost.start("a", { name: "b", hasFailed: true });
   server = await HttpServer.listen(host, { host: "127.0.0.1", port: 0, token: "sesame" });
 });
 afterEach(() => server.close());
@@ -31,7 +31,7 @@ test("probes need no token, and name only the codes of the reasons", async () =>
 });
 
 test("an agent that leaves is live, one that has failed is not", async () => {
-  host.node.leaving = true;
+  await host.node.leave();
   expect(await get("/livez")).toMatchObject([200, { ready: false }]);
   expect(await get("/readyz")).toEqual([503, refusal("NOT_READY", "not ready", "leaving", "isolated")]);
   host.watch.onFailure("secret");

@@ -1,13 +1,17 @@
 /** Members, tags, joins, coordinates and encryption keys over HTTP. */
 import { expect, test, vi } from "vitest";
-import { fakeMember } from "../../../test/fake-node.ts";
 import { HttpTest } from "../../../test/http-server.ts";
+import { showCoordinates } from "../../../test/members.ts";
 
-async function withMembers() {
-  const agent = await HttpTest.start();
-  const web = { tags: { role: "web" } };
-  agent.node.table.push(fakeMember("b", web), fakeMember("c", { ...web, status: "failed", state: "dead" }));
-  return agent;
+function withMembers(options: { readonly keys?: readonly string[] } = {}) {
+  const web = { ...options, tags: { role: "web" } };
+  return HttpTest.start({
+    members: [
+      { ...options, name: "a" },
+      { ...web, name: "b" },
+      { ...web, name: "c", hasFailed: true },
+    ],
+  });
 }
 
 test("members", async () => {
@@ -29,7 +33,12 @@ test("members", async () => {
 test("the evidence for a member's status", async () => {
   await using agent = await withMembers();
   const ping = { at: 1, incarnation: 1, type: "ping-unanswered", seqNo: 7, elapsedMs: 500, time: new Date(0) } as const;
-  agent.node.explanations.set("c", { name: "c", member: undefined, summary: "failed at …", evidence: [ping] });
+  vi.spyOn(agent.node, "why").mockReturnValueOnce({
+    name: "c",
+    member: undefined,
+    summary: "failed at …",
+    evidence: [ping],
+  });
   const { at: _, ...fields } = { ...ping, text: "ping #7 had no answer within 500 ms" };
   expect(await agent.ask("GET /v1/members/c")).toEqual({
     status: 200,
@@ -40,17 +49,19 @@ test("the evidence for a member's status", async () => {
 
 test("join, force-leave and tags", async () => {
   await using agent = await withMembers();
-  agent.node.reachable.add("10.0.0.1");
-  expect(await agent.ask("POST /v1/join", { body: { addresses: ["10.0.0.1", "10.0.0.2"] } })).toEqual({
+  expect(await agent.ask("POST /v1/join", { body: { addresses: ["10.0.0.2", "10.0.0.3"] } })).toEqual({
     status: 200,
-    body: { contacted: 1, failures: [{ address: "10.0.0.2", error: "connection refused" }] },
+    body: {
+      contacted: 1,
+      failures: [{ address: "10.0.0.3:7946", error: "10.0.0.3:7946 cannot be reached (connection refused)" }],
+    },
   });
-  expect(await agent.ask("POST /v1/join", { body: { addresses: ["10.0.0.2"] } })).toMatchObject({
+  expect(await agent.ask("POST /v1/join", { body: { addresses: ["10.0.0.3"] } })).toMatchObject({
     status: 502,
     body: { code: "JOIN_FAILED", message: expect.stringContaining("connection refused") },
   });
   expect(await agent.ask("POST /v1/members/c/force-leave?prune=true")).toMatchObject({ status: 204 });
-  expect(agent.node.calls).toContainEqual(["forceLeave", "c", true]);
+  expect(agent.pool.calls).toContainEqual(["forceLeave", "c", true]);
   expect(await agent.ask("POST /v1/members/x/force-leave")).toMatchObject({
     status: 404,
     body: { code: "UNKNOWN_MEMBER" },
@@ -80,7 +91,7 @@ test("tags may have any name", async () => {
 test("coordinates and round-trip times", async () => {
   await using agent = await withMembers();
   const at = (x: number) => ({ vec: [x, 0, 0, 0, 0, 0, 0, 0], error: 0.1, adjustment: 0, height: 0.001 });
-  agent.node.coordinates.set("a", at(0)).set("b", at(0.02));
+  showCoordinates(agent.node, { a: at(0), b: at(0.02) });
   const { body } = await agent.ask("GET /v1/coordinates");
   expect(body.coordinates).toEqual([
     { member: "a", rttMs: expect.any(Number), ...at(0) },
@@ -113,9 +124,8 @@ test("the keys of all zones, without the keys in the answer", async () => {
 });
 
 test("a change of the encryption key, without the keys in any answer", async () => {
-  await using agent = await withMembers();
   const [old, fresh] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString("base64")) as [string, string];
-  agent.node.ring = [old];
+  await using agent = await withMembers({ keys: [old] });
   const answers: unknown[] = [];
   const ask = async (route: string, body?: unknown) => {
     const answer = await agent.ask(route, body === undefined ? {} : { body });
@@ -127,11 +137,11 @@ test("a change of the encryption key, without the keys in any answer", async () 
   expect(await ask(`POST /v1/keys/${installed.fingerprint}/use`)).toMatchObject({ status: 200, body: { ok: true } });
   const { body: both } = await ask("GET /v1/keys");
   expect(both.keys).toEqual([
-    { fingerprint: installed.fingerprint, members: 2, primary: 2 },
     { fingerprint: expect.any(String), members: 2, primary: 0 },
+    { fingerprint: installed.fingerprint, members: 2, primary: 2 },
   ]);
-  expect(await ask(`DELETE /v1/keys/${both.keys[1].fingerprint}`)).toMatchObject({ body: { ok: true } });
-  expect(agent.node.ring).toEqual([fresh]);
+  expect(await ask(`DELETE /v1/keys/${both.keys[0].fingerprint}`)).toMatchObject({ body: { ok: true } });
+  expect((await agent.node.keys.list()).keys).toEqual({ [fresh]: 2 });
   // A refusal of the members is an answer, a mistake of the client an error.
   expect(await ask(`DELETE /v1/keys/${installed.fingerprint}`)).toMatchObject({
     status: 200,

@@ -1,7 +1,7 @@
 /** What the dashboard draws: the counters, and the member that reports a suspicion. */
 import { expect, test } from "vitest";
-import { fakeMember } from "../../../test/fake-node.ts";
 import { HttpTest } from "../../../test/http-server.ts";
+import { memberRecord } from "../../../test/members.ts";
 
 test("the round-trip times of probes, as the number in each bucket", async () => {
   await using agent = await HttpTest.start();
@@ -21,8 +21,8 @@ test("a suspicion names the member that has reported it", async () => {
   await using agent = await HttpTest.start();
   const suspicion = { confirmations: 0, confirmationsWanted: 3, remainingMs: 4000, at: 1, incarnation: 1 };
   const evidence = { ...suspicion, type: "suspected", from: "c", time: new Date(0) } as const;
-  agent.node.explanations.set("b", { name: "b", member: undefined, summary: "suspect", evidence: [evidence] });
-  for (const type of ["member-suspect", "member-refuted"] as const) agent.node.emit(type, fakeMember("b"));
+  agent.node.why = () => ({ name: "b", member: undefined, summary: "suspect", evidence: [evidence] });
+  for (const type of ["member-suspect", "member-refuted"] as const) agent.node.emit(type, memberRecord("b"));
   const events = agent.events("GET /v1/events?after=0-0");
   await events.next(); // `missed`, because the id is from no earlier event
   expect((await events.next()).value.data).toMatchObject({ member: { name: "b" }, from: "c" });

@@ -1,19 +1,19 @@
 import { createServer, type Server } from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { FakeHost } from "../../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../../test/fake-node.ts";
+import { TestHost } from "../../../test/host.ts";
+import { changeMembers } from "../../../test/members.ts";
 import { encode } from "../messages.ts";
 import { RpcServer } from "../server.ts";
 import { RpcClient } from "./client.ts";
 
-let host: FakeHost;
+let host: TestHost;
 let server: RpcServer;
 
 beforeEach(async () => {
-  const node = new FakeNode(fakeMember("a", { address: "10.0.0.1", tags: { role: "web", dc: "x" } }), [
-    fakeMember("b", { address: "fd00::2", port: 65535, status: "failed", tags: { role: "db" } }),
-  ]);
-  host = new FakeHost(node);
+  host = await TestHost.start(
+    { name: "a", tags: { role: "web", dc: "x" }, state: false },
+    { name: "b", tags: { role: "db" }, state: false, hasFailed: true },
+  );
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0, token: "sesame" });
 });
 afterEach(() => server.close());
@@ -22,6 +22,7 @@ const dial = (token = "sesame") => RpcClient.connect({ host: "127.0.0.1", port: 
 
 describe("with Hearsay's server", () => {
   test("members, all and filtered", async () => {
+    changeMembers(host.node, { b: { address: "fd00::2", port: 65535 } });
     await using client = await dial();
     const members = await client.members();
     expect(members.map(({ name, address, port, status, tags }) => [name, address, port, status, tags])).toEqual([
@@ -35,8 +36,7 @@ describe("with Hearsay's server", () => {
 
   test("join: a count, or the agent's error", async () => {
     await using client = await dial();
-    host.node.reachable.add("10.0.0.9");
-    expect(await client.join(["10.0.0.9", "10.0.0.8"])).toBe(1);
+    expect(await client.join(["10.0.0.1", "10.0.0.8"])).toBe(1);
     await expect(client.join(["10.0.0.8"])).rejects.toMatchObject({
       code: "REFUSED",
       message: expect.stringContaining("Failed to join 10.0.0.8"),
@@ -50,7 +50,7 @@ describe("with Hearsay's server", () => {
     await client.forceLeave("b");
     await client.forceLeave("b", { prune: true });
     await client.leave();
-    expect(host.node.calls).toEqual([["forceLeave", "b", false], ["forceLeave", "b", true], ["leave"]]);
+    expect(host.pool.calls).toEqual([["forceLeave", "b", false], ["forceLeave", "b", true], ["leave"]]);
     expect(host.ended).toBe(true);
   });
 

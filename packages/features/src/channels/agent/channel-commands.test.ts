@@ -2,19 +2,23 @@
 
 import { type ChannelRecord, RpcClient } from "@hearsay/agent/rpc/client/client";
 import { RpcServer } from "@hearsay/agent/rpc/server";
+import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { FakeHost } from "../../../../agent/test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { changeMessages } from "../../../../agent/test/examples.ts";
+import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
+import { AgentPool, inZone } from "../../../../agent/test/pool.ts";
 
-let node: FakeNode;
+let pool: AgentPool;
+let node: HearsayNode;
 let server: RpcServer;
 const peers: Peer[] = [];
 
 beforeEach(async () => {
-  node = new FakeNode(fakeMember("a"));
-  server = await RpcServer.listen(new FakeHost(node), { host: "127.0.0.1", port: 0 });
+  pool = await AgentPool.start(inZone("a"), inZone("b"));
+  node = pool.node;
+  server = await RpcServer.listen(new TestHost(pool), { host: "127.0.0.1", port: 0 });
 });
 afterEach(async () => {
   for (const peer of peers.splice(0)) peer.socket.destroy();
@@ -46,7 +50,14 @@ test("values arrive unchanged, at all subscriptions of the channel and no other"
   for (const subscription of subscriptions) {
     expect(await read(subscription, values.length)).toEqual(
       values.map((value, i) => {
-        return { from: "a", seq: i + 1, value, missed: 0, restarted: false, position: [1, i + 1, i + 1] };
+        return {
+          from: "a",
+          seq: i + 1,
+          value,
+          missed: 0,
+          restarted: false,
+          position: [expect.any(Number), i + 1, i + 1],
+        };
       }),
     );
   }
@@ -65,11 +76,13 @@ test("a subscription gets the saved position, and reports missed messages and re
   const keeper = (await client.channels.listen("x"))[Symbol.asyncIterator]();
   for (const value of ["1", "2", "3"]) await client.channels.publish("x", value);
   const { position } = (await keeper.next()).value as ChannelRecord;
+  changeMessages(node, "b", { missed: 7, restarted: true });
   const rest = await client.channels.listen("x", { a: position });
   expect((await read(rest, 2)).map(({ value }) => value)).toEqual(["2", "3"]);
-  node.channels.fields = { from: "b", generation: 2, index: 9, seq: 8, missed: 7, restarted: true };
-  await client.channels.publish("x", 1);
-  expect(await read(rest, 1)).toMatchObject([{ from: "b", seq: 8, missed: 7, restarted: true, position: [2, 9, 8] }]);
+  await pool.of("b").channel("x").publish(1);
+  expect(await read(rest, 1)).toMatchObject([
+    { from: "b", seq: 1, missed: 7, restarted: true, position: [expect.any(Number), 1, 1] },
+  ]);
 });
 
 test.each<[string, Record<string, MsgpackInput>, string | RegExp]>([
@@ -95,26 +108,35 @@ test("a sequence number can have one subscription", async () => {
 });
 
 describe("the end of a subscription", () => {
+  /** Replaces the wait of each subscription for the other members. */
+  function readyAfter(wait: () => Promise<void>): void {
+    const { channel } = node;
+    node.channel = <T>(name: string) => {
+      const real = channel<T>(name);
+      return { ...real, subscribe: () => Object.defineProperty(real.subscribe(), "ready", { value: wait() }) };
+    };
+  }
+
   test("a reader that stops, and a client that disconnects, end it in the node", async () => {
     const client = await dial();
     const first = await client.channels.listen("x");
     await client.channels.listen("y");
-    expect([...node.channels.subscribed]).toEqual(["x", "y"]);
+    expect(pool.subscribed).toEqual(["x", "y"]);
     await first[Symbol.asyncIterator]().return?.();
-    await expect.poll(() => [...node.channels.subscribed]).toEqual(["y"]);
+    await expect.poll(() => pool.subscribed).toEqual(["y"]);
     await client.close();
-    await expect.poll(() => node.channels.subscribed.size).toBe(0);
+    await expect.poll(() => pool.subscribed.length).toBe(0);
   });
 
   test("a client can disconnect while the subscription waits for other members", async () => {
     let resolve = () => {};
-    node.channels.ready = () => new Promise((done) => (resolve = done));
+    readyAfter(() => new Promise((done) => (resolve = done)));
     const peer = await connected();
     peer.send(request("channel-listen", 1), { Channel: "x" });
-    await expect.poll(() => node.channels.subscribed.size).toBe(1);
+    await expect.poll(() => pool.subscribed.length).toBe(1);
     peer.socket.destroy();
     resolve();
-    await expect.poll(() => [node.channels.subscribed.size, server.connections]).toEqual([0, 0]);
+    await expect.poll(() => [pool.subscribed.length, server.connections]).toEqual([0, 0]);
   });
 
   test("a subscription beyond the limit is refused, and leaves nothing", async () => {
@@ -122,11 +144,11 @@ describe("the end of a subscription", () => {
     for (let i = 0; i < 16; i++) await client.channels.listen("x");
     const message = "too many watches at once: 16 are open on this connection";
     await expect(client.channels.listen("y")).rejects.toMatchObject({ message });
-    expect([...node.channels.subscribed]).toEqual(["x"]);
+    expect(pool.subscribed).toEqual(["x"]);
   });
 
   test("a subscription that fails is answered with the error, and does not count", async () => {
-    node.channels.ready = () => Promise.reject(new Error("left"));
+    readyAfter(() => Promise.reject(new Error("left")));
     const peer = await connected();
     for (let i = 0; i <= 16; i++) {
       const header = await peer.send(request("channel-listen", i), { Channel: "x" }).header();
@@ -137,15 +159,16 @@ describe("the end of a subscription", () => {
   test("when the node stops, the stream ends and the connection stays open", async () => {
     await using client = await dial();
     const messages = await client.channels.listen("x");
-    node.channels.end();
+    await node.close();
     for await (const message of messages) expect(message).toBeUndefined();
-    expect(await client.members()).toHaveLength(1);
+    expect(await client.members()).toHaveLength(2);
   });
 });
 
 test("an agent without replicated state", async () => {
-  node.stateOff = true;
-  await using client = await dial();
+  const host = await TestHost.start({ name: "a", state: false });
+  await using plain = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
+  await using client = await RpcClient.connect({ host: "127.0.0.1", port: plain.port });
   const off = { message: "Replicated state is off on this agent" };
   await expect(client.channels.publish("x", 1)).rejects.toMatchObject(off);
   await expect(client.channels.listen("x")).rejects.toMatchObject(off);
@@ -157,11 +180,11 @@ test("a client that does not read loses the oldest messages, gets their number, 
   lazy.socket.pause();
   await using keen = await dial();
   // More than the node keeps for its readers.
-  const value = new Uint8Array(1_000_000);
-  const total = 60;
+  const value = new Uint8Array(250_000);
+  const total = 240;
   for (let seq = 1; seq <= total; seq++) {
     await node.channel("x").publish(value);
-    expect(await keen.members()).toHaveLength(1);
+    expect(await keen.members()).toHaveLength(2);
   }
   lazy.socket.resume();
   let seen = 0;

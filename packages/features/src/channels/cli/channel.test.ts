@@ -4,12 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { CliStand } from "../../../../agent/test/cli.ts";
+import { CliStand, IN_ZONE } from "../../../../agent/test/cli.ts";
+import { changeMessages } from "../../../../agent/test/examples.ts";
 
 let stand: CliStand;
 let folder: string;
 beforeEach(async () => {
-  stand = await CliStand.open();
+  stand = await CliStand.open(IN_ZONE);
   folder = mkdtempSync(join(tmpdir(), "hearsay-channel-"));
 });
 afterEach(async () => {
@@ -22,7 +23,7 @@ const typed = (content: string | Uint8Array) =>
   vi.spyOn(process, "stdin", "get").mockReturnValue(Readable.from([Buffer.from(content)]) as never);
 
 /** Resolves when `listen` has subscribed. */
-const subscribed = () => expect.poll(() => stand.node.channels.subscribed.size).toBe(1);
+const subscribed = () => expect.poll(() => stand.pool.subscribed.length).toBe(1);
 
 describe("publish", () => {
   test.each<[string[], unknown]>([
@@ -81,13 +82,13 @@ describe("publish", () => {
 
 describe("listen", () => {
   test("a line for each message, until Ctrl-C; losses and restarts on standard error", async () => {
+    changeMessages(stand.node, "n2", { missed: 2, restarted: true });
     const running = stand.run(["channel", "listen", "x"]);
     await subscribed();
     const channel = stand.node.channel("x");
     await channel.publish("a\u001b\nb");
     await channel.publish({ a: 1 });
-    stand.node.channels.fields = { from: "n2", generation: 2, seq: 3, missed: 2, restarted: true };
-    await channel.publish(Uint8Array.of(1));
+    await stand.pool.of("n2").channel("x").publish(Uint8Array.of(1));
     await expect.poll(() => stand.printed.split("\n").length).toBe(4);
     process.emit("SIGINT");
     expect(await running).toEqual({
@@ -95,7 +96,7 @@ describe("listen", () => {
       out: 'n1  a\\u001b\\u000ab\nn1  {"a":1}\nn2  (1 byte)\n',
       err: "n2 has restarted\n2 earlier messages of n2 were missed: no member keeps them any more\n",
     });
-    await expect.poll(() => stand.node.channels.subscribed.size).toBe(0);
+    await expect.poll(() => stand.pool.subscribed.length).toBe(0);
   });
 
   test("the channel of all zones is another one", async () => {
@@ -103,16 +104,16 @@ describe("listen", () => {
     await subscribed();
     await stand.node.channel("x").publish("here");
     await stand.node.channel("x", { scope: "all" }).publish("everywhere");
-    await expect.poll(() => stand.printed).toBe("n1  everywhere\n");
+    await expect.poll(() => stand.printed).toBe("n1.eu  everywhere\n");
     process.emit("SIGINT");
     await running;
   });
 
   test("one lost message", async () => {
+    changeMessages(stand.node, "n2", { missed: 1 });
     const running = stand.run(["channel", "listen", "x"]);
     await subscribed();
-    stand.node.channels.fields = { from: "n2", missed: 1 };
-    await stand.node.channel("x").publish("a");
+    await stand.pool.of("n2").channel("x").publish("a");
     await expect.poll(() => stand.printed).toBe("n2  a\n");
     process.emit("SIGINT");
     expect((await running).err).toBe("1 earlier message of n2 was missed: no member keeps them any more\n");
@@ -137,13 +138,15 @@ describe("listen", () => {
     const keeper = stand.node.channel("x").subscribe();
     const channel = stand.node.channel("x");
     await channel.publish("0");
-    writeFileSync(path, JSON.stringify({ n1: [1, 1, 1] }));
+    await keeper.next();
+    const [generation] = keeper.position.n1!;
+    writeFileSync(path, JSON.stringify({ n1: [generation, 1, 1] }));
     for (const value of ["1", "2"]) {
       await channel.publish(value);
       const running = stand.run(["channel", "listen", "x", `-position=${path}`]);
       await expect.poll(() => stand.printed).toBe(`n1  ${value}\n`);
       const seq = Number(value) + 1;
-      await expect.poll(() => readFileSync(path, "utf8")).toBe(JSON.stringify({ n1: [1, seq, seq] }));
+      await expect.poll(() => readFileSync(path, "utf8")).toBe(JSON.stringify({ n1: [generation, seq, seq] }));
       process.emit("SIGINT");
       expect(await running).toMatchObject({ code: 0, err: "" });
     }
@@ -173,7 +176,7 @@ describe("listen", () => {
   test("the agent ends", async () => {
     const running = stand.run(["channel", "listen", "x"]);
     await subscribed();
-    stand.node.channels.end();
+    await stand.node.close();
     expect(await running).toMatchObject({
       code: 1,
       err: "The agent ended the subscription: it has left its pool, was stopped, or crashed\n",

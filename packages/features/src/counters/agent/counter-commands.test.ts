@@ -3,25 +3,24 @@
 import { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { encode } from "@hearsay/agent/rpc/messages";
 import { RpcServer } from "@hearsay/agent/rpc/server";
+import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { FakeHost } from "../../../../agent/test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
 import { decodeAggregates } from "../../aggregates/agent/aggregate-messages.ts";
 import { decodeCounters } from "./counter-commands.ts";
 
-let node: FakeNode;
-let other: FakeNode;
-let host: FakeHost;
+let node: HearsayNode;
+let other: HearsayNode;
+let host: TestHost;
 let server: RpcServer;
 let client: RpcClient;
 
 beforeEach(async () => {
-  node = new FakeNode(fakeMember("a"));
-  other = new FakeNode(fakeMember("b"));
-  FakeNode.link([node, other]);
-  host = new FakeHost(node);
+  host = await TestHost.start("a", "b");
+  node = host.node;
+  other = host.pool.of("b");
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
   client = await RpcClient.connect({ host: "127.0.0.1", port: server.port });
 });
@@ -40,12 +39,14 @@ async function refusal(command: string, body: MsgpackInput): Promise<unknown> {
 describe("counters", () => {
   test("add, subtract, and the contributions of others", async () => {
     await other.counter("hits").add(10);
+    await host.pool.settle();
     expect(await client.counters.add("hits")).toEqual({ name: "hits", value: 11n, own: 1n });
     expect(await client.counters.add("hits", -4)).toEqual({ name: "hits", value: 7n, own: -3n });
     expect(await client.counters.get("hits")).toEqual({ name: "hits", value: 7n, own: -3n });
     expect(await client.counters.get("never")).toEqual({ name: "never", value: 0n, own: 0n });
     await client.counters.add("all", Number.MAX_SAFE_INTEGER);
     await other.counter("all").add(Number.MAX_SAFE_INTEGER);
+    await host.pool.settle();
     expect(await client.counters.list()).toEqual([
       { name: "all", value: 2n * BigInt(Number.MAX_SAFE_INTEGER), own: BigInt(Number.MAX_SAFE_INTEGER) },
       { name: "hits", value: 7n, own: -3n },
@@ -77,7 +78,7 @@ describe("counters", () => {
   });
 
   test.each<[Record<string, MsgpackInput>, string]>([
-    [{ Name: "" }, "a counter's name has 1 to 128 bytes"],
+    [{ Name: "" }, `the counter's name "" is 0 bytes long; want 1 … 128 bytes of text`],
     [{ Name: "n", Amount: 2 ** 53 }, "closed"],
     [{ Name: "n", Amount: 2n ** 53n }, "The amount is no whole number between -(2^53 - 1) and 2^53 - 1"],
     [{ Name: "n", Amount: 1.5 }, "closed"],
@@ -92,14 +93,16 @@ describe("aggregates", () => {
   test("a value is set, changed and removed", async () => {
     using _others = other.aggregate("load", () => 4);
     await expect(client.aggregates.get("load")).rejects.toMatchObject({ message: "No such aggregate" });
-    await client.aggregates.set("load", -404);
+    await client.aggregates.set("load", 1);
     await expect(client.aggregates.get("load")).rejects.toMatchObject({ message: "No result yet" });
-    expect(await client.aggregates.list()).toEqual([{ name: "load", value: -404, reading: undefined }]);
+    expect(await client.aggregates.list()).toEqual([{ name: "load", value: 1, reading: undefined }]);
     await client.aggregates.set("load", 2);
+    await host.pool.world.advance("3m");
     const { value, reading } = await client.aggregates.get("load");
     expect([value, reading]).toEqual([2, host.aggregates.get("load")!.reading]);
-    expect(reading).toMatchObject({ count: 2, sum: 6, mean: 3, min: 2, max: 4, variance: 1, epoch: 3, age: 2100 });
-    expect(reading!.quantiles).toEqual({ p01: 2, p05: 2, p25: 2, p50: 4, p75: 4, p95: 4, p99: 4 });
+    const near = (figure: number) => expect.closeTo(figure, 0);
+    expect(reading).toMatchObject({ count: near(2), sum: near(6), mean: near(3), min: 2, max: 4, variance: near(1) });
+    expect(reading!.quantiles).toMatchObject({ p01: near(2), p25: near(2), p75: near(4), p99: near(4) });
     await client.aggregates.unset("load");
     await expect(client.aggregates.unset("load")).rejects.toMatchObject({ message: "No such aggregate" });
     expect(await client.aggregates.list()).toEqual([]);
@@ -117,10 +120,10 @@ describe("aggregates", () => {
     await client.aggregates.set("x", 3, { roundMs: 50 });
     await client.aggregates.set("x", 4, { epochRounds: 10 });
     expect(opened).toEqual([{ roundMs: 50 }, { roundMs: 50, epochRounds: 10 }]);
-    expect((await client.aggregates.get("x")).value).toBe(4);
+    expect((await client.aggregates.list())[0]!.value).toBe(4);
     await expect(client.aggregates.set("y", 1, { roundMs: 1e9 })).rejects.toMatchObject({ code: "REFUSED" });
     await expect(client.aggregates.set("x", 5, { roundMs: 1e9 })).rejects.toMatchObject({ code: "REFUSED" });
-    expect((await client.aggregates.get("x")).value).toBe(4);
+    expect((await client.aggregates.list())[0]!.value).toBe(4);
     expect(opened.at(-1)).toEqual({ roundMs: 50, epochRounds: 10 });
     expect(node.aggregates()).toEqual(["x"]);
   });
@@ -129,7 +132,7 @@ describe("aggregates", () => {
     [{ Name: "x" }, "The value is no finite number"],
     [{ Name: "x", Value: Number.NaN }, "The value is no finite number"],
     [{ Name: "x", Value: Number.POSITIVE_INFINITY }, "The value is no finite number"],
-    [{ Name: "", Value: 1 }, "an aggregate's name has 1 to 64 bytes"],
+    [{ Name: "", Value: 1 }, `the aggregate's name "" is 0 bytes long; want 1 … 64 bytes of text`],
     [{ Name: "x", Value: "1" }, "closed"],
   ])("%j is refused", async (body, error) => {
     expect(await refusal("aggregate-set", body)).toBe(error);

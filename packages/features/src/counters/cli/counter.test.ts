@@ -1,6 +1,7 @@
 /** `hearsay counter` and `hearsay aggregate`: calls to the agent, and output. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CliStand } from "../../../../agent/test/cli.ts";
+import { showReading } from "../../../../agent/test/examples.ts";
 
 let stand: CliStand;
 beforeEach(async () => {
@@ -28,7 +29,8 @@ describe("counter", () => {
   });
 
   test("values beyond the range of JSON numbers are printed as text", async () => {
-    for (let i = 0; i < 2; i++) await stand.node.counter("big").add(Number.MAX_SAFE_INTEGER);
+    for (const name of ["n1", "n2"]) await stand.pool.of(name).counter("big").add(Number.MAX_SAFE_INTEGER);
+    await stand.pool.settle();
     expect(await stand.ok("counter", "get", "big")).toBe("18014398509481982\n");
     expect(JSON.parse(await stand.ok("counter", "get", "big", "-format=json"))).toMatchObject({
       value: "18014398509481982",
@@ -40,7 +42,7 @@ describe("counter", () => {
     [["add", "hits", "1.5"], "1.5 is no whole number between -9007199254740991 and 9007199254740991"],
     [["add", "hits", "9007199254740992"], "9007199254740992 is no whole number"],
     [["add", "hits", ""], " is no whole number"],
-    [["add", ""], `Error counting "": a counter's name has 1 to 128 bytes`],
+    [["add", ""], `Error counting "": the counter's name "" is 0 bytes long`],
     [["get"], "NAME is missing"],
   ])("refused: %j", async (words, message) => {
     expect(await stand.fails("counter", ...words)).toContain(`1 ${message}`);
@@ -50,6 +52,8 @@ describe("counter", () => {
 
 describe("aggregate", () => {
   test("set, get, list, unset", async () => {
+    await stand.ok("aggregate", "set", "later", "7");
+    showReading(stand.node);
     expect(await stand.ok("aggregate", "set", "load", "-2.5", "-round=200ms", "-epoch", "20")).toBe("");
     expect(await stand.ok("aggregate", "get", "load")).toBe(`count   1     ± 3.4 %
 sum     -2.5  ± 3.4 %
@@ -71,13 +75,12 @@ age     2.1s  epoch 3
       value: -2.5,
       reading: { count: 1, mean: -2.5, stddev: 0, quantiles: { p50: -2.5 }, meanError: 0.0012 },
     });
-    await stand.ok("aggregate", "set", "later", "-404");
     expect(await stand.ok("aggregate", "list")).toBe(
-      "later  own -404  no result yet\nload   own -2.5  mean -2.5 of 1\n",
+      "later  own 7     no result yet\nload   own -2.5  mean -2.5 of 1\n",
     );
     expect(await stand.ok("aggregate", "unset", "load")).toBe("");
     expect(JSON.parse(await stand.ok("aggregate", "list", "-format=json"))).toEqual({
-      aggregates: [{ name: "later", value: -404, reading: null }],
+      aggregates: [{ name: "later", value: 7, reading: null }],
     });
   });
 
@@ -131,7 +134,7 @@ age     2.1s         epoch 3
   });
 
   test("a missing result is an error", async () => {
-    await stand.ok("aggregate", "set", "load", "-404");
+    await stand.ok("aggregate", "set", "load", "7");
     expect(await stand.fails("aggregate", "get", "load")).toBe(
       '1 Error with "load": No result yet; the first comes at the end of an epoch; try again later\n',
     );

@@ -6,23 +6,25 @@ import { join } from "node:path";
 import timers, { setImmediate as nextTurn } from "node:timers/promises";
 import { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { RpcServer } from "@hearsay/agent/rpc/server";
-import type { PoolFile } from "@hearsay/node";
+import type { HearsayNode, PoolFile } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { examples } from "../../../../agent/test/examples.ts";
-import { FakeHost } from "../../../../agent/test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
+import { AgentPool } from "../../../../agent/test/pool.ts";
 import { withoutWaits } from "../../../../agent/test/sleeps.ts";
 import { fetchFor } from "./agent-fetches.ts";
 
 let folder: string;
-let node: FakeNode;
+let pool: AgentPool;
+let node: HearsayNode;
 let server: RpcServer;
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), "hearsay-files-"));
   vi.stubEnv("TMPDIR", folder);
-  node = new FakeNode(fakeMember("a"));
-  server = await RpcServer.listen(new FakeHost(node), { host: "127.0.0.1", port: 0 });
+  pool = await AgentPool.start("a");
+  node = pool.node;
+  server = await RpcServer.listen(new TestHost(pool), { host: "127.0.0.1", port: 0 });
 });
 afterEach(async () => {
   await server.close();

@@ -48,8 +48,15 @@ test("shows the progress on a terminal; after Ctrl-C the agent continues", async
   const waits: number[] = [];
   using _ = withoutWaits(waits);
   let err = "";
-  const running = stand.run(["fetch", "report"], { errColumns: 60, err: (text) => void (err += text) });
-  await expect.poll(() => err).toMatch(/\r30 % of 10\.0 kB, 2\.0 kB\/s, 1 member/);
+  let onLine = () => {};
+  const write = (text: string) => {
+    err += text;
+    onLine();
+  };
+  const running = stand.run(["fetch", "report"], { errColumns: 60, err: write });
+  // `expect.poll` would move the fake clock.
+  while (!err.includes("30 %")) await new Promise<void>((resolve) => (onLine = resolve));
+  expect(err).toMatch(/\r30 % of 10\.0 kB, 2\.0 kB\/s, 1 member/);
   process.emit("SIGINT");
   expect(await running).toMatchObject({ code: 130, out: "" });
   expect(err).toMatch(/\r +\rThe agent continues to fetch report; "hearsay files" shows how far it is\.\n$/);

@@ -28,7 +28,7 @@ const overview: ZoneOverview = {
 };
 
 test("text", async () => {
-  stand.node.overview = overview;
+  stand.node.zones = async () => overview;
   expect(await stand.ok("zones")).toBe(`eu-west  120 members  this agent's
 us-east  1 member
 asia     lost
@@ -38,7 +38,7 @@ Bridges:
 asia     web-1  10.3.0.1:8302       failed
 eu-west  web-1  [2001:db8::1]:8302  alive
 `);
-  stand.node.overview = { ...overview, lost: [], bridges: [] };
+  stand.node.zones = async () => ({ ...overview, lost: [], bridges: [] });
   expect(await stand.ok("zones")).not.toMatch(/lost|Bridges/);
 });
 
@@ -52,7 +52,7 @@ const withRegions: ZoneOverview = {
 };
 
 test("regions", async () => {
-  stand.node.overview = withRegions;
+  stand.node.zones = async () => withRegions;
   expect(await stand.ok("zones")).toBe(`eu-west  europe  120 members  this agent's
 us-east          1 member
 asia             lost
@@ -64,10 +64,12 @@ europe  1 zone  120 members
 });
 
 test.each([overview, withRegions])("JSON has everything", async (shown) => {
-  stand.node.overview = shown;
+  stand.node.zones = async () => shown;
   expect(JSON.parse(await stand.ok("zones", "-format=json"))).toEqual(JSON.parse(JSON.stringify(shown)));
 });
 
 test("an agent without other zones", async () => {
-  expect(await stand.fails("zones")).toBe("1 Error: this node knows no other zones\n");
+  expect(await stand.fails("zones")).toBe(
+    "1 Error: this node knows no other zones: set the option levels, or -retry-join-wan of an agent\n",
+  );
 });

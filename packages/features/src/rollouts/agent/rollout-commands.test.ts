@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
 import { NodeError, type RolloutOptions } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { startNode } from "../../../../agent/test/pool.ts";
 import { withoutWaits } from "../../../../agent/test/sleeps.ts";
 import { commandOptions, takePart } from "./rollout-handlers.ts";
 
@@ -57,10 +57,11 @@ test("a member without replicated state does not try again", async () => {
   using _ = withoutWaits(waits);
   const lines: string[] = [];
   const log = { error: (_: object, line: string) => void lines.push(line) } as never;
-  const node = new FakeNode(fakeMember("me"));
-  node.rollout = () => Promise.reject(new NodeError("UNSUPPORTED", "no replicated state"));
+  const node = await startNode({ name: "me", state: false });
   takePart(node, { app: "echo 1" }, log, signal);
-  await expect.poll(() => lines).toEqual(["-rollout app: no replicated state"]);
+  await expect
+    .poll(() => lines)
+    .toEqual([expect.stringMatching(/^-rollout app: .*replicated state(?!.*trying again)/)]);
   await new Promise(setImmediate);
   expect(waits).toEqual([]);
 });
@@ -70,7 +71,7 @@ test("other members try again every 30 s until the command prints a version", as
   using _ = withoutWaits(waits);
   const lines: string[] = [];
   const log = { error: (_fields: object, line: string) => void lines.push(line) } as never;
-  const node = new FakeNode(fakeMember("me"));
+  const node = await startNode("me");
   let version: string | undefined;
   let attempts = 0;
   node.rollout = async (_name?: string, options?: RolloutOptions): Promise<never> => {
@@ -88,7 +89,7 @@ test("the wait before the next attempt ends with the agent", async () => {
   const wait = vi.spyOn(timers, "setTimeout").mockReturnValue(new Promise(() => {}));
   syncBuiltinESMExports();
   try {
-    const node = new FakeNode(fakeMember("me"));
+    const node = await startNode("me");
     node.rollout = () => Promise.reject(new Error("not yet"));
     takePart(node, { app: "exit 3" }, { error() {} } as never, signal);
     await expect.poll(() => wait.mock.calls).toEqual([[30_000, undefined, { signal }]]);

@@ -1,7 +1,7 @@
 /** Staged roll-outs over HTTP. */
-import { NodeError, type RolloutStatus } from "@hearsay/node";
-import { expect, test } from "vitest";
-import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+
+import type { RolloutStatus } from "@hearsay/node";
+import { expect, test, vi } from "vitest";
 import { HttpTest } from "../../../../agent/test/http-server.ts";
 
 const status: RolloutStatus = {
@@ -13,19 +13,21 @@ const status: RolloutStatus = {
 };
 
 test("roll-outs are shown, started and changed", async () => {
-  const node = new FakeNode(fakeMember("a"));
-  await using agent = await HttpTest.start({ node });
+  await using agent = await HttpTest.start();
+  const { node, pool } = agent;
   const route = "/v1/rollouts/app";
   expect(await agent.ask("GET /v1/rollouts")).toMatchObject({ status: 200, body: { rollouts: [] } });
   const devices = {
     ...{ healthy: 1, unhealthy: 2, pending: 3, failed: 4, away: 5, isLearning: false },
     ...{ versions: [{ version: "2", devices: 6, healthy: 7 }], problems: [{ device: "d", problem: "exit status 1" }] },
   };
-  node.rolloutStatus = { ...status, devices };
+  const shown = vi.spyOn(node.rollouts, "status").mockResolvedValue({ ...status, devices });
   expect((await agent.ask(`GET ${route}`)).body.devices).toEqual(devices);
-  node.rolloutStatus = undefined;
+  shown.mockRestore();
   expect(await agent.ask(`GET ${route}`)).toMatchObject({ status: 404, body: { code: "UNKNOWN_ROLLOUT" } });
-  node.rolloutStatus = status;
+  await node.rollout("app", { version: "1", apply: () => {} });
+  vi.spyOn(node.rollouts, "status").mockResolvedValueOnce(status).mockResolvedValueOnce(status);
+  vi.spyOn(node.rollouts, "names").mockResolvedValueOnce(["app"]);
   const body = { ...status, time: "1970-01-01T00:00:00.000Z" };
   expect(await agent.ask(`GET ${route}`)).toEqual({ status: 200, body });
   expect(await agent.ask("GET /v1/rollouts")).toEqual({ status: 200, body: { rollouts: [body] } });
@@ -33,12 +35,11 @@ test("roll-outs are shown, started and changed", async () => {
   const wanted = { version: "3", stages: [0.5, 1], forMs: 1000 };
   expect(await agent.ask(`PUT ${route}`, { body: wanted })).toMatchObject({ status: 204 });
   expect(await agent.ask(`POST ${route}`, { body: { change: "back" } })).toMatchObject({ status: 204 });
-  expect(node.calls).toEqual([
+  expect(pool.calls).toEqual([
     ["rollouts.start", "app", "3", { stages: [0.5, 1], forMs: 1000 }],
     ["rollouts.back", "app"],
   ]);
   expect(await agent.ask(`POST ${route}`, { body: { change: "undo" } })).toMatchObject({ status: 400 });
-  node.failures.set("rollouts.stop", new NodeError("ROLLOUT", "the roll-out of app was taken back"));
   const refused = { status: 409, body: { code: "ROLLOUT", message: "the roll-out of app was taken back" } };
   expect(await agent.ask(`POST ${route}`, { body: { change: "stop" } })).toEqual(refused);
 });

@@ -1,9 +1,9 @@
 /** `hearsay rollout`: calls to the agent, and output. */
 import { readFileSync } from "node:fs";
 import type { RolloutStatus } from "@hearsay/node";
-import { NodeError } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CliStand } from "../../../../agent/test/cli.ts";
+import { showRollout } from "../../../../agent/test/examples.ts";
 
 let stand: CliStand;
 beforeEach(async () => {
@@ -31,7 +31,14 @@ const status: RolloutStatus = {
   problems: [{ member: "web-7", problem: "1.5: exit status 1: no space" }],
 };
 
+/** Lets the node show this roll-out, and accept any start without a change. */
+function show(shown: RolloutStatus): void {
+  showRollout(stand.node, shown);
+  stand.node.rollouts.start = async () => {};
+}
+
 test("start passes its flags on", async () => {
+  show(status);
   await stand.ok("rollout", "start", "app", "1.5");
   await stand.ok(
     "rollout",
@@ -45,7 +52,7 @@ test("start passes its flags on", async () => {
     "app",
     "1.5",
   );
-  expect(stand.node.calls.filter(([name]) => name === "rollouts.start")).toEqual([
+  expect(stand.pool.calls.filter(([name]) => name === "rollouts.start")).toEqual([
     ["rollouts.start", "app", "1.5", {}],
     [
       "rollouts.start",
@@ -60,18 +67,19 @@ test("start passes its flags on", async () => {
 });
 
 test("changes", async () => {
+  await stand.node.rollout("app", { version: "1.4", apply: () => {} });
+  await stand.ok("rollout", "start", "app", "1.5");
   for (const verb of ["pause", "resume", "stop", "back"]) await stand.ok("rollout", verb, "app");
-  expect(stand.node.calls.map(([name]) => name)).toEqual(
+  expect(stand.pool.calls.map(([name]) => name)).toEqual(
     expect.arrayContaining(["rollouts.pause", "rollouts.resume", "rollouts.stop", "rollouts.back"]),
   );
-  stand.node.failures.set("rollouts.stop", new NodeError("ROLLOUT", "the roll-out of app was taken back"));
   expect(await stand.fails("rollout", "stop", "app")).toContain("the roll-out of app was taken back");
 });
 
 test("status of one and of all", async () => {
   expect(await stand.ok("rollout", "status")).toBe("No roll-outs\n");
   expect(await stand.fails("rollout", "status", "app")).toContain("There is no roll-out of app");
-  stand.node.rolloutStatus = status;
+  show(status);
   expect(await stand.ok("rollout", "status")).toBe(
     "NAME  VERSION  STATE\napp   1.5      running, stage 1 of 2 (2.5 %)\n",
   );
@@ -90,13 +98,13 @@ web-7  1.5: exit status 1: no space
 `);
   const read = JSON.parse(await stand.ok("rollout", "status", "-format=json", "app"));
   expect(read).toEqual({ ...status, time: status.time.toISOString() });
-  stand.node.rolloutStatus = { ...status, phase: "back", reason: "by an operator" };
+  show({ ...status, phase: "back", reason: "by an operator" });
   expect(await stand.ok("rollout", "status")).toContain("taken back, stage 1 of 2 (2.5 %): by an operator");
 });
 
 test("the states of a roll-out", async () => {
   const state = async (fields: Partial<RolloutStatus>) => {
-    stand.node.rolloutStatus = { ...status, ...fields };
+    show({ ...status, ...fields });
     return (await stand.ok("rollout", "status")).split("\n")[1]!.slice(15);
   };
   expect(await state({ phase: "complete", stage: 2 })).toBe("complete");
@@ -111,7 +119,7 @@ test("the states of a roll-out", async () => {
 
 test("members and devices, a limit, and no earlier version", async () => {
   const { applyTimeoutMs: _, ...rest } = status;
-  stand.node.rolloutStatus = {
+  const mixed: RolloutStatus = {
     ...{ ...rest, from: "1.5", atLeast: 2, aggregate: { name: "errors", most: 0.5 }, problems: [] },
     devices: {
       ...{ healthy: 19, unhealthy: 1, pending: 2, failed: 3, away: 4, isLearning: true },
@@ -121,6 +129,7 @@ test("members and devices, a limit, and no earlier version", async () => {
       },
     },
   };
+  show(mixed);
   expect(await stand.ok("rollout", "status", "app")).toBe(`roll-out    app 1.5
 started     2026-01-02 10:00:00
 state       running, stage 1 of 2 (2.5 %)
@@ -138,8 +147,7 @@ VERSION  DEVICES  HEALTHY
 
 d-7  no radio
 `);
-  const { devices } = stand.node.rolloutStatus;
-  stand.node.rolloutStatus = { ...stand.node.rolloutStatus, phase: "paused", devices: devices! };
+  show({ ...mixed, phase: "paused" });
   expect(await stand.ok("rollout", "status", "app")).not.toContain("waiting");
 });
 
@@ -147,8 +155,9 @@ test("the output in docs/rollouts.md", async () => {
   const page = readFileSync(new URL("../../../../../docs/rollouts.md", import.meta.url), "utf8");
   const [, start, started, shown] =
     /^\$ hearsay (rollout start .*?)\n(.*?)\$ hearsay rollout status app\n(.*?)^```/ms.exec(page)!;
+  show(status);
   await stand.ok(...start!.split(" "));
-  const [, name, version, { stages, forMs }] = stand.node.calls[0] as [string, string, string, RolloutStatus];
+  const [, name, version, { stages, forMs }] = stand.pool.calls[0] as [string, string, string, RolloutStatus];
   const members = { healthy: 1, unhealthy: 0, pending: 1, failed: 0 };
   const versions = [
     { version: "1.4", members: 39, healthy: 39 },
@@ -156,7 +165,7 @@ test("the output in docs/rollouts.md", async () => {
   ];
   const time = new Date(2026, 11, 24, 10, 0, 0);
   const findings = { count: 1, first: [{ name: "web-7", state: "pending", text: "applying 1.5" }] } as const;
-  stand.node.rolloutStatus = {
+  show({
     ...status,
     name,
     version,
@@ -167,26 +176,30 @@ test("the output in docs/rollouts.md", async () => {
     time,
     problems: [],
     findings,
-  };
+  });
   expect(await stand.ok(...start!.split(" "))).toBe(started);
   expect(await stand.ok("rollout", "status", "app")).toBe(shown);
 });
 
 test("start prints its warnings, and key says if the key is not kept", async () => {
-  stand.node.rolloutStatus = { ...status, warnings: ["no file \u001b[2J"] };
+  show({ ...status, warnings: ["no file \u001b[2J"] });
   expect(await stand.run(["rollout", "start", "-require-files", "app", "1.5"])).toMatchObject({
     code: 0,
     err: expect.stringMatching(/^Warning: no file \\.*\[2J\n$/),
   });
-  expect(stand.node.calls[0]).toEqual(["rollouts.start", "app", "1.5", { requireFiles: true }]);
-  const key = { code: 0, out: `${"k".repeat(43)}\n`, err: expect.stringContaining("give it -files-dir") };
+  expect(stand.pool.calls[0]).toEqual(["rollouts.start", "app", "1.5", { requireFiles: true }]);
+  const key = {
+    code: 0,
+    out: `${(await stand.node.rollouts.key()).publicKey}\n`,
+    err: expect.stringContaining("give it -files-dir"),
+  };
   expect(await stand.run(["rollout", "key"])).toMatchObject(key);
 });
 
 test("a rollback shows what is left, and its causes", async () => {
   const first = [{ name: "d-7", isDevice: true, state: "unhealthy", text: "1.5: no radio" }] as const;
   const findings = { count: 0, first: [] };
-  stand.node.rolloutStatus = { ...status, phase: "back", findings, causes: { count: 21, first } };
+  show({ ...status, phase: "back", findings, causes: { count: 21, first } });
   const shown = await stand.ok("rollout", "status", "app");
   expect(shown).toContain("rollback    2 still on 1.5\n");
   expect(shown).toMatch(
@@ -221,5 +234,5 @@ test.each([
   [["start", "app"], "VERSION is missing"],
 ])("refused: %j", async (words, message) => {
   expect(await stand.fails("rollout", ...words)).toContain(message);
-  expect(stand.node.calls).toEqual([]);
+  expect(stand.pool.calls).toEqual([]);
 });

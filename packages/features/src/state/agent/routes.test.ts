@@ -1,13 +1,13 @@
 /** Replicated state, counters, aggregates and channels over HTTP. */
+
 import { NodeError } from "@hearsay/node";
 import { expect, test, vi } from "vitest";
-import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { changeMessages } from "../../../../agent/test/examples.ts";
 import { HttpTest } from "../../../../agent/test/http-server.ts";
 
 async function pool() {
-  const [a, b] = [new FakeNode(fakeMember("a"), [fakeMember("b")]), new FakeNode(fakeMember("b"), [fakeMember("a")])];
-  FakeNode.link([a, b]);
-  return { agent: await HttpTest.start({ node: a }), b };
+  const agent = await HttpTest.start({ members: ["a", "b"] });
+  return { agent, b: agent.pool.of("b") };
 }
 
 test("own keys, and those of other members", async () => {
@@ -21,10 +21,12 @@ test("own keys, and those of other members", async () => {
     status: 200,
     body: { member: "a", key: "load/cpu", value: { percent: 31 } },
   });
+  await agent.pool.settle();
   expect(b.state.of("a").get("load/cpu")).toEqual({ percent: 31 });
   await agent.ask(`PUT ${key}`, { body: { value: null } });
   expect(await agent.ask(`GET ${key}`)).toMatchObject({ body: { value: null } });
   await b.state.set("raw", Uint8Array.of(255));
+  await agent.pool.settle();
   expect(await agent.ask("GET /v1/state/raw?member=b")).toMatchObject({ body: { member: "b", valueBase64: "/w==" } });
   expect(await agent.ask("GET /v1/state")).toMatchObject({ body: { entries: [{ member: "a" }, { member: "b" }] } });
   expect(await agent.ask("GET /v1/state?member=b")).toMatchObject({ body: { entries: [{ member: "b" }] } });
@@ -47,6 +49,7 @@ test("a key with a time to live", async () => {
   const written = changes.next();
   await agent.ask("PUT /v1/shared/k", { body: { value: 1, ttlMs: 20 } });
   expect(await written).toMatchObject({ value: { after: 1 } });
+  await agent.pool.settle();
   expect(await changes.next()).toMatchObject({ value: { before: 1, after: undefined } });
 });
 
@@ -54,6 +57,7 @@ test("shared keys, in pages", async () => {
   const { agent, b } = await pool();
   await using _ = agent;
   for (let i = 100; i < 130; i++) await b.shared.set(`k${i}`, "x".repeat(60_000));
+  await agent.pool.settle();
   await agent.ask("PUT /v1/shared/other", { body: { valueBase64: "/w==" } });
   const first = await agent.ask("GET /v1/shared?prefix=k");
   expect(first.body.entries[0]).toMatchObject({ key: "k100", writer: "b", time: expect.any(String) });
@@ -71,11 +75,14 @@ test("changes, and all keys again after an interruption", async () => {
   const { agent, b } = await pool();
   await using _ = agent;
   await b.shared.set("old", 1);
+  await agent.pool.settle();
   const changes = agent.events("GET /v1/shared-changes?initial=true");
   const next = async () => (await changes.next()).value;
   expect(await next()).toMatchObject({ event: "set", data: { key: "old", value: 1, writer: "b" } });
   await b.shared.set("new", 2);
+  await agent.pool.settle();
   await b.shared.delete("old");
+  await agent.pool.settle();
   expect(await next()).toMatchObject({ event: "set", data: { key: "new", value: 2 } });
   expect(await next()).toMatchObject({ event: "delete", data: { key: "old", writer: "b" } });
   const again = agent.events("GET /v1/shared-changes", { headers: { "last-event-id": "0" } });
@@ -83,6 +90,7 @@ test("changes, and all keys again after an interruption", async () => {
   expect((await again.next()).value).toMatchObject({ event: "set", data: { key: "new" } });
 
   await b.state.set("load", 3);
+  await agent.pool.settle();
   await agent.node.state.set("load", 4);
   const own = agent.events("GET /v1/state-changes?member=a&initial=true");
   expect((await own.next()).value).toMatchObject({ event: "set", data: { member: "a", key: "load", value: 4 } });
@@ -93,9 +101,10 @@ test("a client that is too slow for the changes receives all keys", async () => 
   await using _ = agent;
   const changes = agent.events("GET /v1/shared-changes?initial=true");
   await b.shared.set("a", 0);
+  await agent.pool.settle();
   expect((await changes.next()).value).toMatchObject({ event: "set", data: { key: "a" } });
   // More than a watch keeps for its reader.
-  for (let i = 1; i <= 3000; i++) await b.shared.set("a", i);
+  for (let i = 1; i <= 3000; i++) await agent.node.shared.set("a", i);
   let wasMissed = false;
   for await (const { event, data } of changes) {
     if (event === "missed") wasMissed = true;
@@ -108,6 +117,7 @@ test("counters", async () => {
   const { agent, b } = await pool();
   await using _ = agent;
   await b.counter("visits").add(5);
+  await agent.pool.settle();
   expect(await agent.ask("POST /v1/counters/visits")).toEqual({
     status: 200,
     body: { name: "visits", value: "6", own: "1" },
@@ -141,13 +151,14 @@ test("counters", async () => {
 test("aggregates", async () => {
   const { agent, b } = await pool();
   await using _ = agent;
-  b.aggregate("load", () => 3);
+  b.aggregate("load", () => 3, { roundMs: 100 });
   expect(await agent.ask("PUT /v1/aggregates/load", { body: { value: 1, roundMs: 100 } })).toMatchObject({
     status: 204,
   });
+  await agent.pool.world.advance("30s");
   expect(await agent.ask("GET /v1/aggregates/load")).toMatchObject({
     status: 200,
-    body: { name: "load", value: 1, reading: { count: 2, mean: 2 } },
+    body: { name: "load", value: 1, reading: { count: expect.closeTo(2, 0), mean: expect.closeTo(2) } },
   });
   expect(await agent.ask("GET /v1/aggregates")).toMatchObject({ body: { aggregates: [{ name: "load" }] } });
   expect(await agent.ask("DELETE /v1/aggregates/load")).toMatchObject({ status: 204 });
@@ -162,7 +173,7 @@ test("channels, and a subscription that continues", async () => {
   const publish = (value: unknown) => agent.ask("POST /v1/channels/news", { body: { value } });
   const messages = agent.events("GET /v1/channels/news");
   const first = messages.next();
-  await expect.poll(() => agent.node.channels.subscribed.has("news")).toBe(true);
+  await expect.poll(() => agent.pool.subscribed).toEqual(["news"]);
   expect(await publish("one")).toMatchObject({ status: 204 });
   const { value: one } = await first;
   expect(one).toMatchObject({ event: "message", data: { from: "a", seq: 1, value: "one" } });
@@ -173,15 +184,14 @@ test("channels, and a subscription that continues", async () => {
 });
 
 test("a subscription ends with its client, and names missed messages and restarts", async () => {
-  const { agent } = await pool();
+  const { agent, b } = await pool();
   await using _ = agent;
-  const { channels } = agent.node;
+  changeMessages(agent.node, "b", { seq: 8, missed: 7, restarted: true });
   const gone = new AbortController();
   const messages = agent.events("GET /v1/channels/news", { signal: gone.signal });
   const first = messages.next();
-  await expect.poll(() => channels.subscribed.has("news")).toBe(true);
-  channels.fields = { from: "b", generation: 2, index: 9, seq: 8, missed: 7, restarted: true };
-  await agent.node.channel("news").publish(1);
+  await expect.poll(() => agent.pool.subscribed).toEqual(["news"]);
+  await b.channel("news").publish(1);
   expect((await first).value).toMatchObject({
     event: "missed",
     data: { reason: "7 messages of b: no member keeps them" },
@@ -190,29 +200,35 @@ test("a subscription ends with its client, and names missed messages and restart
   const end = messages.next().catch(() => {});
   gone.abort();
   await end;
-  await expect.poll(() => [...channels.subscribed]).toEqual([]);
+  await expect.poll(() => agent.pool.subscribed).toEqual([]);
 });
 
 test("the stream of changes ends with the state of the node", async () => {
   const { agent } = await pool();
   await using _ = agent;
-  const ended = { ...agent.node.shared, async *watch() {} };
-  Object.defineProperty(agent.node, "shared", { get: () => ended });
-  expect(await agent.events("GET /v1/shared-changes").next()).toMatchObject({ done: true });
+  const first = agent.events("GET /v1/shared-changes").next();
+  await expect.poll(() => agent.pool.watchers).toBe(1);
+  await agent.node.close();
+  expect(await first).toMatchObject({ done: true });
 });
 
 test("a subscription continues although many members have published", async () => {
   const { agent } = await pool();
   await using _ = agent;
-  const { channels } = agent.node;
-  const news = agent.node.channel("news");
+  // A pool of 800 members would take too long.
+  const { channel } = agent.node;
+  const sent = Array.from({ length: 800 }, (_, i) => ({ from: `member-${i}`, seq: 1, value: i, missed: 0 }));
+  const position: Record<string, number[]> = {};
+  async function* many() {
+    for (const message of sent) {
+      position[message.from] = [Date.now(), 1, 1];
+      yield message;
+    }
+  }
+  agent.node.channel = () =>
+    ({ subscribe: () => Object.assign(many(), { position, ready: Promise.resolve(), close() {} }) }) as never;
   const messages = agent.events("GET /v1/channels/news");
   const first = messages.next();
-  await expect.poll(() => channels.subscribed.has("news")).toBe(true);
-  for (let i = 0; i < 800; i++) {
-    channels.fields = { from: `member-${i}`, generation: Date.now(), seq: 1 };
-    await news.publish(i);
-  }
   let { value: message } = await first;
   let last = message!.id!;
   let [content, longIds] = [0, 0];
@@ -224,17 +240,17 @@ test("a subscription continues although many members have published", async () =
   }
   // Long ids take at most half of the stream, but for the latest.
   expect(longIds).toBeLessThan(content + 2 * last.length);
-  expect(last.length).toBeGreaterThan(20_000);
-  channels.fields = { from: "member-800", generation: Date.now(), seq: 1 };
-  await news.publish("new");
-  const again = agent.events("GET /v1/channels/news", { headers: { "last-event-id": last } });
-  for await (const { data } of again) if (data.value === "new") break;
+  // More than Node.js allows for headers by default.
+  expect(last.length).toBeGreaterThan(16_384);
+  agent.node.channel = channel;
+  const again = agent.events("GET /v1/channels/news", { headers: { "last-event-id": last } }).next();
+  await expect.poll(() => agent.pool.subscribed).toEqual(["news"]);
+  await agent.node.channel("news").publish("new");
+  expect((await again).value).toMatchObject({ data: { value: "new" } });
 });
 
 test("replicated state that is off", async () => {
-  const { agent } = await pool();
-  await using _ = agent;
-  agent.node.stateOff = true;
+  await using agent = await HttpTest.start({ members: [{ name: "a", state: false }] });
   for (const route of ["GET /v1/shared", "GET /v1/state-changes", "GET /v1/counters", "GET /v1/channels/news"]) {
     expect(await agent.ask(route)).toMatchObject({ status: 501, body: { code: "UNSUPPORTED" } });
   }

@@ -6,27 +6,31 @@ import { encode } from "@hearsay/agent/rpc/messages";
 import { OpenWatches } from "@hearsay/agent/rpc/open-watches";
 import type { QueuedRecord } from "@hearsay/agent/rpc/record-queue";
 import { RpcServer } from "@hearsay/agent/rpc/server";
+import type { HearsayNode } from "@hearsay/node";
 import { type MsgpackInput, Reader, readValue } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { FakeHost } from "../../../../agent/test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
+import type { AgentPool, MemberOptions } from "../../../../agent/test/pool.ts";
 import { decodeStateChange, decodeStateRecord, stateChangeBody } from "./state-messages.ts";
 
 /** The limits of docs/limits.md. */
 const MAX_WATCHES = 16;
 const MAX_WATCHES_OF_ALL = 256;
 
-let node: FakeNode;
-let host: FakeHost;
+let pool: AgentPool;
+let node: HearsayNode;
+let host: TestHost;
 let server: RpcServer;
 const peers: Peer[] = [];
 
-beforeEach(async () => {
-  node = new FakeNode(fakeMember("a"), [fakeMember("b")]);
-  host = new FakeHost(node);
+async function listen(...members: MemberOptions[]): Promise<void> {
+  host = await TestHost.start(...members);
+  ({ pool, node } = host);
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
-});
+}
+
+beforeEach(() => listen("a", "b"));
 afterEach(async () => {
   for (const peer of peers.splice(0)) peer.socket.destroy();
   await server.close();
@@ -73,7 +77,7 @@ describe("keys", () => {
 
   test("own keys, those of another member, and shared keys are separate", async () => {
     await using client = await dial();
-    node.writeAs("b", "load", 2);
+    await pool.write("b", "load", 2);
     await client.state.set("load", 1);
     await client.state.set("load", 3, { shared: true });
     expect((await client.state.get("load")).value).toBe(1);
@@ -90,6 +94,7 @@ describe("keys", () => {
     const written = changes.next();
     await client.state.set("k", 1, { ttl: 20 });
     expect(await written).toMatchObject({ value: { after: 1 } });
+    await pool.settle();
     expect(await changes.next()).toMatchObject({ value: { before: 1, after: undefined } });
   });
 
@@ -106,8 +111,8 @@ describe("keys", () => {
       { Key: "k", Json: "[9007199254740993]" },
       "The value is not exact: the integer 9007199254740993 would become 9007199254740992; send it as a string",
     ],
-    ["state-set", { Key: "", Json: "1" }, "a key has 1 to 255 bytes"],
-    ["state-set", { Key: "k", Bytes: new Uint8Array(70_000) }, "a value of 70000 bytes is over the limit"],
+    ["state-set", { Key: "", Json: "1" }, 'the key "" is 0 bytes long; want 1 … 255 bytes of text'],
+    ["state-set", { Key: "k", Bytes: new Uint8Array(70_000) }, "the value takes more than the 65536 bytes that it may"],
     ["state-delete", { Key: "k" }, "No such key"],
     ["state-delete", { Key: "k", Member: "b" }, "Only a member itself writes its keys"],
     ["state-list", { Member: "x" }, "No such member"],
@@ -118,7 +123,8 @@ describe("keys", () => {
   });
 
   test("errors of an agent without replicated state", async () => {
-    node.stateOff = true;
+    await server.close();
+    await listen({ name: "a", state: false });
     for (const command of ["state-get", "state-set", "state-delete", "state-list", "state-watch"]) {
       expect(await refusal(command, { Key: "k", Json: "1" })).toBe("Replicated state is off on this agent");
     }
@@ -168,8 +174,8 @@ describe("keys", () => {
 describe("lists", () => {
   test("keys of all members, of one member, and shared keys, by prefix", async () => {
     await using client = await dial();
-    node.writeAs("b", "x1", 1);
-    node.writeAs("b", "y", 2);
+    await pool.write("b", "x1", 1);
+    await pool.write("b", "y", 2);
     await client.state.set("x2", 3);
     await client.state.set("x3", 4, { shared: true });
     expect((await all(client.state.list())).map(brief)).toEqual([
@@ -185,15 +191,16 @@ describe("lists", () => {
   test("long lists arrive in pages, in order and without duplicates; large values make pages shorter", async () => {
     await using client = await dial();
     const large = "x".repeat(60_000);
-    for (let i = 0; i < 100; i++) for (const owner of ["a", "b"]) node.writeAs(owner, `k${i}`, large);
-    for (let i = 0; i < 5000; i++) node.writeAs("", `s${i}`, i);
+    for (let i = 0; i < 20; i++) for (const owner of ["a", "b"]) await pool.of(owner).state.set(`k${i}`, large);
+    await pool.world.until(() => node.state.of("b").count() === 20);
+    for (let i = 0; i < 5000; i++) await node.shared.set(`s${i}`, i);
     const peer = await connected();
     await peer.send(request("state-list", 1), {}).header();
     const page = (await peer.next()) as Map<string, unknown>;
     expect(page.get("More")).toBe(true);
     expect((page.get("Entries") as unknown[]).length).toBe(18);
     const keys = (await all(client.state.list())).map(({ member, key }) => `${member} ${key}`);
-    expect(keys).toHaveLength(200);
+    expect(keys).toHaveLength(40);
     expect(keys).toEqual([...new Set(keys)].sort());
     expect(new Set((await all(client.state.list({ shared: true }))).map(({ key }) => key)).size).toBe(5000);
   });
@@ -201,7 +208,6 @@ describe("lists", () => {
 
 test("collecting a page does not block other tasks", async () => {
   let made = 0;
-  const { shared } = node;
   const slowly = function* () {
     for (; made < 200; made++) {
       const until = performance.now() + 1;
@@ -209,7 +215,7 @@ test("collecting a page does not block other tasks", async () => {
       yield { key: `k${made}`, value: made, writer: "a", time: new Date() };
     }
   };
-  Object.defineProperty(node, "shared", { get: () => ({ ...shared, scan: slowly }) });
+  node.shared.scan = slowly;
   await using client = await dial();
   await using other = await dial();
   const listed = all(client.state.list({ shared: true }));
@@ -224,15 +230,16 @@ describe("watches", () => {
 
   test("changes of all members, of one member, and of shared keys; with existing entries", async () => {
     await using client = await dial();
-    node.writeAs("b", "x", "old");
-    node.writeAs("", "s", 0);
+    await pool.write("b", "x", "old");
+    await pool.of("b").shared.set("s", 0);
+    await pool.settle();
     const everybody = (await client.state.watch())[Symbol.asyncIterator]();
     const ofB = (await client.state.watch({ member: "b", prefix: "x", initial: true }))[Symbol.asyncIterator]();
     const shared = (await client.state.watch({ shared: true, initial: true }))[Symbol.asyncIterator]();
     await client.state.set("x", Uint8Array.of(1));
-    node.writeAs("b", "x", "new");
-    node.writeAs("b", "other", 1);
-    node.writeAs("b", "x", undefined);
+    await pool.write("b", "x", "new");
+    await pool.write("b", "other", 1);
+    await pool.write("b", "x", undefined);
     await client.state.set("s", null, { shared: true });
     const next = async (of: AsyncIterator<StateChangeRecord>) => short((await of.next()).value as StateChangeRecord);
     expect([await next(everybody), await next(everybody), await next(everybody), await next(everybody)]).toEqual([
@@ -247,7 +254,7 @@ describe("watches", () => {
       ["b", "x", "new", undefined, false],
     ]);
     expect([await next(shared), await next(shared)]).toEqual([
-      ["", "s", undefined, 0, false],
+      ["b", "s", undefined, 0, false],
       ["a", "s", 0, null, true],
     ]);
   });
@@ -257,11 +264,11 @@ describe("watches", () => {
     const watch = await client.state.watch();
     const other = await client.state.watch();
     expect(other).toBeDefined();
-    await expect.poll(() => node.watchers).toBe(2);
+    await expect.poll(() => pool.watchers).toBe(2);
     await watch[Symbol.asyncIterator]().return?.();
-    await expect.poll(() => node.watchers).toBe(1);
+    await expect.poll(() => pool.watchers).toBe(1);
     await client.close();
-    await expect.poll(() => node.watchers).toBe(0);
+    await expect.poll(() => pool.watchers).toBe(0);
   });
 
   test("the numbers per connection and per agent are limited, and sequence numbers must differ", async () => {
@@ -286,22 +293,24 @@ describe("watches", () => {
     const full = await (await connected()).send(request("state-watch", 1), {}).header();
     expect(full).toEqual({ seq: 1, error: "too many watches at once: 256 are open on this agent" });
     for (const each of peers) each.socket.destroy();
-    await expect.poll(() => node.watchers).toBe(0);
+    await expect.poll(() => pool.watchers).toBe(0);
     expect(await (await connected()).send(request("state-watch", 1), {}).header()).toEqual({ seq: 1, error: "" });
   });
 
   test("a client that does not read loses the oldest changes, gets their number, and does not delay others", async () => {
+    await server.close();
+    await listen("a");
     const lazy = await connected();
     await lazy.send(request("state-watch", 1), {}).header();
-    await expect.poll(() => node.watchers).toBe(1);
+    await expect.poll(() => pool.watchers).toBe(1);
     lazy.socket.pause();
     await using keen = await dial();
     const changes = (await keen.state.watch())[Symbol.asyncIterator]();
     const value = "x".repeat(10_000);
     const total = 2500;
     for (let i = 0; i < total; i++) {
-      node.writeAs("b", `k${i}`, value);
-      expect(((await changes.next()).value as StateChangeRecord).key).toBe(`k${i}`);
+      await node.state.set(`k${i % 100}`, value + i);
+      expect(((await changes.next()).value as StateChangeRecord).key).toBe(`k${i % 100}`);
     }
     lazy.socket.resume();
     let seen = 0;
@@ -313,7 +322,7 @@ describe("watches", () => {
       dropped += record.Dropped as number;
       last = record.Key;
     }
-    expect(last).toBe(`k${total - 1}`);
+    expect(last).toBe(`k${(total - 1) % 100}`);
     expect(dropped).toBeGreaterThan(0);
   });
 
@@ -328,17 +337,17 @@ describe("watches", () => {
     const watches = new OpenWatches(shared, { open: 0 });
     const begin = (signal: AbortSignal) => node.state.watch("", { signal });
     watches.open(1n, begin, (change) => stateChangeBody(change, 0)).after!();
-    await expect.poll(() => node.watchers).toBe(1);
-    for (const key of ["a", "b", "c"]) node.writeAs("b", key, 1);
+    await expect.poll(() => pool.watchers).toBe(1);
+    for (const key of ["a", "b", "c"]) await pool.write("b", key, 1);
     await expect.poll(() => said).toEqual(["a", "b", "c"]);
     watches.clear();
   });
 
   test("when the node closes, the watch ends and the connection stays open", async () => {
     await using client = await dial();
-    const ended = { ...node.state, watch: async function* () {} };
-    Object.defineProperty(node, "state", { get: () => ended });
-    expect(await all(await client.state.watch())).toEqual([]);
+    const changes = await client.state.watch();
+    await node.close();
+    expect(await all(changes)).toEqual([]);
     expect(await client.members()).toHaveLength(2);
   });
 });

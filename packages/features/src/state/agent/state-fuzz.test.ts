@@ -9,9 +9,9 @@ import { RpcServer } from "@hearsay/agent/rpc/server";
 import { Rng } from "@hearsay/core";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { FakeHost } from "../../../../agent/test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
+import { AgentPool } from "../../../../agent/test/pool.ts";
 
 const BODIES: readonly (readonly [string, MsgpackInput])[] = [
   ["state-get", { Shared: false, Member: "b", Key: "load" }],
@@ -29,12 +29,12 @@ const BODIES: readonly (readonly [string, MsgpackInput])[] = [
   ["channel-listen", { Channel: "news", Position: '{"b":[1,2,3]}' }],
 ];
 
-let node: FakeNode;
+let pool: AgentPool;
 let server: RpcServer;
 beforeEach(async () => {
-  node = new FakeNode(fakeMember("a"), [fakeMember("b")]);
-  node.writeAs("b", "load", 1);
-  server = await RpcServer.listen(new FakeHost(node), { host: "127.0.0.1", port: 0 });
+  pool = await AgentPool.start("a", "b");
+  await pool.write("b", "load", 1);
+  server = await RpcServer.listen(new TestHost(pool), { host: "127.0.0.1", port: 0 });
 });
 afterEach(() => server.close());
 
@@ -54,7 +54,7 @@ test("three thousand random bodies", async () => {
   }
   expect(outcomes.answered).toBeGreaterThan(500);
   expect(outcomes.closed).toBeGreaterThan(500);
-  await expect.poll(() => [server.connections, node.watchers]).toEqual([0, 0]);
+  await expect.poll(() => [server.connections, pool.watchers]).toEqual([0, 0]);
   await using client = await RpcClient.connect({ host: "127.0.0.1", port: server.port });
   expect((await client.state.get("load", { member: "b" })).value).toBe(1);
 });

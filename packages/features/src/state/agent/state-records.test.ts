@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { FakeNode, fakeMember } from "../../../../agent/test/fake-node.ts";
+import { showMembers } from "../../../../agent/test/members.ts";
+import { AgentPool } from "../../../../agent/test/pool.ts";
 import { isUnknownMember, readPage, recordsAfter } from "./state-records.ts";
 
 const records = (count: number) =>
@@ -18,10 +19,12 @@ test.each([
 });
 
 test("the keys of a member that has gone can still be read", async () => {
-  const node = new FakeNode(fakeMember("b"));
+  const pool = await AgentPool.start("b", "a", "c");
+  const { node } = pool;
   await node.state.set("k", 1);
-  node.writeAs("a", "k", 2);
-  node.writeAs("c", "k", 3);
+  await pool.write("a", "k", 2);
+  await pool.write("c", "k", 3);
+  showMembers(node, [node.local()]);
   const unknown = (member: string, shared = false) => isUnknownMember(node, { shared, member });
   expect(["a", "b", "", "d"].map((name) => unknown(name))).toEqual([false, false, false, true]);
   expect(unknown("d", true)).toBe(false);

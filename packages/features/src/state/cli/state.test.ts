@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { CliStand } from "../../../../agent/test/cli.ts";
+import { CliStand, IN_ZONE } from "../../../../agent/test/cli.ts";
 
 let stand: CliStand;
 let folder: string;
@@ -45,9 +45,10 @@ describe("set", () => {
   });
 
   test("with a TTL", async () => {
-    await stand.ok("state", "set", "-ttl=20ms", "k", "v");
+    await stand.ok("state", "set", "-ttl=1s", "k", "v");
     expect(stand.node.state.get("k")).toBe("v");
-    await expect.poll(() => stand.node.state.get("k")).toBeUndefined();
+    await stand.pool.settle();
+    expect(stand.node.state.get("k")).toBeUndefined();
   });
 
   test.each([
@@ -63,9 +64,9 @@ describe("set", () => {
     [["-file=/nowhere/x", "k"], "cannot read /nowhere/x: no such file or directory"],
     [["-file=/", "k"], "cannot read /: it is a directory"],
     [["-file=/dev/zero", "k"], "/dev/zero is too large: no value has more than 64 KiB"],
-    [["y".repeat(300), "v"], `Error writing "${"y".repeat(63)}…": a key has`],
-    [["", "v"], 'Error writing "": a key has 1 to 255 bytes'],
-    [["k", "x".repeat(70_000)], 'Error writing "k": a value of 70002 bytes is over the limit'],
+    [["y".repeat(300), "v"], `Error writing "${"y".repeat(63)}…": the key `],
+    [["", "v"], 'Error writing "": the key "" is 0 bytes long'],
+    [["k", "x".repeat(70_000)], 'Error writing "k": the value takes more than the 65536 bytes that it may'],
   ])("refused: %j", async (words, message) => {
     const line = await stand.fails("state", "set", ...words);
     expect(line).toContain(`1 ${message}`);
@@ -88,7 +89,7 @@ describe("get", () => {
   });
 
   test("another member's, a shared one, and as JSON", async () => {
-    stand.node.writeAs("n2", "load", 0.5);
+    await stand.pool.write("n2", "load", 0.5);
     await stand.node.shared.set("leader", "n2");
     await stand.node.shared.set("blob", Uint8Array.of(1, 2));
     expect(await stand.ok("state", "get", "-member=n2", "load")).toBe("0.5\n");
@@ -124,12 +125,13 @@ test("delete", async () => {
 });
 
 test("the shared keys of all zones are other ones than those of the pool", async () => {
+  await using stand = await CliStand.open(IN_ZONE);
   await stand.node.shared.set("k", "here");
   expect(await stand.ok("state", "set", "-scope=all", "k", "everywhere")).toBe("");
   expect(stand.node.shared.get("k", { scope: "all" })).toBe("everywhere");
   expect(await stand.ok("state", "get", "-scope=all", "k")).toBe("everywhere\n");
   expect(await stand.ok("state", "get", "-shared", "k")).toBe("here\n");
-  expect(await stand.ok("state", "list", "-scope=all")).toMatch(/^k {2}.* {2}n1 {2}everywhere\n$/);
+  expect(await stand.ok("state", "list", "-scope=all")).toMatch(/^k {2}.* {2}n1\.eu {2}everywhere\n$/);
   const running = stand.run(["state", "watch", "-scope=all", "-initial"]);
   await expect.poll(() => stand.printed).toContain("k = everywhere");
   process.emit("SIGINT");
@@ -144,8 +146,8 @@ test("the shared keys of all zones are other ones than those of the pool", async
 describe("list", () => {
   beforeEach(async () => {
     await stand.node.state.set("version", "1.4\n2");
-    stand.node.writeAs("n2", "load", 0.5);
-    stand.node.writeAs("n2", "blob", Uint8Array.of(1));
+    await stand.pool.write("n2", "load", 0.5);
+    await stand.pool.write("n2", "blob", Uint8Array.of(1));
     await stand.node.shared.set("leader", "n2");
   });
 
@@ -201,8 +203,8 @@ describe("watch", () => {
     await stand.node.state.set("load", 1);
     const running = stand.run(["state", "watch", "-initial"]);
     await expect.poll(() => stand.printed).toContain("load = 1");
-    stand.node.writeAs("n2", "a\u001bb", "x\ny");
-    stand.node.writeAs("n2", "a\u001bb", undefined);
+    await stand.pool.write("n2", "a\u001bb", "x\ny");
+    await stand.pool.write("n2", "a\u001bb", undefined);
     await expect.poll(() => stand.printed).toContain("deleted");
     process.emit("SIGINT");
     const { code, out, err } = await running;
@@ -210,16 +212,16 @@ describe("watch", () => {
     const lines = out.split("\n").map((line) => line.replace(/^\d\d:\d\d:\d\d\.\d{3}/, "TIME"));
     expect(lines).toEqual(["TIME  n1  load = 1", "TIME  n2  a\\u001bb = x\\u000ay", "TIME  n2  a\\u001bb deleted", ""]);
     expect(process.listenerCount("SIGINT")).toBe(0);
-    await expect.poll(() => stand.node.watchers).toBe(0);
+    await expect.poll(() => stand.pool.watchers).toBe(0);
   });
 
   test("JSON, an object a line, of one member and of shared keys", async () => {
     const own = stand.run(["state", "watch", "-member=n2", "-prefix=l", "-format=json"]);
-    await expect.poll(() => stand.node.watchers).toBe(1);
-    stand.node.writeAs("n1", "load", 0);
-    stand.node.writeAs("n2", "other", 0);
-    stand.node.writeAs("n2", "load", 1);
-    stand.node.writeAs("n2", "load", undefined);
+    await expect.poll(() => stand.pool.watchers).toBe(1);
+    await stand.pool.write("n1", "load", 0);
+    await stand.pool.write("n2", "other", 0);
+    await stand.pool.write("n2", "load", 1);
+    await stand.pool.write("n2", "load", undefined);
     await expect.poll(() => stand.printed.split("\n").length).toBe(3);
     process.emit("SIGINT");
     const time = expect.stringMatching(/Z$/);
@@ -232,9 +234,9 @@ describe("watch", () => {
       { time, member: "n2", key: "load", value: 1, deleted: false, local: false, dropped: 0 },
       { time, member: "n2", key: "load", before: { value: 1 }, deleted: true, local: false, dropped: 0 },
     ]);
-    await expect.poll(() => stand.node.watchers).toBe(0);
+    await expect.poll(() => stand.pool.watchers).toBe(0);
     const shared = stand.run(["state", "watch", "-shared", "-format=json"]);
-    await expect.poll(() => stand.node.watchers).toBe(1);
+    await expect.poll(() => stand.pool.watchers).toBe(1);
     await stand.node.shared.set("s", null);
     await expect.poll(() => stand.printed).toContain("\n");
     process.emit("SIGINT");
@@ -245,7 +247,7 @@ describe("watch", () => {
 
   test("the agent ends", async () => {
     const running = stand.run(["state", "watch"]);
-    await expect.poll(() => stand.node.watchers).toBe(1);
+    await expect.poll(() => stand.pool.watchers).toBe(1);
     await stand[Symbol.asyncDispose]();
     expect(await running).toMatchObject({
       ...{ code: 1, err: "The agent ended the watch: it has left its pool, was stopped, or crashed\n" },
@@ -253,7 +255,7 @@ describe("watch", () => {
   });
 
   test("an agent without replicated state", async () => {
-    stand.node.stateOff = true;
+    await using stand = await CliStand.open([{ name: "n1", state: false }]);
     expect(await stand.fails("state", "watch")).toBe("1 Error starting watch: Replicated state is off on this agent\n");
   });
 });

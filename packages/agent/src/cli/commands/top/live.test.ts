@@ -2,8 +2,8 @@
 import { PassThrough } from "node:stream";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { main } from "../../../../test/composed.ts";
-import { FakeHost } from "../../../../test/fake-host.ts";
-import { FakeNode, fakeMember } from "../../../../test/fake-node.ts";
+import { TestHost } from "../../../../test/host.ts";
+import { memberRecord, showMembers } from "../../../../test/members.ts";
 import { withoutWaits } from "../../../../test/sleeps.ts";
 import { RpcClient, RpcError } from "../../../rpc/client/client.ts";
 import { RpcServer } from "../../../rpc/server.ts";
@@ -13,11 +13,10 @@ let out: string;
 beforeEach(async () => {
   out = "";
   const names = Array.from({ length: 30 }, (_, i) => `n${i + 10}`);
-  const host = new FakeHost(
-    new FakeNode(
-      fakeMember("n10"),
-      names.slice(1).map((name) => fakeMember(name)),
-    ),
+  const host = await TestHost.start("n10");
+  showMembers(
+    host.node,
+    names.map((name) => memberRecord(name)),
   );
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
 });

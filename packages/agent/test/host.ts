@@ -1,5 +1,14 @@
-/** Implements the agent's side of the RPC server for a FakeNode. Events are passed on one by one, without coalescing. */
-import type { Health, IncomingQuery, JoinResult, Logger, Member, MetricsOptions, UserEvent } from "@hearsay/node";
+/** The agent's side of its servers, for a node of a test pool. Events are passed on one by one, without coalescing. */
+import type {
+  Health,
+  HearsayNode,
+  IncomingQuery,
+  JoinResult,
+  Logger,
+  Member,
+  MetricsOptions,
+  UserEvent,
+} from "@hearsay/node";
 import { AgentAggregates } from "../../features/src/aggregates/agent/agent-aggregates.ts";
 import { statGroups } from "../src/agent/stats.ts";
 import type { AgentEvent, MemberEventKind } from "../src/agent-event.ts";
@@ -8,14 +17,15 @@ import { RecentConditions } from "../src/health/recent-conditions.ts";
 import { LogRingBuffer } from "../src/log/log-ring-buffer.ts";
 import type { RpcHost, StatGroups } from "../src/operations/host.ts";
 import { type AgentConfig, DEFAULT_CONFIG, parts } from "./composed.ts";
-import type { FakeNode } from "./fake-node.ts";
+import { AgentPool, type MemberOptions } from "./pool.ts";
 
 const MEMBER_KINDS: readonly MemberEventKind[] = [
   ...(["member-join", "member-leave", "member-failed", "member-update", "member-reap"] as const),
 ];
 
-export class FakeHost implements RpcHost {
-  readonly node: FakeNode;
+export class TestHost implements RpcHost {
+  readonly pool: AgentPool;
+  readonly node: HearsayNode;
   readonly aggregates: AgentAggregates;
   readonly logBuffer = new LogRingBuffer();
   readonly log: Logger;
@@ -29,7 +39,14 @@ export class FakeHost implements RpcHost {
   readonly conditions = new RecentConditions();
   readonly watch: HealthWatch;
 
-  constructor(node: FakeNode) {
+  /** @param members the first one is the agent's */
+  static async start(...members: readonly MemberOptions[]): Promise<TestHost> {
+    return new TestHost(await AgentPool.start(...members));
+  }
+
+  constructor(pool: AgentPool) {
+    const { node } = pool;
+    this.pool = pool;
     this.node = node;
     this.watch = new HealthWatch(node, this.conditions);
     this.aggregates = new AgentAggregates(node);
@@ -69,7 +86,11 @@ export class FakeHost implements RpcHost {
     for (const follower of this.#followers) follower(event);
   }
   readonly #onUser = (event: UserEvent) => this.tell({ kind: "user", event });
-  readonly #onQuery = (query: IncomingQuery) => this.tell({ kind: "query", query });
+  /** The agent compares a deadline with the clock of this machine, not with that of the pool. */
+  readonly #onQuery = (query: IncomingQuery) => {
+    const deadline = new Date(Date.now() + query.deadline.getTime() - this.pool.world.now());
+    this.tell({ kind: "query", query: { ...query, deadline } });
+  };
   readonly #listeners: readonly ((how: "on" | "off") => void)[] = [
     (how) => this.node[how]("user-event", this.#onUser),
     (how) => this.node[how]("query", this.#onQuery),
