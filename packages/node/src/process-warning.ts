@@ -3,8 +3,7 @@
  * receives them. `code` does not change between releases.
  */
 
-import type { BaseNode, Conflict, Logger } from "./api.ts";
-import type { BaseOptions } from "./options-api.ts";
+import type { Conflict, Logger } from "./api.ts";
 
 /**
  * | code | meaning |

@@ -1,6 +1,6 @@
 /** Changes the options of a running node, for the reload of an agent. Not part of the public API. */
 
-import type { BaseNode, Conflict } from "./api.ts";
+import type { BaseNode } from "./api.ts";
 import type { BaseOptions } from "./options-api.ts";
 
 export const reconfigureMethod = Symbol("reconfigure");
