@@ -32,7 +32,7 @@ export class SimulatedHost implements TimeSource {
   /** The parts of a new process. `signal` fires when the process is killed. */
   boot(platform: Omit<Platform, "bind" | "scheduler">, logger: Logger | undefined) {
     this.#killed = new AbortController();
-    const { signal } = this.#killed;
+    const signal: AbortSignal = this.#killed.signal;
     return {
       platform: { ...platform, scheduler: new Scheduler(this), disk: this.disk?.mount(signal) ?? platform.disk },
       // A killed node still tries to save its files, which fails.
