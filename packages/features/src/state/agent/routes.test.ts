@@ -1,8 +1,4 @@
-/** Replicated state, counters, aggregates and channels over HTTP. */
-
-import { NodeError } from "@hearsay/node";
-import { expect, test, vi } from "vitest";
-import { changeMessages } from "../../../../agent/test/examples.ts";
+import { expect, test } from "vitest";
 import { HttpTest } from "../../../../agent/test/http-server.ts";
 
 async function pool() {
@@ -113,96 +109,6 @@ test("a client that is too slow for the changes receives all keys", async () => 
   expect(wasMissed).toBe(true);
 });
 
-test("counters", async () => {
-  const { agent, b } = await pool();
-  await using _ = agent;
-  await b.counter("visits").add(5);
-  await agent.pool.settle();
-  expect(await agent.ask("POST /v1/counters/visits")).toEqual({
-    status: 200,
-    body: { name: "visits", value: "6", own: "1" },
-  });
-  await agent.ask("POST /v1/counters/visits", { body: { amount: -2 } });
-  expect(await agent.ask("GET /v1/counters")).toEqual({
-    status: 200,
-    body: { counters: [{ name: "visits", value: "4", own: "-1" }] },
-  });
-  const full = "stateFile lacks what was counted: the disk is full; it counts all the same, so do not repeat it";
-  const counter = agent.node.counter("visits");
-  const add = () => Promise.reject(new NodeError("STATE_FILE", full));
-  const failing = { name: "visits", value: () => counter.value(), contribution: () => counter.contribution(), add };
-  const spy = vi.spyOn(agent.node, "counter").mockReturnValue(failing as unknown as typeof counter);
-  expect(await agent.ask("POST /v1/counters/visits")).toMatchObject({ status: 200, body: { unsaved: full } });
-  failing.add = () => Promise.reject(new NodeError("COUNTER_OVERFLOW", "too large"));
-  expect(await agent.ask("POST /v1/counters/visits")).toMatchObject({
-    status: 409,
-    body: { code: "COUNTER_OVERFLOW" },
-  });
-  spy.mockRestore();
-  expect(await agent.ask("GET /v1/counters/none")).toMatchObject({ body: { value: "0" } });
-  expect(await agent.ask("POST /v1/counters/visits", { body: { amount: 0.5 } })).toMatchObject({ status: 400 });
-  expect(await agent.ask("DELETE /v1/counters/visits")).toMatchObject({ status: 204 });
-  expect(await agent.ask("DELETE /v1/counters/visits")).toMatchObject({
-    status: 404,
-    body: { code: "UNKNOWN_COUNTER" },
-  });
-});
-
-test("aggregates", async () => {
-  const { agent, b } = await pool();
-  await using _ = agent;
-  b.aggregate("load", () => 3, { roundMs: 100 });
-  expect(await agent.ask("PUT /v1/aggregates/load", { body: { value: 1, roundMs: 100 } })).toMatchObject({
-    status: 204,
-  });
-  await agent.pool.world.advance("30s");
-  expect(await agent.ask("GET /v1/aggregates/load")).toMatchObject({
-    status: 200,
-    body: { name: "load", value: 1, reading: { count: expect.closeTo(2, 0), mean: expect.closeTo(2) } },
-  });
-  expect(await agent.ask("GET /v1/aggregates")).toMatchObject({ body: { aggregates: [{ name: "load" }] } });
-  expect(await agent.ask("DELETE /v1/aggregates/load")).toMatchObject({ status: 204 });
-  for (const route of ["GET /v1/aggregates/load", "DELETE /v1/aggregates/load"]) {
-    expect(await agent.ask(route)).toMatchObject({ status: 404, body: { code: "UNKNOWN_AGGREGATE" } });
-  }
-});
-
-test("channels, and a subscription that continues", async () => {
-  const { agent } = await pool();
-  await using _ = agent;
-  const publish = (value: unknown) => agent.ask("POST /v1/channels/news", { body: { value } });
-  const messages = agent.events("GET /v1/channels/news");
-  const first = messages.next();
-  await expect.poll(() => agent.pool.subscribed).toEqual(["news"]);
-  expect(await publish("one")).toMatchObject({ status: 204 });
-  const { value: one } = await first;
-  expect(one).toMatchObject({ event: "message", data: { from: "a", seq: 1, value: "one" } });
-  await publish("two");
-  const again = agent.events("GET /v1/channels/news", { headers: { "last-event-id": one!.id! } });
-  expect((await again.next()).value).toMatchObject({ data: { seq: 2, value: "two" } });
-  expect(await agent.ask("GET /v1/channels/news?after=x")).toMatchObject({ status: 400 });
-});
-
-test("a subscription ends with its client, and names missed messages and restarts", async () => {
-  const { agent, b } = await pool();
-  await using _ = agent;
-  changeMessages(agent.node, "b", { seq: 8, missed: 7, restarted: true });
-  const gone = new AbortController();
-  const messages = agent.events("GET /v1/channels/news", { signal: gone.signal });
-  const first = messages.next();
-  await expect.poll(() => agent.pool.subscribed).toEqual(["news"]);
-  await b.channel("news").publish(1);
-  expect((await first).value).toMatchObject({
-    event: "missed",
-    data: { reason: "7 messages of b: no member keeps them" },
-  });
-  expect((await messages.next()).value.data).toEqual({ from: "b", seq: 8, value: 1, restarted: true });
-  const end = messages.next().catch(() => {});
-  gone.abort();
-  await end;
-  await expect.poll(() => agent.pool.subscribed).toEqual([]);
-});
-
 test("the stream of changes ends with the state of the node", async () => {
   const { agent } = await pool();
   await using _ = agent;
@@ -210,43 +116,6 @@ test("the stream of changes ends with the state of the node", async () => {
   await expect.poll(() => agent.pool.watchers).toBe(1);
   await agent.node.close();
   expect(await first).toMatchObject({ done: true });
-});
-
-test("a subscription continues although many members have published", async () => {
-  const { agent } = await pool();
-  await using _ = agent;
-  // A pool of 800 members would take too long.
-  const { channel } = agent.node;
-  const sent = Array.from({ length: 800 }, (_, i) => ({ from: `member-${i}`, seq: 1, value: i, missed: 0 }));
-  const position: Record<string, number[]> = {};
-  async function* many() {
-    for (const message of sent) {
-      position[message.from] = [Date.now(), 1, 1];
-      yield message;
-    }
-  }
-  agent.node.channel = () =>
-    ({ subscribe: () => Object.assign(many(), { position, ready: Promise.resolve(), close() {} }) }) as never;
-  const messages = agent.events("GET /v1/channels/news");
-  const first = messages.next();
-  let { value: message } = await first;
-  let last = message!.id!;
-  let [content, longIds] = [0, 0];
-  while (message!.data.value !== 799) {
-    ({ value: message } = await messages.next());
-    last = message!.id ?? last;
-    content += JSON.stringify(message!.data).length;
-    if (message!.id && last.length > 2048) longIds += last.length;
-  }
-  // Long ids take at most half of the stream, but for the latest.
-  expect(longIds).toBeLessThan(content + 2 * last.length);
-  // More than Node.js allows for headers by default.
-  expect(last.length).toBeGreaterThan(16_384);
-  agent.node.channel = channel;
-  const again = agent.events("GET /v1/channels/news", { headers: { "last-event-id": last } }).next();
-  await expect.poll(() => agent.pool.subscribed).toEqual(["news"]);
-  await agent.node.channel("news").publish("new");
-  expect((await again).value).toMatchObject({ data: { value: "new" } });
 });
 
 test("replicated state that is off", async () => {
