@@ -2,7 +2,7 @@
 import { h } from "preact";
 import { expect, vi } from "vitest";
 import { App } from "../src/dashboard/app.tsx";
-import { Dashboard, DashboardContext } from "../src/dashboard/dashboard.ts";
+import { Dashboard, DashboardContext } from "../src/dashboard/common/dashboard.ts";
 import { type FakeAgent, noon } from "./fake-agent.ts";
 import { FakeBrowser } from "./fake-browser.ts";
 

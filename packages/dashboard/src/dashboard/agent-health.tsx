@@ -1,7 +1,7 @@
 /** What the agent itself has to report: that it is isolated, that a clock jumps, that packets cannot be sent. */
 import type { JSX } from "preact";
-import { useDashboard } from "./dashboard.ts";
-import { usePolled } from "./use-polled.ts";
+import { useDashboard } from "./common/dashboard.ts";
+import { usePolled } from "./common/use-polled.ts";
 
 interface Health {
   readonly reasons: readonly {

@@ -2,8 +2,8 @@ import "../styles/base.css";
 import "./dashboard.css";
 import { render } from "preact";
 import { App } from "./app.tsx";
-import { Dashboard, DashboardContext } from "./dashboard.ts";
-import { takeToken } from "./route.ts";
+import { Dashboard, DashboardContext } from "./common/dashboard.ts";
+import { takeToken } from "./common/route.ts";
 
 const dashboard = new Dashboard();
 const token = takeToken();

@@ -7,7 +7,7 @@ import { expect, test, vi } from "vitest";
 import { FakeAgent, members, noon } from "../../test/fake-agent.ts";
 import { FakeBrowser } from "../../test/fake-browser.ts";
 import { App } from "./app.tsx";
-import { Dashboard, DashboardContext } from "./dashboard.ts";
+import { Dashboard, DashboardContext } from "./common/dashboard.ts";
 
 test("all views and actions", async () => {
   const lines: string[] = [];

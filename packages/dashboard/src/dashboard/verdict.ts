@@ -1,9 +1,9 @@
 /** The sentence at the top of the page: whether the pool is well, and otherwise what is wrong. */
 import type { Member } from "./api/types.ts";
+import { addressText, ageText, countText, isolated, plural } from "./common/text.ts";
 import type { LinkState } from "./pool/link.ts";
 import { type Look, lookOf } from "./pool/look.ts";
 import type { Pool } from "./pool/pool.ts";
-import { addressText, ageText, countText, isolated, plural } from "./text.ts";
 
 export interface Verdict {
   readonly look: Look | "unknown";

@@ -1,7 +1,7 @@
 /** Everything that the page can change in the pool. */
 import "./actions.css";
 import type { JSX } from "preact";
-import { useDashboard } from "../dashboard.ts";
+import { useDashboard } from "../common/dashboard.ts";
 import { RotateKeys } from "./keys.tsx";
 import { ChangeTags, ForceLeave, Join } from "./membership.tsx";
 import { AskQuery, SendEvent } from "./messages.tsx";

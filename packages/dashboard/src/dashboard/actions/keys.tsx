@@ -1,8 +1,8 @@
 /** Rotates the encryption keys of the pool: install a new key, use it, remove the old one. Keys are shown by their fingerprints. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { useDashboard } from "../dashboard.ts";
-import { plural } from "../text.ts";
+import { useDashboard } from "../common/dashboard.ts";
+import { plural } from "../common/text.ts";
 import { ActionForm, type ActionProps, Field } from "./action-form.tsx";
 
 interface PoolKey {

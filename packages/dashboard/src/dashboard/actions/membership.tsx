@@ -1,9 +1,9 @@
 /** Actions on members: the tags of the agent, removing a failed member, and joining another pool. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { useDashboard } from "../dashboard.ts";
+import { useDashboard } from "../common/dashboard.ts";
+import { isolated, plural } from "../common/text.ts";
 import { lookOf } from "../pool/look.ts";
-import { isolated, plural } from "../text.ts";
 import { ActionForm, type ActionProps, Field } from "./action-form.tsx";
 
 export function ChangeTags({ obstacle }: ActionProps): JSX.Element {

@@ -3,9 +3,9 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { ApiError } from "../api/client.ts";
 import type { Payload } from "../api/types.ts";
-import { useDashboard } from "../dashboard.ts";
-import { Pairs } from "../pairs.tsx";
-import { plural } from "../text.ts";
+import { useDashboard } from "../common/dashboard.ts";
+import { Pairs } from "../common/pairs.tsx";
+import { plural } from "../common/text.ts";
 import { ActionForm, type ActionProps, Field } from "./action-form.tsx";
 
 export function SendEvent({ obstacle }: ActionProps): JSX.Element {

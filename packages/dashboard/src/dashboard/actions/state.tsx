@@ -1,7 +1,7 @@
 /** Changes a replicated key that all members share. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { useDashboard } from "../dashboard.ts";
+import { useDashboard } from "../common/dashboard.ts";
 import { ActionForm, type ActionProps, Field } from "./action-form.tsx";
 
 export function ChangeSharedKey({ obstacle }: ActionProps): JSX.Element {

@@ -1,6 +1,6 @@
 /** A chart of the last minutes with one or more lines. It moves to the left as new values arrive. */
 import type { JSX } from "preact";
-import { SAMPLES, type Sample } from "./stats-history.ts";
+import { SAMPLES, type Sample } from "../pool/stats-history.ts";
 
 export interface Line {
   readonly title: string;

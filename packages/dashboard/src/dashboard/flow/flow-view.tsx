@@ -2,10 +2,10 @@
 import "./flow.css";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { useDashboard } from "../dashboard.ts";
-import { EventList } from "../event-list.tsx";
+import { useDashboard } from "../common/dashboard.ts";
+import { EventList } from "../common/event-list.tsx";
+import { bytesText, countText, millisecondsText } from "../common/text.ts";
 import type { PoolEvent } from "../pool/pool.ts";
-import { bytesText, countText, millisecondsText } from "../text.ts";
 import { Chart } from "./chart.tsx";
 
 const KINDS: Readonly<Record<string, (event: PoolEvent) => boolean>> = {

@@ -1,7 +1,7 @@
 /** Colours of the points on the map, by status, by health, or by the value of a tag. */
 import type { Member } from "../api/types.ts";
+import { type StateKey, valueText } from "../common/use-state-keys.ts";
 import { LOOK_WORDS, LOOKS, lookOf } from "../pool/look.ts";
-import { type StateKey, valueText } from "../use-state-keys.ts";
 
 const TOKENS = [...LOOKS, "ink", "muted", "line", "paper", "accent", "idle"] as const;
 export type Tokens = Readonly<Record<(typeof TOKENS)[number], string>>;

@@ -3,7 +3,7 @@
  * Of the eight dimensions of a coordinate, the map shows the two in which the members differ most (principal components).
  */
 import type { Member } from "../api/types.ts";
-import type { Coordinate } from "../use-coordinates.ts";
+import type { Coordinate } from "../common/use-coordinates.ts";
 import type { Layout, Size } from "./layout.ts";
 
 const MARGIN = 40;

@@ -1,12 +1,12 @@
 /** The points of the map. The mouse or the arrow keys select a member; Enter or a second click opens its page. */
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
-import { useDashboard } from "../dashboard.ts";
+import { useDashboard } from "../common/dashboard.ts";
+import { memberAddress } from "../common/route.ts";
+import { countText, millisecondsText } from "../common/text.ts";
+import { type Coordinate, useCoordinates } from "../common/use-coordinates.ts";
 import { LOOK_WORDS, lookOf } from "../pool/look.ts";
 import type { Pool } from "../pool/pool.ts";
-import { memberAddress } from "../route.ts";
-import { countText, millisecondsText } from "../text.ts";
-import { type Coordinate, useCoordinates } from "../use-coordinates.ts";
 import { useMedia, useSize } from "./browser-hooks.ts";
 import type { Colouring, Tokens } from "./colours.ts";
 import { coordinateLayout } from "./coordinate-layout.ts";

@@ -1,8 +1,8 @@
 /** The menus of the map: where its points are, and what their colours mean. */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
+import type { StateKey } from "../common/use-state-keys.ts";
 import type { Pool } from "../pool/pool.ts";
-import type { StateKey } from "../use-state-keys.ts";
 import type { ColourBy } from "./colours.ts";
 
 /** `ring`, `zone`, `coordinates`, or `tag:` with the name of a tag. */

@@ -1,9 +1,9 @@
 /** The zones that bridges connect with the agent's pool. Their members are in pools of their own, so the map has only their numbers. */
 import type { JSX } from "preact";
-import { useDashboard } from "../dashboard.ts";
-import { Mark } from "../mark.tsx";
-import { countText } from "../text.ts";
-import { usePolled } from "../use-polled.ts";
+import { useDashboard } from "../common/dashboard.ts";
+import { Mark } from "../common/mark.tsx";
+import { countText } from "../common/text.ts";
+import { usePolled } from "../common/use-polled.ts";
 
 /** `GET /v1/zones`. */
 interface Zones {

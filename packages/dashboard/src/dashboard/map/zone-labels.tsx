@@ -1,9 +1,9 @@
 /** The names of the zones above their discs, with their numbers of members, and of those that are suspected or have failed. */
 import type { JSX } from "preact";
 import type { Member } from "../api/types.ts";
-import { Mark } from "../mark.tsx";
+import { Mark } from "../common/mark.tsx";
+import { countText } from "../common/text.ts";
 import { LOOK_WORDS, lookOf } from "../pool/look.ts";
-import { countText } from "../text.ts";
 import type { ZonePlace } from "./layout.ts";
 
 interface ZoneLabelsProps {

@@ -1,7 +1,7 @@
 /** Filters and sorts the member list by what the user has typed and chosen. */
 import type { Member } from "../api/types.ts";
+import { addressText } from "../common/text.ts";
 import { LOOKS, type Look, lookOf } from "../pool/look.ts";
-import { addressText } from "../text.ts";
 
 export const COLUMNS = ["name", "status", "address", "since", "rtt"] as const;
 export type Column = (typeof COLUMNS)[number];

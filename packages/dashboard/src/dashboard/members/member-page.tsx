@@ -3,14 +3,14 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ApiError } from "../api/client.ts";
 import type { Evidence, Explanation } from "../api/types.ts";
-import { useDashboard } from "../dashboard.ts";
+import { useDashboard } from "../common/dashboard.ts";
+import { Status } from "../common/mark.tsx";
+import { Pairs } from "../common/pairs.tsx";
+import { addressText, millisecondsText, timeText } from "../common/text.ts";
+import { useCoordinates } from "../common/use-coordinates.ts";
+import { useStateKeys, valueText } from "../common/use-state-keys.ts";
 import { healthOf } from "../map/colours.ts";
-import { Status } from "../mark.tsx";
-import { Pairs } from "../pairs.tsx";
 import { lookOf } from "../pool/look.ts";
-import { addressText, millisecondsText, timeText } from "../text.ts";
-import { useCoordinates } from "../use-coordinates.ts";
-import { useStateKeys, valueText } from "../use-state-keys.ts";
 
 export function MemberPage({ name }: { readonly name: string }): JSX.Element {
   const dashboard = useDashboard();

@@ -3,12 +3,12 @@ import "./members.css";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Member } from "../api/types.ts";
-import { useDashboard } from "../dashboard.ts";
-import { Status } from "../mark.tsx";
+import { useDashboard } from "../common/dashboard.ts";
+import { Status } from "../common/mark.tsx";
+import { memberAddress } from "../common/route.ts";
+import { addressText, ageText, countText, millisecondsText } from "../common/text.ts";
+import { useCoordinates } from "../common/use-coordinates.ts";
 import { LOOK_WORDS, LOOKS, type Look, lookOf } from "../pool/look.ts";
-import { memberAddress } from "../route.ts";
-import { addressText, ageText, countText, millisecondsText } from "../text.ts";
-import { useCoordinates } from "../use-coordinates.ts";
 import { type Choice, COLUMNS, type Column, chosen } from "./filter.ts";
 
 const ROW_PX = 37;

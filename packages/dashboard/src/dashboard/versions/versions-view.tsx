@@ -1,11 +1,11 @@
 /** The staged roll-outs of the pool, and its published files. */
 import "./versions.css";
 import type { ComponentChildren, JSX } from "preact";
-import { type Dashboard, useDashboard } from "../dashboard.ts";
-import { Mark } from "../mark.tsx";
+import { type Dashboard, useDashboard } from "../common/dashboard.ts";
+import { Mark } from "../common/mark.tsx";
+import { bytesText, countText, plural, timeText } from "../common/text.ts";
+import { usePolled } from "../common/use-polled.ts";
 import type { Look } from "../pool/look.ts";
-import { bytesText, countText, plural, timeText } from "../text.ts";
-import { usePolled } from "../use-polled.ts";
 
 interface VersionCount {
   readonly version: string;

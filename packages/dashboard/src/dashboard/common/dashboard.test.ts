@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { FakeAgent, members, noon } from "../../test/fake-agent.ts";
-import { FakeBrowser } from "../../test/fake-browser.ts";
-import { visiting } from "../../test/visiting.ts";
+import { FakeAgent, members, noon } from "../../../test/fake-agent.ts";
+import { FakeBrowser } from "../../../test/fake-browser.ts";
+import { visiting } from "../../../test/visiting.ts";
 import { Dashboard } from "./dashboard.ts";
 
 test("many changes are drawn together, at most four times a second", async () => {

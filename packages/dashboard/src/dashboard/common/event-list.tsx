@@ -1,8 +1,8 @@
 /** Events, newest first. */
 import type { JSX } from "preact";
+import type { PoolEvent } from "../pool/pool.ts";
 import { eventWords } from "./event-words.ts";
 import { Mark } from "./mark.tsx";
-import type { PoolEvent } from "./pool/pool.ts";
 import { memberAddress } from "./route.ts";
 import { timeText } from "./text.ts";
 

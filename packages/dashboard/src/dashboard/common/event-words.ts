@@ -1,6 +1,6 @@
 /** Events in words, with the status that a member has after them. */
-import type { Look } from "./pool/look.ts";
-import type { PoolEvent } from "./pool/pool.ts";
+import type { Look } from "../pool/look.ts";
+import type { PoolEvent } from "../pool/pool.ts";
 
 const WORDS: Readonly<Record<string, readonly [text: string, look?: Look]>> = {
   "member-join": ["joined", "alive"],

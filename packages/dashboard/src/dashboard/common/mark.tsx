@@ -1,6 +1,6 @@
 /** The shape of a member status, as on the map. */
 import type { JSX } from "preact";
-import { LOOK_WORDS, type Look } from "./pool/look.ts";
+import { LOOK_WORDS, type Look } from "../pool/look.ts";
 
 const SHAPES: Readonly<Record<Look, JSX.Element>> = {
   alive: <circle cx="8" cy="8" r="5" fill="currentColor" />,

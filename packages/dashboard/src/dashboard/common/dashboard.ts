@@ -1,10 +1,10 @@
 /** The state of the page: the connection to the agent, and the members that it reports. Views are drawn again after changes. */
 import { createContext } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import { Api } from "./api/client.ts";
-import { StatsHistory } from "./flow/stats-history.ts";
-import { Link } from "./pool/link.ts";
-import { type Change, Pool } from "./pool/pool.ts";
+import { Api } from "../api/client.ts";
+import { Link } from "../pool/link.ts";
+import { type Change, Pool } from "../pool/pool.ts";
+import { StatsHistory } from "../pool/stats-history.ts";
 
 /** Shortest time between two drawings of the views, except for the map's points: ms. */
 const REDRAW_MS = 250;

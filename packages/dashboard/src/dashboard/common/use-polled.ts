@@ -1,6 +1,6 @@
 /** Data that the agent has no events for: loaded anew every some seconds while a view needs it. */
 import { useEffect, useState } from "preact/hooks";
-import { ApiError } from "./api/client.ts";
+import { ApiError } from "../api/client.ts";
 import type { Dashboard } from "./dashboard.ts";
 
 /** @param path of the API; undefined: nothing is needed now */
