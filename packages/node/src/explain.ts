@@ -4,6 +4,7 @@
  */
 
 import type { Evidence, MemberStateName } from "@hearsay/core";
+import { formatEndpoint } from "@hearsay/core";
 import type { MemberStatus, WallEvidence } from "./api.ts";
 
 export interface Subject {
@@ -72,7 +73,7 @@ function aboutSelf({ evidence, member }: Subject, words: Words): string {
   }
   const conflict = evidence.findLast((one) => one.type === "conflict");
   if (conflict?.type === "conflict") {
-    parts.push(`its name was claimed by ${place(conflict)} too (last at ${words.time(conflict.time)})`);
+    parts.push(`its name was claimed by ${formatEndpoint(conflict)} too (last at ${words.time(conflict.time)})`);
   }
   if (parts.length === 1)
     parts.push(member ? `running since ${words.time(member.since)}, never suspected` : "never suspected");
@@ -113,7 +114,7 @@ function aboutAlive({ evidence, member }: Subject, words: Words): string {
   const back = evidence.findLast((one) => one.type === "alive");
   if (back) parts.push(`came back at ${words.time(back.time)} (incarnation ${back.incarnation})`);
   const moved = evidence.findLast((one) => one.type === "moved");
-  if (moved?.type === "moved") parts.push(`moved to ${place(moved)} at ${words.time(moved.time)}`);
+  if (moved?.type === "moved") parts.push(`moved to ${formatEndpoint(moved)} at ${words.time(moved.time)}`);
   if (saved?.type === "indirect-ack") {
     const via = saved.via === "" ? "a relay" : words.who(saved.via);
     parts.push(`a direct ping had no ack, but one came by way of ${via} at ${words.time(saved.time)}`);
@@ -121,7 +122,7 @@ function aboutAlive({ evidence, member }: Subject, words: Words): string {
     parts.push(`UDP had no ack, but TCP did at ${words.time(saved.time)}: UDP to it may be blocked`);
   }
   const rival = lastRival(evidence, member);
-  if (rival) parts.push(`its name was claimed by ${place(rival)} too (last at ${words.time(rival.time)})`);
+  if (rival) parts.push(`its name was claimed by ${formatEndpoint(rival)} too (last at ${words.time(rival.time)})`);
   const since = member ? ` since ${words.time(member.since)}` : "";
   if (parts.length > 0) return `alive${since}: ${parts.join("; ")}`;
   const spotless = evidence.every(({ type }) => type === "joined");
@@ -273,10 +274,6 @@ function tcpFailure(reason: string): string {
     default:
       return `failed (${reason})`;
   }
-}
-
-function place({ address, port }: { readonly address: string; readonly port: number }): string {
-  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 }
 
 function count(n: number, noun: string): string {

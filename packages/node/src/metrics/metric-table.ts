@@ -41,6 +41,24 @@ export type MetricSpec<Source> = Common &
       }
   );
 
+type Counted = { readonly stats: object; readonly measures: object };
+type NumberIn<T> = { [K in keyof T]: T[K] extends number ? K : never }[keyof T];
+
+const plain =
+  (type: "counter" | "gauge") =>
+  <Source extends Counted>(
+    name: string,
+    field: NumberIn<Source["stats"] & Source["measures"]>,
+    help: string,
+  ): MetricSpec<Source> => ({
+    ...{ name, type, help },
+    read: ({ stats, measures }) => Reflect.get(stats, field) ?? Reflect.get(measures, field),
+  });
+
+/** Metrics that are one field of a node's `stats` or `measures`. */
+export const counter = plain("counter");
+export const gauge = plain("gauge");
+
 export function readMetrics<Source>(specs: readonly MetricSpec<Source>[], source: Source): MetricFamily[] {
   return specs.map((spec) => {
     const { name, type, help } = spec;

@@ -4,7 +4,7 @@ import type { FeatureTables } from "../feature-tables.ts";
 import { histogramLimits } from "./histogram.ts";
 import type { NodeNumbers, PoolNumbers } from "./measures.ts";
 import type { MetricFamily } from "./metric-api.ts";
-import { type MetricSpec, readMetrics } from "./metric-table.ts";
+import { counter, gauge, type MetricSpec, readMetrics } from "./metric-table.ts";
 import { serfMetricSpecs } from "./serf-names.ts";
 import { zoneCounts } from "./zone-counts.ts";
 
@@ -29,36 +29,23 @@ export function nodeMetricSpecs(features: readonly FeatureTables[]): readonly Me
 /** Metrics of the failure detector and of gossip, which members of raw pools have, too. */
 export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
   return [
-    {
-      name: "hearsay_members_suspected",
-      type: "gauge",
-      help: "Members that are suspected now. They also count as alive.",
-      read: ({ measures }) => measures.suspects,
-    },
-    {
-      name: "hearsay_health_score",
-      type: "gauge",
-      help: "Local health score of Lifeguard: 0 is healthy. Above 0, this node itself may be slow.",
-      read: ({ stats }) => stats.healthScore,
-    },
-    {
-      name: "hearsay_probes_total",
-      type: "counter",
-      help: "Probes of other members.",
-      read: ({ measures }) => measures.probes,
-    },
-    {
-      name: "hearsay_probe_failures_total",
-      type: "counter",
-      help: "Probes without any ack, neither direct nor indirect nor over TCP.",
-      read: ({ measures }) => measures.probesFailed,
-    },
-    {
-      name: "hearsay_indirect_pings_total",
-      type: "counter",
-      help: "Requests to other members to ping a member that had not answered this node.",
-      read: ({ measures }) => measures.indirectPings,
-    },
+    gauge("hearsay_members_suspected", "suspects", "Members that are suspected now. They also count as alive."),
+    gauge(
+      "hearsay_health_score",
+      "healthScore",
+      "Local health score of Lifeguard: 0 is healthy. Above 0, this node itself may be slow.",
+    ),
+    counter("hearsay_probes_total", "probes", "Probes of other members."),
+    counter(
+      "hearsay_probe_failures_total",
+      "probesFailed",
+      "Probes without any ack, neither direct nor indirect nor over TCP.",
+    ),
+    counter(
+      "hearsay_indirect_pings_total",
+      "indirectPings",
+      "Requests to other members to ping a member that had not answered this node.",
+    ),
     {
       name: "hearsay_probe_rtt_seconds",
       type: "histogram",
@@ -66,42 +53,24 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
       help: "Round-trip time of direct pings that were answered within the probe timeout.",
       read: ({ measures }) => measures.probeRtt,
     },
-    {
-      name: "hearsay_suspicions_total",
-      type: "counter",
-      help: "Suspicions of members that began, by this node's probes or by messages of other members.",
-      read: ({ measures }) => measures.suspicions,
-    },
-    {
-      name: "hearsay_suspicion_confirmations_total",
-      type: "counter",
-      help: "Further members that confirmed a suspicion.",
-      read: ({ measures }) => measures.confirmations,
-    },
-    {
-      name: "hearsay_suspicions_refuted_total",
-      type: "counter",
-      help: "Suspicions that the suspected member refuted.",
-      read: ({ measures }) => measures.suspicionsRefuted,
-    },
-    {
-      name: "hearsay_deaths_total",
-      type: "counter",
-      help: "Members declared dead, by this node or by another member.",
-      read: ({ measures }) => measures.deaths,
-    },
-    {
-      name: "hearsay_refutations_total",
-      type: "counter",
-      help: "Refutations by this node: other members suspected it, or had declared it dead.",
-      read: ({ measures }) => measures.refutations,
-    },
-    {
-      name: "hearsay_stalls_total",
-      type: "counter",
-      help: "Times that this process did not run for so long that acks may have been unread.",
-      read: ({ measures }) => measures.stalls,
-    },
+    counter(
+      "hearsay_suspicions_total",
+      "suspicions",
+      "Suspicions of members that began, by this node's probes or by messages of other members.",
+    ),
+    counter("hearsay_suspicion_confirmations_total", "confirmations", "Further members that confirmed a suspicion."),
+    counter("hearsay_suspicions_refuted_total", "suspicionsRefuted", "Suspicions that the suspected member refuted."),
+    counter("hearsay_deaths_total", "deaths", "Members declared dead, by this node or by another member."),
+    counter(
+      "hearsay_refutations_total",
+      "refutations",
+      "Refutations by this node: other members suspected it, or had declared it dead.",
+    ),
+    counter(
+      "hearsay_stalls_total",
+      "stalls",
+      "Times that this process did not run for so long that acks may have been unread.",
+    ),
     {
       name: "hearsay_event_loop_delay_seconds",
       type: "histogram",
@@ -109,48 +78,17 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
       help: "How much later than planned the timer of the protocol thread fired. All nodes of a thread share the timer.",
       read: ({ measures }) => measures.loopDelay,
     },
-    {
-      name: "hearsay_packets_sent_total",
-      type: "counter",
-      help: "UDP packets sent.",
-      read: ({ stats }) => stats.packetsSent,
-    },
-    {
-      name: "hearsay_packets_received_total",
-      type: "counter",
-      help: "UDP packets received.",
-      read: ({ stats }) => stats.packetsReceived,
-    },
-    {
-      name: "hearsay_sent_bytes_total",
-      type: "counter",
-      help: "Bytes of the UDP packets sent.",
-      read: ({ stats }) => stats.bytesSent,
-    },
-    {
-      name: "hearsay_received_bytes_total",
-      type: "counter",
-      help: "Bytes of the UDP packets received.",
-      read: ({ stats }) => stats.bytesReceived,
-    },
-    {
-      name: "hearsay_send_failures_total",
-      type: "counter",
-      help: "UDP packets that the system refused to send.",
-      read: ({ measures }) => measures.sendFailures,
-    },
-    {
-      name: "hearsay_streams_opened_total",
-      type: "counter",
-      help: "TCP connections that this node opened to members.",
-      read: ({ stats }) => stats.streamsSent,
-    },
-    {
-      name: "hearsay_streams_accepted_total",
-      type: "counter",
-      help: "TCP connections that this node accepted from members.",
-      read: ({ stats }) => stats.streamsReceived,
-    },
+    counter("hearsay_packets_sent_total", "packetsSent", "UDP packets sent."),
+    counter("hearsay_packets_received_total", "packetsReceived", "UDP packets received."),
+    counter("hearsay_sent_bytes_total", "bytesSent", "Bytes of the UDP packets sent."),
+    counter("hearsay_received_bytes_total", "bytesReceived", "Bytes of the UDP packets received."),
+    counter("hearsay_send_failures_total", "sendFailures", "UDP packets that the system refused to send."),
+    counter("hearsay_streams_opened_total", "streamsSent", "TCP connections that this node opened to members."),
+    counter(
+      "hearsay_streams_accepted_total",
+      "streamsReceived",
+      "TCP connections that this node accepted from members.",
+    ),
     {
       name: "hearsay_dropped_messages_total",
       type: "counter",
@@ -158,18 +96,12 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
       help: "Input from the network that was dropped. docs/limits.md explains the reasons.",
       read: ({ stats }) => stats.drops,
     },
-    {
-      name: "hearsay_push_pulls_total",
-      type: "counter",
-      help: "Exchanges of the full member list that this node started.",
-      read: ({ measures }) => measures.pushPulls,
-    },
-    {
-      name: "hearsay_push_pull_failures_total",
-      type: "counter",
-      help: "Exchanges of the full member list that this node started and that failed.",
-      read: ({ measures }) => measures.pushPullFailures,
-    },
+    counter("hearsay_push_pulls_total", "pushPulls", "Exchanges of the full member list that this node started."),
+    counter(
+      "hearsay_push_pull_failures_total",
+      "pushPullFailures",
+      "Exchanges of the full member list that this node started and that failed.",
+    ),
     {
       name: "hearsay_push_pull_age_seconds",
       type: "gauge",
@@ -208,12 +140,7 @@ export function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
         reap: removals,
       }),
     },
-    {
-      name: "hearsay_member_flaps_total",
-      type: "counter",
-      help: "Returns of members soon after they had failed.",
-      read: ({ measures }) => measures.flaps,
-    },
+    counter("hearsay_member_flaps_total", "flaps", "Returns of members soon after they had failed."),
     {
       name: "hearsay_members_by_zone",
       type: "gauge",
@@ -221,12 +148,7 @@ export function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
       help: "Living members by their tag zone. Beyond 31 zones, the smaller ones count together as others.",
       read: ({ members }) => zoneCounts(members()),
     },
-    {
-      name: "hearsay_watchers",
-      type: "gauge",
-      help: "Members that watch this process by an idle connection.",
-      read: ({ stats }) => stats.watchers,
-    },
+    gauge("hearsay_watchers", "watchers", "Members that watch this process by an idle connection."),
     {
       name: "hearsay_queue_length",
       type: "gauge",
@@ -251,12 +173,7 @@ export function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
         query: measures.queryQueueAgeMs / 1000,
       }),
     },
-    {
-      name: "hearsay_beacon_receivers_total",
-      type: "counter",
-      help: "Members that this node's beacons asked for an ack.",
-      read: ({ measures }) => measures.beaconReceivers,
-    },
+    counter("hearsay_beacon_receivers_total", "beaconReceivers", "Members that this node's beacons asked for an ack."),
     {
       name: "hearsay_beacon_delay_seconds",
       type: "histogram",
@@ -264,18 +181,8 @@ export function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
       help: "Time from a beacon to the ack of a member that received it by gossip.",
       read: ({ measures }) => measures.beaconDelay,
     },
-    {
-      name: "hearsay_user_events_total",
-      type: "counter",
-      help: "User events delivered to this node, its own included.",
-      read: ({ measures }) => measures.userEvents,
-    },
-    {
-      name: "hearsay_queries_total",
-      type: "counter",
-      help: "Queries delivered to this node, its own included.",
-      read: ({ measures }) => measures.queries,
-    },
+    counter("hearsay_user_events_total", "userEvents", "User events delivered to this node, its own included."),
+    counter("hearsay_queries_total", "queries", "Queries delivered to this node, its own included."),
     {
       name: "hearsay_lamport_time",
       type: "gauge",
@@ -283,11 +190,10 @@ export function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
       help: "Lamport times of Serf's clocks.",
       read: ({ stats }) => ({ member: stats.memberTime, event: stats.eventTime, query: stats.queryTime }),
     },
-    {
-      name: "hearsay_coordinate_resets_total",
-      type: "counter",
-      help: "Resets of this node's network coordinate because it had become invalid.",
-      read: ({ stats }) => stats.coordinateResets,
-    },
+    counter(
+      "hearsay_coordinate_resets_total",
+      "coordinateResets",
+      "Resets of this node's network coordinate because it had become invalid.",
+    ),
   ];
 }

@@ -5,28 +5,10 @@
 
 import type { NodeNumbers } from "./measures.ts";
 import type { ByLabel, MetricSpec } from "./metric-table.ts";
-
-type Read = (numbers: NodeNumbers) => number;
-
-const counters: readonly (readonly [name: string, help: string, read: Read])[] = [
-  ["memberlist_msg_alive", "Alive messages that changed the member list.", ({ measures }) => measures.aliveClaims],
-  ["memberlist_msg_suspect", "Suspicions of members that began.", ({ measures }) => measures.suspicions],
-  ["memberlist_msg_dead", "Members that were declared dead or left.", ({ measures }) => measures.deadClaims],
-  ["memberlist_tcp_accept", "TCP connections accepted.", ({ stats }) => stats.streamsReceived],
-  ["memberlist_tcp_connect", "TCP connections opened.", ({ stats }) => stats.streamsSent],
-  ["memberlist_udp_received", "Bytes of the UDP packets received.", ({ stats }) => stats.bytesReceived],
-  ["memberlist_udp_sent", "Bytes of the UDP packets sent.", ({ stats }) => stats.bytesSent],
-  ["serf_events", "User events delivered to this node.", ({ measures }) => measures.userEvents],
-  ["serf_member_failed", "Members that failed.", ({ measures }) => measures.failures],
-  ["serf_member_flap", "Returns of members soon after they had failed.", ({ measures }) => measures.flaps],
-  ["serf_member_join", "Members that joined or returned.", ({ measures }) => measures.joins],
-  ["serf_member_left", "Members that left gracefully.", ({ measures }) => measures.leaves],
-  ["serf_member_update", "Members that changed their tags or address.", ({ measures }) => measures.updates],
-  ["serf_queries", "Queries delivered to this node.", ({ measures }) => measures.queries],
-];
+import { counter, gauge } from "./metric-table.ts";
 
 /** In Go these are summaries of samples taken now and then; here each quantile is the present length. */
-const queues: readonly (readonly [name: string, help: string, read: Read])[] = [
+const queues: readonly (readonly [name: string, help: string, read: (numbers: NodeNumbers) => number])[] = [
   ["memberlist_queue_broadcasts", "Waiting membership broadcasts.", ({ stats }) => stats.memberQueue],
   ["serf_queue_Event", "Waiting user events.", ({ stats }) => stats.eventQueue],
   ["serf_queue_Intent", "Waiting join and leave intents.", ({ stats }) => stats.intentQueue],
@@ -35,12 +17,7 @@ const queues: readonly (readonly [name: string, help: string, read: Read])[] = [
 
 export function serfMetricSpecs(): readonly MetricSpec<NodeNumbers>[] {
   return [
-    {
-      name: "memberlist_health_score",
-      type: "gauge",
-      help: "Local health score of Lifeguard: 0 is healthy.",
-      read: ({ stats }) => stats.healthScore,
-    },
+    gauge("memberlist_health_score", "healthScore", "Local health score of Lifeguard: 0 is healthy."),
     {
       name: "memberlist_node_instances",
       type: "gauge",
@@ -53,7 +30,20 @@ export function serfMetricSpecs(): readonly MetricSpec<NodeNumbers>[] {
         left: recentlyLeft,
       }),
     },
-    ...counters.map(([name, help, read]) => ({ name, help, read, type: "counter" as const })),
+    counter("memberlist_msg_alive", "aliveClaims", "Alive messages that changed the member list."),
+    counter("memberlist_msg_suspect", "suspicions", "Suspicions of members that began."),
+    counter("memberlist_msg_dead", "deadClaims", "Members that were declared dead or left."),
+    counter("memberlist_tcp_accept", "streamsReceived", "TCP connections accepted."),
+    counter("memberlist_tcp_connect", "streamsSent", "TCP connections opened."),
+    counter("memberlist_udp_received", "bytesReceived", "Bytes of the UDP packets received."),
+    counter("memberlist_udp_sent", "bytesSent", "Bytes of the UDP packets sent."),
+    counter("serf_events", "userEvents", "User events delivered to this node."),
+    counter("serf_member_failed", "failures", "Members that failed."),
+    counter("serf_member_flap", "flaps", "Returns of members soon after they had failed."),
+    counter("serf_member_join", "joins", "Members that joined or returned."),
+    counter("serf_member_left", "leaves", "Members that left gracefully."),
+    counter("serf_member_update", "updates", "Members that changed their tags or address."),
+    counter("serf_queries", "queries", "Queries delivered to this node."),
     ...queues.map(([name, help, read]) => ({
       ...{ name, help, type: "summary" as const, label: "quantile" },
       read: (numbers: NodeNumbers): ByLabel => {

@@ -16,6 +16,7 @@ import type { HistogramValues } from "@hearsay/node/metrics/histogram";
 import { Histogram } from "@hearsay/node/metrics/histogram";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";
 import type { MetricSpec } from "@hearsay/node/metrics/metric-table";
+import { counter } from "@hearsay/node/metrics/metric-table";
 import { systemTime } from "@hearsay/node/scheduler";
 import type { NodeSettings } from "@hearsay/node/settings";
 import type { StateDropReason } from "../protocol/types.ts";
@@ -115,30 +116,26 @@ export const stateTables: FeatureTables = {
   ],
   measures: new StateMeasures(() => 0).measures(),
   metrics: (): MetricSpec<NodeNumbers<StateMeasureValues>>[] => [
-    {
-      name: "hearsay_state_packets_sent_total",
-      type: "counter",
-      help: "Messages of replicated state, counters, aggregates and channels sent in packets.",
-      read: ({ stats }) => stats.statePacketsSent,
-    },
-    {
-      name: "hearsay_state_packets_received_total",
-      type: "counter",
-      help: "Messages of replicated state, counters, aggregates and channels received in packets.",
-      read: ({ stats }) => stats.statePacketsReceived,
-    },
-    {
-      name: "hearsay_state_sent_bytes_total",
-      type: "counter",
-      help: "Bytes of the messages counted by hearsay_state_packets_sent_total.",
-      read: ({ stats }) => stats.stateBytesSent,
-    },
-    {
-      name: "hearsay_state_received_bytes_total",
-      type: "counter",
-      help: "Bytes of the messages counted by hearsay_state_packets_received_total.",
-      read: ({ stats }) => stats.stateBytesReceived,
-    },
+    counter(
+      "hearsay_state_packets_sent_total",
+      "statePacketsSent",
+      "Messages of replicated state, counters, aggregates and channels sent in packets.",
+    ),
+    counter(
+      "hearsay_state_packets_received_total",
+      "statePacketsReceived",
+      "Messages of replicated state, counters, aggregates and channels received in packets.",
+    ),
+    counter(
+      "hearsay_state_sent_bytes_total",
+      "stateBytesSent",
+      "Bytes of the messages counted by hearsay_state_packets_sent_total.",
+    ),
+    counter(
+      "hearsay_state_received_bytes_total",
+      "stateBytesReceived",
+      "Bytes of the messages counted by hearsay_state_packets_received_total.",
+    ),
     {
       name: "hearsay_state_write_delay_seconds",
       type: "histogram",
