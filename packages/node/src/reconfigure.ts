@@ -14,6 +14,9 @@ export interface Reconfigurable {
  * @param options all options of the node; the other ones must be as at its start
  * @throws NodeError BAD_OPTION, synchronously and before any change
  */
-export function reconfigure(node: BaseNode & Partial<Reconfigurable>, options: BaseOptions): Promise<void> {
+export function reconfigure<O extends BaseOptions>(
+  node: BaseNode & Partial<Reconfigurable>,
+  options: O,
+): Promise<void> {
   return node[reconfigureMethod]?.(options) ?? Promise.resolve();
 }
