@@ -223,3 +223,19 @@ test("a device that ends at each sleep keeps the time that it has waited for a f
   }
   expect((await fleet.status()).causes?.first[0]?.text).toBe("2: its file has not arrived within 20 s awake");
 });
+
+test("members that come and go during a roll-out do not fill the shared map", async () => {
+  await using fleet = await Fleet.open("members", { size: 1 });
+  const attempts = () => [...fleet.keys().keys()].filter((key) => key.includes("/attempt-"));
+  await fleet.start("2");
+  await fleet.until(isComplete);
+  // The keys of members that have gone.
+  const [key] = attempts();
+  for (let i = 0; i < 510; i++) await fleet.forge(`${key}-${i}`, { version: "2", before: "1", failures: 0 });
+  for (let i = 0; i < 3; i++) {
+    const part = await (await fleet.pool.add({ profile: "local" })).rollout("app", { version: "1", apply() {} });
+    await fleet.pool.until(() => part.version === "2");
+  }
+  await fleet.run(3);
+  expect(attempts()).toHaveLength(512);
+});

@@ -6,7 +6,7 @@ import type { Member } from "@hearsay/node/api";
 import { filePrefix, rolloutPrefix } from "../../state/node/reserved-keys.ts";
 import type { StatePort, StoredShared } from "../../state/node/state-port.ts";
 import { decodeValue, encodeValue } from "../../state/node/value-codec.ts";
-import { type Attempt, readAttempt } from "../protocol/attempt.ts";
+import { type Attempt, maxAttemptKeys, readAttempt } from "../protocol/attempt.ts";
 import { type Gateway, type GatewayCount, readGatewayCount } from "../protocol/device-count.ts";
 import { type Findings, readFindings } from "../protocol/findings.ts";
 import { neededVersions, type Participant, type Report, readReport } from "../protocol/member.ts";
@@ -189,7 +189,12 @@ export function recordsOf(port: StatePort, members: () => readonly KnownMember[]
     },
 
     attempt: (name, plan) => readAttempt(read(port.getShared(attemptKey(name, plan)))),
-    writeAttempt: (name, plan, attempt) => write(attemptKey(name, plan), attempt),
+    async writeAttempt(name, plan, attempt) {
+      const key = attemptKey(name, plan);
+      const prefix = markKey(name, plan.id, attemptPrefix);
+      const count = () => [...port.sharedEntries()].filter((entry) => entry.key.startsWith(prefix)).length;
+      if (port.getShared(key) || count() < maxAttemptKeys) await write(key, attempt);
+    },
 
     report: (name, report) => writeOwn(reportKey(name), report),
     reportDevices: (count) => writeOwn(devicesKey, count),

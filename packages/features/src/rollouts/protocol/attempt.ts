@@ -20,6 +20,8 @@ export interface Attempt {
 }
 
 const maxRemembered = 256;
+/** Keys of attempts in one roll-out. Members that join later write them, too, and their keys stay when they have gone. */
+export const maxAttemptKeys = 2 * maxRemembered;
 
 /** Whether the member is one of those whose attempts in this roll-out are in the shared map. */
 export function remembersAttempts(plan: Plan, self: string, participants: number): boolean {
