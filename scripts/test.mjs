@@ -37,6 +37,7 @@ const leftOut = [
     what: "long simulations of whole pools",
     files: [
       "tests/{checkers,explore,extended-pool,leave,scenarios,story,swarm-seeds}.test.ts",
+      "tests/node-swarm/{planted,seeds}.test.ts",
       "tests/{serf-asking,serf-pool,state-troubles}.test.ts",
       "packages/sim/src/plan/**",
       "packages/experiments/src/{registry.test.ts,{data,membership,spread,strategies,zones}/**}",

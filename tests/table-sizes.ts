@@ -4,6 +4,28 @@
  */
 import { type Runtime, Session } from "node:inspector";
 
+/** Tables with a limit in numbers, below which they are not cleaned. */
+export const limitedTables = new Set([
+  "AnswerableQueries.#waiting",
+  "ChannelLog.#messages",
+  "Checks.#checks",
+  "Checks.#names",
+  "EvidenceLog.#byName",
+  "EvidenceLog.#byName[]",
+  "Fifo.#items",
+  "GenerationBuckets.#buckets",
+  "Gossip.#turns",
+  "KnownPeers.#seenAt",
+  "MessageQueue.#waiting",
+  "RpcConnection.#feeds",
+  "RpcConnection.#stopped",
+  "Supply.#sent",
+  "TokenBucket.#taken",
+  "Vivaldi.#shown.vec",
+  "ZoneReport.#failures",
+  "ZoneTable.#zones[].summaries[].failures",
+]);
+
 /**
  * The present sizes by class and field, such as `Exchanges.#open`. Tables of several instances are added up.
  * @param isLeftOut whether to ignore an object and what only it refers to

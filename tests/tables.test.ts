@@ -14,24 +14,7 @@ import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { RpcServer } from "../packages/agent/src/rpc/server.ts";
 import { TestHost } from "../packages/agent/test/host.ts";
 import { identities } from "./identities.ts";
-import { tableSizes } from "./table-sizes.ts";
-
-/** Tables with a limit in numbers, below which they are not cleaned. */
-const limited = new Set([
-  "AnswerableQueries.#waiting",
-  "Checks.#checks",
-  "Checks.#names",
-  "EvidenceLog.#byName",
-  "EvidenceLog.#byName[]",
-  "Fifo.#items",
-  "GenerationBuckets.#buckets",
-  "MessageQueue.#waiting",
-  "RpcConnection.#feeds",
-  "RpcConnection.#stopped",
-  "Supply.#sent",
-  "TokenBucket.#taken",
-  "Vivaldi.#shown.vec",
-]);
+import { limitedTables, tableSizes } from "./table-sizes.ts";
 
 /** The tables that are larger after the second time. */
 async function growing(sizes: () => Map<string, number>, work: () => void | Promise<void>): Promise<string[]> {
@@ -39,7 +22,7 @@ async function growing(sizes: () => Map<string, number>, work: () => void | Prom
   const before = sizes();
   await work();
   return [...sizes()]
-    .filter(([name, size]) => size > (before.get(name) ?? 0) && !limited.has(name))
+    .filter(([name, size]) => size > (before.get(name) ?? 0) && !limitedTables.has(name))
     .map(([name]) => name);
 }
 

@@ -1,0 +1,104 @@
+/** The contract between a running history and its checkers. A checker makes the calls of one feature, and holds the docs' promises. */
+import type { Device, HearsayNode, RolloutOptions } from "hearsay";
+import type { TestPool } from "hearsay/testing";
+import type { Call, DeviceSpec, Ending, History, NodeSpec } from "./history.ts";
+
+/** A broken promise. */
+export interface Violation {
+  /** The checker and the promise, such as `channels: missed`. Shrinking keeps the kind. */
+  readonly kind: string;
+  readonly text: string;
+}
+
+/** A computer, with a disk that outlasts its processes. */
+export interface Machine {
+  readonly name: string;
+  /** Of a device, only `zone` is set. */
+  readonly spec: NodeSpec;
+  readonly device?: DeviceSpec;
+  /** Its node's number, or its latest device, for the calls of the pool. Undefined before the first start. */
+  place?: number | Device;
+  /** The warnings in its log since the latest start. */
+  warnings: string[];
+  pausedUntil: number;
+  /** The latest time at which the disk was full: infinite while it is. */
+  fullUntil: number;
+}
+
+export interface Process<Api = HearsayNode> {
+  /** The machine's name with the number of the start: `n1#2`. */
+  readonly name: string;
+  readonly machine: Machine;
+  readonly api: Api;
+  /** When its start began. */
+  readonly startedAt: number;
+  /** Set when it begins to end. */
+  ending?: Ending;
+}
+
+export interface Context {
+  readonly history: History;
+  readonly pool: TestPool;
+  /** The processes that have started and have not begun to end. */
+  readonly nodes: readonly Process[];
+  readonly devices: readonly Process<Device>[];
+  /** All processes of nodes so far. */
+  readonly started: readonly Process[];
+  report(kind: string, text: string): void;
+  /**
+   * Watches a call. It has to settle before the history ends. It may reject only with these codes, because its process ends, or
+   * because its disk was full. Resolves to its result, or to undefined after a rejection.
+   * @param since when the call began. Default: now
+   */
+  call<T>(
+    process: Process<unknown>,
+    what: string,
+    promise: Promise<T>,
+    codes?: readonly string[],
+    since?: number,
+  ): Promise<{ readonly value: T } | undefined>;
+  /** Resolves after this virtual time, at the next step or check of the history. */
+  sleep(ms: number): Promise<void>;
+  /** Adds a line to the trace. */
+  note(text: string): void;
+}
+
+export interface Checker {
+  /** Time after the end of all faults within which `unmet` has to be empty: ms. */
+  readonly patienceMs?: number;
+  /** The roll-outs that a device takes part in. */
+  rolloutsOf?(machine: Machine): Record<string, Omit<RolloutOptions, "signal">>;
+  onStart?(process: Process): void;
+  onDeviceStart?(process: Process<Device>): void;
+  /** @param ended resolves when `leave` or `close` has resolved, to false if the process was killed first */
+  onEnd?(process: Process, ended: Promise<boolean>): void;
+  onCall?(call: Call, process: Process): void;
+  onDeviceCall?(call: Call, process: Process<Device>): void;
+  /** Checks the promises that hold at any time. */
+  check?(): void;
+  /** The step `measure`: the pool is at rest, and has forgotten its guests. */
+  measure?(): void;
+  /** All faults have ended for good, and all nodes run. */
+  onHealed?(): void;
+  /** The promises that hold eventually, and do not hold yet. */
+  unmet?(): Iterable<Violation> | AsyncIterable<Violation>;
+}
+
+/** The processes that are in the pool of this one, itself included. */
+export const zoneOf = <P extends Process<unknown>>(processes: readonly P[], { machine }: Process<unknown>): P[] =>
+  processes.filter((other) => other.machine.spec.zone === machine.spec.zone);
+
+export const hasWarned = ({ warnings }: Machine, words: string): boolean =>
+  warnings.some((text) => text.includes(words));
+
+/** A value with a number that identifies it, and about this many more bytes, which compression does not remove. */
+export function valueFor(id: number, bytes: number): Uint8Array {
+  const value = Buffer.alloc(4 + bytes);
+  value.writeUInt32BE(id);
+  for (let i = 4, x = id + 1; i < value.length; i++)
+    value[i] = (x = (Math.imul(x, 1_664_525) + 1_013_904_223) | 0) >>> 24;
+  return value;
+}
+
+export const idOf = (value: unknown): number | undefined =>
+  value instanceof Uint8Array ? Buffer.from(value.subarray(0, 4)).readUInt32BE() : undefined;

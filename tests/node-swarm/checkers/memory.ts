@@ -1,0 +1,42 @@
+/** Memory (docs/limits.md): after members have come and gone, the tables of a node return to their size. */
+import type { TestNodeOptions } from "hearsay/testing";
+import { limitedTables, tableSizes } from "../../table-sizes.ts";
+import type { Checker, Context } from "../checker.ts";
+
+const KEEP_MS = 40_000;
+/** Settings with which a pool forgets its guests within `FORGET_MS` instead of a day. */
+export const forgetful = {
+  config: { reconnectTimeoutMs: KEEP_MS },
+  tombstoneTimeoutMs: KEEP_MS,
+  state: { tombstoneGraceMs: KEEP_MS, deadListedMs: KEEP_MS / 2, deadKeptMs: KEEP_MS },
+  channels: { maxAgeMs: KEEP_MS },
+} satisfies TestNodeOptions;
+export const FORGET_MS = 90_000;
+
+/** The classes of the test pool itself, and of tables that its nodes share. */
+const shared = /^(World|SimNode|VirtualTime|Scheduler|MemoryDisk|NameTable|SeenPeers)\b/;
+/** Tables with a place for each name in the process: `shared-parts.ts` limits them. */
+const byName = new Set(["MemberList.#seen", "NameMap.#values"]);
+
+export class MemoryChecker implements Checker {
+  readonly #run: Context;
+  readonly #sizes: Map<string, number>[] = [];
+
+  constructor(run: Context) {
+    this.#run = run;
+  }
+
+  /** A table leaks if it has grown twice in a row. One increase can be chance, or the first use of the table. */
+  measure(): void {
+    const { name, api } = this.#run.started[0]!;
+    this.#sizes.push(tableSizes(api, (value) => shared.test(value.constructor?.name ?? "")));
+    if (this.#sizes.length < 3) return;
+    for (const table of this.#sizes.at(-1)!.keys()) {
+      const [a, b, c] = this.#sizes.slice(-3).map((sizes) => sizes.get(table) ?? 0) as [number, number, number];
+      // The bundler numbers classes whose names are equal.
+      const plain = table.replace(/\$\d+/, "");
+      if (a < b && b < c && !limitedTables.has(plain) && !byName.has(plain))
+        this.#run.report(`memory: ${plain.split(".")[0]}`, `${plain} has ${a}, ${b} and ${c} entries on ${name}`);
+    }
+  }
+}

@@ -1,0 +1,183 @@
+/**
+ * Shared keys and counters (docs/state.md, docs/counters.md): an awaited change is there, or its loss was reported. A process never loses
+ * a change; the state file and `leave()` keep what they promise; a ready node has the data (docs/health.md); all members agree in the end.
+ */
+import {
+  type Checker,
+  type Context,
+  hasWarned,
+  type Machine,
+  type Process,
+  type Violation,
+  valueFor,
+  zoneOf,
+} from "../checker.ts";
+import { type Call, has } from "../history.ts";
+import { beat, describe, type Holding, type Item, Ledger, lacking } from "./ledger.ts";
+
+/** The data that a machine's state file has to bring back. */
+interface Saved {
+  /** At the latest save. */
+  readonly synced: Holding;
+  /** The additions since then, which a power cut may lose. */
+  readonly logged: Holding;
+}
+
+export class SharedDataChecker implements Checker {
+  readonly #run: Context;
+  readonly #ledger: Ledger;
+  readonly #held = new Map<Process, Holding>();
+  readonly #saved = new Map<Machine, Saved>();
+  /** The data of each process when it became ready. */
+  readonly #atReady = new Map<Process, { readonly at: number; readonly holding: Holding }>();
+  /** By the time of a check: the data of the processes that were ready. */
+  readonly #past: { readonly at: number; readonly holdings: Map<Process, Holding> }[] = [];
+  #endings = 0;
+
+  constructor(run: Context) {
+    this.#run = run;
+    this.#ledger = new Ledger(!has(run.history, "clock"));
+  }
+
+  onStart(process: Process): void {
+    const holding = this.#look(process);
+    const saved = this.#saved.get(process.machine);
+    const lost = saved && (lacking(holding, saved.synced) ?? lacking(holding, saved.logged));
+    if (lost) this.#run.report("shared data: state file", `${process.name} starts with ${lost}`);
+    void this.#run.call(process, "ready", process.api.ready()).then((result) => {
+      if (result && !process.ending) this.#onReady(process);
+    });
+  }
+
+  onCall(call: Call, process: Process): void {
+    const run = this.#run;
+    const { api, machine } = process;
+    if (call.do === "set" || call.do === "delete") {
+      const { key, scope } = call;
+      if (call.do === "delete" && api.shared.get(key, { scope }) === undefined) return;
+      const held = this.#look(process);
+      const [item, write] = this.#ledger.write(process, key, scope, held, run.pool.now(), call.do === "delete");
+      const writing =
+        call.do === "set"
+          ? api.shared.set(key, valueFor(write.id!, call.bytes), { scope })
+          : api.shared.delete(key, { scope });
+      void run.call<unknown>(process, `shared.${call.do} ${describe(item, write)}`, writing).then((result) => {
+        if (result && !process.ending) this.#held.set(process, new Map(this.#held.get(process)).set(item, write));
+      });
+    } else if (call.do === "add") {
+      const [item, amount] = this.#ledger.add(process, call.counter, call.scope);
+      if (amount === 0n) return;
+      const adding = api.counter(call.counter, { scope: call.scope }).add(Number(amount));
+      void run.call(process, `counter.add ${describe(item, amount)}`, adding).then((result) => {
+        // An addition that was not saved counts, too.
+        if (!process.ending) this.#held.set(process, include(new Map(this.#held.get(process)), item, amount));
+        if (result && machine.spec.hasStateFile) include(this.#savedOn(machine).logged, item, amount);
+      });
+    } else if (call.do === "save" && machine.spec.hasStateFile) {
+      const holding = this.#look(process);
+      void run.call(process, "saveState", api.saveState()).then((result) => {
+        if (result) this.#onSaved(machine, holding);
+      });
+    }
+  }
+
+  onEnd(process: Process, ended: Promise<boolean>): void {
+    const { machine, ending } = process;
+    const holding = this.#look(process);
+    const endings = ++this.#endings;
+    const endingAt = this.#run.pool.now();
+    if (ending === "power-cut") this.#savedOn(machine).logged.clear();
+    void ended.then((isOrderly) => {
+      if (!isOrderly) return;
+      if (machine.spec.hasStateFile && machine.fullUntil < endingAt) this.#onSaved(machine, holding);
+      // Otherwise the member that took the data may have ended since.
+      if (ending !== "leave" || endings !== this.#endings || hasWarned(machine, "may be lost, unless its state file"))
+        return;
+      const others = this.#run.nodes.map((other) => this.#look(other));
+      for (const datum of holding) {
+        const losses = others.map((other) => lacking(other, new Map([datum])));
+        if (others.length > 0 && losses.every(Boolean))
+          this.#run.report(
+            "shared data: leave",
+            `${process.name} has left without a warning, and no member has ${describe(...datum)}`,
+          );
+      }
+    });
+  }
+
+  check(): void {
+    const { nodes, pool } = this.#run;
+    const holdings = new Map(nodes.map((process) => [process, this.#look(process)]));
+    for (const process of nodes) if (!this.#atReady.has(process)) holdings.delete(process);
+    this.#past.push({ at: pool.now(), holdings });
+  }
+
+  *unmet(): Iterable<Violation> {
+    const first = new Map<Item, [Process, string]>();
+    const items = new Set(this.#run.nodes.flatMap((process) => [...this.#look(process).keys()]));
+    for (const process of this.#run.nodes)
+      for (const item of items) {
+        if (item.scope === "zone" && item.zone !== process.machine.spec.zone) continue;
+        const text = describe(item, this.#held.get(process)!.get(item));
+        const [other, otherText] = first.get(item) ?? [process, text];
+        first.set(item, [other, otherText]);
+        if (text !== otherText)
+          yield { kind: "shared data: differ", text: `${process.name} has ${text}, ${other.name} has ${otherText}` };
+      }
+  }
+
+  /** Reads the data of a process, and compares them with those that it had. */
+  #look(process: Process): Holding {
+    const before: Holding = this.#held.get(process) ?? new Map();
+    const holding = this.#ledger.read(process, before);
+    const lost = lacking(holding, before);
+    if (lost) this.#run.report("shared data: lost", `${process.name} has ${lost}`);
+    for (const [item, held] of holding) {
+      const last = before.get(item);
+      if (typeof held === "bigint" && (held & ~item.sum) !== 0n)
+        this.#run.report("shared data: counted twice", `${process.name} has ${describe(item, held)}`);
+      if (typeof held === "object" && typeof last === "object" && held !== last && !lost) beat(held, last);
+    }
+    this.#held.set(process, holding);
+    return holding;
+  }
+
+  /** The node has to have the data that one ready member had when the node began to start, or when that member became ready. */
+  #onReady(process: Process): void {
+    const run = this.#run;
+    const holding = this.#look(process);
+    const mates = zoneOf(run.started, process).filter(({ machine }) => machine !== process.machine);
+    const atStart = this.#past.findLast(({ at }) => at < process.startedAt)?.holdings;
+    const sources = mates.flatMap((mate) => {
+      const ready = this.#atReady.get(mate);
+      const isLater = ready && ready.at >= process.startedAt;
+      return atStart?.get(mate) ?? (isLater || (ready && !mate.ending) ? ready.holding : []);
+    });
+    this.#atReady.set(process, { at: run.pool.now(), holding });
+    if (!atStart || hasWarned(process.machine, "stopped waiting for the data")) return;
+    // A seed that is leaving answers, and is not listed.
+    if (mates.length > 0 && process.api.members().length === 1 && !mates.some(({ ending }) => ending === "leave"))
+      run.report("ready: alone", `${process.name} is ready, and no seed has answered`);
+    // If all members that it knows have just started, too, their data are enough.
+    const elder = mates.find(
+      (mate) => atStart.has(mate) && !mate.ending && process.api.member(mate.machine.name)?.status === "alive",
+    );
+    if (elder && sources.every((source) => lacking(holding, source, "zone")))
+      run.report(
+        "ready: data",
+        `${process.name} is ready with ${lacking(holding, atStart.get(elder)!, "zone")} of ${elder.name}`,
+      );
+  }
+
+  #savedOn(machine: Machine): Saved {
+    if (!this.#saved.has(machine)) this.#saved.set(machine, { synced: new Map(), logged: new Map() });
+    return this.#saved.get(machine)!;
+  }
+
+  #onSaved(machine: Machine, holding: Holding): void {
+    for (const [item, held] of holding) this.#savedOn(machine).synced.set(item, held);
+  }
+}
+
+const include = (holding: Holding, item: Item, amount: bigint): Holding =>
+  holding.set(item, ((holding.get(item) as bigint | undefined) ?? 0n) | amount);

@@ -1,0 +1,197 @@
+/**
+ * Draws the history of a seed. Each seed leaves out some kinds of calls and faults, so that the others meet more often (Groce et al.,
+ * "Swarm Testing", ISSTA 2012). A change of this file changes the meaning of the seeds in `known-failures.ts`.
+ */
+import { createHash } from "node:crypto";
+import type { DeviceSpec, Ending, History, NodeSpec, Scope, Step } from "./history.ts";
+
+/** Every seed that this number divides has guests, and measures memory. */
+const GUEST_SEEDS = 40;
+
+class Dice {
+  readonly #seed: number;
+  #throws = 0;
+
+  constructor(seed: number) {
+    this.#seed = seed;
+  }
+
+  below(limit: number): number {
+    return (
+      createHash("sha256")
+        .update(`${this.#seed} ${this.#throws++}`)
+        .digest()
+        .readUInt32BE() % limit
+    );
+  }
+
+  chance(percent: number): boolean {
+    return this.below(100) < percent;
+  }
+
+  pick<const T>(values: readonly T[]): T {
+    return values[this.below(values.length)]!;
+  }
+
+  /** A subset that is not empty. */
+  some<T>(values: readonly T[], percent: number): T[] {
+    const chosen = values.filter(() => this.chance(percent));
+    return chosen.length > 0 ? chosen : [this.pick(values)];
+  }
+}
+
+/** Draws steps, and the step that ends them if they are a fault. */
+type Kind = () => { readonly now: readonly Step[]; readonly later?: Step };
+
+export function drawHistory(seed: number): History {
+  const dice = new Dice(seed);
+  const zones = dice.chance(30) ? ["eu", "us"] : [];
+  const count = zones.length > 0 ? 4 + dice.below(2) : 3 + dice.below(2);
+  const devices = Array.from(
+    { length: dice.pick([0, 0, 1, 2]) },
+    (_, i): DeviceSpec => ({ name: `d${i}`, power: dice.pick(["mains", "battery"]) }),
+  );
+  const stateFiles = dice.pick([0, 50, 100]);
+  const node = (name: string, i: number, isGuest = false): NodeSpec => ({
+    name,
+    ...(zones.length > 0 && { zone: zones[i % 2]! }),
+    ...(dice.chance(stateFiles) && { hasStateFile: true }),
+    // Even places are in the first zone, which has all devices.
+    ...(devices.length > 0 && !isGuest && (i === 0 || (i === 2 && dice.chance(70))) && { isGateway: true }),
+    ...(dice.chance(75) && { subscribes: true }),
+    ...(dice.chance(80) && { installs: true }),
+    ...(isGuest && { isGuest }),
+  });
+  const residents = Array.from({ length: count }, (_, i) => node(`n${i}`, i));
+  const pool = {
+    seed,
+    ...(dice.chance(35) && { signedClaims: dice.pick(["observe", "enforce", "enforce"]) }),
+    ...(dice.chance(15) && { isEncrypted: true }),
+    ...(dice.chance(25) && { keptMessages: 4 }),
+  };
+  if (seed % GUEST_SEEDS === 0) {
+    const guests = Array.from({ length: 6 }, (_, i) => node(`g${i}`, 0, true));
+    return { ...pool, nodes: [...residents, ...guests], devices, steps: visits(dice, residents, guests) };
+  }
+  const nodes = dice.chance(25) ? [...residents, node("g0", dice.below(2), true)] : residents;
+  const calls = dice.some(Object.values(callsOf(dice, nodes, devices)), 65);
+  const faults = dice.some(Object.values(faultsOf(dice, nodes, devices)), 45);
+  const steps = mix(dice, 10 + dice.below(15), calls, faults);
+  if (nodes !== residents) steps.splice(dice.below(steps.length), 0, { do: "start", on: "g0" });
+  return { ...pool, nodes, devices, steps };
+}
+
+/** Calls and faults, with pauses between them. A fault ends some steps later, or with the history. */
+function mix(dice: Dice, count: number, calls: readonly Kind[], faults: readonly Kind[], longestMs = 9000): Step[] {
+  const steps: Step[] = [];
+  const endings: Step[][] = Array.from({ length: count }, () => []);
+  for (let i = 0; i < count; i++) {
+    const { now, later } = dice.pick(dice.chance(30) ? faults : calls)();
+    if (later) endings[i + dice.pick([0, 1, 2, 4, 8])]?.push(later);
+    steps.push(...now);
+    const ms = dice.pick([0, 0, 1, 30, 300, 1000, longestMs / 3, longestMs]);
+    if (ms > 0) steps.push({ do: "wait", ms });
+    steps.push(...endings[i]!);
+  }
+  return steps;
+}
+
+/** Three rounds in which two guests come and go. Only guests have faults, and the pool's data does not grow. */
+function visits(dice: Dice, residents: readonly NodeSpec[], guests: readonly NodeSpec[]): Step[] {
+  const on = residents[0]!.name;
+  const steps: Step[] = [
+    { do: "publish-file", on, file: "f0", scope: "zone", bytes: 2000 },
+    { do: "roll-out", on, version: "v1", hasFile: true },
+    // Otherwise each guest would install the version, and leave a shared key about that: up to 512 for a roll-out.
+    { do: "wait", ms: 5000 },
+    { do: "command", on, command: "stop" },
+  ];
+  for (let round = 0; round < 3; round++) {
+    const pair = guests.slice(2 * round, 2 * round + 2);
+    const { own } = callsOf(dice, pair, []);
+    const { messages } = callsOf(dice, [residents[0]!, ...pair], []);
+    const { restart, pause, partition, loss } = faultsOf(dice, pair, []);
+    for (const { name } of pair) steps.push({ do: "start", on: name }, { do: "wait", ms: 1000 });
+    steps.push({ do: "add", on, counter: "a", scope: "zone" });
+    for (const { name } of pair)
+      steps.push({ do: "fetch", on: name, file: "f0" }, { do: "set", on: name, key: "a", scope: "zone", bytes: 0 });
+    steps.push(...mix(dice, 8, [own, messages], [restart, pause, partition, loss], 3000), { do: "wait", ms: 4000 });
+    steps.push({ do: "stop", on: pair[0]!.name, by: "leave" }, { do: "stop", on: pair[1]!.name, by: "crash" });
+    steps.push({ do: "measure" });
+  }
+  return steps;
+}
+
+function callsOf(dice: Dice, nodes: readonly NodeSpec[], devices: readonly DeviceSpec[]) {
+  const node = () => dice.pick(nodes).name;
+  const scope = (): Scope => (nodes[0]!.zone && dice.chance(60) ? "all" : "zone");
+  const key = () => dice.pick(["a", "a", "b", "c"]);
+  // Small, more than a small MTU, more than a packet, more than the threshold for TCP.
+  const bytes = () => dice.pick([0, 0, 0, 0, 1200, 2000, 10_000]);
+  const one = (step: Step) => ({ now: [step] });
+  let files = 0;
+  let versions = 0;
+  return {
+    own: () => {
+      if (dice.chance(25)) return one({ do: "delete-own", on: node(), key: key() });
+      return one({ do: "set-own", on: node(), key: key(), bytes: bytes(), ...(dice.chance(25) && { ttl: 5000 }) });
+    },
+    shared: () => {
+      if (dice.chance(15)) return one({ do: "save", on: node() });
+      const where = { on: node(), key: key(), scope: scope() };
+      return one(dice.chance(25) ? { do: "delete", ...where } : { do: "set", ...where, bytes: bytes() });
+    },
+    counters: () => {
+      if (dice.chance(10)) return one({ do: "save", on: node() });
+      return one({ do: "add", on: node(), counter: dice.pick(["a", "b"]), scope: scope() });
+    },
+    messages: () => one({ do: "publish", on: node(), scope: scope(), count: dice.pick([1, 1, 3, 12]), bytes: bytes() }),
+    files: () => {
+      if (files > 0 && dice.chance(70))
+        return one({ do: "fetch", on: dice.pick([...nodes, ...devices]).name, file: `f${dice.below(files)}` });
+      // The largest file has two chunks.
+      const size = dice.pick([1, 3000, 3000, 270_000]);
+      return one({ do: "publish-file", on: node(), file: `f${files++}`, scope: scope(), bytes: size });
+    },
+    rollouts: () => {
+      if (versions > 0 && dice.chance(40))
+        return one({ do: "command", on: node(), command: dice.pick(["pause", "resume", "resume", "stop", "back"]) });
+      const version = `v${++versions}${dice.pick(["", "", "", "-sick", "-broken"])}`;
+      return one({ do: "roll-out", on: node(), version, hasFile: dice.chance(40) });
+    },
+  } satisfies Record<string, Kind>;
+}
+
+function faultsOf(dice: Dice, nodes: readonly NodeSpec[], devices: readonly DeviceSpec[]) {
+  const any = () => dice.pick([...nodes, ...devices]).name;
+  const stop = (endings: readonly Ending[]): ReturnType<Kind> => {
+    const on = any();
+    return { now: [{ do: "stop", on, by: dice.pick(endings) }], later: { do: "start", on } };
+  };
+  const link = (trouble: { loss?: number; mtu?: number; blocksUdp?: boolean }): ReturnType<Kind> => {
+    const on = dice.pick(nodes).name;
+    return { now: [{ do: "link", on, ...trouble }], later: { do: "link", on } };
+  };
+  return {
+    restart: () => stop(["crash", "crash", "power-cut", "close"]),
+    leave: () => stop(["leave"]),
+    pause: () => ({ now: [{ do: "pause", on: any(), ms: dice.pick([300, 2000, 12_000]) }] }),
+    partition: () => {
+      const side = dice.some(nodes, 40).map(({ name }) => name);
+      return { now: [{ do: "partition", side }], later: { do: "heal" } };
+    },
+    loss: () => link({ loss: dice.pick([0.1, 0.3, 0.6]) }),
+    mtu: () => link({ mtu: dice.pick([576, 1280]) }),
+    udp: () => link({ blocksUdp: true }),
+    clock: () => {
+      const on = any();
+      // The largest offset exceeds `maxDriftMs`.
+      const offsetMs = dice.pick([1, -1]) * dice.pick([2000, 100_000, 330_000]);
+      return { now: [{ do: "clock", on, offsetMs }], later: { do: "clock", on, offsetMs: 0 } };
+    },
+    disk: () => {
+      const on = any();
+      return { now: [{ do: "disk", on, isFull: true }], later: { do: "disk", on, isFull: false } };
+    },
+  } satisfies Record<string, Kind>;
+}

@@ -1,0 +1,73 @@
+/** A history of the swarm: a pool, and the calls and faults in it. It is plain data, so a test can contain it. */
+
+export type Scope = "zone" | "all";
+
+export interface NodeSpec {
+  readonly name: string;
+  /** With a zone, the pool has levels. */
+  readonly zone?: string;
+  readonly hasStateFile?: boolean;
+  readonly isGateway?: boolean;
+  /** Its program subscribes to the channels. */
+  readonly subscribes?: boolean;
+  /** Its program takes part in roll-outs. */
+  readonly installs?: boolean;
+  /** Joins at its first step `start`, and stays away after its last `stop`. All other nodes run at the start and at the end. */
+  readonly isGuest?: boolean;
+}
+
+export interface DeviceSpec {
+  readonly name: string;
+  readonly power: "mains" | "battery";
+}
+
+/** A call of the program on a node. A node that does not run, or is paused, skips it. */
+export type Call = { readonly on: string } & (
+  | { readonly do: "set-own"; readonly key: string; readonly bytes: number; readonly ttl?: number }
+  | { readonly do: "delete-own"; readonly key: string }
+  | { readonly do: "set"; readonly key: string; readonly scope: Scope; readonly bytes: number }
+  | { readonly do: "delete"; readonly key: string; readonly scope: Scope }
+  | { readonly do: "add"; readonly counter: string; readonly scope: Scope }
+  | { readonly do: "save" }
+  | { readonly do: "publish"; readonly scope: Scope; readonly count: number; readonly bytes: number }
+  | { readonly do: "publish-file"; readonly file: string; readonly scope: Scope; readonly bytes: number }
+  | { readonly do: "fetch"; readonly file: string }
+  // A version that ends in `-sick` fails its checks. One that ends in `-broken` cannot be installed.
+  | { readonly do: "roll-out"; readonly version: string; readonly hasFile: boolean }
+  | { readonly do: "command"; readonly command: "pause" | "resume" | "stop" | "back" }
+);
+
+export type Ending = "crash" | "power-cut" | "close" | "leave";
+
+/** A fault of a node or device, or the end of one. */
+export type Fault = { readonly on: string } & (
+  | { readonly do: "stop"; readonly by: Ending }
+  | { readonly do: "start" }
+  | { readonly do: "pause"; readonly ms: number }
+  | { readonly do: "clock"; readonly offsetMs: number }
+  | { readonly do: "disk"; readonly isFull: boolean }
+  | { readonly do: "link"; readonly loss?: number; readonly mtu?: number; readonly blocksUdp?: boolean }
+);
+
+export type Step =
+  | Call
+  | Fault
+  | { readonly do: "wait"; readonly ms: number }
+  | { readonly do: "partition"; readonly side: readonly string[] }
+  | { readonly do: "heal" }
+  // Ends all faults, waits until the pool has forgotten its guests, and measures the tables of the first node.
+  | { readonly do: "measure" };
+
+export interface History {
+  /** Determines the randomness of the nodes and of the network. */
+  readonly seed: number;
+  readonly signedClaims?: "observe" | "enforce";
+  readonly isEncrypted?: boolean;
+  /** The setting `channels.maxMessages`. */
+  readonly keptMessages?: number;
+  readonly nodes: readonly NodeSpec[];
+  readonly devices: readonly DeviceSpec[];
+  readonly steps: readonly Step[];
+}
+
+export const has = ({ steps }: History, kind: Step["do"]): boolean => steps.some((step) => step.do === kind);

@@ -1,0 +1,101 @@
+/** The command line of the swarm. It uses the built package, and one process for each job. */
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { availableParallelism } from "node:os";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import type { Violation } from "./checker.ts";
+import { drawHistory } from "./draw.ts";
+import { isKnown } from "./known-failures.ts";
+import { runHistory } from "./run.ts";
+import { shrink, testOf } from "./shrink.ts";
+
+const USAGE = `npm run swarm -- FROM TO [--jobs N]   runs these seeds, and prints a line for each violation
+npm run swarm -- SEED [--trace]       runs one seed, shrinks each violation and prints it as a test; --trace adds its calls and logs
+Exit codes: 0 no violations, or only known ones; 1 violations; 64 wrong arguments`;
+
+interface Result {
+  readonly violations: readonly Violation[];
+  readonly cpuMs: number;
+}
+
+export async function main(args: string[]): Promise<number> {
+  const options = readOptions(args);
+  if (!options) {
+    console.error(USAGE);
+    return 64;
+  }
+  const { from, to, jobs, trace } = options;
+  return Number(await (to === undefined ? runOne(from, trace) : runRange(from, to, jobs)));
+}
+
+function readOptions(args: string[]) {
+  try {
+    const options = { jobs: { type: "string" }, trace: { type: "boolean" } } as const;
+    const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
+    const { jobs = String(availableParallelism()), trace = false } = values;
+    const [from, to, surplus] = positionals.map(Number) as (number | undefined)[];
+    const areNumbers = [jobs, ...positionals].every((text) => /^\d{1,15}$/.test(text));
+    if (!areNumbers || from === undefined || surplus !== undefined || (to ?? from) < from || Number(jobs) < 1)
+      return undefined;
+    return { from, to, jobs: Number(jobs), trace };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Resolves to whether the seed fails. */
+async function runOne(seed: number, trace: boolean): Promise<boolean> {
+  const history = drawHistory(seed);
+  const { violations } = await runHistory(history);
+  for (const { kind } of violations) {
+    const small = await shrink(history, kind);
+    const outcome = await runHistory(small, trace ? { trace: console.log } : {});
+    console.log(`// ${outcome.violations.find((one) => one.kind === kind)?.text}\n${testOf(small, kind)}\n`);
+  }
+  if (violations.length === 0 && trace) await runHistory(history, { trace: console.log });
+  console.log(`seed ${seed}: ${violations.length} violations`);
+  return violations.some(({ kind }) => !isKnown(seed, kind));
+}
+
+/** Resolves to whether a seed fails. */
+async function runRange(from: number, to: number, jobs: number): Promise<boolean> {
+  const totals = { failed: 0, known: 0, cpuMs: 0 };
+  let next = from;
+  const work = async () => {
+    let child = startWorker();
+    while (next <= to) {
+      const seed = next++;
+      child.process.send(seed);
+      const [result] = (await Promise.race([once(child.process, "message"), child.ended])) as [Result];
+      if (child.process.exitCode !== null || child.process.signalCode !== null) child = startWorker();
+      for (const { kind, text } of result.violations)
+        console.log(`seed ${seed}: ${kind}${isKnown(seed, kind) ? " (known)" : ""}: ${text.slice(0, 1200)}`);
+      totals.cpuMs += result.cpuMs;
+      if (result.violations.some(({ kind }) => !isKnown(seed, kind))) totals.failed++;
+      else if (result.violations.length > 0) totals.known++;
+    }
+    child.process.disconnect();
+  };
+  const count = to - from + 1;
+  await Promise.all(Array.from({ length: Math.min(jobs, count) }, work));
+  const cost = `${Math.round(totals.cpuMs / count)} ms of CPU time for each`;
+  console.log(`${count} seeds, ${cost}: ${totals.failed} fail, and ${totals.known} more have known failures`);
+  return totals.failed > 0;
+}
+
+function startWorker() {
+  const process = fork(fileURLToPath(import.meta.url), ["--worker"]);
+  const ended = once(process, "exit").then(([code, signal]): [Result] => [
+    { violations: [{ kind: "exception", text: `the process has ended with ${signal ?? code}` }], cpuMs: 0 },
+  ]);
+  return { process, ended };
+}
+
+if (process.argv[2] === "--worker" && process.send)
+  process.on("message", async (seed: number) => {
+    const before = process.cpuUsage();
+    const { violations } = await runHistory(drawHistory(seed));
+    const { user, system } = process.cpuUsage(before);
+    process.send!({ violations, cpuMs: (user + system) / 1000 } satisfies Result);
+  });

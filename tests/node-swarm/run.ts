@@ -1,0 +1,364 @@
+/** Runs a history in a test pool: makes its calls and faults, ends all faults, and waits until the checkers are satisfied. */
+import { createHash } from "node:crypto";
+import type { Device, HearsayNode, Logger } from "hearsay";
+import { createTestPool, type TestNodeOptions, type TestPool } from "hearsay/testing";
+import type { Checker, Context, Machine, Process, Violation } from "./checker.ts";
+import { ChannelChecker } from "./checkers/channels.ts";
+import { FileChecker } from "./checkers/files.ts";
+import { MemberChecker } from "./checkers/members.ts";
+import { FORGET_MS, forgetful, MemoryChecker } from "./checkers/memory.ts";
+import { OwnKeyChecker } from "./checkers/own-keys.ts";
+import { RolloutChecker } from "./checkers/rollouts.ts";
+import { SharedDataChecker } from "./checkers/shared-data.ts";
+import { type Ending, type Fault, type History, has, type Step } from "./history.ts";
+
+/** Longest time between two checks: ms. */
+const CHECK_MS = 1000;
+/** Default of `Checker.patienceMs`. A bridge that was replaced leaves after a minute, and wrong news of zones lasts up to four. */
+const PATIENCE_MS = 360_000;
+
+export interface RunOptions {
+  /** Changes each new node before the checkers get it, in order to plant a bug. */
+  readonly plant?: (node: HearsayNode) => void;
+  /** Receives the steps, the results of calls, and the nodes' logs. */
+  readonly trace?: (line: string) => void;
+}
+
+export interface Outcome {
+  /** The first violation of each kind. */
+  readonly violations: readonly Violation[];
+  /** Hash of the times and results of all calls, and of the nodes' packet counts. */
+  readonly digest: string;
+  readonly virtualMs: number;
+}
+
+export const runHistory = (history: History, options: RunOptions = {}): Promise<Outcome> =>
+  new Run(history, options).play();
+
+class Run implements Context {
+  readonly history: History;
+  pool!: TestPool;
+  nodes: Process[] = [];
+  devices: Process<Device>[] = [];
+  readonly started: Process[] = [];
+  readonly #options: RunOptions;
+  readonly #machines = new Map<string, Machine>();
+  readonly #checkers: readonly Checker[];
+  readonly #violations = new Map<string, Violation>();
+  readonly #digest = createHash("sha256");
+  /** The calls that have not settled. */
+  readonly #calls = new Set<{ readonly text: string }>();
+  /** Machines that start, leave or close. For the latter two, the function kills the process. */
+  readonly #busy = new Map<Machine, (() => void) | undefined>();
+  readonly #starts = new Map<Machine, number>();
+  #sleepers: { readonly until: number; readonly wake: () => void }[] = [];
+  #beganAt = 0;
+
+  constructor(history: History, options: RunOptions) {
+    this.history = history;
+    this.#options = options;
+    const fresh = () => ({ warnings: [], pausedUntil: 0, fullUntil: 0 });
+    for (const spec of history.nodes) this.#machines.set(spec.name, { name: spec.name, spec, ...fresh() });
+    const zone = history.nodes.find(({ isGateway }) => isGateway)?.zone;
+    for (const device of history.devices) {
+      const { name } = device;
+      this.#machines.set(name, { name, spec: { name, ...(zone && { zone }) }, device, ...fresh() });
+    }
+    const kinds = [MemberChecker, OwnKeyChecker, SharedDataChecker, ChannelChecker, FileChecker, RolloutChecker];
+    this.#checkers = [...kinds, MemoryChecker].map((Kind) => new Kind(this));
+  }
+
+  async play(): Promise<Outcome> {
+    const { seed, steps } = this.history;
+    const residents = [...this.#machines.values()].filter(({ spec, device }) => !device && !spec.isGuest);
+    this.pool = await createTestPool({ seed, disk: "memory", nodes: residents.map((one) => this.#optionsOf(one)) });
+    this.#beganAt = this.pool.now();
+    try {
+      for (const [i, machine] of residents.entries()) this.#onStart(machine, this.pool.nodes[i]!, this.#beganAt);
+      for (const machine of this.#machines.values()) if (machine.device) this.#start(machine);
+      // Bridges connect the zones, and members learn who takes part in roll-outs.
+      await this.#wait(3000);
+      for (const step of steps) await this.#take(step);
+      await this.#heal();
+      for (const checker of this.#checkers) checker.onHealed?.();
+      await this.#settle();
+      this.note(`packets: ${this.nodes.map(({ api }) => api.stats().packetsSent)}`);
+    } catch (error) {
+      this.report("exception", error instanceof Error ? `${error.stack}` : String(error));
+    }
+    const outcome = {
+      violations: [...this.#violations.values()],
+      digest: this.#digest.copy().digest("hex"),
+      virtualMs: this.pool.now() - this.#beganAt,
+    };
+    for (const process of [...this.nodes, ...this.devices]) process.ending = "close";
+    await this.pool.close();
+    return outcome;
+  }
+
+  report(kind: string, text: string): void {
+    if (this.#violations.has(kind)) return;
+    this.#violations.set(kind, { kind, text: `at ${this.#time}: ${text}` });
+    this.#options.trace?.(`${this.#time} VIOLATION ${kind}: ${text}`);
+  }
+
+  note(text: string): void {
+    const line = `${this.#time} ${text}`;
+    this.#digest.update(line);
+    this.#options.trace?.(line);
+  }
+
+  async call<T>(
+    process: Process<unknown>,
+    what: string,
+    promise: Promise<T>,
+    codes: readonly string[] = [],
+    since = this.pool.now(),
+  ) {
+    const call = { text: `${process.name} ${what}` };
+    this.#calls.add(call);
+    try {
+      const value = await promise;
+      this.note(`${call.text}: resolved`);
+      return { value };
+    } catch (error) {
+      const { code = "" } = error as { code?: string };
+      this.note(`${call.text}: ${code}`);
+      this.#options.trace?.(`  ${error}`);
+      const isStorage = process.machine.fullUntil >= since && ["STATE_FILE", "FILE_STORAGE"].includes(code);
+      const isExpected =
+        codes.includes(code) || isStorage || (process.ending && ["CLOSED", "LEFT", "ABORTED"].includes(code));
+      if (!isExpected) this.report(`calls: ${what.split(" ")[0]} rejects`, `${call.text}: ${code} ${error}`);
+      return undefined;
+    } finally {
+      this.#calls.delete(call);
+    }
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((wake) => this.#sleepers.push({ until: this.pool.now() + ms, wake }));
+  }
+
+  get #time(): string {
+    return `${(((this.pool?.now() ?? 0) - this.#beganAt) / 1000).toFixed(3)} s`;
+  }
+
+  #optionsOf(machine: Machine): TestNodeOptions {
+    const { name, zone, hasStateFile, isGateway } = machine.spec;
+    const { signedClaims, keptMessages } = this.history;
+    const short = has(this.history, "measure") ? forgetful : undefined;
+    return {
+      name,
+      ...this.#commonOptions(machine),
+      ...short,
+      ...(zone && { tags: { zone }, levels: { bridges: 1 } }),
+      ...(hasStateFile && { stateFile: "/data/state" }),
+      ...(isGateway && { devices: true }),
+      ...(signedClaims && { signedClaims, identityFile: "/data/identity.json" }),
+      ...(keptMessages && { channels: { ...short?.channels, maxMessages: keptMessages } }),
+    };
+  }
+
+  #commonOptions(machine: Machine) {
+    const { trace } = this.#options;
+    const log = (level: string) => (_: object, message: string) => {
+      if (level === "warn" || level === "error") machine.warnings.push(message);
+      trace?.(`${this.#time}   ${machine.name} ${level}: ${message}`);
+    };
+    const logger: Logger = { trace() {}, debug() {}, info: log("info"), warn: log("warn"), error: log("error") };
+    return {
+      logger,
+      files: { folder: "/data/files" },
+      ...(this.history.isEncrypted && { keys: [new Uint8Array(16)] }),
+    };
+  }
+
+  async #take(step: Step): Promise<void> {
+    if (step.do === "wait") return this.#wait(step.ms);
+    this.note(JSON.stringify(step));
+    if (step.do === "heal") this.pool.partition();
+    else if (step.do === "partition") {
+      const places = step.side.map((name) => this.#machines.get(name)?.place);
+      this.pool.partition(places.filter((place) => typeof place === "number"));
+    } else if (step.do === "measure") {
+      await this.#heal();
+      await this.#wait(FORGET_MS);
+      for (const checker of this.#checkers) checker.measure?.();
+    } else {
+      const machine = this.#machines.get(step.on);
+      if (!machine) return;
+      if (isFault(step)) this.#disturb(step, machine);
+      else if (machine.pausedUntil <= this.pool.now()) {
+        const node = this.nodes.find((one) => one.machine === machine);
+        const device = this.devices.find((one) => one.machine === machine);
+        for (const checker of this.#checkers) {
+          if (node) checker.onCall?.(step, node);
+          if (device) checker.onDeviceCall?.(step, device);
+        }
+      }
+    }
+    await this.#wait(0);
+  }
+
+  async #wait(ms: number): Promise<void> {
+    const end = this.pool.now() + ms;
+    do {
+      await this.pool.advance(Math.min(end - this.pool.now(), CHECK_MS));
+      const now = this.pool.now();
+      for (const { until, wake } of this.#sleepers) if (until <= now) wake();
+      this.#sleepers = this.#sleepers.filter(({ until }) => until > now);
+      for (const checker of this.#checkers) checker.check?.();
+    } while (this.pool.now() < end);
+  }
+
+  #disturb(fault: Fault, machine: Machine): void {
+    const { pool } = this;
+    const { place } = machine;
+    if (fault.do === "start") this.#start(machine);
+    else if (place === undefined) return;
+    else if (fault.do === "stop") this.#stop(machine, place, fault.by);
+    else if (fault.do === "clock") pool.setClock(place, fault.offsetMs);
+    else if (fault.do === "link") {
+      const { do: _, on: __, ...link } = fault;
+      if (typeof place === "number") pool.setLink(place, link);
+    } else if (fault.do === "disk") {
+      pool.disk(place).isFull = fault.isFull;
+      machine.fullUntil = fault.isFull ? Number.POSITIVE_INFINITY : Math.min(machine.fullUntil, pool.now());
+    } else if (this.#processOn(machine) && machine.pausedUntil <= pool.now()) {
+      pool.pause(place, fault.ms);
+      machine.pausedUntil = pool.now() + fault.ms + 1;
+    }
+  }
+
+  #processOn(machine: Machine): Process<HearsayNode | Device> | undefined {
+    return [...this.nodes, ...this.devices].find((one) => one.machine === machine);
+  }
+
+  /** Does not wait for the start, so that the next steps can disturb it. */
+  #start(machine: Machine): void {
+    this.#busy.get(machine)?.();
+    if (this.#busy.has(machine) || this.#processOn(machine)) return;
+    const { pool } = this;
+    const { place, device } = machine;
+    const startedAt = pool.now();
+    const boot = async () => {
+      if (device) {
+        const rollouts = Object.assign({}, ...this.#checkers.map((checker) => checker.rolloutsOf?.(machine)));
+        const options = { ...device, ...this.#commonOptions(machine), periodMs: 8000, awakeMs: 3000, rollouts };
+        const api = await pool.until(pool.addDevice(options));
+        const process = { name: this.#nameOn(machine), machine, api, startedAt };
+        machine.place = api;
+        this.devices.push(process);
+        for (const checker of this.#checkers) checker.onDeviceStart?.(process);
+      } else {
+        const booting = typeof place === "number" ? pool.restart(place) : pool.add(this.#optionsOf(machine));
+        this.#onStart(machine, await booting, startedAt);
+      }
+    };
+    machine.warnings = [];
+    this.#busy.set(machine, undefined);
+    void boot()
+      .catch((error) => {
+        this.note(`${machine.name} does not start: ${error.code}`);
+        const isExplained = machine.fullUntil >= startedAt && /_FILE$|^FILE_STORAGE$/.test(error.code);
+        if (!isExplained) this.report("calls: start rejects", `${machine.name}: ${error.stack}`);
+      })
+      .finally(() => this.#busy.delete(machine));
+  }
+
+  #nameOn(machine: Machine): string {
+    this.#starts.set(machine, (this.#starts.get(machine) ?? 0) + 1);
+    return `${machine.name}#${this.#starts.get(machine)}`;
+  }
+
+  #onStart(machine: Machine, api: HearsayNode, startedAt: number): void {
+    const process = { name: this.#nameOn(machine), machine, api, startedAt };
+    machine.place = this.pool.nodes.indexOf(api);
+    this.note(`${process.name} has started`);
+    this.#options.plant?.(api);
+    api.on("error", (error) => this.report("exception", `${process.name}: ${error.stack}\n${error.cause}`));
+    this.nodes.push(process);
+    this.started.push(process);
+    for (const checker of this.#checkers) checker.onStart?.(process);
+  }
+
+  #stop(machine: Machine, place: number | Device, by: Ending): void {
+    const process = this.#processOn(machine);
+    if (!process) return;
+    const node = this.nodes.find((one) => one === process);
+    // A paused process can only be killed.
+    const ending = by !== "power-cut" && machine.pausedUntil > this.pool.now() ? "crash" : by;
+    process.ending = ending;
+    machine.pausedUntil = 0;
+    this.nodes = this.nodes.filter((one) => one !== process);
+    this.devices = this.devices.filter((one) => one !== process);
+    let end = (_: boolean) => {};
+    const ended = new Promise<boolean>((resolve) => {
+      end = resolve;
+    });
+    if (node) for (const checker of this.#checkers) checker.onEnd?.(node, ended);
+    const kill = () => {
+      end(false);
+      this.#busy.delete(machine);
+      this.pool.crash(place, ending === "power-cut" ? { powerCut: true } : {});
+    };
+    if (ending === "crash" || ending === "power-cut") kill();
+    else {
+      this.#busy.set(machine, kill);
+      void this.call(process, ending, node && ending === "leave" ? node.api.leave() : process.api.close()).then(
+        (result) => {
+          end(result !== undefined);
+          if (this.#busy.get(machine) === kill) this.#busy.delete(machine);
+        },
+      );
+    }
+  }
+
+  /** Ends all faults, and starts the machines that are no guests. */
+  async #heal(): Promise<void> {
+    this.note("all faults end");
+    const machines = [...this.#machines.values()];
+    this.pool.heal();
+    for (const machine of machines) {
+      const on = machine.name;
+      this.#disturb({ do: "disk", on, isFull: false }, machine);
+      this.#disturb({ do: "clock", on, offsetMs: 0 }, machine);
+    }
+    const isBusy = () => this.#busy.size > 0 || machines.some(({ pausedUntil }) => pausedUntil > this.pool.now());
+    const finish = async () => {
+      for (const end = this.pool.now() + 60_000; isBusy() && this.pool.now() < end; ) await this.#wait(250);
+    };
+    await finish();
+    for (const machine of machines) if (!machine.spec.isGuest) this.#start(machine);
+    await finish();
+  }
+
+  /** Waits until all checkers are satisfied at the same time, or have lost their patience. */
+  async #settle(): Promise<void> {
+    const healedAt = this.pool.now();
+    const calls: Checker = {
+      unmet: () => [...this.#calls].map(({ text }) => ({ kind: `calls: ${text.split(" ")[1]} never settles`, text })),
+    };
+    const waiting = new Set([...this.#checkers, calls]);
+    const first = async (checker: Checker) => {
+      for await (const violation of checker.unmet?.() ?? []) return violation;
+      return undefined;
+    };
+    for (let isMet = false; !isMet; ) {
+      await this.#wait(2000 + Math.floor((this.pool.now() - healedAt) / 10));
+      isMet = true;
+      for (const checker of waiting) {
+        const violation = await this.pool.until(first(checker));
+        if (!violation) continue;
+        if (this.pool.now() - healedAt < (checker.patienceMs ?? PATIENCE_MS)) {
+          isMet = false;
+          break;
+        }
+        this.report(violation.kind, violation.text);
+        waiting.delete(checker);
+      }
+    }
+  }
+}
+
+const isFault = (step: Step): step is Fault => ["stop", "start", "pause", "clock", "disk", "link"].includes(step.do);
