@@ -142,7 +142,8 @@ export class GatewayRollouts {
       if (phaseOf(known.marks) !== "running") continue;
       pause = Math.min(pause, Math.max(known.plan.gate.forMs / 10, SHORTEST_PAUSE_MS), LONGEST_PAUSE_MS);
     }
-    if (pause !== Number.POSITIVE_INFINITY || now >= this.#countAt) {
+    // Without devices, no further look follows.
+    if (pause !== Number.POSITIVE_INFINITY || now >= this.#countAt || this.#reports.size === 0) {
       this.#count(rollouts, now);
       this.#countAt = now + IDLE_COUNT_MS;
     }

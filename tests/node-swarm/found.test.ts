@@ -1,0 +1,25 @@
+/** Shrunk histories of faults that the swarm has found. `npm run swarm -- SEED` prints such a test. */
+import { expect, test } from "vitest";
+import type { History } from "./history.ts";
+import { runHistory } from "./run.ts";
+
+const expectNoViolation = async (history: History) => expect((await runHistory(history)).violations).toEqual([]);
+
+test.each([8000, 16_000])("a gateway whose last device returns to another one after %i ms withdraws its count", (ms) =>
+  expectNoViolation({
+    seed: 112,
+    nodes: [
+      { name: "n0", isGateway: true },
+      { name: "n2", isGateway: true },
+    ],
+    devices: [{ name: "d0", power: "mains" }],
+    steps: [
+      { do: "roll-out", on: "n0", version: "v1", hasFile: false },
+      { do: "command", on: "n0", command: "stop" },
+      { do: "stop", on: "n2", by: "leave" },
+      { do: "wait", ms },
+      { do: "start", on: "n2" },
+      { do: "wait", ms: 40_000 },
+    ],
+  }),
+);
