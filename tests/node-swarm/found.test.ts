@@ -23,3 +23,17 @@ test.each([8000, 16_000])("a gateway whose last device returns to another one af
     ],
   }),
 );
+
+test("in the mode observe, a member that has not answered is asked for its proof again", () =>
+  expectNoViolation({
+    seed: 82,
+    signedClaims: "observe",
+    nodes: [{ name: "n1" }, { name: "n3" }],
+    devices: [],
+    steps: [
+      { do: "stop", on: "n3", by: "crash" },
+      { do: "link", on: "n1", blocksUdp: true },
+      { do: "start", on: "n3" },
+      { do: "wait", ms: 9000 },
+    ],
+  }));

@@ -123,6 +123,8 @@ export interface ClaimContext {
 
 /** Time for gossip to bring the proof of a living member's change, before the member is asked: ms. */
 const gossipMs = 500;
+/** In the mode `observe`: time until a living member that has not answered is asked again: ms. */
+const retryMs = 30_000;
 /** Limits for work that any peer can cause: signatures checked, and signed answers, per second. */
 const checksPerSecond = 2000;
 const answersPerSecond = 2000;
@@ -139,6 +141,9 @@ export class SignedClaims implements ClaimGuard {
   readonly #revocations: Revocations;
   /** The latest proven claim of each member. */
   readonly #latest = new Map<string, ClaimAge>();
+  /** The members to ask again, and when. */
+  readonly #silent = new Set<string>();
+  #retryAt = Number.POSITIVE_INFINITY;
   readonly #checks = new TokenBucket(checksPerSecond, checksPerSecond);
   readonly #answers = new TokenBucket(answersPerSecond, answersPerSecond);
   readonly #told = new RateLimiter(refusalIntervalMs);
@@ -430,10 +435,12 @@ export class SignedClaims implements ClaimGuard {
   }
 
   nextDeadline(): number {
-    return Math.min(this.#challenges.nextDeadline(), this.#gossip.nextDeadline(), this.#revocations.nextDeadline());
+    const questions = Math.min(this.#challenges.nextDeadline(), this.#retryAt);
+    return Math.min(questions, this.#gossip.nextDeadline(), this.#revocations.nextDeadline());
   }
 
   handleTimeout(now: number): void {
+    if (now >= this.#retryAt) this.#askSilent();
     this.#challenges.handleTimeout(now);
     this.#gossip.handleTimeout(now);
     this.#revocations.handleTimeout(now);
@@ -476,6 +483,20 @@ export class SignedClaims implements ClaimGuard {
     if (!isRefused) this.#onUnproven(name, "no-answer");
     const member = this.#living(name);
     if (member && this.isProtected(name)) this.#context.suspect(member);
+    // The member list has accepted the claim, so no later message causes a question.
+    if (!member || isRefused || this.#settings.mode !== "observe") return;
+    this.#silent.add(name);
+    this.#retryAt = Math.min(this.#retryAt, this.#now + retryMs);
+  }
+
+  #askSilent(): void {
+    for (const name of this.#silent) {
+      const member = this.#living(name);
+      if (member && !this.hasProven(member))
+        this.#challenge(name, member.endpoint, { kind: "alive", incarnation: member.incarnation }, 0);
+    }
+    this.#silent.clear();
+    this.#retryAt = Number.POSITIVE_INFINITY;
   }
 
   #onChallenge(name: string, nonce: Uint8Array, from: Endpoint): void {
