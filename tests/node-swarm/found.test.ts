@@ -37,3 +37,19 @@ test("in the mode observe, a member that has not answered is asked for its proof
       { do: "wait", ms: 9000 },
     ],
   }));
+
+test("a full disk at the first use of files or roll-outs is a FILE_STORAGE, and ends when there is space again", () =>
+  expectNoViolation({
+    seed: 218,
+    nodes: [{ name: "n0", installs: true }],
+    devices: [],
+    steps: [
+      { do: "disk", on: "n0", isFull: true },
+      { do: "roll-out", on: "n0", version: "v1", hasFile: false },
+      { do: "fetch", on: "n0", file: "f0" },
+      { do: "wait", ms: 1000 },
+      { do: "disk", on: "n0", isFull: false },
+      { do: "wait", ms: 1000 },
+      { do: "publish-file", on: "n0", file: "f0", scope: "zone", bytes: 1 },
+    ],
+  }));

@@ -76,7 +76,10 @@ export class FileService {
     onProgress: (file: PoolFile) => void,
   ): Promise<FileService> {
     const store = await FileStore.open(settings.folder, settings.maxBytes, network.isNeeded, network.disk);
-    const signer = await network.signer(store.folder);
+    const signer = await network.signer(store.folder).catch(async (error: Error) => {
+      await store.close();
+      throw new NodeError("FILE_STORAGE", error.message.replace(/^identityFile: /, ""), { cause: error });
+    });
     return new FileService(network, settings, store, signer, onProgress);
   }
 
