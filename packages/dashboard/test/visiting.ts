@@ -3,12 +3,12 @@ import { h } from "preact";
 import { expect, vi } from "vitest";
 import { App } from "../src/dashboard/app.tsx";
 import { Dashboard, DashboardContext } from "../src/dashboard/common/dashboard.ts";
+import { Browser } from "./browser.ts";
 import { type FakeAgent, noon } from "./fake-agent.ts";
-import { FakeBrowser } from "./fake-browser.ts";
 
 /** Opens the page with the agent's token, and closes it after `use`. */
-export async function visiting(agent: FakeAgent, use: (browser: FakeBrowser) => Promise<void>): Promise<void> {
-  const browser = new FakeBrowser(noon);
+export async function visiting(agent: FakeAgent, use: (browser: Browser) => Promise<void>): Promise<void> {
+  const browser = new Browser(noon);
   vi.stubGlobal("fetch", agent.fetch);
   let left: string[] = [];
   try {

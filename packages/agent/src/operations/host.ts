@@ -1,4 +1,4 @@
-/** The interface between the RPC server and its agent. Tests use a fake implementation. */
+/** The interface between the RPC server and its agent. */
 
 import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions } from "@hearsay/node";
 import type { AgentEvent } from "../agent-event.ts";

@@ -1,7 +1,8 @@
 /** How much the dashboard shows: of large pools and long lists, and of a pool that has nothing yet. */
+
 import { expect, test } from "vitest";
+import { all, type Browser } from "../../test/browser.ts";
 import { FakeAgent, members } from "../../test/fake-agent.ts";
-import type { FakeBrowser } from "../../test/fake-browser.ts";
 import { visiting } from "../../test/visiting.ts";
 import type { Member } from "./api/types.ts";
 
@@ -12,16 +13,13 @@ const poolOf = (count: number, tagsOf: (i: number) => Member["tags"] = () => ({}
     tags: tagsOf(i),
   }));
 
-const options = (browser: FakeBrowser, label: string) =>
-  browser.page
-    .querySelectorAll("label")
-    .find(({ text }) => text.startsWith(label))!
-    .querySelectorAll("option")
-    .map(({ text }) => text);
+const options = (browser: Browser, label: string) =>
+  all(all(browser.page, "label").find(({ textContent: text }) => text.startsWith(label))!, "option").map(
+    ({ textContent }) => textContent,
+  );
 
-const count = (browser: FakeBrowser, name: string, listClass: string) =>
-  browser.page.querySelectorAll(name).filter(({ parentNode }) => parentNode!.attributes.get("class") === listClass)
-    .length;
+const count = (browser: Browser, name: string, listClass: string) =>
+  all(browser.page, name).filter(({ parentElement }) => parentElement!.getAttribute("class") === listClass).length;
 
 test("the menus of the map have the twenty most frequent tags, and twenty keys", async () => {
   const agent = new FakeAgent();
@@ -47,7 +45,7 @@ test("the map follows the tags of the members, and shows zones as soon as there 
   const agent = new FakeAgent();
   agent.members = poolOf(2, () => ({ zone: "a" }));
   await visiting(agent, async (browser) => {
-    const placedBy = () => browser.page.querySelectorAll("select")[0] as unknown as { readonly value: string };
+    const placedBy = () => all(browser.page, "select")[0] as unknown as { readonly value: string };
     expect(placedBy().value).toBe("ring");
     agent.send("member-join", { member: { ...members[0], name: "new", tags: { zone: "b", rack: "7" } } });
     await browser.wait();
@@ -77,7 +75,7 @@ test.each([
   const agent = new FakeAgent();
   agent.members = poolOf(20, (i) => ({ zone: `z${i % zones}` }));
   await visiting(agent, async (browser) => {
-    expect(browser.role("slider").attributes.get("class")).toBe(expected);
+    expect(browser.role("slider").getAttribute("class")).toBe(expected);
   });
 });
 
@@ -91,8 +89,8 @@ test.each([
   agent.own.set("v1/coordinates", { coordinates });
   await visiting(agent, async (browser) => {
     await browser.enter("Place by", "coordinates");
-    const ruler = browser.page.querySelectorAll("p").find(({ attributes }) => attributes.get("class") === "ruler")!;
-    expect(ruler.text).toBe(expected);
+    const ruler = all(browser.page, "p").find((element) => element.getAttribute("class") === "ruler")!;
+    expect(ruler.textContent).toBe(expected);
   });
 });
 
@@ -135,10 +133,7 @@ test("long lists end: 18 events beside the map, 200 of the flow, and the latest 
     await browser.press("Flow");
     expect(count(browser, "li", "events")).toBe(200);
     await browser.press("Versions");
-    const names = browser
-      .section("Files")
-      .querySelectorAll("th")
-      .map(({ text }) => text);
+    const names = all(browser.section("Files"), "th").map(({ textContent }) => textContent);
     expect([names[5], names.at(-1), names.length]).toEqual(["f119", "f20", 5 + 100]);
   });
 });
@@ -152,7 +147,7 @@ test("after a change of the keys, the menu has the present ones", async () => {
     await browser.press("Change keys …", "Encryption keys");
     await browser.press("Change keys", "Encryption keys");
     await browser.enter("Step", "use", "Encryption keys");
-    expect(browser.section("Encryption keys").text).toContain("778899: on 7 members");
+    expect(browser.section("Encryption keys").textContent).toContain("778899: on 7 members");
   });
 });
 

@@ -2,16 +2,17 @@
  * The dashboard as a visitor reads it, as it is recorded in `pages.txt`: all views, what the map draws, and the request of each
  * action. If a difference is intended, `npm test -- dashboard/pages -u` writes the new one.
  */
+
 import { h } from "preact";
 import { expect, test, vi } from "vitest";
+import { all, Browser, fire } from "../../test/browser.ts";
 import { FakeAgent, members, noon } from "../../test/fake-agent.ts";
-import { FakeBrowser } from "../../test/fake-browser.ts";
 import { App } from "./app.tsx";
 import { Dashboard, DashboardContext } from "./common/dashboard.ts";
 
 test("all views and actions", async () => {
   const lines: string[] = [];
-  const browser = new FakeBrowser(noon);
+  const browser = new Browser(noon);
   const agent = new FakeAgent();
   let left: string[] = [];
   vi.stubGlobal("fetch", agent.fetch);
@@ -58,9 +59,9 @@ test("all views and actions", async () => {
       "x",
       "ArrowDown",
     ]) {
-      const isLeft = map.fire("keydown", { key });
+      const isLeft = fire(map, "keydown", { key });
       await browser.wait();
-      chosen.push(`${key}${isLeft ? " (left to the browser)" : ""}: ${map.attributes.get("aria-valuetext")}`);
+      chosen.push(`${key}${isLeft ? " (left to the browser)" : ""}: ${map.getAttribute("aria-valuetext")}`);
     }
     lines.push("", "# Keys on the map", ...chosen);
     note("A chosen member");
@@ -100,12 +101,9 @@ test("all views and actions", async () => {
     const act = async (title: string, verb: string, fields: Readonly<Record<string, string | boolean>>) => {
       for (const [label, value] of Object.entries(fields)) await browser.enter(label, value, title);
       await browser.press(`${verb} …`, title);
-      const question = browser.section(title).querySelectorAll("dialog")[0]!.querySelectorAll("p")[0]!.text;
+      const question = all(browser.section(title), "dialog p")[0]!.textContent;
       await browser.press(verb, title);
-      const result = browser
-        .section(title)
-        .querySelectorAll("div")
-        .find(({ attributes }) => attributes.has("role"))!.text;
+      const result = all(browser.section(title), "div").find((element) => element.hasAttribute("role"))!.textContent;
       lines.push("", `${title}: ${question}`, ...agent.changes.splice(0), result);
     };
     lines.push("", "# What the actions do");

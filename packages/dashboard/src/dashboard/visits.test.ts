@@ -1,13 +1,16 @@
 /** What `pages.test.ts` does not show: the mouse, refusals, large pools, and what the page asks of the agent. */
+
 import { expect, test, vi } from "vitest";
+import { all, Browser, fire } from "../../test/browser.ts";
 import { FakeAgent, members, noon } from "../../test/fake-agent.ts";
-import { FakeBrowser } from "../../test/fake-browser.ts";
 import { visiting } from "../../test/visiting.ts";
 import type { Member } from "./api/types.ts";
 
 /** The text of the smallest element that contains all these texts. */
-const textOf = (browser: FakeBrowser, ...texts: string[]) =>
-  [...browser.page.all()].filter(({ text }) => texts.every((part) => text.includes(part))).at(-1)?.text;
+const textOf = (browser: Browser, ...texts: string[]) =>
+  all(browser.page, "*")
+    .filter(({ textContent: text }) => texts.every((part) => text.includes(part)))
+    .at(-1)?.textContent;
 
 test("the mouse shows a member, a click selects it, and a second click opens its page", async () => {
   await visiting(new FakeAgent(), async (browser) => {
@@ -26,10 +29,10 @@ test("the mouse shows a member, a click selects it, and a second click opens its
       ["click", "queue-100"],
     ] as const) {
       const [clientX, clientY] = places[place];
-      map.fire(type, { clientX, clientY });
+      fire(map, type, { clientX, clientY });
       await browser.wait();
-      const foot = browser.page.querySelectorAll("p").find(({ attributes }) => attributes.get("class") === "map-foot")!;
-      shown.push(`${type} ${place}: ${foot.text.trim()}`);
+      const foot = all(browser.page, "p").find((element) => element.getAttribute("class") === "map-foot")!;
+      shown.push(`${type} ${place}: ${foot.textContent.trim()}`);
       expect(browser.location.hash).toBe("");
     }
     expect(shown).toEqual([
@@ -41,10 +44,10 @@ test("the mouse shows a member, a click selects it, and a second click opens its
       "click centre: Choose a point to see its member.",
       "click queue-100: queue-100 failed, 10.0.0.9:7946 Why? All details",
     ]);
-    map.fire("click", { clientX: 407, clientY: 521 });
+    fire(map, "click", { clientX: 407, clientY: 521 });
     expect(browser.location.hash).toBe("#members/queue-100");
     browser.location.hash = "";
-    map.fire("keydown", { key: "Enter" });
+    fire(map, "keydown", { key: "Enter" });
     expect(browser.location.hash).toBe("#members/queue-100");
   });
 });
@@ -57,7 +60,7 @@ test("an action that is cancelled or refused changes nothing, and says so", asyn
       await browser.enter("Address", "10.0.0.7", "Connect this pool");
       await browser.press("Join …", "Connect this pool");
     };
-    const dialog = () => browser.section("Connect this pool").querySelectorAll("dialog")[0]!;
+    const dialog = () => all(browser.section("Connect this pool"), "dialog")[0]!;
     await ask();
     expect(dialog()).toMatchObject({ open: true });
     await browser.press("Cancel", "Connect this pool");
@@ -67,16 +70,13 @@ test("an action that is cancelled or refused changes nothing, and says so", asyn
     agent.refusal = { code: "JOIN_FAILED", message: "no member answered" };
     await browser.press("Join", "Connect this pool");
     const result = () =>
-      browser
-        .section("Connect this pool")
-        .querySelectorAll("div")
-        .find(({ attributes }) => attributes.has("role"))!;
-    expect(result().text).toBe("Nothing was changed: no member answered");
-    expect(result().attributes.get("class")).toBe("result problem");
+      all(browser.section("Connect this pool"), "div").find((element) => element.hasAttribute("role"))!;
+    expect(result().textContent).toBe("Nothing was changed: no member answered");
+    expect(result().getAttribute("class")).toBe("result problem");
     agent.refusal = undefined;
     await browser.press("Join", "Connect this pool");
-    expect(result().text).toBe("Joined 1 member.");
-    expect(result().attributes.get("class")).toBe("result");
+    expect(result().textContent).toBe("Joined 1 member.");
+    expect(result().getAttribute("class")).toBe("result");
   });
 });
 
@@ -89,18 +89,18 @@ test("a query shows its answers as they arrive, and no second one starts meanwhi
     await browser.enter("Name", "load", part);
     await browser.press("Send query …", part);
     await browser.press("Send query", part);
-    expect(browser.section(part).text).toContain("0 of 2 members received it, 0 answered so far …");
-    expect(browser.section(part).querySelectorAll("fieldset")[0]).toMatchObject({ disabled: true });
-    expect(browser.section(part).text).toContain("Working …");
+    expect(browser.section(part).textContent).toContain("0 of 2 members received it, 0 answered so far …");
+    expect(all(browser.section(part), "fieldset")[0]).toMatchObject({ disabled: true });
+    expect(browser.section(part).textContent).toContain("Working …");
     send("ack", { from: "db-1" });
     send("ack", { from: "db-1" });
     send("answer", { from: "db-1", payloadBase64: "AAEC" });
     await browser.wait();
-    expect(browser.section(part).text).toContain("1 of 2 members received it, 1 answered so far …db-1AAEC");
+    expect(browser.section(part).textContent).toContain("1 of 2 members received it, 1 answered so far …db-1AAEC");
     send("problem", { message: "the agent is leaving" });
     await browser.wait();
-    expect(browser.section(part).text).toContain("Nothing was changed: the agent is leaving");
-    expect(browser.section(part).querySelectorAll("fieldset")[0]).toMatchObject({ disabled: false });
+    expect(browser.section(part).textContent).toContain("Nothing was changed: the agent is leaving");
+    expect(all(browser.section(part), "fieldset")[0]).toMatchObject({ disabled: false });
   });
 });
 
@@ -110,7 +110,7 @@ test("without a token, the page only reads", async () => {
   await visiting(agent, async (browser) => {
     await browser.press("Actions");
     expect(textOf(browser, "This agent has no token")).toContain("so this page can only read");
-    const fields = browser.page.querySelectorAll("fieldset");
+    const fields = all(browser.page, "fieldset");
     expect(fields).toHaveLength(7);
     for (const field of fields) expect(field).toMatchObject({ disabled: true });
     expect(agent.reads).not.toContain("v1/keys");
@@ -119,7 +119,7 @@ test("without a token, the page only reads", async () => {
 
 test("a link with a token lets the visitor act at once, and another link starts the page anew", async () => {
   const agent = new FakeAgent();
-  const browser = new FakeBrowser(noon);
+  const browser = new Browser(noon);
   vi.stubGlobal("fetch", agent.fetch);
   try {
     browser.location.hash = `#token=${encodeURIComponent(agent.token)}`;
@@ -127,7 +127,7 @@ test("a link with a token lets the visitor act at once, and another link starts 
     await browser.wait(1000);
     expect(browser.location.hash).toBe("");
     await browser.press("Actions");
-    const fields = browser.page.querySelectorAll("fieldset") as readonly { readonly disabled?: boolean }[];
+    const fields = all(browser.page, "fieldset") as readonly { readonly disabled?: boolean }[];
     expect(fields.some(({ disabled }) => !disabled)).toBe(true);
     expect(browser.location.reload).not.toHaveBeenCalled();
     await browser.visit("#token=another");
@@ -144,10 +144,10 @@ test("actions without a subject say why they are impossible", async () => {
   agent.refused.add("v1/keys");
   await visiting(agent, async (browser) => {
     await browser.press("Actions");
-    expect(browser.section("Failed member").text).toContain("No member has failed.");
-    expect(browser.section("Encryption keys").text).toContain("This pool is not encrypted.");
+    expect(browser.section("Failed member").textContent).toContain("No member has failed.");
+    expect(browser.section("Encryption keys").textContent).toContain("This pool is not encrypted.");
     for (const part of ["Failed member", "Encryption keys"])
-      expect(browser.section(part).querySelectorAll("fieldset")[0]).toMatchObject({ disabled: true });
+      expect(all(browser.section(part), "fieldset")[0]).toMatchObject({ disabled: true });
   });
 });
 
@@ -162,7 +162,7 @@ test("the list of events shows one kind, and stands still when it is stopped", a
     agent.send("query", { name: "load", from: "db-1" });
     await browser.wait();
     const events = () =>
-      browser.page.querySelectorAll("li").flatMap(({ text }) => /^\d\d:\d\d:\d\d(.*)/.exec(text)?.[1] ?? []);
+      all(browser.page, "li").flatMap(({ textContent: text }) => /^\d\d:\d\d:\d\d(.*)/.exec(text)?.[1] ?? []);
     expect(events()).toEqual(["load query of db-1", "restart user event", "deploy user event: AAEC", "web-20 failed"]);
     for (const [kind, shown] of [
       ["member changes", ["web-20 failed"]],
@@ -249,27 +249,24 @@ test("a large pool: the table has rows only for the members in view, at their pl
   await visiting(agent, async (browser) => {
     await browser.press("Members");
     const rowPx = 37;
-    const table = browser.page
-      .querySelectorAll("section")
-      .find(({ attributes }) => attributes.get("class") === "rows")!;
+    const table = all(browser.page, "section").find((element) => element.getAttribute("class") === "rows")!;
     for (const [scrollTop, first, last] of [
       [0, 0, 32],
       [1000 * rowPx, 992, 1024],
       [5000 * rowPx, 4991, 4999],
     ] as const) {
       Object.assign(table, { scrollTop });
-      table.fire("scroll");
+      fire(table, "scroll");
       await browser.wait();
-      const names = table.querySelectorAll("a").map(({ text }) => text);
+      const names = all(table, "a").map(({ textContent }) => textContent);
       expect([names[0], names.at(-1)]).toEqual([large[first]!.name, large[last]!.name]);
-      const heights = table.querySelectorAll("tr").map(({ style }) => Number.parseInt(style.height ?? "37", 10));
+      const heights = all(table, "tr").map(({ style }) => Number.parseInt(style.height || "37", 10));
       // The header has a row, too.
       expect(heights.reduce((sum, height) => sum + height, 0)).toBe((large.length + 1) * rowPx);
       expect(
-        table
-          .querySelectorAll("tr")
-          .find((row) => row.text.startsWith(names[0]!))!
-          .attributes.get("aria-rowindex"),
+        all(table, "tr")
+          .find((row) => row.textContent.startsWith(names[0]!))!
+          .getAttribute("aria-rowindex"),
       ).toBe(String(first + 2));
     }
   });

@@ -1,13 +1,14 @@
 /** What each control of the lab asks of the simulator. The worker answers all requests with a quiet pool. */
+
 import { defaultSettings, type LabSettings } from "@hearsay/experiments/lab/index";
 import { h } from "preact";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { FakeBrowser, FakeElement } from "../../test/fake-browser.ts";
+import { all, Browser, fire } from "../../test/browser.ts";
 import { App } from "./app.tsx";
 import type { Frame, Request } from "./protocol.ts";
 import { tours } from "./tours.ts";
 
-let browser: FakeBrowser;
+let browser: Browser;
 const requests: Request[] = [];
 /** All requests since the last call but those that let time pass. */
 const sent = () => requests.splice(0).filter(({ type }) => type !== "run");
@@ -35,7 +36,7 @@ class QuietWorker {
 }
 
 beforeEach(async () => {
-  browser = new FakeBrowser(new Date(2026, 2, 1, 12));
+  browser = new Browser(new Date(2026, 2, 1, 12));
   vi.stubGlobal("Worker", QuietWorker);
   await browser.show(h(App, {}));
   sent();
@@ -83,18 +84,17 @@ test("each setting starts a new pool that differs in this alone", async () => {
 });
 
 test("controls without a use say so", async () => {
-  const fanOut = () => browser.page.querySelectorAll("label").find(({ text }) => text.startsWith("Fan-out"))!;
-  expect(fanOut().text).toBe("Fan-out3 others a round");
+  const fanOut = () => all(browser.page, "label").find(({ textContent: text }) => text.startsWith("Fan-out"))!;
+  expect(fanOut().textContent).toBe("Fan-out3 others a round");
   await browser.enter("Heartbeats", true);
-  expect(fanOut().text).toBe("Fan-outnot used");
-  expect(fanOut().querySelectorAll("input")[0]).toMatchObject({ disabled: true });
+  expect(fanOut().textContent).toBe("Fan-outnot used");
+  expect(all(fanOut(), "input")[0]).toMatchObject({ disabled: true });
   // Only SWIM has Lifeguard, indirect pings and signed claims.
-  expect(browser.page.text).not.toContain("Signed claims");
+  expect(browser.page.textContent).not.toContain("Signed claims");
   const verbs = () =>
-    browser.page
-      .querySelectorAll("button")
-      .filter(({ attributes }) => attributes.get("class")?.startsWith("verb"))
-      .map((button) => `${button.text}${(button as { disabled?: boolean }).disabled ? ", impossible" : ""}`);
+    all(browser.page, "button")
+      .filter((element) => element.getAttribute("class")?.startsWith("verb"))
+      .map((button) => `${button.textContent}${(button as { disabled?: boolean }).disabled ? ", impossible" : ""}`);
   expect(verbs()).toEqual([
     "Infect a memberonly with gossip, impossible",
     "Kill a memberits machine fails",
@@ -107,7 +107,7 @@ test("controls without a use say so", async () => {
 });
 
 test("actions concern the chosen member", async () => {
-  browser.role("slider").fire("keydown", { key: "End" });
+  fire(browser.role("slider"), "keydown", { key: "End" });
   await browser.wait();
   await browser.press("Infect 99");
   await browser.press("Kill 99");
@@ -121,7 +121,7 @@ test("actions concern the chosen member", async () => {
   ]);
   // A smaller pool may not have this member.
   await browser.enter("Members", "0");
-  expect(browser.role("slider").attributes.get("aria-valuetext")).toBe("none");
+  expect(browser.role("slider").getAttribute("aria-valuetext")).toBe("none");
 });
 
 test("time stops, steps, and goes back", async () => {
@@ -153,6 +153,9 @@ test("a rewind leads back to the last action, and from there to the start", asyn
     ...{ milestones: {}, curve: new Float64Array(3), theory: undefined },
   };
   try {
+    // The slider ends at the latest time that the pool has reached.
+    await browser.enter("Speed", "10");
+    await browser.wait(1000);
     await browser.enter("Time since the start", "8000");
     await browser.press("Rewind");
     await browser.press("Rewind");
@@ -175,13 +178,11 @@ test("time passes at the chosen speed, until that is automatic again", async () 
 });
 
 test("the scenario is brought up to date when it is opened, and can be copied", async () => {
-  const details = browser.page.querySelectorAll("details")[0]!;
+  const details = all(browser.page, "details")[0]!;
   Object.assign(details, { open: true });
-  details.fire("toggle");
   await browser.wait();
   expect(sent()).toEqual([{ type: "look" }]);
   Object.assign(details, { open: false });
-  details.fire("toggle");
   expect(sent()).toEqual([]);
   await browser.press("Copy");
   expect(browser.copied).toEqual(["nodes 100\n"]);
@@ -190,12 +191,12 @@ test("the scenario is brought up to date when it is opened, and can be copied", 
 
 test("the list of tours shows which one runs", async () => {
   const running = () =>
-    browser.page
-      .querySelectorAll("button")
-      .filter(({ attributes }) => attributes.get("aria-pressed") === "true")
-      .map(({ text }) => text);
-  const focus = vi.spyOn(FakeElement.prototype, "focus");
-  const scroll = vi.spyOn(FakeElement.prototype, "scrollIntoView");
+    all(browser.page, "button")
+      .filter((element) => element.getAttribute("aria-pressed") === "true")
+      .map(({ textContent }) => textContent);
+  const { prototype: pageElements } = document.defaultView!.HTMLElement;
+  const focus = vi.spyOn(pageElements, "focus");
+  const scroll = vi.spyOn(pageElements, "scrollIntoView");
   expect(running()).toEqual([]);
   for (const { title } of tours.slice(0, 2)) {
     await browser.press(title);
@@ -212,17 +213,17 @@ test("the list of tours shows which one runs", async () => {
 test("a click on a dot chooses it or no longer does, a line cuts the network, and a broken-off one does nothing", async () => {
   await browser.enter("Members", "0");
   sent();
-  const canvas = browser.page.querySelectorAll("canvas")[0]!;
+  const canvas = all(browser.page, "canvas")[0]!;
   const point = async (...steps: readonly (readonly [type: string, x: number, y: number])[]) => {
     // The canvas is 600 px wide, at 10 px from the left and 20 px from the top of the window.
-    for (const [type, x, y] of steps) canvas.fire(`pointer${type}`, { clientX: 310 + x, clientY: 320 + y });
+    for (const [type, x, y] of steps) fire(canvas, `pointer${type}`, { clientX: 310 + x, clientY: 320 + y });
     await browser.wait();
-    return browser.role("slider").attributes.get("aria-valuetext");
+    return browser.role("slider").getAttribute("aria-valuetext");
   };
   // The line goes on when the pointer leaves the canvas.
   const capture = vi.spyOn(canvas, "setPointerCapture");
-  canvas.fire("pointerdown", { clientX: 310, clientY: 320, pointerId: 7 });
-  canvas.fire("pointercancel");
+  fire(canvas, "pointerdown", { clientX: 310, clientY: 320, pointerId: 7 });
+  fire(canvas, "pointercancel");
   expect(capture.mock.calls).toEqual([[7]]);
   // Member 0 is at the top.
   expect(await point(["down", 3, -265], ["up", 3, -265])).toBe("member 0, running");

@@ -1,6 +1,6 @@
 import { Content, Process, Stage } from "@hearsay/experiments/lab/index";
 import { afterEach, expect, test, vi } from "vitest";
-import { FakeElement } from "../../test/fake-browser.ts";
+import { createCanvas } from "../../test/browser.ts";
 import type { Colours } from "./colours.ts";
 import { Picture, type Scene } from "./picture.ts";
 
@@ -9,10 +9,10 @@ afterEach(() => vi.unstubAllGlobals());
 /** Draws scenes with this many members, and returns the calls for the last one. */
 function draw(members: number, ...scenes: readonly Partial<Scene>[]): string[] {
   vi.stubGlobal("devicePixelRatio", 2);
-  const canvas = new FakeElement("canvas");
+  const canvas = createCanvas();
   /** Each colour is its own name. */
   const colours = new Proxy({}, { get: (_, name) => name }) as Colours;
-  const picture = new Picture(canvas as unknown as HTMLCanvasElement, colours);
+  const picture = new Picture(canvas, colours);
   const bytes = () => new Uint8Array(members);
   const frame = {
     ...{ now: 0, processes: bytes(), sides: bytes(), stages: bytes(), messages: new Float64Array() },

@@ -2,9 +2,10 @@
  * The lab as a visitor reads it, as it is recorded in `story.txt`: its sentences, its figures, and what the ring shows. If a difference
  * is intended, `npm test -- lab/story -u` writes the new one.
  */
+
 import { h } from "preact";
 import { expect, test, vi } from "vitest";
-import { FakeBrowser } from "../../test/fake-browser.ts";
+import { all, Browser, fire } from "../../test/browser.ts";
 import { App } from "./app.tsx";
 import type { Frame, Request } from "./protocol.ts";
 import { tours } from "./tours.ts";
@@ -30,7 +31,7 @@ async function startSimulator(): Promise<void> {
 
 test("the lab", async () => {
   const lines: string[] = [];
-  const browser = new FakeBrowser(new Date(2026, 2, 1, 12));
+  const browser = new Browser(new Date(2026, 2, 1, 12));
   let left: string[] = [];
   await startSimulator();
   vi.spyOn(Math, "random").mockReturnValue(0.4);
@@ -66,9 +67,9 @@ test("the lab", async () => {
       "ArrowUp",
       "ArrowRight",
     ]) {
-      const isLeft = ring.fire("keydown", { key });
+      const isLeft = fire(ring, "keydown", { key });
       await browser.wait(100);
-      chosen.push(`${key}${isLeft ? " (left to the browser)" : ""}: ${ring.attributes.get("aria-valuetext")}`);
+      chosen.push(`${key}${isLeft ? " (left to the browser)" : ""}: ${ring.getAttribute("aria-valuetext")}`);
     }
     lines.push("", "# Keys on the ring", ...chosen);
     await browser.press("Pause 1");
@@ -83,13 +84,13 @@ test("the lab", async () => {
     say("A death");
     draw("The dead member");
     await browser.press("Restart 1");
-    const canvas = browser.page.querySelectorAll("canvas")[0]!;
+    const canvas = all(browser.page, "canvas")[0]!;
     for (const [type, x, y] of [
       ["down", 20, 270],
       ["move", 600, 220],
       ["up", 600, 220],
     ] as const)
-      canvas.fire(`pointer${type}`, { clientX: x, clientY: y });
+      fire(canvas, `pointer${type}`, { clientX: x, clientY: y });
     await browser.wait(1000);
     say("A cut through the ring");
     draw("The two sides");

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
+import { Browser } from "../../../test/browser.ts";
 import { FakeAgent, members, noon } from "../../../test/fake-agent.ts";
-import { FakeBrowser } from "../../../test/fake-browser.ts";
 import { visiting } from "../../../test/visiting.ts";
 import { Dashboard } from "./dashboard.ts";
 
 test("many changes are drawn together, at most four times a second", async () => {
-  const browser = new FakeBrowser(noon);
+  const browser = new Browser(noon);
   try {
     const dashboard = new Dashboard();
     let drawn = 0;
