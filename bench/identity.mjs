@@ -63,7 +63,9 @@ async function bench() {
   );
   console.log("| measure | `off` | `enforce` |\n| --- | --- | --- |");
   const { publicKey } = newKeyPair();
-  const tagBytes = (/** @type {{ publicKey?: string }} */ options) => encodeTags(withCapabilities({}, options)).length;
+  const tagBytes = (/** @type {{ publicKey?: string }} */ { publicKey }) =>
+    encodeTags(publicKey ? withCapabilities({ hk: publicKey }, "scaipdwqkht") : withCapabilities({}, "scadwqkht"))
+      .length;
   console.log(`| bytes of the reserved tags | ${tagBytes({})} | ${tagBytes({ publicKey })} |`);
   const rounds = Number(flags.rounds);
   // In turns, so that a drift of the machine's speed affects both. Other programs only make a round slower.
@@ -206,7 +208,7 @@ async function createMember(i, signs) {
   const signer = createSigner(keys, 1);
   const sealer = new Sealer(name);
   // Without watch streams, which would need a TCP server for each member.
-  const tags = withCapabilities({}, { findsCrashes: false, ...(signs ? { publicKey: keys.publicKey } : {}) });
+  const tags = signs ? withCapabilities({ hk: keys.publicKey }, "scaipdwqht") : withCapabilities({}, "scadwqht");
   /** @type {import("../packages/features/dist/identity/protocol/signed-claim.js").Claim} */
   const claim = {
     kind: "alive",

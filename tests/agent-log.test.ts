@@ -1,5 +1,6 @@
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import type { Logger } from "@hearsay/node";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, test } from "vitest";
 import { nodeOptions } from "../packages/agent/src/config/node-options.ts";
 import { DEFAULT_CONFIG } from "../packages/agent/test/composed.ts";
@@ -12,7 +13,7 @@ test("the agent's log has the node's warnings about events, except those that th
   const { logger: filtered } = nodeOptions(DEFAULT_CONFIG, { keys: [], tags: {}, bind: "127.0.0.1:0" }, logger);
   const logged = (event: ExtendedEvent) => {
     lines.length = 0;
-    logEvent(filtered, event);
+    logEvent(filtered, event as MeshEvent);
     return lines.length;
   };
   expect(logged({ type: "claim-unproven", name: "a", reason: "no-key" })).toBe(1);

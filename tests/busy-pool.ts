@@ -1,9 +1,9 @@
 /** A simulated pool in which applications use everything, packets are lost, and processes crash, restart and leave. */
 import { addressBytes, Rng } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { SerfOptions } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
+import type { ExtendedSerf } from "@hearsay/sim/facade";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 
 const bytes = (length: number) => Uint8Array.from({ length }, (_, i) => i * i);
 

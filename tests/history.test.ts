@@ -2,8 +2,9 @@
  * The histories of busy pools, as they are recorded in `histories/`. One seed gives one history, so any difference means that the
  * protocol behaves differently. If that is intended, `npm test -- tests/history -u` writes the new one.
  */
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+
 import type { ExtendedPoolOptions } from "@hearsay/sim";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, it } from "vitest";
 import { BusyPool } from "./busy-pool.ts";
 import { identities } from "./identities.ts";

@@ -1,8 +1,8 @@
 /** Identities for simulated nodes: real Ed25519 keys, which depend on the name alone, so that runs can be repeated. */
 import { createHash, createPrivateKey } from "node:crypto";
-import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
-import type { ExtensionSettings } from "@hearsay/mesh/types";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
+import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { createSigner, type KeyPair } from "../packages/features/src/identity/node/ed25519.ts";
 
 const sha256 = (text: string) => createHash("sha256").update(text).digest();

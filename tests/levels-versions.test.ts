@@ -3,9 +3,10 @@
  * later capabilities: the others then send it only what that version knows. `interop/levels-versions.test.ts` has members that really
  * are older.
  */
-import { capabilitiesOf, withCapabilities } from "@hearsay/mesh/capabilities";
+import { capabilitiesOf } from "@hearsay/mesh/capabilities";
 import type { HearsayNode, Logger } from "@hearsay/node";
 import { encodeTags } from "@hearsay/serf";
+import { announcedTags } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, onTestFinished, test } from "vitest";
 import { BridgeRole } from "../packages/features/src/levels/protocol/bridge-role.ts";
 import { rankOf } from "../packages/features/src/levels/protocol/ranking.ts";
@@ -20,7 +21,7 @@ const [firstRelease, firstLevels, allData] = ["sca", "scalb", "scalbgue"];
 function tagsOf(zone: string, letters: string) {
   for (let length = 512; length > 0; length--) {
     const tags = { zone, note: "x".repeat(length) };
-    const all = withCapabilities(tags, { hasLevels: letters.includes("l") });
+    const all = announcedTags(tags, { hasLevels: letters.includes("l") });
     if (isShort(all) && capabilitiesOf(all) === letters) return tags;
   }
   throw new Error(`no tags announce ${letters}`);

@@ -2,8 +2,9 @@
  * The contract of `Machine`: calls of `handleTimeout` when nothing is due are harmless, and each call uses its own time and leaves
  * no work for the next one. So a pool whose machines get many such calls has the same history as one without.
  */
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+
 import type { ExtendedNode } from "@hearsay/sim";
+import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { expect, it } from "vitest";
 import { BusyPool } from "./busy-pool.ts";
 

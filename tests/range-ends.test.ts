@@ -3,8 +3,8 @@
  * of its limits, for its subject alone, for the others alone, and for all. Afterwards the subject's next change reaches every member.
  */
 import { type MemberView, MessageType, type PushPullNode } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
+import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { describe, expect, it, vi } from "vitest";
 import { alwaysAccepted, refutationRoom } from "../packages/core/src/incarnations.ts";
 import {

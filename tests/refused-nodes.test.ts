@@ -1,12 +1,16 @@
 /** A refused process learns the cause, and a false refusal changes nothing. */
 import { MessageType } from "@hearsay/core";
-import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
+import { Acceptance } from "@hearsay/mesh/acceptance";
 import { ExtendedPool } from "@hearsay/sim";
+import type { ExtendedSerf, Facade } from "@hearsay/sim/facade";
 import { expect, it } from "vitest";
 import { encodeClaimMessage } from "../packages/features/src/identity/protocol/messages.ts";
 import { Sealer } from "../packages/mesh/src/envelope.ts";
 import { identities, keyPairOf, signerOf } from "./identities.ts";
+
+const refusalOf = (machine: ExtendedSerf) => (machine as Facade).scope.get(Acceptance).cause;
 
 const authority = signerOf("authority", 1);
 const keyOf = (name: string) => keyPairOf(name).publicKey;
@@ -47,7 +51,7 @@ it.each<[string, Parameters<typeof scene>]>([
   ["ticket-invalid", [withAuthority, { ticket: ticketOf("another", 2 ** 47, keyOf("node-3")) }]],
 ])("both sides know the cause %s within 0.2 s, and the process is told at a limited rate", (cause, settings) => {
   const { pool, events, newcomer } = scene(...settings);
-  expect(newcomer.machine.refusal).toBe(cause);
+  expect(refusalOf(newcomer.machine)).toBe(cause);
   pool.world.run(60_000);
   expect(new Set(events)).toEqual(new Set(["unproven", "told", "verdict"].map((what) => `${what} node-3 ${cause}`)));
   expect(events.filter((event) => event.startsWith("told")).length).toBeLessThanOrEqual(3 * 13);
@@ -58,7 +62,7 @@ it("a process that refuses its seed, too, knows that it is refused; the seed sta
   const { pool, newcomer } = scene(withAuthority, { ticket: undefined, trust: { firstUse: false } });
   pool.world.run(30_000);
   expect(newcomer.machine.swim.aliveCount).toBe(1);
-  expect(pool.nodes.map(({ machine }) => machine.refusal)).toEqual([undefined, undefined, undefined, "no-ticket"]);
+  expect(pool.nodes.map(({ machine }) => refusalOf(machine))).toEqual([undefined, undefined, undefined, "no-ticket"]);
 });
 
 it("a refused process stays refused when the members that it asks are silent", () => {
@@ -66,7 +70,7 @@ it("a refused process stays refused when the members that it asks are silent", (
   pool.world.run(5000);
   for (const node of pool.nodes.slice(0, 3)) pool.world.stop(node);
   pool.world.run(60_000);
-  expect(newcomer.machine.refusal).toBe("no-ticket");
+  expect(refusalOf(newcomer.machine)).toBe("no-ticket");
   expect(events.filter((event) => event.startsWith("verdict node-3"))).toHaveLength(1);
 });
 
@@ -95,7 +99,12 @@ it.each(["off", "enforce"])("with %s, the second process with a name is refused,
     pool.world.run(3000);
   }
   for (let s = 0; s < 120; s++) {
-    expect(pool.nodes.map(({ machine }) => machine.refusal)).toEqual([undefined, undefined, undefined, "name-taken"]);
+    expect(pool.nodes.map(({ machine }) => refusalOf(machine))).toEqual([
+      undefined,
+      undefined,
+      undefined,
+      "name-taken",
+    ]);
     pool.world.run(1000);
   }
 });

@@ -5,17 +5,17 @@
  */
 
 import type { Endpoint } from "@hearsay/core";
-import { withCapabilities } from "@hearsay/mesh/capabilities";
-import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { SerfOptions, Tags } from "@hearsay/serf";
 import { PoolOfSerfs } from "@hearsay/sim";
+import { Facade } from "@hearsay/sim/facade";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
+import { announcedTags } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, test } from "vitest";
 
 type Sharing = "alone" | "among others";
 
 /** A machine with such a driver. */
-class Patient extends ExtendedSerf {
+class Patient extends Facade {
   wakeUps = 0;
   sharing: Sharing = "alone";
 
@@ -58,7 +58,7 @@ class RestingPool extends PoolOfSerfs<Patient, ExtendedEvent> {
   }
 
   protected override tagsOf(_name: string, tags: Tags): Tags {
-    return this.#use === "no state" ? tags : withCapabilities(tags, { usesPhi: this.#use === "heartbeats" });
+    return this.#use === "no state" ? tags : announcedTags(tags, { usesPhi: this.#use === "heartbeats" });
   }
 }
 

@@ -1,8 +1,8 @@
 /** Keys that the authority of a pool revokes while it runs. */
 
 import { issueRevocation } from "@hearsay/features/identity/protocol/revocation";
-import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
 import { ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
 import { identities, keyPairOf, signerOf } from "./identities.ts";

@@ -1,6 +1,7 @@
 /** Pools whose members sign their claims: they work as others do. */
-import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
+
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
 import { ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
 import { Trust } from "../packages/features/src/identity/protocol/trust.ts";

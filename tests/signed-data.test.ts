@@ -1,6 +1,7 @@
 /** Keys and counts of members that sign them, in pools of honest members. `false-claims.test.ts` has a member that lies. */
-import type { ExtensionSettings } from "@hearsay/mesh/types";
+
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
+import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, it } from "vitest";
 
 import { identities } from "./identities.ts";

@@ -1,10 +1,12 @@
 /** In the mode `enforce`, only living members change and list the encryption keys. */
 import { MessageType } from "@hearsay/core";
+import { Identity } from "@hearsay/features/identity/protocol/extension";
 import { issueRevocation } from "@hearsay/features/identity/protocol/revocation";
-import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
 import type { KeyOperation, KeyOperationResult } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
+import type { Facade } from "@hearsay/sim/facade";
 import { Reader } from "@hearsay/wire";
 import { expect, it } from "vitest";
 import { readQuery } from "../packages/serf/src/decode.ts";
@@ -113,7 +115,10 @@ it("a signature covers the whole query, and a copy has no second effect", () => 
   const { pool, nodes, changes, send } = scene("enforce");
   const [receiver, sender] = nodes as [ExtendedNode, ExtendedNode];
   const plain = { ...unsignedQuery("node-1"), addr: sender.machine.swim.addr };
-  const payload = encodeKeyRequest(key(9), sender.machine.keyGuard!.sign(encodeQuery(plain)));
+  const payload = encodeKeyRequest(
+    key(9),
+    (sender.machine as Facade).scope.get(Identity).keyGuard.sign(encodeQuery(plain)),
+  );
   const signed = readQuery(new Reader(encodeQuery({ ...plain, payload }), 1));
   const { signature } = readSignedKeyRequest(payload)!;
   const altered: Partial<Query>[] = [

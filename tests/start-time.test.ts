@@ -1,6 +1,6 @@
 /** Machines get monotonic times, which begin anywhere: what a node does must not depend on when it starts. */
 import { lanConfig, Rng, Swim } from "@hearsay/core";
-import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { type ExtendedSerf, Facade } from "@hearsay/sim/facade";
 import { createCodec } from "@hearsay/wire";
 import { expect, test } from "vitest";
 import { aliveOf } from "./solo.ts";
@@ -43,7 +43,7 @@ test.each([
     "Serf with extensions",
     (start: number) => {
       const extensions = { wallOffsetMs: 1_700_000_000_000 - start, generation: 1, counterGeneration: 1 };
-      return new ExtendedSerf({ ...options(), extensions });
+      return new Facade({ ...options(), extensions });
     },
   ],
 ])("%s: a node that starts late does the same as one that starts at 0", (_, create) => {

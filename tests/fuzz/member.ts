@@ -10,7 +10,7 @@ import {
   stateMessageType,
   type Transmit,
 } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { decodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
 import { openEnvelope, Sealer } from "../../packages/mesh/src/envelope.ts";
 import type { Random } from "../../packages/wire/testing/mutate.mjs";
@@ -27,11 +27,10 @@ const digester = new Digester([
   "Object.packetsReceived",
   "Object.drops",
   "Object.counters",
-  "ExtendedSerf.codec",
-  "ExtendedSerf.now",
-  "ExtensionStreams.codec",
-  "Extensions.scratch",
-  "EndingCounters.now",
+  "Facade.codec",
+  "Extensions.now",
+  "ZoneStreams.codec",
+  "Counters.now",
   "Serf.codec",
   "Serf.now",
   "Swim.codec",
@@ -44,16 +43,16 @@ const digester = new Digester([
   "Heartbeats.counters",
   "HeartbeatWatch.calledAt",
   "CounterSync.stats",
-  "Channels.now",
-  "Channels.burstAt",
-  "Channels.burstLeft",
+  "ChannelsExtension.now",
+  "ChannelsExtension.burstAt",
+  "ChannelsExtension.burstLeft",
   "TokenBucket.at",
   "TokenBucket.taken",
   "TokenBucket.secondAt",
   "TokenBucket.tokens",
   "Aggregate.stats",
-  "Aggregates.stats",
-  "Channels.stats",
+  "AggregatesExtension.stats",
+  "ChannelsExtension.stats",
   "SignedClaims.drops",
   "SignedClaims.from",
   "DataProofs.drops",

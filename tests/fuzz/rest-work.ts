@@ -2,7 +2,7 @@
  * The work of idle nodes, as the number of branches that the protocol code runs. It is the same on every machine, however busy.
  * `instrument.mjs` bundles this file for `bench/identity.mjs`.
  */
-import type { IdentitySettings } from "@hearsay/features/identity/protocol/signed-claims";
+import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
 import { ExtendedPool } from "@hearsay/sim";
 import { createSigner, newKeyPair } from "../../packages/features/src/identity/node/ed25519.ts";
 import { takeRuns } from "./coverage.ts";

@@ -5,10 +5,11 @@
 import { type Endpoint, MessageType, Rng, type StreamMessage, type Transmit } from "@hearsay/core";
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
-import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtensionSettings } from "@hearsay/mesh/types";
+import { ExtendedSerf as Mesh } from "@hearsay/mesh/extended-serf";
 import type { SerfOptions } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
+import { type ExtendedSerf, Facade } from "@hearsay/sim/facade";
+import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { crc32 } from "@hearsay/wire";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import { encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
@@ -64,7 +65,7 @@ function extensionsOf(mode: Mode, name: string): ExtensionSettings | undefined {
 function machineOf(mode: Mode, { name, addr, port, config, codec, tags }: SerfOptions): ExtendedSerf {
   const keys = [bytes(16)];
   const extensions = extensionsOf(mode, name);
-  return new ExtendedSerf({
+  return new Facade({
     ...{ name, addr, port, config, codec },
     rng: new Rng(Number(name.slice(-1)) + 1),
     tags: { ...tags, role: "web" },
@@ -203,8 +204,10 @@ function recordCalls(
   onCall: (method: keyof ExtendedSerf, args: readonly unknown[]) => void,
 ): void {
   let isInside = false;
-  const methods = Object.getOwnPropertyDescriptors(ExtendedSerf.prototype);
-  for (const [name, { value: method }] of Object.entries(methods)) {
+  const methods = [Mesh, Facade].flatMap(({ prototype }) =>
+    Object.entries(Object.getOwnPropertyDescriptors(prototype)),
+  );
+  for (const [name, { value: method }] of methods) {
     if (typeof method !== "function" || name === "constructor") continue;
     const record = (...args: readonly unknown[]) => {
       if (isInside) return method.apply(machine, args);

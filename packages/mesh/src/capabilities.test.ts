@@ -1,25 +1,10 @@
 import { expect, test } from "vitest";
-import { type CapabilityOptions, capabilityTag, revisionOf, withCapabilities } from "./capabilities.ts";
+import { Capability, capabilityTag, revisionOf, withCapabilities } from "./capabilities.ts";
 
-test.each<[string, CapabilityOptions, string, object?]>([
-  ["default settings", {}, "dwqkht"],
-  ["phi accrual", { usesPhi: true }, "dwkht"],
-  ["no search for ended processes", { findsCrashes: false }, "dwqht"],
-  ["no broadcast tree", { usesTree: false }, "dwqkh"],
-  ["the cut detector", { usesCuts: true }, "dwqkoht"],
-  ["levels", { hasLevels: true }, "lbguedwqkhtx"],
-  ["levels, but no port for a bridge", { hasLevels: true, canBridge: false }, "lguedwqkht"],
-  ["levels and encryption", { hasLevels: true, isEncrypted: true }, "lbgueydwqkhtx"],
-  ["encryption", { isEncrypted: true }, "dwqkht"],
-  ["files for others", { servesFiles: true }, "dwqkhtf"],
-  ["answers to devices", { servesDevices: true }, "dwqkhtv"],
-  ["signed claims", { publicKey: "key" }, "ipdwqkht", { hk: "key" }],
-  ["an authority", { publicKey: "key", hasAuthority: true }, "iprdwqkht", { hk: "key" }],
-  ["a zone", {}, "dwqkhtz", { zone: "eu" }],
-  ["a zone that is not learnt yet", {}, "dwqkht", { zone: "auto" }],
-])("a member with %s announces that", (_, options, letters, tags = {}) => {
-  const { hk: _key, ...own } = tags as Record<string, string>;
-  expect(withCapabilities(own, options)).toEqual({ ...tags, [capabilityTag]: `2sca${letters}` });
+test("letters have one order on the wire, whichever extension announces them", () => {
+  const letters = Object.values(Capability).reverse().join("");
+  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "2scaiplbgueyrdwqkohtfvzx" });
+  expect(withCapabilities({ role: "web" }, "tcs")).toEqual({ role: "web", [capabilityTag]: "2sct" });
 });
 
 test.each([

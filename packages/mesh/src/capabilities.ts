@@ -4,9 +4,7 @@
  * switched off. Members of revision 1 accept any number and read only the letters, so every revision sends all of its letters.
  */
 
-import { identityTag } from "@hearsay/features/identity/protocol/identity-tag";
 import { encodeTags, type Tags } from "@hearsay/serf";
-import { zoneIn } from "./own-zone.ts";
 
 /** The reserved tag. */
 export const capabilityTag = "hs";
@@ -24,40 +22,40 @@ export const Capability = {
    * old version, which always expects them.
    */
   needsNoHeartbeats: "q",
-  /** Accepts watch streams, and understands reports about ended processes (`crash/`). */
+  /** Accepts watch streams, and understands reports about ended processes. */
   crashes: "k",
   /** Takes part in channels. */
   channels: "h",
   /** Forwards messages of channels to subscribers of its zone. Announced only by members with the tag `zone`. */
   zones: "z",
-  /** Takes part in the broadcast tree (`tree/`). */
+  /** Takes part in the broadcast tree. */
   tree: "t",
-  /** Observes other members for the cut detector, and answers its pings (`cut/`). */
+  /** Observes other members for the cut detector, and answers its pings. */
   cuts: "o",
-  /** Signs its claims, and has its public key in the tag `hk` (`identity/`). */
+  /** Signs its claims, and has its public key in the tag `hk`. */
   signatures: "i",
-  /** Knows the authority of the pool, and takes its revocations (`identity/revocations.ts`). */
+  /** Knows the authority of the pool, and takes its revocations. */
   revocations: "r",
-  /** Signs its replicated data, and passes on the proofs of others (`identity/data-proofs.ts`). */
+  /** Signs its replicated data, and passes on the proofs of others. */
   proofs: "p",
-  /** Takes notices about other zones (`levels/`). */
+  /** Takes notices about other zones. */
   levels: "l",
-  /** Connects its zone with others if it is chosen (`levels/`). */
+  /** Connects its zone with others if it is chosen. */
   bridges: "b",
-  /** Takes part in the shared keys and counters of all zones (`levels/wide-state.ts`). */
+  /** Takes part in the shared keys and counters of all zones. */
   wideState: "g",
-  /** Takes part in the shared keys and counters of its region (`levels/wide-state.ts`). */
+  /** Takes part in the shared keys and counters of its region. */
   regionState: "e",
-  /** Takes part in the channels of all zones (`levels/wide-channels.ts`). */
+  /** Takes part in the channels of all zones. */
   wideChannels: "u",
-  /** Changes the encryption keys of its zone for other zones, if it is a bridge (`levels/key-messages.ts`). */
+  /** Changes the encryption keys of its zone for other zones, if it is a bridge. */
   wideKeys: "y",
-  /** Sends chunks of files to other members (`ExtendedSerf.requestFile`). */
+  /** Sends chunks of files to other members. */
   files: "f",
-  /** Answers devices that are no members (`ExtendedSerf.answerDevice`). */
+  /** Answers devices that are no members. */
   devices: "v",
   /**
-   * Is always a bridge if it is the first member of its zone with this letter (`levels/bridge-role.ts`). Some versions know all data of
+   * Is always a bridge if it is the first member of its zone with this letter. Some versions know all data of
    * other zones, but do not do this.
    */
   extraBridge: "x",
@@ -65,8 +63,9 @@ export const Capability = {
 
 /** The revision of the protocol that this code speaks. docs/serf.md lists the abilities of each revision. */
 export const protocolRevision = 2;
-/** Letters of every capable member. The others are optional, because a program's own tags may leave no space for them. */
-const required = Capability.state + Capability.counters + Capability.aggregates;
+/** Always announced, in this order. The others are optional, because a program's own tags may leave no space for them. */
+export const requiredLetters = [Capability.state, Capability.counters, Capability.aggregates].join("");
+export const signingLetters = Capability.signatures + Capability.proofs;
 /** Added in this order, as long as the tags fit their size limit. */
 const optional = [
   Capability.levels,
@@ -91,66 +90,12 @@ const optional = [
 /** Longest accepted value of the tag: characters. */
 const maxLength = 64;
 
-export interface CapabilityOptions {
-  /** This member needs the heartbeats of the others. Default false. */
-  readonly usesPhi?: boolean;
-  /** This member takes part in the detection of ended processes. Default true. */
-  readonly findsCrashes?: boolean;
-  /** This member takes part in the broadcast tree. Default true. */
-  readonly usesTree?: boolean;
-  /** This member uses the cut detector. Default false. */
-  readonly usesCuts?: boolean;
-  /** This member signs its claims with this key: base64url. */
-  readonly publicKey?: string | undefined;
-  /** This member knows the public key of the pool's authority. Default false. */
-  readonly hasAuthority?: boolean;
-  /** This member takes notices about other zones. Default false. */
-  readonly hasLevels?: boolean;
-  /** This member can connect its zone with others. Default: as `hasLevels`. */
-  readonly canBridge?: boolean;
-  /** This member encrypts all messages, and accepts no others. Default false. */
-  readonly isEncrypted?: boolean;
-  /** This member sends chunks of files to others. Default false. */
-  readonly servesFiles?: boolean;
-  /** This member answers devices. Default false. */
-  readonly servesDevices?: boolean;
-}
-
-/** Returns the tags with the capability tag added. */
-export function withCapabilities(
-  tags: Tags,
-  {
-    usesPhi = false,
-    findsCrashes = true,
-    usesTree = true,
-    usesCuts = false,
-    publicKey,
-    hasAuthority = false,
-    hasLevels = false,
-    canBridge = hasLevels,
-    isEncrypted = false,
-    servesFiles = false,
-    servesDevices = false,
-  }: CapabilityOptions = {},
-): Tags {
-  const own = publicKey === undefined ? {} : { [identityTag]: publicKey };
-  const letters = publicKey === undefined ? required : required + Capability.signatures + Capability.proofs;
-  let all: Tags = { ...tags, ...own, [capabilityTag]: `${protocolRevision}${letters}` };
-  const left = [
-    usesPhi ? Capability.needsNoHeartbeats : "",
-    findsCrashes ? "" : Capability.crashes,
-    hasAuthority ? "" : Capability.revocations,
-    usesTree ? "" : Capability.tree,
-    usesCuts ? "" : Capability.cuts,
-    hasLevels ? "" : Capability.levels + Capability.wideState + Capability.wideChannels + Capability.regionState,
-    canBridge ? "" : Capability.bridges + Capability.extraBridge,
-    canBridge && isEncrypted ? "" : Capability.wideKeys,
-    servesFiles ? "" : Capability.files,
-    servesDevices ? "" : Capability.devices,
-    zoneIn(tags) === undefined ? Capability.zones : "",
-  ];
+/** Returns the tags with the capability tag added. The order of `letters` does not matter. */
+export function withCapabilities(tags: Tags, letters: string): Tags {
+  const required = [...requiredLetters, ...signingLetters].filter((letter) => letters.includes(letter));
+  let all: Tags = { ...tags, [capabilityTag]: `${protocolRevision}${required.join("")}` };
   for (const letter of optional) {
-    if (left.some((letters) => letters.includes(letter))) continue;
+    if (!letters.includes(letter)) continue;
     const more = { ...all, [capabilityTag]: all[capabilityTag] + letter };
     if (!fits(more)) break;
     all = more;

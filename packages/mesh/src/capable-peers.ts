@@ -1,7 +1,7 @@
 /**
  * Table of the members that support the extensions: their addresses, capabilities and liveness.
  */
-import { type Endpoint, NameMap, NameTable } from "@hearsay/core";
+import { type Endpoint, type MemberView, NameMap, NameTable, type Swim } from "@hearsay/core";
 
 /** Never changed but replaced, so that several tables can share it. */
 export interface CapablePeer {
@@ -91,6 +91,17 @@ export class CapablePeers {
     else same.letters += letter;
     return same?.names ?? names;
   }
+}
+
+/** The member if it is alive or suspect. */
+export function livingMember(swim: Pick<Swim, "member">, name: string): MemberView | undefined {
+  const member = swim.member(name);
+  return member?.state === "alive" || member?.state === "suspect" ? member : undefined;
+}
+
+/** Whether a peer is alive and has a capability. */
+export function isAble(peer: CapablePeer | undefined, letter: string): peer is CapablePeer {
+  return peer?.alive === true && peer.can.includes(letter);
 }
 
 /** For how many of these capabilities the member is listed. */

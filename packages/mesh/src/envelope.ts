@@ -6,7 +6,7 @@
  *
  * The name is not authenticated, like every name in the protocol. A node with a forged name can do no more than a member can.
  */
-import { envelopeType, streamPushType } from "@hearsay/core";
+import { envelopeType } from "@hearsay/core";
 import { encodeUtf8, readUtf8 } from "@hearsay/wire";
 
 export interface Envelope {
@@ -29,22 +29,14 @@ export class Sealer {
     return this.#head.length;
   }
 
-  /**
-   * Returns a new array with the envelope and the body.
-   * @param push mark the message as the last one of an exchange by stream
-   */
-  seal(body: Uint8Array, push = false): Uint8Array {
-    const start = this.#head.length + (push ? 1 : 0);
-    const sealed = new Uint8Array(start + body.length);
+  /** Returns a new array with the envelope and the body. */
+  seal(body: Uint8Array): Uint8Array {
+    const sealed = new Uint8Array(this.#head.length + body.length);
     sealed.set(this.#head);
-    if (push) sealed[start - 1] = streamPushType;
-    sealed.set(body, start);
+    sealed.set(body, this.#head.length);
     return sealed;
   }
 }
-
-/** The type of the body, without reading the sender's name. The envelope is not checked. */
-export const bodyTypeOf = (bytes: Uint8Array): number | undefined => bytes[2 + (bytes[1] ?? 0)];
 
 /** Undefined if the message has no valid envelope. */
 export function openEnvelope(bytes: Uint8Array): Envelope | undefined {

@@ -1,5 +1,5 @@
 /**
- * The first synchronisation of a node that has joined a pool: it fetches the shared keys and the counters of a member that is ready.
+ * The first synchronisation of a node that has joined a pool: it fetches the replicated data of a member that is ready.
  * Until then the node is not ready itself, so that a rolling restart does not stop the last member that has the data.
  *
  * A member that is not ready may have data from its state file, and is asked for it, too. If all members start together, none is
@@ -9,11 +9,12 @@
  *     0xe4 1 | 2   answer: no | yes
  */
 import { type Rng, readinessMessageType } from "@hearsay/core";
-import type { CounterSync } from "@hearsay/features/counters/protocol/counter-sync";
-import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
-import { Capability } from "./capabilities.ts";
-import type { CapablePeer, CapablePeers } from "./capable-peers.ts";
+import { revisionOf } from "./capabilities.ts";
+import type { CapablePeer } from "./capable-peers.ts";
+import type { Extension, HeldData } from "./extension.ts";
+import type { Extensions } from "./extensions.ts";
 
+const types = [readinessMessageType];
 const Readiness = { question: 0, no: 1, yes: 2 } as const;
 
 /** Longest wait for the data: ms. */
@@ -33,27 +34,19 @@ const allStartingMs = 1000;
  */
 export type JoinProgress = "unjoined" | "searching" | "settled";
 
-export interface FirstSyncContext {
-  readonly state: ReplicatedState;
-  readonly counters: CounterSync;
-  readonly peers: CapablePeers;
-  readonly rng: Rng;
-  revisionOf(name: string): number;
-  /** Whether members have been announced that have not proven their claims yet. */
-  hasUnproven(): boolean;
-  send(to: CapablePeer, message: Uint8Array): void;
-  onEnd(isComplete: boolean): void;
-}
-
 interface Source {
   readonly name: string;
   readonly isReady: boolean;
   readonly until: number;
-  keys: "fetching" | "fetched" | "failed";
 }
 
-export class FirstSync {
-  readonly #context: FirstSyncContext;
+export class FirstSync implements Extension {
+  readonly types = types;
+  /** A new member asks before gossip has made it known, and asks again. */
+  readonly strangers = "packets";
+  readonly #scope: Extensions;
+  readonly #data: readonly HeldData[];
+  readonly #rng: Rng;
   /** Undefined: this node does not wait for data. */
   #progress: (() => JoinProgress) | undefined;
   /** When the time limit began. */
@@ -64,15 +57,17 @@ export class FirstSync {
   /** Members that were not ready, and whose data this node has. */
   readonly #fetched = new Set<string>();
 
-  constructor(context: FirstSyncContext) {
-    this.#context = context;
+  constructor(scope: Extensions) {
+    this.#scope = scope;
+    this.#data = scope.list.data;
+    this.#rng = scope.rng.fork("extension-first-sync");
   }
 
   get isWaiting(): boolean {
     return this.#progress !== undefined;
   }
 
-  /** Begins to wait, unless this node has waited for other members before. */
+  /** Begins to wait, unless this node has waited for other members before. The event `first-sync` follows. */
   begin(progress: () => JoinProgress, now: number): void {
     if (this.isWaiting || this.#hadPeers) return;
     this.#progress = progress;
@@ -80,8 +75,9 @@ export class FirstSync {
     this.review(now);
   }
 
-  /** Handles a message of a known member. Returns false if it is malformed. */
-  handleMessage(peer: CapablePeer, body: Uint8Array, now: number): boolean {
+  onMessage(peer: CapablePeer, body: Uint8Array, now: number): boolean {
+    // A member that leaves gives out no data.
+    if (peer.can === "" || this.#scope.handoff) return true;
     const kind = body[1];
     if (body.length !== 2 || kind! > Readiness.yes) return false;
     if (kind === Readiness.question) this.#send(peer, this.isWaiting ? Readiness.no : Readiness.yes);
@@ -93,9 +89,9 @@ export class FirstSync {
     return this.#askAt;
   }
 
-  /** Ends the wait if it is over, and sends the requests that are due. To be called after every input. */
+  /** Ends the wait if it is over, and sends the requests that are due. */
   review(now: number): void {
-    const progress = this.#progress?.();
+    const progress = this.#scope.isRunning ? this.#progress?.() : undefined;
     if (progress === undefined || (progress === "unjoined" && this.#since === undefined)) return;
     const isComplete = this.#advance(progress, now);
     if (isComplete !== undefined) this.#end(isComplete);
@@ -105,21 +101,23 @@ export class FirstSync {
   #advance(progress: JoinProgress, now: number): boolean | undefined {
     if (this.#since === undefined) this.#askAt = now;
     this.#since ??= now;
-    const { peers, counters, hasUnproven } = this.#context;
-    const living = peers.living(Capability.state);
+    const { peers, extensions } = this.#scope;
+    const hasUnproven = extensions.some(({ holdsBackMembers }) => holdsBackMembers);
+    const living = peers.living(this.#data[0]!.letter);
     // A member that is asked for a proof has replicated state, also if its proof never arrives.
-    this.#hadPeers ||= living.length > 0 || hasUnproven();
+    this.#hadPeers ||= living.length > 0 || hasUnproven;
     const source = this.#source;
-    if (source?.keys === "fetched" && counters.isFetched()) {
+    const isFetched = source && this.#isFetched();
+    if (source && isFetched) {
       if (source.isReady) return true;
       this.#fetched.add(source.name);
-      this.#setSource(undefined);
+      this.#dropSource();
       this.#askAt = now;
-    } else if (source && (source.keys === "failed" || now >= source.until || !peers.find(source.name)?.alive)) {
-      this.#setSource(undefined);
+    } else if (source && (isFetched === false || now >= source.until || !peers.find(source.name)?.alive)) {
+      this.#dropSource();
       this.#askAt = now + retryMs;
     }
-    const isSettled = progress === "settled" && !hasUnproven();
+    const isSettled = progress === "settled" && !hasUnproven;
     if (isSettled && !this.#hadPeers) return true;
     if (now < this.#askAt) return undefined;
     const others = living.filter((name) => !this.#fetched.has(name));
@@ -127,46 +125,56 @@ export class FirstSync {
     if (isSettled && hasAll && now >= this.#since + allStartingMs) return true;
     if (now >= this.#since + firstSyncLimitMs) return !this.#hadPeers;
     this.#askAt = now + askEveryMs;
-    counters.askFetch();
+    for (const data of this.#data) data.askFetch?.();
     if (!this.#source?.isReady) this.#ask([others, others, living], now);
     return undefined;
   }
 
+  /** False: a request has failed. Undefined: data are missing. */
+  #isFetched(): boolean | undefined {
+    for (const data of this.#data) {
+      const isFetched = data.isFetched();
+      if (!isFetched) return isFetched;
+    }
+    return true;
+  }
+
   /** Asks a random member of each list whether it is ready. */
   #ask(lists: readonly (readonly string[])[], now: number): void {
-    const { peers, rng, revisionOf } = this.#context;
+    const { peers, serf } = this.#scope;
+    const rng = this.#rng;
     for (const name of new Set(lists.flatMap((names) => (names.length > 0 ? names[rng.below(names.length)]! : [])))) {
       const peer = peers.find(name)!;
-      if (revisionOf(name) >= 2) this.#send(peer, Readiness.question);
+      if (revisionOf(serf.member(name)?.tags ?? {}) >= 2) this.#send(peer, Readiness.question);
       else this.#offer(peer, true, now);
     }
   }
 
   /** Fetches the data of this member, unless the present source is as good. */
-  #offer({ name, endpoint }: CapablePeer, isReady: boolean, now: number): void {
+  #offer(peer: CapablePeer, isReady: boolean, now: number): void {
+    const { name } = peer;
     if (isReady ? this.#source?.isReady : this.#source !== undefined || this.#fetched.has(name)) return;
-    const source: Source = { name, isReady, until: now + changeAfterMs, keys: "fetching" };
-    this.#setSource(source);
-    this.#context.counters.askFetch();
-    this.#context.state.fetchFrom(endpoint, (isComplete) => {
-      source.keys = isComplete ? "fetched" : "failed";
-    });
+    this.#source = { name, isReady, until: now + changeAfterMs };
+    for (const data of this.#data) {
+      data.fetchFrom(peer);
+      data.askFetch?.();
+    }
   }
 
-  #setSource(source: Source | undefined): void {
-    this.#source = source;
-    this.#context.counters.fetchFrom(source?.name);
+  #dropSource(): void {
+    this.#source = undefined;
+    for (const data of this.#data) data.fetchFrom(undefined);
   }
 
   #end(isComplete: boolean): void {
     this.#progress = undefined;
     this.#askAt = Number.POSITIVE_INFINITY;
-    this.#setSource(undefined);
+    this.#dropSource();
     this.#fetched.clear();
-    this.#context.onEnd(isComplete);
+    this.#scope.emit({ type: "first-sync", isComplete });
   }
 
   #send(to: CapablePeer, kind: number): void {
-    this.#context.send(to, Uint8Array.of(readinessMessageType, kind));
+    this.#scope.send(to.endpoint, Uint8Array.of(readinessMessageType, kind));
   }
 }

@@ -1,8 +1,7 @@
 /** When a leaving node asks which member, until one has everything. The data themselves: `tests/leave.test.ts`. */
-import type { CounterSync } from "@hearsay/features/counters/protocol/counter-sync";
-import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
 import { beforeEach, expect, it } from "vitest";
 import type { CapablePeer } from "./capable-peers.ts";
+import type { HeldData } from "./extension.ts";
 import { Handoff } from "./handoff.ts";
 
 const peer = (name: string): CapablePeer => ({ name, endpoint: { address: name, port: 1 }, can: "", alive: true });
@@ -18,8 +17,8 @@ beforeEach(() => {
   let to = "";
   const state = {
     beginLeaving: () => asked.push("state"),
-    handOff: ({ address }: { address: string }) => {
-      to = address;
+    handOff: ({ name }: CapablePeer) => {
+      to = name;
     },
     askHandoff: () => asked.push(to),
     get isHandedOff() {
@@ -28,13 +27,13 @@ beforeEach(() => {
   };
   const counters = {
     beginLeaving: () => asked.push("counters"),
-    handOff: (name: string) => expect(name).toBe(to),
+    handOff: ({ name }: CapablePeer) => expect(name).toBe(to),
     askHandoff: () => {},
     get isHandedOff() {
       return held.counters;
     },
   };
-  handoff = new Handoff(state as unknown as ReplicatedState, counters as unknown as CounterSync, () => candidates);
+  handoff = new Handoff([state, counters] as unknown as HeldData[], () => candidates);
 });
 
 /** Runs all deadlines up to `end`. Returns the members asked, with the time of the first request to each. */

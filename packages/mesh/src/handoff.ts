@@ -2,9 +2,8 @@
  * Hands over the replicated data of a leaving node. It chooses a capable member that stays, and repeats its requests until that
  * member has everything. If the member does not answer in time, or leaves too, another one is chosen.
  */
-import type { CounterSync } from "@hearsay/features/counters/protocol/counter-sync";
-import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
 import type { CapablePeer } from "./capable-peers.ts";
+import type { HeldData } from "./extension.ts";
 
 /** Interval between two requests: ms. */
 const askEveryMs = 50;
@@ -17,8 +16,7 @@ const firstRetryMs = 300;
 const leastUnanswered = 4;
 
 export class Handoff {
-  readonly #state: ReplicatedState;
-  readonly #counters: CounterSync;
+  readonly #data: readonly HeldData[];
   /** Capable members that are alive and not about to leave. */
   readonly #candidates: () => readonly CapablePeer[];
   #peer: CapablePeer | undefined;
@@ -29,9 +27,8 @@ export class Handoff {
   /** Number of members tried. */
   #tried = 0;
 
-  constructor(state: ReplicatedState, counters: CounterSync, candidates: () => readonly CapablePeer[]) {
-    this.#state = state;
-    this.#counters = counters;
+  constructor(data: readonly HeldData[], candidates: () => readonly CapablePeer[]) {
+    this.#data = data;
     this.#candidates = candidates;
   }
 
@@ -42,7 +39,7 @@ export class Handoff {
 
   /** Whether a member that stays holds everything. */
   get isDone(): boolean {
-    return this.#peer !== undefined && this.#state.isHandedOff && this.#counters.isHandedOff;
+    return this.#peer !== undefined && this.#data.every(({ isHandedOff }) => isHandedOff);
   }
 
   /** Whether the leave need not wait any longer: the handover is complete, or no member can take the data. */
@@ -52,8 +49,7 @@ export class Handoff {
   }
 
   start(now: number): void {
-    this.#state.beginLeaving();
-    this.#counters.beginLeaving();
+    for (const data of this.#data) data.beginLeaving();
     this.#review(now);
   }
 
@@ -92,14 +88,12 @@ export class Handoff {
     this.#tried++;
     this.#changeAt = now + this.#retryMs;
     this.#unanswered = 0;
-    this.#state.handOff(this.#peer.endpoint, now);
-    this.#counters.handOff(this.#peer.name);
+    for (const data of this.#data) data.handOff(this.#peer, now);
   }
 
   #ask(now: number): void {
     this.#askAt = this.#peer === undefined ? Number.POSITIVE_INFINITY : now + askEveryMs;
     this.#unanswered++;
-    this.#state.askHandoff();
-    this.#counters.askHandoff();
+    for (const data of this.#data) data.askHandoff();
   }
 }

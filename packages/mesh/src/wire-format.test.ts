@@ -27,7 +27,11 @@ const west = {
 
 test.each<[string, Uint8Array, string]>([
   ["an envelope", new Sealer("ab").seal(Uint8Array.of(7)), "e1 02 6162 07"],
-  ["an envelope of the last message on a stream", new Sealer("a").seal(Uint8Array.of(7), true), "e1 01 61 e2 07"],
+  [
+    "an envelope of the last message on a stream",
+    new Sealer("a").seal(Uint8Array.of(0xe2, ...Uint8Array.of(7))),
+    "e1 01 61 e2 07",
+  ],
   ["a clock notice", encodeClockNotice(1000), "ea 408f400000000000"],
   ["a stop report", encodeReports([{ kind: "stop", name: "a", incarnation: 3 }]), "eb 0007 01 0161 00000003"],
   [

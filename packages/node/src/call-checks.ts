@@ -1,7 +1,8 @@
 /** Checks the arguments of a node's methods and converts them for the protocol machine. */
 
 import { types } from "node:util";
-import { withCapabilities } from "@hearsay/mesh/capabilities";
+import { requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/capabilities";
+import { identityTag } from "@hearsay/mesh/key-tag";
 import { encodeTags, type QueryRequest, SerfError } from "@hearsay/serf";
 import { callOptions, checkSignal } from "./call-options.ts";
 import { NodeError, optionError } from "./errors.ts";
@@ -21,7 +22,8 @@ const anyKey = "A".repeat(43);
  */
 export function checkTagLength(tags: Readonly<Record<string, string>>, isExtended: boolean, isSigning: boolean): void {
   try {
-    encodeTags(isExtended ? withCapabilities(tags, { publicKey: isSigning ? anyKey : undefined }) : tags);
+    const own = isSigning ? { ...tags, [identityTag]: anyKey } : tags;
+    encodeTags(isExtended ? withCapabilities(own, requiredLetters + (isSigning ? signingLetters : "")) : tags);
   } catch (error) {
     if (!(error instanceof SerfError)) throw error;
     throw new NodeError("TAGS_TOO_LARGE", "tags: encoded they exceed 512 bytes; set fewer or shorter ones", {

@@ -120,9 +120,9 @@ test("packets that cannot be sent", () => {
 });
 
 test("a clock that is ahead", () => {
-  conditions.onEvent({ type: "clock-ahead", writer: "a", aheadMs: 600_000, wallMs: 0 });
+  conditions.onEvent({ type: "clock-ahead", writer: "a", aheadMs: 600_000, wallMs: 0 } as never);
   const { endpoint } = member("b");
-  conditions.onEvent({ type: "clock-refused", name: "b", endpoint, aheadMs: 90_000 });
+  conditions.onEvent({ type: "clock-refused", name: "b", endpoint, aheadMs: 90_000 } as never);
   expect(warnings()).toEqual([
     "shared keys written by a are refused here: its clock is 10 min ahead of this node's; set both clocks (NTP)",
     "b refuses the shared keys that this node writes: this node's clock is 90.0 s ahead of its clock; set both clocks (NTP)",

@@ -5,7 +5,7 @@
 
 import { type Endpoint, formatEndpoint, type SwimEvent } from "@hearsay/core";
 import { firstSyncLimitMs } from "@hearsay/mesh/first-sync";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import { ConditionLog, duration } from "./condition-log.ts";
 import type { DropLogOptions } from "./drop-log.ts";
 import { DropLog } from "./drop-log.ts";
@@ -68,7 +68,7 @@ export class Conditions {
     this.#reviewAt = now + Math.min(...waits);
   }
 
-  onEvent(event: ExtendedEvent | SwimEvent): void {
+  onEvent(event: MeshEvent | SwimEvent): void {
     for (const feature of this.#options.features ?? []) feature.log?.(event, this.#featureLog);
     switch (event.type) {
       case "ping-complete":

@@ -13,7 +13,7 @@ import {
   type SwimEvent,
 } from "@hearsay/core";
 import type { JoinProgress } from "@hearsay/mesh/first-sync";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import { allowedBy } from "./address-ranges.ts";
 import { AddressWatch } from "./address-watch.ts";
 import type { JoinResult, Logger, Replay } from "./api.ts";
@@ -30,7 +30,7 @@ import { type Joined, SeedRounds } from "./seed-rounds.ts";
 import type { PoolSettings } from "./settings.ts";
 import { systemWords } from "./system-words.ts";
 
-export interface EngineOptions<E extends ExtendedEvent | SwimEvent> {
+export interface EngineOptions<E extends { readonly type: string }> {
   readonly settings: PoolSettings;
   readonly binding: Binding;
   readonly machine: Machine<E>;
@@ -64,7 +64,7 @@ const FIRST_ROUND_MS = 3000;
 
 type Waiter = { resolve(error: string | undefined): void; reject(error: Error): void };
 
-export class Engine<E extends ExtendedEvent | SwimEvent> {
+export class Engine<E extends { readonly type: string }> {
   readonly driver: MachineDriver<E>;
   readonly binding: Binding;
   readonly #options: EngineOptions<E>;
@@ -316,7 +316,7 @@ export class Engine<E extends ExtendedEvent | SwimEvent> {
   };
 
   readonly #onEvent = (event: E): void => {
-    const common: ExtendedEvent | SwimEvent = event;
+    const common = event as unknown as MeshEvent | SwimEvent;
     switch (common.type) {
       case "join-result": {
         const waiter = this.#joins.get(common.id);

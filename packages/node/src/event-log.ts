@@ -5,7 +5,7 @@
 
 import { createHash } from "node:crypto";
 import { formatEndpoint, type MemberView } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import type { Conflict, Logger } from "./api.ts";
 
 /** The argument of `conflict` for a member that advertises this node's address. */
@@ -20,7 +20,7 @@ export function addressConflictText({ name, held }: Conflict): string {
 
 const verbs = { install: "installed", use: "made primary", remove: "removed" } as const;
 
-export function logEvent(logger: Logger | undefined, event: ExtendedEvent): void {
+export function logEvent(logger: Logger | undefined, event: MeshEvent): void {
   if (!logger) return;
   switch (event.type) {
     case "member-join":

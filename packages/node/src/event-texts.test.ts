@@ -1,7 +1,7 @@
 /** Tests what is logged for each event of the protocol machine, and the warnings about conditions. */
 
 import type { SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import { expect, test } from "vitest";
 import { ConditionLog } from "./condition-log.ts";
 import { Conditions } from "./conditions.ts";
@@ -99,12 +99,12 @@ test("log lines", async () => {
       return [plainText(event), ...(logged.length === 0 ? ["  nothing"] : logged)];
     });
   const text = [
-    ...table(events, (event: ExtendedEvent) => {
+    ...table(events, (event: MeshEvent) => {
       logEvent(logger, event);
       observer.onEvent(event);
     }),
     "",
-    ...table(conditions, (event: ExtendedEvent | SwimEvent) => observer.onEvent(event)),
+    ...table(conditions, (event: MeshEvent | SwimEvent) => observer.onEvent(event)),
     "",
     ...reports.map((report) => `report ${plainText(report)}`),
   ];

@@ -14,13 +14,17 @@ import type { IdentityInfo } from "@hearsay/features/identity/node/identity-api"
 import { IdentityCalls } from "@hearsay/features/identity/node/identity-calls";
 import { ticketLeftMs } from "@hearsay/features/identity/node/identity-options";
 import { KeyringLog } from "@hearsay/features/identity/node/keyring-log";
+import { Identity } from "@hearsay/features/identity/protocol/extension";
 import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
 import type { NodeLevels } from "@hearsay/features/levels/node/node-levels";
 import { StateCalls } from "@hearsay/features/state/node/state-calls";
 import { StateMeasures } from "@hearsay/features/state/node/state-tables";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { DampableEvent, ExtendedEvent } from "@hearsay/mesh/types";
+import { Acceptance } from "@hearsay/mesh/acceptance";
+import { FirstSync } from "@hearsay/mesh/first-sync";
+import type { DampableEvent, MeshEvent } from "@hearsay/mesh/types";
 import type { KeyOperation, QueryRequest, SerfMember } from "@hearsay/serf";
+import type { Facade } from "@hearsay/sim/facade";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import type { NodeEventMap } from "hearsay/api";
 import type { AllSettings } from "./all-tables.ts";
 import { allTables } from "./all-tables.ts";
@@ -52,7 +56,7 @@ const initial = initialMeasures(allTables);
 export class LocalPort implements NodePort {
   readonly port: number;
   readonly state: StateCalls | undefined;
-  readonly #machine: ExtendedSerf;
+  readonly #machine: Facade;
   readonly #engine: Engine<ExtendedEvent>;
   readonly #settings: AllSettings;
   readonly #parts: Parts;
@@ -106,7 +110,7 @@ export class LocalPort implements NodePort {
   private constructor(
     settings: AllSettings,
     parts: Parts,
-    machine: ExtendedSerf,
+    machine: Facade,
     listener: NodeListener,
     logger: Logger | undefined,
     Levels: typeof NodeLevels | undefined,
@@ -253,11 +257,12 @@ export class LocalPort implements NodePort {
   }
 
   get isSyncing(): boolean {
-    return this.#machine.isAwaitingData;
+    return this.#machine.scope.find(FirstSync)?.isWaiting ?? false;
   }
 
   get refusal(): NodePort["refusal"] {
-    return this.#machine.refusal && refusalTexts[this.#machine.refusal];
+    const { cause } = this.#machine.scope.get(Acceptance);
+    return cause && refusalTexts[cause];
   }
 
   get #ticketLeftMs(): number {
@@ -331,7 +336,9 @@ export class LocalPort implements NodePort {
   }
 
   #awaitData(): void {
-    this.#engine.run((now) => this.#machine.awaitData(() => this.#engine.joinProgress, now));
+    this.#engine.run((now) =>
+      this.#machine.run(now, () => this.#machine.scope.find(FirstSync)?.begin(() => this.#engine.joinProgress, now)),
+    );
     this.#listener.onChanged?.(this.#settings.name);
   }
 
@@ -385,7 +392,9 @@ export class LocalPort implements NodePort {
     this.#files.setPublishers(files.publishers);
     this.#devices?.setOperators(rolloutOperators);
     if (signedClaims) {
-      this.#engine.run((now) => this.#machine.setTrust(signedClaims.trust, now));
+      this.#engine.run((now) =>
+        this.#machine.run(now, () => this.#machine.scope.find(Identity)?.setTrust(signedClaims.trust)),
+      );
       this.#levels?.setTrust(signedClaims);
     }
     this.#traitChanges++;
@@ -508,11 +517,11 @@ export class LocalPort implements NodePort {
   };
 
   readonly #onEvent = (event: ExtendedEvent): void => {
-    logEvent(this.#logger, event);
-    this.#eventCounts.onEvent(event);
-    this.#stateMeasures.onEvent(event);
-    this.#conditions.onEvent(event);
-    this.#keyringLog.onEvent(event);
+    logEvent(this.#logger, event as MeshEvent);
+    this.#eventCounts.onEvent(event as MeshEvent);
+    this.#stateMeasures.onEvent(event as MeshEvent);
+    this.#conditions.onEvent(event as MeshEvent);
+    this.#keyringLog.onEvent(event as MeshEvent);
     this.#levels?.onLowerEvent(event);
     switch (event.type) {
       case "member-join":

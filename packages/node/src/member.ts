@@ -1,8 +1,8 @@
 /** Converts a member of the protocol machine to the public `Member`. */
 
-import { identityTag } from "@hearsay/features/identity/protocol/identity-tag";
 import type { StatePort } from "@hearsay/features/state/node/state-port";
 import { Capability, capabilitiesOf, capabilityTag } from "@hearsay/mesh/capabilities";
+import { identityTag } from "@hearsay/mesh/key-tag";
 import type { SerfMember } from "@hearsay/serf";
 import type { Member } from "./api.ts";
 import type { WallClock } from "./wall-clock.ts";

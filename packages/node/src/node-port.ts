@@ -8,9 +8,9 @@ import type { ChannelPort, ReceivedMessage } from "@hearsay/features/channels/no
 import type { FilePort } from "@hearsay/features/files/node/file-port";
 import type { IdentityInfo } from "@hearsay/features/identity/node/identity-api";
 import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
-import type { WideScope } from "@hearsay/features/levels/protocol/types";
 import type { StateListener } from "@hearsay/features/state/node/state-calls";
 import type { SharedListener, StatePort } from "@hearsay/features/state/node/state-port";
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { KeyOperation, QueryRequest } from "@hearsay/serf";
 import type { NodeEventMap } from "hearsay/api";
 import type { AllSettings } from "./all-tables.ts";

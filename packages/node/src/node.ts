@@ -11,7 +11,6 @@ import type { FetchOptions, PoolFile, PublishOptions, RemoveOptions } from "@hea
 import { checkFetch, checkPublish, checkRemove } from "@hearsay/features/files/node/file-checks";
 import type { NodeIdentity } from "@hearsay/features/identity/node/identity-api";
 import { nodeIdentity } from "@hearsay/features/identity/node/node-identity";
-import { identityTag } from "@hearsay/features/identity/protocol/identity-tag";
 import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
 import { requireScope } from "@hearsay/features/levels/node/scope";
 import { clockQuery } from "@hearsay/features/rollouts/node/clock-check";
@@ -29,6 +28,7 @@ import {
   StateApiImplementation,
   sharedChangeFor,
 } from "@hearsay/features/state/node/state-api-implementation";
+import { identityTag } from "@hearsay/mesh/key-tag";
 import { distanceMs } from "@hearsay/serf";
 import type { HearsayNode, NodeEventMap, NodeOptions } from "hearsay/api";
 import { type AllSettings, allTables } from "./all-tables.ts";

@@ -6,8 +6,8 @@
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { profiles, type SwimConfig, swimSettings } from "@hearsay/core";
-import { identityTag } from "@hearsay/features/identity/protocol/identity-tag";
 import { capabilityTag } from "@hearsay/mesh/capabilities";
+import { identityTag } from "@hearsay/mesh/key-tag";
 import { serfDefaults } from "@hearsay/serf";
 import { checkAdvertise, checkBind, checkSeeds } from "./address-options.ts";
 import { checkRanges } from "./address-ranges.ts";

@@ -4,7 +4,7 @@
  */
 
 import { isWide } from "@hearsay/features/levels/node/scope";
-import type { WideScope } from "@hearsay/features/levels/protocol/types";
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import {
   type KeyOperation,
   type QueryRequest,

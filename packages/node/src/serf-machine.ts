@@ -5,9 +5,9 @@ import { openIdentity } from "@hearsay/features/identity/node/identity-file";
 import { RevocationFile } from "@hearsay/features/identity/node/revocation-file";
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import { StateStore } from "@hearsay/features/state/node/state-store";
-import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtensionSettings } from "@hearsay/mesh/types";
 import type { SerfConfig } from "@hearsay/serf";
+import { Facade } from "@hearsay/sim/facade";
+import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import type { Keyring } from "@hearsay/wire";
 import { allowedBy } from "./address-ranges.ts";
 import type { AllSettings } from "./all-tables.ts";
@@ -75,9 +75,9 @@ export async function openSavedFiles(
 export function makeMachine(
   settings: AllSettings,
   { binding, platform, keyring, recorder, store, signer, revocations }: MachineParts,
-): ExtendedSerf {
+): Facade {
   const rng = platform.newRng();
-  return new ExtendedSerf({
+  return new Facade({
     name: settings.name,
     addr: binding.addr,
     port: binding.port,

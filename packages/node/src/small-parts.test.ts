@@ -25,8 +25,8 @@ test("a member as programs see it", () => {
     ...{ status: "alive", state: "suspect", incarnation: 3, since: new Date(500), stopping: true },
     ...{ protocolMin: 1, protocolMax: 5, protocolCur: 2, delegateMin: 2, delegateMax: 4, delegateCur: 3 },
   });
-  const plain = withCapabilities({ role: "web", hk: "mine" }, {});
-  const signing = withCapabilities({ role: "web" }, { publicKey: "KEY" });
+  const plain = withCapabilities({ role: "web", hk: "mine" }, "sca");
+  const signing = withCapabilities({ role: "web", hk: "KEY" }, "scaip");
   const [own, signed] = [plain, signing].map((tags) => memberFor(serfMember(tags), clock));
   expect([own!.tags, Object.keys(own!.reservedTags).length]).toEqual([{ role: "web", hk: "mine" }, 1]);
   expect([signed!.tags, signed!.reservedTags]).toEqual([{ role: "web" }, expect.objectContaining({ hk: "KEY" })]);

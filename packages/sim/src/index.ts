@@ -1,9 +1,10 @@
+export { type ExtendedNode, ExtendedPool } from "./facade.ts";
 export type { Figure, FigureGroup, FigureUnit } from "./plan/figure.ts";
 export { PlanError, type PlanInputs, planInputs } from "./plan/inputs.ts";
 export type { Limit } from "./plan/limits.ts";
 export { type Plan, plan } from "./plan/plan.ts";
 export { mostVerified, verification } from "./plan/verify.ts";
-export { type ExtendedNode, ExtendedPool, type ExtendedPoolOptions } from "./pools/extended-pool.ts";
+export type { ExtendedPoolOptions } from "./pools/extended-pool.ts";
 export { addressOf, endpointOf, memberPort } from "./pools/pool.ts";
 export { PoolOfSerfs, type SerfNode, SerfPool, type SerfPoolOptions, type SerfSettings } from "./pools/serf-pool.ts";
 export { StateMachine, type StateMachineOptions } from "./pools/state-machine.ts";

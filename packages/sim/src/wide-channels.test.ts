@@ -1,4 +1,7 @@
 /** Channels of all zones, with simulated zones and bridges. */
+
+import type { ChannelEvent } from "@hearsay/features/channels/protocol/channels";
+import { channelsIn } from "@hearsay/features/levels/protocol/testing/scope-calls";
 import { expect, test } from "vitest";
 import { type LevelsMember, LevelsPool, type LevelsPoolOptions } from "./pools/levels-pool.ts";
 
@@ -11,7 +14,7 @@ class Run {
   constructor(options: Partial<LevelsPoolOptions> = {}) {
     this.pool = new LevelsPool({ seed: 1, zones: 3, members: 8, fidelity: "objects", ...options });
     this.pool.onLevels = (member, event) => {
-      for (const one of event.type === "wide-channels" ? event.events : []) {
+      for (const one of event.type === "scope-events" ? (event.events as ChannelEvent[]) : []) {
         if (one.type === "channel-published") this.published.add(one.id);
         if (one.type !== "channel-message") continue;
         const { from, value, missed } = one;
@@ -30,18 +33,16 @@ class Run {
   subscribe(...members: LevelsMember[]): void {
     for (const member of members) {
       this.pool.act(member, (levels, now) => {
-        const channels = levels.useWideChannels(now);
-        channels.subscribe("x", new Map(), 0, now);
-        channels.send();
+        const channels = channelsIn(levels.useScope("all"), now);
+        channels.subscribe("x", now);
       });
     }
   }
 
   publish(member: LevelsMember, text: string): void {
     this.pool.act(member, (levels, now) => {
-      const channels = levels.useWideChannels(now);
+      const channels = channelsIn(levels.useScope("all"), now);
       expect(channels.publish("x", new TextEncoder().encode(text), now)).toBeDefined();
-      channels.send();
     });
   }
 

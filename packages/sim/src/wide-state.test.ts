@@ -1,4 +1,8 @@
 /** Shared keys and counters of all zones, with simulated zones and bridges. */
+
+import { Counters } from "@hearsay/features/counters/protocol/extension";
+import { dataIn } from "@hearsay/features/levels/protocol/testing/scope-calls";
+import { StateExtension } from "@hearsay/features/state/protocol/extension";
 import { expect, test } from "vitest";
 import { type LevelsMember, LevelsPool, type LevelsPoolOptions } from "./pools/levels-pool.ts";
 
@@ -16,13 +20,15 @@ class Run {
 
   set({ zone, index }: { readonly zone: number; readonly index: number }, key: string, value: string): void {
     const bytes = new TextEncoder().encode(value);
-    this.pool.act(this.pool.zones[zone]![index]!, (levels, now) => levels.useWideState(now).setShared(key, bytes, now));
+    this.pool.act(this.pool.zones[zone]![index]!, (levels, now) =>
+      dataIn(levels.useScope("all"), now).setShared(key, bytes, now),
+    );
   }
 
   /** The values of a key at all living members, without repetitions. */
   values(key: string): readonly (string | undefined)[] {
     const texts = this.members.map(({ levels }) => {
-      const value = levels!.wideState()?.state.getShared(key)?.value;
+      const value = levels!.scope("all")?.find(StateExtension)?.replica.getShared(key)?.value;
       return value && new TextDecoder().decode(value);
     });
     return [...new Set(texts)];
@@ -36,12 +42,13 @@ class Run {
 
 test("a shared key and a counter reach the members of all zones", () => {
   const run = new Run();
-  expect(run.members.every(({ levels }) => levels!.wideState() === undefined)).toBe(true);
+  expect(run.members.every(({ levels }) => levels!.scope("all") === undefined)).toBe(true);
   run.set({ zone: 0, index: 5 }, "version", "2");
   expect(run.timeUntil("version", "2")).toBeLessThan(5000);
-  run.pool.act(run.pool.zones[1]![5]!, (levels, now) => levels.useWideState(now).addTo("jobs", 3, now));
-  run.pool.act(run.pool.zones[2]![5]!, (levels, now) => levels.useWideState(now).addTo("jobs", 4, now));
-  const sums = () => run.members.map(({ levels }) => Number(levels!.wideState()!.counterInstances.value("jobs")));
+  run.pool.act(run.pool.zones[1]![5]!, (levels, now) => dataIn(levels.useScope("all"), now).addTo("jobs", 3, now));
+  run.pool.act(run.pool.zones[2]![5]!, (levels, now) => dataIn(levels.useScope("all"), now).addTo("jobs", 4, now));
+  const sums = () =>
+    run.members.map(({ levels }) => Number(levels!.scope("all")!.find(Counters)!.instances.value("jobs")));
   expect(run.pool.world.runUntil(() => sums().every((sum) => sum === 7), 60_000, 50)).toBeDefined();
   for (const { levels } of run.members)
     expect(levels!.drops).toEqual({
@@ -70,12 +77,14 @@ test("a zone that was cut off for longer than deletions are remembered does not 
   for (const key of ["deleted", "kept"]) run.set(here, key, "1");
   for (const key of ["deleted", "kept"]) expect(run.timeUntil(key, "1")).toBeDefined();
   world.partition(run.pool.zones[1]!.flatMap(({ node, upper }) => (upper ? [node, upper] : [node])));
-  run.pool.act(run.pool.zones[0]![2]!, (levels, now) => levels.useWideState(now).deleteShared("deleted", now));
+  run.pool.act(run.pool.zones[0]![2]!, (levels, now) =>
+    dataIn(levels.useScope("all"), now).deleteShared("deleted", now),
+  );
   world.run(5000);
   run.set(there, "new", "2");
   world.run(60_000);
   expect(run.values("deleted")).toEqual([undefined, "1"]);
-  const { sharedTombstones } = run.pool.zones[0]![2]!.levels!.wideState()!.state.inspect();
+  const { sharedTombstones } = run.pool.zones[0]![2]!.levels!.scope("all")!.find(StateExtension)!.replica.inspect();
   expect(sharedTombstones).toBe(0);
 
   world.partition();
@@ -97,11 +106,13 @@ test("a write reaches the other zone although all bridges fail at the same momen
 test("the keys of a region stay in its zones", () => {
   const run = new Run({ members: 4, regionOf: (zone) => (zone < 2 ? "eu" : "us") });
   const writer = run.pool.zones[0]![2]!;
-  run.pool.act(writer, (levels, now) => levels.useWideState(now, "region").setShared("k", Uint8Array.of(1), now));
+  run.pool.act(writer, (levels, now) => dataIn(levels.useScope("region"), now).setShared("k", Uint8Array.of(1), now));
   const holders = () =>
-    run.members.filter(({ levels }) => levels!.wideState("region")?.state.getShared("k")).map(({ zone }) => zone);
+    run.members
+      .filter(({ levels }) => levels!.scope("region")?.find(StateExtension)?.replica.getShared("k"))
+      .map(({ zone }) => zone);
   expect(run.pool.world.runUntil(() => holders().length === 8, 60_000, 50)).toBeDefined();
   run.pool.world.run(10_000);
   expect(holders()).toEqual([0, 0, 0, 0, 1, 1, 1, 1]);
-  expect(run.members.some(({ levels }) => levels!.wideState("all"))).toBe(false);
+  expect(run.members.some(({ levels }) => levels!.scope("all"))).toBe(false);
 });

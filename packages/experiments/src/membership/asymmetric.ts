@@ -6,7 +6,7 @@
  * `--detector both`, the pool with the cut detector gets the same faults as the one with SWIM.
  */
 import { type Machine, Rng, type SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
 import type { Report, Table } from "@hearsay/sim/report/report";
 import type { Network } from "@hearsay/sim/world/network";

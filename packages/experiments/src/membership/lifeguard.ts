@@ -14,7 +14,7 @@
  * 8 I, ten times each; the default is a small part of that, which shows the differences in about a minute.
  */
 import { type Machine, Rng, type SwimConfig, type SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { advance, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
 import type { Report } from "@hearsay/sim/report/report";
 import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.ts";

@@ -4,7 +4,7 @@
  * are declared dead, the time until all agree, and the number of events at each member's application.
  */
 import { lanConfig, retransmitLimit, type SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import type { JoiningMachine, MachineOptions, Pool } from "@hearsay/sim/pools/pool";
 import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";

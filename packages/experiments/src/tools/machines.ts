@@ -1,6 +1,7 @@
 /** The kinds of nodes that an experiment can use: those of raw memberlist pools, or complete Hearsay nodes. */
-import type { ExtensionSettings } from "@hearsay/mesh/types";
+
 import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
+import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { type PoolOptions, SwimPool } from "@hearsay/sim/pools/swim-pool";
 import type { Setting } from "@hearsay/sim/report/experiment";
 

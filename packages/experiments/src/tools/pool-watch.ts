@@ -3,7 +3,7 @@
  * It reads events and member lists, and changes nothing.
  */
 import type { Evidence, Machine, Swim, SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import type { Place, SimNode } from "@hearsay/sim/world/sim-node";
 import type { World } from "@hearsay/sim/world/world";
 

@@ -2,6 +2,9 @@
  * Levels: zones that bridges connect, each with a member list of its own. Measures when all members know of an event, of a failed
  * member and of an aggregate, and what happens when bridges, the link of a zone, or a whole zone fail.
  */
+
+import { AggregatesExtension } from "@hearsay/features/aggregates/protocol/extension";
+import { runIn } from "@hearsay/sim/pools/extended-pool";
 import { type LevelsMember, LevelsPool } from "@hearsay/sim/pools/levels-pool";
 import {
   advance,
@@ -223,7 +226,13 @@ class Study {
     const outcome = yield* this.#measure("aggregate", capable.length, 0, (know) => {
       // Without quantiles, which an aggregate over zones does not have, and with few samples: only after failures do they matter.
       const settings = { maxBuckets: 0, extrema: 8 };
-      for (const { node, levels } of capable) levels!.openAggregate("index", () => node.index, settings);
+      for (const { node, levels } of capable) {
+        const aggregates = node.machine.scope.get(AggregatesExtension);
+        runIn(this.#pool.world, node, AggregatesExtension, (it, now) =>
+          it.open("index", () => node.index, now, settings),
+        );
+        levels!.addAggregate("index", "all", (now) => aggregates.estimate("index", now));
+      }
       this.#pool.onLevels = undefined;
       return () => {
         for (const member of waiting) {
@@ -235,7 +244,10 @@ class Study {
         }
       };
     });
-    for (const { levels } of capable) levels!.closeAggregate("index");
+    for (const { node, levels } of capable) {
+      levels!.removeAggregate("index");
+      node.machine.scope.get(AggregatesExtension).close("index");
+    }
     yield* this.#calmDown();
     return outcome;
   }

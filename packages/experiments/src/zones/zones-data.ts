@@ -1,5 +1,9 @@
 /** The traffic between zones of replicated data, and the times until all members have a change. Part of the experiment `zones`. */
-import type { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
+import { AggregatesExtension } from "@hearsay/features/aggregates/protocol/extension";
+import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
+import { Counters } from "@hearsay/features/counters/protocol/extension";
+import { StateExtension } from "@hearsay/features/state/protocol/extension";
+import { type ExtendedPool, runIn } from "@hearsay/sim/pools/extended-pool";
 import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
 import type { Report } from "@hearsay/sim/report/report";
 import { median, seconds, worst } from "../tools/quantile.ts";
@@ -27,37 +31,41 @@ const kinds: readonly Kind[] = [
   {
     name: "shared key",
     quietMs: 30_000,
-    begin: ({ world, nodes }) => world.act(nodes[0]!, (machine, now) => machine.setShared("first", value, now)),
+    begin: ({ world, nodes }) =>
+      runIn(world, nodes[0]!, StateExtension, ({ replica }, now) => replica.setShared("first", value, now)),
     change: ({ world, nodes }, index, number) => {
       const key = `key-${number}`;
-      world.act(nodes[index]!, (machine, now) => machine.setShared(key, value, now));
-      return () => nodes.every(({ machine }) => machine.state.getShared(key) !== undefined);
+      runIn(world, nodes[index]!, StateExtension, ({ replica }, now) => replica.setShared(key, value, now));
+      return () => nodes.every(({ machine }) => machine.scope.get(StateExtension).replica.getShared(key) !== undefined);
     },
   },
   {
     name: "counter",
     quietMs: 20_000,
     begin: ({ world, nodes }) => {
-      for (const node of nodes) world.act(node, (machine, now) => machine.addTo("visits", 1, now));
+      for (const node of nodes) runIn(world, node, Counters, (counters) => counters.add("visits", 1, undefined));
     },
     change: ({ world, nodes }, index) => {
-      const after = nodes[index]!.machine.counterInstances.value("visits") + 1n;
-      world.act(nodes[index]!, (machine, now) => machine.addTo("visits", 1, now));
-      return () => nodes.every(({ machine }) => machine.counterInstances.value("visits") === after);
+      const after = nodes[index]!.machine.scope.get(Counters).instances.value("visits") + 1n;
+      runIn(world, nodes[index]!, Counters, (counters) => counters.add("visits", 1, undefined));
+      return () => nodes.every(({ machine }) => machine.scope.get(Counters).instances.value("visits") === after);
     },
   },
   {
     name: "channel message",
     quietMs: 120_000,
     begin: ({ world, nodes }) => {
-      for (const node of nodes) world.act(node, (machine, now) => machine.subscribe("news", new Map(), 0, now));
+      for (const node of nodes)
+        runIn(world, node, ChannelsExtension, (channels, now) => channels.subscribe("news", now));
     },
     change: ({ world, nodes }, index, number) => {
       const received = new Set<number>();
       world.onEvent = (node, event) => {
         if (event.type === "channel-message" && event.value[0] === number) received.add(node.index);
       };
-      world.act(nodes[index]!, (machine, now) => machine.publish("news", value.with(0, number), now));
+      runIn(world, nodes[index]!, ChannelsExtension, (channels, now) =>
+        channels.publish("news", value.with(0, number), now),
+      );
       return () => received.size === nodes.length;
     },
   },
@@ -138,9 +146,12 @@ function* epoch(zoned: ZonedPool, progress: Progress) {
   const loadOf = (index: number) => 100 * (1 + zoned.zoneOf(index)) + (index % 10);
   const truth = nodes.reduce((sum, { index }) => sum + loadOf(index), 0) / size;
   for (const node of nodes) {
-    world.act(node, (machine, now) => machine.openAggregate("load", () => loadOf(node.index), now));
+    runIn(world, node, AggregatesExtension, (aggregates, now) =>
+      aggregates.open("load", () => loadOf(node.index), now),
+    );
   }
-  const estimates = () => nodes.flatMap(({ machine }) => machine.estimate("load", world.now) ?? []);
+  const estimates = () =>
+    nodes.flatMap(({ machine }) => machine.scope.get(AggregatesExtension).estimate("load", world.now) ?? []);
   const off = (key: "mean" | "count", right: number) =>
     100 * Math.max(...estimates().map((estimate) => Math.abs(estimate[key] / right - 1)));
   // Members begin in an epoch that others have begun before.

@@ -2,9 +2,9 @@
 
 import type { ChannelPort } from "@hearsay/features/channels/node/channel-port";
 import type { FilePort } from "@hearsay/features/files/node/file-port";
-import type { WideScope } from "@hearsay/features/levels/protocol/types";
 import type { SharedCommands, StateCommands } from "@hearsay/features/state/node/state-port";
 import type { StateBatch, StateCallArgs } from "@hearsay/features/state/node/state-protocol";
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { AllSettings } from "../all-tables.ts";
 import type { Member, NodeStats, WallEvidence } from "../api.ts";
 import { NodeError, type NodeErrorCode } from "../errors.ts";

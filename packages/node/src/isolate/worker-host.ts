@@ -1,11 +1,11 @@
 /** Runs an isolated node in its worker thread, and sends its changes and events to the main thread. */
 
 import type { MessagePort } from "node:worker_threads";
-import type { WideScope } from "@hearsay/features/levels/protocol/types";
 import { carryOutState, isStateCall, type SourceValues } from "@hearsay/features/state/node/state-host";
 import { StateMirror, type StateSource } from "@hearsay/features/state/node/state-mirror";
 import type { StateBatch } from "@hearsay/features/state/node/state-protocol";
 import { WideMirror } from "@hearsay/features/state/node/wide-mirror";
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { QueryRequest } from "@hearsay/serf";
 import { allTables } from "../all-tables.ts";
 import type { Logger } from "../api.ts";

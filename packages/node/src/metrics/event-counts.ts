@@ -1,7 +1,7 @@
 /** Counts and times the events of a node's protocol machine for its metrics. */
 
 import type { SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import { Histogram, histogramLimits } from "./histogram.ts";
 
 export const eventCountNames = [
@@ -18,7 +18,7 @@ export const eventCountNames = [
 
 export type EventCountName = (typeof eventCountNames)[number];
 
-const countOf: Readonly<Partial<Record<ExtendedEvent["type"], EventCountName>>> = {
+const countOf: Readonly<Partial<Record<MeshEvent["type"], EventCountName>>> = {
   "member-join": "joins",
   "member-leave": "leaves",
   "member-failed": "failures",
@@ -33,7 +33,7 @@ export class EventCounts {
   readonly counts = Object.fromEntries(eventCountNames.map((name) => [name, 0])) as Record<EventCountName, number>;
   readonly probeRtt = new Histogram(histogramLimits.probeRtt);
 
-  onEvent(event: ExtendedEvent | SwimEvent): void {
+  onEvent(event: MeshEvent | SwimEvent): void {
     switch (event.type) {
       case "ping-complete":
         this.probeRtt.observe(event.rttMs);
@@ -42,7 +42,7 @@ export class EventCounts {
         if (event.evidence.type === "confirmed") this.counts.confirmations++;
         break;
       default: {
-        const name = countOf[event.type as ExtendedEvent["type"]];
+        const name = countOf[event.type as MeshEvent["type"]];
         if (name !== undefined) this.counts[name]++;
       }
     }

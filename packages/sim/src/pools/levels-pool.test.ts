@@ -1,4 +1,6 @@
+import { AggregatesExtension } from "@hearsay/features/aggregates/protocol/extension";
 import { expect, test } from "vitest";
+import { runIn } from "./extended-pool.ts";
 import { type LevelsMember, LevelsPool, type LevelsPoolOptions } from "./levels-pool.ts";
 
 /** A pool whose bridges have found each other, and the events that its members get: by zone and name. */
@@ -122,7 +124,10 @@ test("Serf agents get events of other zones once, also if only one member of the
 
 test("zones of one member each are connected, and combine an aggregate", () => {
   const run = new Run({ zones: 4, members: 1 });
-  for (const { zone, levels } of run.pool.members()) levels!.openAggregate("load", () => zone);
+  for (const { zone, node, levels } of run.pool.members()) {
+    runIn(run.pool.world, node, AggregatesExtension, (aggregates, now) => aggregates.open("load", () => zone, now));
+    levels!.addAggregate("load", "all", (now) => node.machine.scope.get(AggregatesExtension).estimate("load", now));
+  }
   run.send("hello", 3, 0);
   run.pool.world.run(20_000);
   expect(run.got("hello")).toEqual([4, 4]);

@@ -3,18 +3,17 @@
  * `Levels` as real nodes. This class is their driver.
  */
 import { addressText, type Endpoint, lanConfig, type Member, Rng, type SwimConfig } from "@hearsay/core";
-import { usesPhiFromStart } from "@hearsay/features/detectors/protocol/phi/heartbeats";
 import { Levels } from "@hearsay/features/levels/protocol/levels";
 import { rankOf, senderKeyOf } from "@hearsay/features/levels/protocol/ranking";
 import type { LevelsEvent, LevelsOptions, UpperRequest } from "@hearsay/features/levels/protocol/types";
 import { encodeOwners } from "@hearsay/features/state/protocol/encode";
-import { withCapabilities } from "@hearsay/mesh/capabilities";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent, ExtensionSettings } from "@hearsay/mesh/types";
+import { StateExtension } from "@hearsay/features/state/protocol/extension";
 import type { SerfOptions, SerfUserEvent, Tags } from "@hearsay/serf";
 import { NodeEndpoint } from "../world/node-endpoint.ts";
 import { World, type WorldOptions } from "../world/world.ts";
 import { type ExtendedNode, extendedMachines } from "./extended-pool.ts";
+import type { ExtendedEvent, ExtensionSettings, HearsayMachine } from "./hearsay-machine.ts";
+import { announcedTags } from "./hearsay-machine.ts";
 import { KnownMembers } from "./known-members.ts";
 import { addressOf, type Layer, memberPort } from "./pool.ts";
 import { serfLayer } from "./serf-pool.ts";
@@ -27,7 +26,7 @@ const rejoinMs = 5000;
 const connectedMs = 10_000;
 
 type OpeningBridge = readonly [member: LevelsMember, request: UpperRequest];
-type UsedLayer = Layer<ExtendedSerf, ExtendedEvent, SerfOptions>;
+type UsedLayer = Layer<HearsayMachine, ExtendedEvent, SerfOptions>;
 
 export interface LevelsPoolOptions extends WorldOptions {
   readonly zones: number;
@@ -67,7 +66,7 @@ export class LevelsMember {
 }
 
 export class LevelsPool {
-  readonly world: World<ExtendedSerf, ExtendedEvent>;
+  readonly world: World<HearsayMachine, ExtendedEvent>;
   readonly config: SwimConfig;
   /** By zone, then by number. */
   readonly zones: readonly (readonly LevelsMember[])[];
@@ -101,8 +100,7 @@ export class LevelsPool {
       serfLayer(
         (given: SerfOptions) => make(given, isSerf(given.name) ? undefined : settings),
         {},
-        (name: string, tags: Tags) =>
-          isSerf(name) ? tags : withCapabilities(tags, { hasLevels: true, usesPhi: usesPhiFromStart(settings) }),
+        (name: string, tags: Tags) => (isSerf(name) ? tags : announcedTags(tags, settings)),
       );
     const places = Array.from({ length: options.zones }, (_, zone) => zone);
     this.#layers = places.map((zone) => layer((name) => this.#isSerf(zone, Number(name.slice(name.indexOf("-") + 1)))));
@@ -159,7 +157,7 @@ export class LevelsPool {
     const all = Array.from({ length: count }, (_, i) => this.#machineOptions(zone, nameOf(i), first + i, memberPort));
     const known = this.#knowing(layer, all, first);
     const members = all.map((options, i) => {
-      const start = (machine: ExtendedSerf, now: number) => machine.start(now, known.store());
+      const start = (machine: HearsayMachine, now: number) => machine.start(now, known.store());
       const node = this.world.add(layer.make(options, first + i), known.list[i]!.endpoint, { zone, start });
       const member = new LevelsMember(zone, i, node);
       this.#byNode[node.index] = member;
@@ -181,15 +179,12 @@ export class LevelsPool {
 
   /** Tells the members what they would fetch from each other within the first seconds: the keys of each one, and their generation. */
   #introduceOwners(nodes: readonly ExtendedNode[]): void {
+    const states = nodes.map(({ machine }) => machine.scope.get(StateExtension).replica);
     const message = encodeOwners(
-      nodes.map(({ machine: { name, state } }) => ({
-        owner: name,
-        generation: state.generation,
-        writes: state.entries(),
-      })),
+      states.map((one) => ({ owner: one.name, generation: one.generation, writes: one.entries() })),
     );
-    for (const node of nodes)
-      this.world.act(node, ({ state }, now) => state.handleStreamPush(node.endpoint, message, now));
+    for (const [i, node] of nodes.entries())
+      this.world.act(node, (_, now) => states[i]!.handleStreamPush(node.endpoint, message, now));
   }
 
   /** Starts the upper pool with the complete list of its members. */
@@ -199,7 +194,7 @@ export class LevelsPool {
     const first = world.nodes.length;
     const all = bridges.map(([member, request]) => this.#upperOptions(member, request));
     const known = this.#knowing(this.#upperLayer, all, first);
-    const start = (machine: ExtendedSerf, now: number) => machine.start(now, known.store());
+    const start = (machine: HearsayMachine, now: number) => machine.start(now, known.store());
     const nodes = bridges.map(([member], i) => {
       // The bridge learns of the others by the events of the start.
       this.#byNode[first + i] = member;

@@ -3,7 +3,7 @@
  * make it suspect no other.
  */
 import { describe, expect, it } from "vitest";
-import { type ExtendedNode, ExtendedPool } from "./extended-pool.ts";
+import { type ExtendedNode, ExtendedPool } from "../index.ts";
 
 interface Accusation {
   readonly by: number;

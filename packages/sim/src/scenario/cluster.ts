@@ -3,7 +3,7 @@
  * broadcasts.
  */
 import { MessageType, type PacketMessage, profiles, type SwimEvent } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { ExtendedEvent } from "../pools/hearsay-machine.ts";
 import {
   addressOf,
   endpointOf,

@@ -1,10 +1,9 @@
 /** Scenario pools of machines around a `Serf`. */
 
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent, ExtensionSettings } from "@hearsay/mesh/types";
 import type { SerfOptions, Tags } from "@hearsay/serf";
 import { encodeUtf8, Writer } from "@hearsay/wire";
 import { extendedMachines } from "../pools/extended-pool.ts";
+import type { ExtendedEvent, ExtensionSettings, HearsayMachine } from "../pools/hearsay-machine.ts";
 import { serfLayer } from "../pools/serf-pool.ts";
 import type { SimNode } from "../world/sim-node.ts";
 import { Cluster, pauseAfter } from "./cluster.ts";
@@ -12,7 +11,7 @@ import type { MemberLine, UpdateListener } from "./pool.ts";
 import type { PoolSettings, SeenState } from "./scenario.ts";
 
 /** Pools of Serf nodes, or of Hearsay nodes, which add their extensions to Serf. */
-export class SerfCluster extends Cluster<ExtendedSerf, ExtendedEvent, SerfOptions> {
+export class SerfCluster extends Cluster<HearsayMachine, ExtendedEvent, SerfOptions> {
   readonly #tags: Tags[];
 
   /** @param extensions settings of the Hearsay nodes, for each start of a node */
@@ -88,7 +87,7 @@ export class SerfCluster extends Cluster<ExtendedSerf, ExtendedEvent, SerfOption
     return { known: alive.map((member) => member.node) };
   }
 
-  protected override sendBroadcast(node: SimNode<ExtendedSerf, ExtendedEvent>, number: number, text: string): void {
+  protected override sendBroadcast(node: SimNode<HearsayMachine, ExtendedEvent>, number: number, text: string): void {
     const lTime = node.machine.serf.stats().eventTime;
     const event = { CC: false, LTime: lTime, Name: `${number}`, Payload: encodeUtf8(text) };
     this.inject(node, new Writer().byte(userEventType).value(event).finish());

@@ -3,12 +3,12 @@
  * pool, it has common names for their commands, and the events of their failure detector.
  */
 import { emptyBytes, Swim, type SwimEvent, type SwimOptions } from "@hearsay/core";
-import { identityTag } from "@hearsay/features/identity/protocol/identity-tag";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent, ExtensionSettings } from "@hearsay/mesh/types";
+import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
+import { identityTag } from "@hearsay/mesh/key-tag";
 import { SerfError } from "@hearsay/serf";
 import type { DetectorLayer } from "../checkers/checkers.ts";
 import { extendedMachines } from "../pools/extended-pool.ts";
+import type { ExtendedEvent, ExtensionSettings, HearsayMachine } from "../pools/hearsay-machine.ts";
 import type { JoiningMachine, Layer, MachineOptions } from "../pools/pool.ts";
 import { serfLayer } from "../pools/serf-pool.ts";
 import { swimLayer } from "../pools/swim-pool.ts";
@@ -43,9 +43,11 @@ export function rawSwarm(make = (options: SwimOptions) => new Swim(options)): Sw
   };
 }
 
-const channelLayer: ChannelLayer<ExtendedSerf, ExtendedEvent> = {
-  subscribe: (machine, channel, now) => machine.subscribe(channel, new Map(), 0, now),
-  publish: (machine, channel, value, now) => machine.publish(channel, value, now),
+const channelLayer: ChannelLayer<HearsayMachine, ExtendedEvent> = {
+  subscribe: (machine, channel, now) =>
+    machine.run(now, () => machine.scope.get(ChannelsExtension).subscribe(channel, now)),
+  publish: (machine, channel, value, now) =>
+    machine.run(now, () => machine.scope.get(ChannelsExtension).publish(channel, value, now)),
   eventOf: (event) =>
     event.type === "channel-message" || event.type === "channel-published" || event.type === "channel-ready"
       ? event
@@ -67,7 +69,7 @@ const mostEventBytes = 9216;
  */
 export function serfSwarm(
   settings?: (name: string) => Partial<ExtensionSettings>,
-): SwarmLayer<ExtendedSerf, ExtendedEvent> {
+): SwarmLayer<HearsayMachine, ExtendedEvent> {
   const make = extendedMachines();
   return {
     ...serfLayer((options) => make(options, settings?.(options.name)), { userEventSizeLimit: mostEventBytes }),

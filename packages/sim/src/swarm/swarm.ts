@@ -6,9 +6,9 @@
  * The machines are `Swim`, as in a raw memberlist pool, or `Serf` around it for one seed in five.
  */
 import { type ProfileName, profiles, Rng, type Swim, type SwimConfig, type SwimOptions } from "@hearsay/core";
-import type { ExtensionSettings } from "@hearsay/mesh/types";
 import type { Violation } from "../checkers/checker.ts";
 import { Checkers } from "../checkers/checkers.ts";
+import type { ExtensionSettings } from "../pools/hearsay-machine.ts";
 import type { JoiningMachine } from "../pools/pool.ts";
 import type { FidelityName } from "../world/fidelity.ts";
 import { completeMs, SwarmChannels } from "./swarm-channels.ts";

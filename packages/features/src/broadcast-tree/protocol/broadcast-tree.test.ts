@@ -72,7 +72,7 @@ function run(end: number, kind: "broadcasts" | "have" | "ask" | "graft" | "prune
 const receive = (from: string, parts: Partial<TreeParts>) => {
   const whole = { broadcasts: [], have: [], ask: [], graft: [], prune: false, ...parts };
   for (const message of new TreeEncoder(1200).encode(whole)) {
-    tree.handleMessage(peerOf(from), message, now);
+    tree.onMessage(peerOf(from), message, now);
     // The bytes are only borrowed.
     message.fill(0xee);
   }
@@ -148,8 +148,8 @@ test("of many broadcasts, the latest 4096 or 1 MiB are kept", () => {
 test("gossip carries what is too large for the tree", () => {
   const isCarried = (length: number) => tree.broadcast(eventOf(length, length), 0, 0);
   expect([isCarried(1196), isCarried(1197)]).toEqual([true, false]);
-  for (const name of names) tree.onPeerChanged(name, 0);
-  expect(tree.handleMessage(peerOf(near), Uint8Array.of(0xef, 2, 0), 0)).toBe(false);
+  for (const name of names) tree.onPeer(name, 0);
+  expect(tree.onMessage(peerOf(near), Uint8Array.of(0xef, 2, 0), 0)).toBe(false);
 });
 
 test("a member that asks is told what this one has, or requested for it", () => {
@@ -220,7 +220,7 @@ test("a new neighbour is asked for the broadcasts of the last two seconds", () =
   run(2500, "have");
   for (const name of neighbours) receive(name, { have: [0, 1].map((i) => idOf(eventOf(i))) });
   peers.set({ ...peerOf(near), alive: false });
-  tree.onPeerChanged(near, now);
+  tree.onPeer(near, now);
   const asked = run(2800, "ask");
   expect(asked).toHaveLength(1);
   expect(neighbours).not.toContain(asked[0]!.split(" ")[1]);

@@ -204,7 +204,7 @@ export class BroadcastTree {
   }
 
   /** Handles a message. Returns false if it is malformed. */
-  handleMessage(peer: CapablePeer, body: Uint8Array, now: number): boolean {
+  onMessage(peer: CapablePeer, body: Uint8Array, now: number): boolean {
     const parts = decodeTreeParts(body);
     if (parts === undefined) return false;
     this.#connect();
@@ -236,7 +236,7 @@ export class BroadcastTree {
   }
 
   /** The table of peers has changed at this name. */
-  onPeerChanged(name: string, now: number): void {
+  onPeer(name: string, now: number): void {
     if (this.#neighbours === undefined) return;
     const peer = this.#context.peers.find(name);
     const isMember = peer?.alive === true && peer.can.includes(Capability.tree);
@@ -249,7 +249,9 @@ export class BroadcastTree {
   }
 
   /** A live member has another place on the rings, because its zone or that of this node has changed. */
-  onZoneChanged(name: string, now: number): void {
+  onZoneChanged(moved: string, now: number): void {
+    // If this node has moved, any other member has another distance, and causes a comparison of all of them.
+    const name = moved === this.#context.name ? (this.#living[0] ?? "") : moved;
     const peer = this.#context.peers.find(name);
     if (this.#neighbours === undefined || peer?.alive !== true || !peer.can.includes(Capability.tree)) return;
     this.#neighbours.remove(name);

@@ -3,7 +3,7 @@
  * channel of a region has the region in its text, so that each region has a channel of its own.
  */
 
-import type { WideScope } from "../../levels/protocol/types.ts";
+import type { WideScope } from "@hearsay/mesh/scope-names";
 
 const mark = "\0wide\0";
 

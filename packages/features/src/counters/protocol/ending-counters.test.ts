@@ -35,9 +35,9 @@ test("with an old member alive, deletions and times to live are refused; without
   counters.add("m", 1, 1000);
   expect(counters.delete("n")).toBe(true);
   expect([counters.instances.value("n"), counters.instances.value("m")]).toEqual([0n, 1n]);
-  counters.setTime(1000);
+  counters.onInput(1000);
   expect(counters.instances.value("m")).toBe(0n);
-  counters.setTime(600_000);
+  counters.onInput(600_000);
   const before = table.size;
   counters.sweep();
   expect(before - table.size).toBe(2);
@@ -68,7 +68,7 @@ test("void counters are dropped when the wall clock passes a full minute", () =>
   const { counters, table } = setUp();
   counters.add("n", 1, 1000);
   const sizeAt = (ms: number) => {
-    counters.setTime(ms);
+    counters.onInput(ms);
     counters.sweep();
     return table.size;
   };

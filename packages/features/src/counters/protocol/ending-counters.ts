@@ -39,7 +39,7 @@ export class EndingCounters {
   }
 
   /** Sets the time for the methods below: monotonic ms. To be called first on every input. */
-  setTime(now: number): void {
+  onInput(now: number): void {
     this.#now = now;
   }
 

@@ -1,11 +1,12 @@
 /** What the failure detectors and flap damping add to the tables of a node. */
 
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import { optionError } from "@hearsay/node/errors";
 import type { FeatureTables } from "@hearsay/node/feature-tables";
 import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/option-checks";
 import type { KeysOptions } from "../../state/node/state-api.ts";
 import { needsState } from "../../state/node/state-options.ts";
+import type { DetectorEvent } from "../protocol/extension.ts";
 import type { DampingSettings } from "../protocol/flap-damping.ts";
 import { dampingDefaults, dampingSettings } from "../protocol/flap-damping.ts";
 import { PhiDetector } from "../protocol/phi/phi.ts";
@@ -37,7 +38,7 @@ export const detectorTables: FeatureTables = {
       flapDamping: checkDamping(options.flapDamping ?? true),
     };
   },
-  log(event: ExtendedEvent, { logger, conditions }) {
+  log(event: MeshEvent | DetectorEvent, { logger, conditions }) {
     switch (event.type) {
       case "member-join": {
         const { name } = event.member;

@@ -2,8 +2,9 @@ import { Scheduler } from "@hearsay/node/scheduler";
 import { afterEach, expect, test, vi } from "vitest";
 import { until } from "../../../../node/src/testing/fake-machine.ts";
 import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
+import type { DeviceRequestEvent } from "../protocol/extension.ts";
 import { DeviceCalls } from "./device-calls.ts";
-import { DeviceGateway, type DeviceRequestEvent } from "./gateway.ts";
+import { DeviceGateway } from "./gateway.ts";
 
 afterEach(() => vi.restoreAllMocks());
 

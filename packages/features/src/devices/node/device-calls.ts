@@ -1,5 +1,7 @@
 /** The requests of devices to this node, and the code that answers them, which only gateways load. */
-import type { DeviceGateway, DeviceRequestEvent, GatewayContext } from "./gateway.ts";
+
+import type { DeviceRequestEvent } from "../protocol/extension.ts";
+import type { DeviceGateway, GatewayContext } from "./gateway.ts";
 
 export class DeviceCalls {
   readonly #context: GatewayContext;

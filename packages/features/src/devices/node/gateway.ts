@@ -3,7 +3,6 @@
 import { type Endpoint, emptyBytes, formatEndpoint, Rng } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Logger } from "@hearsay/node/api";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import type { Platform } from "@hearsay/node/platform";
@@ -16,6 +15,7 @@ import { recordsOf } from "../../rollouts/node/records.ts";
 import { filePrefix } from "../../state/node/reserved-keys.ts";
 import type { StateCalls } from "../../state/node/state-calls.ts";
 import { DeviceTable } from "../protocol/device-table.ts";
+import type { DeviceRequestEvent } from "../protocol/extension.ts";
 import {
   type DeviceRequest,
   type DeviceSender,
@@ -26,8 +26,6 @@ import { DeviceUploads, filesReply } from "./device-uploads.ts";
 import type { GatewayDuty } from "./duties.ts";
 import { homeGateway } from "./home-gateway.ts";
 import { SharedNames } from "./shared-names.ts";
-
-export type DeviceRequestEvent = Extract<ExtendedEvent, { readonly type: "device-request" }>;
 
 export interface GatewayContext {
   readonly machine: ExtendedSerf;
@@ -89,7 +87,10 @@ export class DeviceGateway {
     const now = this.#now;
     const decoded = decodeDeviceRequest(body, now);
     if (decoded === undefined) {
-      commands.run((at) => machine.refuseDevice(id, from, at));
+      commands.run(() => {
+        machine.scope.answer(id, undefined);
+        machine.scope.drop("extension-malformed", from);
+      });
       return;
     }
     const { sender, request } = decoded;
@@ -166,7 +167,7 @@ export class DeviceGateway {
 
   #gateways(): readonly string[] {
     const { machine } = this.#context;
-    return [machine.name, ...machine.livingWith(Capability.devices)];
+    return [machine.name, ...machine.scope.peers.living(Capability.devices)];
   }
 
   /** Changes when a file is published or withdrawn, whatever the order of the keys. */
@@ -184,7 +185,7 @@ export class DeviceGateway {
     const { commands, machine } = this.#context;
     return new Promise((resolve) => {
       if (commands.closed) resolve();
-      else commands.run((now) => machine.answerDevice(id, head, data, resolve, now));
+      else commands.run(() => machine.scope.answer(id, head, data, resolve));
     });
   }
 }

@@ -3,7 +3,6 @@
  * files, or at the start if the folder has files of an earlier run.
  */
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Logger } from "@hearsay/node/api";
 import { closedError, NodeError, optionError } from "@hearsay/node/errors";
 import { pause } from "@hearsay/node/pause";
@@ -12,6 +11,7 @@ import type { CommandRunner } from "@hearsay/node/serf-calls";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import { filePrefix } from "../../state/node/reserved-keys.ts";
 import type { StateCalls } from "../../state/node/state-calls.ts";
+import { type FileStreamEvent, FileStreams } from "../protocol/extension.ts";
 import type { PoolFile } from "./file-api.ts";
 import type { FileSettings } from "./file-options.ts";
 import type { FilePort, FileSignature } from "./file-port.ts";
@@ -115,7 +115,7 @@ export class FileCalls implements FilePort {
     return (await this.#open()).remove(name, version, everywhere);
   }
 
-  onEvent(event: Extract<ExtendedEvent, { readonly type: "file-request" | "file-reply" }>): void {
+  onEvent(event: FileStreamEvent): void {
     if (event.type === "file-request") {
       if (this.#service) this.#service.onRequest(event.id, event.from, event.body);
       return;
@@ -124,7 +124,7 @@ export class FileCalls implements FilePort {
   }
 
   /** An event of the pool of the bridges. */
-  onBridgeEvent(event: Extract<ExtendedEvent, { readonly type: "file-request" | "file-reply" }>, pool: FilePool): void {
+  onBridgeEvent(event: FileStreamEvent, pool: FilePool): void {
     if (event.type === "file-reply") this.#network?.onReply(event, pool);
     else if (this.#service && this.#network) {
       const { forZones } = this.#service;
@@ -174,9 +174,9 @@ export class FileCalls implements FilePort {
     const { commands, machine, settings } = this.#options;
     commands.requireOpen();
     if (settings.maxUploads > 0) {
-      commands.run((now) => machine.serveFiles(now));
+      commands.run((now) => machine.run(now, () => machine.scope.get(FileStreams).serve()));
       const bridges = this.#options.bridges();
-      bridges?.run((now) => bridges.machine.serveFiles(now));
+      bridges?.run((now) => bridges.machine.run(now, () => bridges.machine.scope.get(FileStreams).serve()));
     }
     service.resume();
     return service;

@@ -4,8 +4,9 @@
  */
 
 import { join } from "node:path";
+import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import { zoneOf } from "@hearsay/mesh/scope-names";
 import type { Logger } from "@hearsay/node/api";
 import type { Disk } from "@hearsay/node/disk/disk";
 import type { Platform } from "@hearsay/node/platform";
@@ -13,10 +14,10 @@ import type { TimeSource } from "@hearsay/node/scheduler";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
 import { openIdentity } from "../../identity/node/identity-file.ts";
 import type { Signer } from "../../identity/protocol/signer.ts";
-import { zoneOf } from "../../levels/protocol/names.ts";
 import { filePrefix } from "../../state/node/reserved-keys.ts";
 import type { StateCalls } from "../../state/node/state-calls.ts";
 import type { StoredKey } from "../../state/node/state-port.ts";
+import { type FileStreamEvent, FileStreams } from "../protocol/extension.ts";
 import type { FileNetwork } from "./file-network.ts";
 import type { SendReply } from "./uploads.ts";
 
@@ -72,22 +73,22 @@ export class MemberNetwork implements FileNetwork {
   }
 
   servers(): readonly string[] {
-    return [...this.#zone.machine.fileServers(), ...this.remote()];
+    return [...this.#zone.machine.scope.peers.living(Capability.files), ...this.remote()];
   }
 
   remote(): readonly string[] {
-    return this.#options.bridges()?.machine.fileServers() ?? [];
+    return this.#options.bridges()?.machine.scope.peers.living(Capability.files) ?? [];
   }
 
   isNear(member: string): boolean {
-    return this.#zone.machine.isInZone(member) && !this.remote().includes(member);
+    return this.#zone.machine.scope.zone.has(member) && !this.remote().includes(member);
   }
 
   request(member: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined> {
     return new Promise((resolve) => {
       const isSent = (pool: FilePool | undefined) =>
         pool?.run((now) => {
-          const id = pool.machine.requestFile(member, body, timeoutMs, now);
+          const id = pool.machine.run(now, () => pool.machine.scope.get(FileStreams).request(member, body, timeoutMs));
           if (id === undefined) return false;
           const key = this.#keyOf(pool, id);
           // A pool of bridges that has closed replies no more.
@@ -110,11 +111,11 @@ export class MemberNetwork implements FileNetwork {
     return (head, data) =>
       new Promise((resolve) => {
         if (this.#isClosed || this.#options.commands.closed) resolve();
-        else pool.run((now) => pool.machine.answerFile(id, head, data, resolve, now));
+        else pool.run(() => pool.machine.scope.answer(id, head, data, resolve));
       });
   }
 
-  onReply({ id, body }: Extract<ExtendedEvent, { readonly type: "file-reply" }>, pool = this.#zone): void {
+  onReply({ id, body }: Extract<FileStreamEvent, { readonly type: "file-reply" }>, pool = this.#zone): void {
     this.#settle(this.#keyOf(pool, id), body);
   }
 

@@ -3,17 +3,21 @@
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { NodeError, optionError } from "@hearsay/node/errors";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
+import { Identity } from "../protocol/extension.ts";
 import { maxRevocations } from "../protocol/revocations.ts";
 import type { IdentityInfo, KnownMemberKey } from "./identity-api.ts";
 import type { RevocationFile } from "./revocation-file.ts";
 
 export class IdentityCalls {
   readonly #machine: ExtendedSerf;
+  /** Undefined without signed claims. */
+  readonly #identity: Identity | undefined;
   readonly #commands: CommandRunner;
   readonly #file: RevocationFile | undefined;
 
   constructor(machine: ExtendedSerf, commands: CommandRunner, file: RevocationFile | undefined) {
     this.#machine = machine;
+    this.#identity = machine.scope.find(Identity);
     this.#commands = commands;
     this.#file = file;
   }
@@ -21,7 +25,7 @@ export class IdentityCalls {
   /** @throws NodeError UNSUPPORTED, LEFT, CLOSED */
   show(): IdentityInfo {
     this.#commands.requireOpen();
-    const view = this.#machine.identity();
+    const view = this.#identity?.claims.view();
     if (view === undefined) throw isOff();
     const { publicKey, start, mode, authority, ticketUntil, revoked, known } = view;
     return {
@@ -44,8 +48,8 @@ export class IdentityCalls {
   /** @throws NodeError as `NodeIdentity.revoke` */
   async revoke(revocation: Uint8Array): Promise<void> {
     this.#commands.requireOpen();
-    if (this.#machine.identity() === undefined) throw isOff();
-    switch (this.#commands.run((now) => this.#machine.revokeKey(revocation, now))) {
+    if (this.#identity === undefined) throw isOff();
+    switch (this.#commands.run((now) => this.#machine.run(now, () => this.#identity?.revoke(revocation)))) {
       case undefined:
         throw new NodeError("UNSUPPORTED", "this node knows no authority; set authorityKey on all members");
       case "invalid":
@@ -63,7 +67,7 @@ export class IdentityCalls {
   /** @throws NodeError as `NodeIdentity.forget` */
   forget(name: string): void {
     this.#commands.requireOpen();
-    switch (this.#commands.run((now) => this.#machine.releaseName(name, now))) {
+    switch (this.#commands.run((now) => this.#machine.run(now, () => this.#identity?.claims.releaseName(name)))) {
       case undefined:
         throw isOff();
       case "unknown":
@@ -82,7 +86,7 @@ export class IdentityCalls {
 
   /** Saves the revocations. Resolves when they are in the file, if there is one. */
   async saved(): Promise<void> {
-    await this.#file?.save(() => this.#machine.revocations());
+    await this.#file?.save(() => this.#identity?.claims.revocations() ?? []);
   }
 }
 

@@ -1,12 +1,12 @@
 /** What signed claims add to the tables of a node. */
 
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import { normal } from "@hearsay/node/drop-text";
 import type { FeatureTables } from "@hearsay/node/feature-tables";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";
 import type { MetricSpec } from "@hearsay/node/metrics/metric-table";
 import type { NodeSettings } from "@hearsay/node/settings";
-import type { UnprovenReason } from "../protocol/signed-claims.ts";
+import type { IdentityEvent, UnprovenReason } from "../protocol/types.ts";
 import { refusalTexts, ticketWarning } from "./admission-texts.ts";
 import type { IdentityOptions } from "./identity-api.ts";
 import { checkIdentity } from "./identity-file.ts";
@@ -82,7 +82,7 @@ export const identityTables: FeatureTables = {
     "claims: data-invalid": { cause: "the signature of a member's keys or counts is wrong; were they forged?" },
     "claims: data-surplus": { cause: "more signed keys and counts arrived in a second than this node checks" },
   },
-  log(event: ExtendedEvent, { logger, conditions }) {
+  log(event: MeshEvent | IdentityEvent, { logger, conditions }) {
     switch (event.type) {
       case "refused": {
         const { by, reason } = event;

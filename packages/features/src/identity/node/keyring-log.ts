@@ -1,8 +1,9 @@
 /** Logs, in the mode `enforce`, what signed key queries do not protect. */
 
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import type { Logger } from "@hearsay/node/api";
+import { Identity } from "../protocol/extension.ts";
 import type { SignedClaimSettings } from "./identity-options.ts";
 
 export class KeyringLog {
@@ -19,7 +20,7 @@ export class KeyringLog {
     this.#hasWarned = !hasKeys;
   }
 
-  onEvent(event: ExtendedEvent): void {
+  onEvent(event: MeshEvent): void {
     if (event.type === "member-join" && !this.#hasWarned) this.#warnIfExempt(event.member.name);
     if (event.type !== "keyring-change") return;
     if (event.operation !== "install" || this.#claims?.mode !== "enforce") return;
@@ -36,7 +37,8 @@ export class KeyringLog {
   #warnIfExempt(name: string): boolean {
     const member = this.#machine.swim.member(name);
     const isLiving = member?.state === "alive" || member?.state === "suspect";
-    if (!isLiving || name === this.#machine.name || !this.#machine.keyGuard?.isExempt(member)) return false;
+    if (!isLiving || name === this.#machine.name || !this.#machine.scope.find(Identity)?.keyGuard.isExempt(member))
+      return false;
     this.#hasWarned = true;
     this.#logger?.warn(
       { member: name },

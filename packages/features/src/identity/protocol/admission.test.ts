@@ -1,6 +1,7 @@
 /** Tickets and revocations of the authority as bytes, and the keys that names belong to. */
+
+import { publicKeyIn, publicKeyOf } from "@hearsay/mesh/key-tag";
 import { expect, test } from "vitest";
-import { publicKeyIn, publicKeyOf } from "./identity-tag.ts";
 import { isRevocation, issueRevocation, revocationId, revokedKey } from "./revocation.ts";
 import { isAdmitted, issueTicket, ticketBytes, validUntil } from "./ticket.ts";
 import { Trust } from "./trust.ts";

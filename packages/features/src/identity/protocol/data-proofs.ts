@@ -11,8 +11,9 @@
 import type { Attestor, Judgement } from "@hearsay/mesh/attestor";
 import { TokenBucket } from "@hearsay/serf";
 import { encodeUtf8 } from "@hearsay/wire";
-import type { IdentitySettings, SignedClaims } from "./signed-claims.ts";
+import type { SignedClaims } from "./signed-claims.ts";
 import { signatureBytes } from "./signer.ts";
+import type { IdentitySettings } from "./types.ts";
 
 const startBytes = 6;
 const prefix = encodeUtf8("hearsay data 1");

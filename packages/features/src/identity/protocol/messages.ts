@@ -15,6 +15,7 @@
  * The claims prove themselves, so their senders need not be members yet.
  */
 import { claimMessageType } from "@hearsay/core";
+import type { RefusalReason } from "@hearsay/mesh/types";
 import { encodeUtf8, readUtf8 } from "@hearsay/wire";
 import { revocationBytes } from "./revocation.ts";
 import { decodeSignedClaim, nonceBytes, type SignedClaim, signedLength } from "./signed-claim.ts";
@@ -32,8 +33,7 @@ const refusalReasons = [
   "no-ticket",
   "ticket-expired",
   "ticket-invalid",
-] as const;
-export type RefusalReason = (typeof refusalReasons)[number];
+] as const satisfies readonly RefusalReason[];
 
 export interface Refusal {
   readonly type: "refusal";

@@ -4,10 +4,11 @@ import { encodeTags } from "@hearsay/serf";
 import { beforeEach, expect, test } from "vitest";
 import { decodeClaimMessage, encodeClaimMessage } from "./messages.ts";
 import { type Claim, encodeClaim, type SignedClaim, signedBytes } from "./signed-claim.ts";
-import { type ClaimContext, type IdentitySettings, SignedClaims } from "./signed-claims.ts";
+import { SignedClaims } from "./signed-claims.ts";
 import type { Signer } from "./signer.ts";
 import { issueTicket } from "./ticket.ts";
 import type { TrustSettings } from "./trust.ts";
+import type { ClaimContext, IdentitySettings } from "./types.ts";
 
 const keyOf = (name: string) => name.padEnd(43, "_");
 /** Its signatures depend on the key and the bytes, and can be forged. */

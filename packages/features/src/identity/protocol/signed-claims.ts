@@ -23,16 +23,15 @@ import {
   type MemberView,
   MessageType,
   RateLimiter,
-  type Rng,
-  type Zone,
 } from "@hearsay/core";
 import { Capability, revisionOf } from "@hearsay/mesh/capabilities";
+import { publicKeyIn, publicKeyOf } from "@hearsay/mesh/key-tag";
 import { pickSome, RapidGossip } from "@hearsay/mesh/rapid-gossip";
+import { upperName } from "@hearsay/mesh/scope-names";
+import type { RefusalReason } from "@hearsay/mesh/types";
 import { decodeTags, type Tags, TokenBucket } from "@hearsay/serf";
-import { upperName } from "../../levels/protocol/names.ts";
 import { Challenges } from "./challenges.ts";
-import { publicKeyIn, publicKeyOf } from "./identity-tag.ts";
-import { type ClaimMessage, decodeClaimMessage, encodeClaimMessage, type RefusalReason } from "./messages.ts";
+import { type ClaimMessage, decodeClaimMessage, encodeClaimMessage } from "./messages.ts";
 import { isRevocation, revokedKey } from "./revocation.ts";
 import { type RevocationOutcome, Revocations } from "./revocations.ts";
 import {
@@ -46,80 +45,10 @@ import {
   signedLength,
   statementBytes,
 } from "./signed-claim.ts";
-import type { Signer } from "./signer.ts";
 import { ticketProblem, validUntil } from "./ticket.ts";
-import { type KnownKey, Trust, type TrustSettings } from "./trust.ts";
+import { Trust, type TrustSettings } from "./trust.ts";
 
-export interface IdentitySettings {
-  readonly signer: Signer;
-  readonly mode: "observe" | "enforce";
-  /** Label of the pool. A signature for another pool is not valid here. */
-  readonly label: string;
-  /** Zone of this pool, if bridges connect it with others. Tickets can then also name its members `name.zone`. */
-  readonly zone?: string | undefined;
-  readonly trust?: Partial<TrustSettings>;
-  /** This node's ticket from the authority of the pool. Default none. */
-  readonly ticket?: Uint8Array | undefined;
-  /** Revocations that an earlier run of this node has learnt. Default none. */
-  readonly revocations?: readonly Uint8Array[];
-}
-
-/** Why a claim has no proof: the member is refused, did not answer (`no-answer`), or says that the claim is not its own (`denied`). */
-export type UnprovenReason = RefusalReason | "no-answer" | "denied";
-
-/** The keys that a node knows: plain data. */
-export interface IdentityView {
-  /** This node's own key. */
-  readonly publicKey: string;
-  /** See `Signer.start`. */
-  readonly start: number;
-  readonly mode: IdentitySettings["mode"];
-  /** Public key of the authority. */
-  readonly authority: string | undefined;
-  /** End of the validity of this node's ticket: ms since 1970; 0 without a ticket. */
-  readonly ticketUntil: number;
-  readonly revoked: readonly string[];
-  /** The keys of the other members. */
-  readonly known: readonly KnownKey[];
-}
-
-/**
- * The result of releasing a name: this node has not learnt a key for it (`unknown`), its key is configured (`listed`), or the
- * member is alive (`alive`).
- */
-export type ReleaseOutcome = "released" | "unknown" | "listed" | "alive";
-
-/** The functions of the node that signed claims need. */
-export interface ClaimContext {
-  readonly name: string;
-  readonly rng: Rng;
-  readonly zone: Zone;
-  /** Names of the living members with a capability; default: those that sign their claims. */
-  living(capability?: string): readonly string[];
-  /** Largest message without its envelope: bytes. */
-  readonly maxBytes: number;
-  /** This node as a member. */
-  local(): MemberView;
-  /** ms since 1970. */
-  wallNow(): number;
-  /** An unhealthy node does not say that it is alive. */
-  isHealthy(): boolean;
-  member(name: string): MemberView | undefined;
-  /** Sends a message to a member, or to an address that a claim names. */
-  send(to: Endpoint, message: Uint8Array): void;
-  /** Changes the member list; see `Swim.applyProven`. */
-  apply(claim: Alive | Dead): void;
-  /** Suspects a member, as after a failed probe of this node. */
-  suspect(member: MemberView): void;
-  onProven(name: string): void;
-  onUnproven(name: string, reason: UnprovenReason): void;
-  /**
-   * The authority has revoked a key.
-   * @param names the names that belonged to it
-   * @param excluded the members that this node has declared left for that reason
-   */
-  onRevoked(key: string, names: readonly string[], excluded: readonly MemberView[]): void;
-}
+import type { ClaimContext, IdentitySettings, IdentityView, ReleaseOutcome, UnprovenReason } from "./types.ts";
 
 /** Time for gossip to bring the proof of a living member's change, before the member is asked: ms. */
 const gossipMs = 500;

@@ -6,7 +6,8 @@ import type { MemberView } from "@hearsay/core";
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import { decodeTags, type KeyGuard, type KeyVerdict } from "@hearsay/serf";
 import { encodeUtf8 } from "@hearsay/wire";
-import type { IdentitySettings, SignedClaims } from "./signed-claims.ts";
+import type { SignedClaims } from "./signed-claims.ts";
+import type { IdentitySettings } from "./types.ts";
 
 /** Distinguishes these signatures from those of other statements. */
 const prefix = encodeUtf8("key request");

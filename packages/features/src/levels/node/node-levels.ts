@@ -5,7 +5,7 @@
 
 import { formatEndpoint } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import { isWildcard } from "@hearsay/node/advertise";
 import type { AllSettings } from "@hearsay/node/all-tables";
 import type { Logger } from "@hearsay/node/api";
@@ -17,18 +17,23 @@ import type { TimerHandle } from "@hearsay/node/scheduler";
 import type { KeyResult } from "@hearsay/node/serf-api";
 import type { EventToSend } from "@hearsay/node/waiting-events";
 import type { KeyOperation, QueryRequest, QueryTicket, SerfMember } from "@hearsay/serf";
+import type { Facade } from "@hearsay/sim/facade";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import type { Keyring } from "@hearsay/wire";
 import type { NodeEventMap } from "hearsay/api";
 import type { AggregateSettings } from "../../aggregates/protocol/aggregate-config.ts";
+import type { ChannelMachine } from "../../channels/node/channel-calls.ts";
 import type { ChannelEvent } from "../../channels/protocol/channels.ts";
+import { ChannelsExtension } from "../../channels/protocol/extension.ts";
 import type { SignedClaimSettings } from "../../identity/node/identity-options.ts";
+import { Identity } from "../../identity/protocol/extension.ts";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import type { TrustSettings } from "../../identity/protocol/trust.ts";
 import type { SharedListener } from "../../state/node/state-port.ts";
+import type { StateEvent } from "../../state/protocol/types.ts";
 import { Levels } from "../protocol/levels.ts";
 import type { AggregateSummary } from "../protocol/messages.ts";
-import type { LevelsEvent, UpperRequest, WideScope } from "../protocol/types.ts";
-import type { WideChannels } from "../protocol/wide-channels.ts";
+import type { LevelsEvent, PoolEvent, UpperRequest } from "../protocol/types.ts";
 import type { ZoneOverview } from "./levels-api.ts";
 import type { LevelsSettings } from "./levels-options.ts";
 import type { LevelsMeasures } from "./levels-tables.ts";
@@ -53,7 +58,7 @@ export interface NodeLevelsOptions {
   /** Undefined: claims are not signed. */
   readonly signer: Signer | undefined;
   /** The node's protocol machine. */
-  readonly machine: ExtendedSerf;
+  readonly machine: Facade;
   /** Runs a command in it, then drains it. */
   run<T>(command: (now: number) => T): T;
   emit<K extends ZoneEvent>(name: K, ...args: NodeEventMap[K]): void;
@@ -174,7 +179,7 @@ export class NodeLevels {
   /** Handles an event of the node's protocol machine. */
   onLowerEvent(event: ExtendedEvent): void {
     if (event.type === "member-join" || event.type === "member-update") this.#checkZone(event.member);
-    if (this.#isStarted && !this.keys.onEvent(event, this.#lower))
+    if (this.#isStarted && !this.keys.onEvent(event as PoolEvent, this.#lower))
       this.#enter((now) => this.#levels.onLowerEvent(event, now));
   }
 
@@ -186,7 +191,7 @@ export class NodeLevels {
     this.#conditions.warn("mixed-zones", name, { member: name }, text);
   }
 
-  /** Sends a user event to the members of all zones in the scope. Throws the errors of `ExtendedSerf.userEvent`. */
+  /** Sends a user event to the members of all zones in the scope. Throws the errors of `Facade.userEvent`. */
   userEvent({ name, payload, coalesce }: EventToSend, scope: WideScope): void {
     this.#levels.userEvent(name, payload, coalesce, scope);
     this.#setTimer();
@@ -204,12 +209,15 @@ export class NodeLevels {
     settings: Partial<AggregateSettings>,
     scope: WideScope,
   ): void {
-    this.#levels.openAggregate(name, source, settings, scope);
+    const { machine, run } = this.#options;
+    run((now) => machine.openAggregate(name, source, now, settings));
+    this.#levels.addAggregate(name, scope, (now) => machine.estimate(name, now));
     this.#setTimer();
   }
 
   closeAggregate(name: string): void {
-    this.#levels.closeAggregate(name);
+    this.#levels.removeAggregate(name);
+    this.#options.machine.closeAggregate(name);
   }
 
   /** The latest value of an aggregate over several zones. Undefined before the first. */
@@ -218,14 +226,18 @@ export class NodeLevels {
   }
 
   /** The channels of all zones. The first use starts them. */
-  get channels(): WideChannels {
-    return this.#levels.useWideChannels(this.#now);
+  get channels(): ChannelMachine {
+    const channels = this.#levels.useScope("all").get(ChannelsExtension);
+    return {
+      publish: (...args) => channels.publish(...args),
+      subscribe: (channel, start, ageMs, now) => channels.subscribe(channel, now, start, ageMs),
+      unsubscribe: (channel) => channels.unsubscribe(channel),
+    };
   }
 
   /** Runs a command of `channels`, then sends its packets and reports its events. */
   runChannels<T>(command: (now: number) => T): T {
-    const result = command(this.#now);
-    this.channels.send();
+    const result = this.#levels.useScope("all").run(this.#now, command);
     this.#setTimer();
     return result;
   }
@@ -297,10 +309,8 @@ export class NodeLevels {
     const counts = Object.entries(this.#levels.drops).filter(([, count]) => count > 0);
     const drops = Object.fromEntries(counts.map(([reason, count]) => [`levels: ${reason}`, count]));
     for (const scope of ["all", "region"] as const)
-      for (const [reason, count] of Object.entries(this.#levels.wideState(scope)?.drops() ?? {}))
+      for (const [reason, count] of Object.entries(this.#levels.scope(scope)?.drops() ?? {}))
         drops[`levels ${reason}`] = (drops[`levels ${reason}`] ?? 0) + count;
-    for (const [reason, count] of Object.entries(this.#levels.wideChannels?.drops ?? {}))
-      if (count > 0) drops[`levels channels: ${reason}`] = count;
     return drops;
   }
 
@@ -435,11 +445,9 @@ export class NodeLevels {
       case "remote-response":
         this.#options.onResponse(event);
         break;
-      case "wide-channels":
-        this.#options.onChannelEvents(event.events);
-        break;
-      case "wide-state":
-        this.shared[event.scope]?.onEvent(event.event);
+      case "scope-events":
+        for (const one of event.events) this.shared[event.scope]?.onEvent(one as StateEvent);
+        this.#options.onChannelEvents(event.events as ChannelEvent[]);
         break;
       case "zones":
     }
@@ -469,7 +477,7 @@ export class NodeLevels {
       logger: this.#logger,
       signal: this.#lifetime.signal,
       onEvent: (event) => {
-        if (this.#pool && this.keys.onEvent(event, this.#pool)) return;
+        if (this.#pool && this.keys.onEvent(event as PoolEvent, this.#pool)) return;
         if (event.type !== "file-request" && event.type !== "file-reply")
           this.#enter((now) => this.#levels.onUpperEvent(event, now));
         else if (this.#pool) this.#options.onFileEvent(event, this.#pool);
@@ -494,7 +502,8 @@ export class NodeLevels {
 
   #applyTrust(): void {
     const [pool, trust] = [this.#pool, this.#trustAbove];
-    if (this.#isOpen && pool && trust) pool.run((now) => pool.machine.setTrust(trust, now));
+    if (this.#isOpen && pool && trust)
+      pool.run((now) => pool.machine.run(now, () => pool.machine.scope.find(Identity)?.setTrust(trust)));
   }
 
   #closePool(): void {

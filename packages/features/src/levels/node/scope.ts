@@ -1,8 +1,8 @@
 /** Scopes of calls, and whether a node can reach their receivers. */
 
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import { levelsError, NodeError } from "@hearsay/node/errors";
 import type { Scope } from "@hearsay/node/serf-api";
-import type { WideScope } from "../protocol/types.ts";
 
 /**
  * @param place of the node. Undefined: it knows no other zones

@@ -4,8 +4,8 @@
  */
 
 import { formatEndpoint, wanConfig } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import { zoneOf } from "@hearsay/mesh/scope-names";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import { type AllSettings, allTables } from "@hearsay/node/all-tables";
 import type { Logger } from "@hearsay/node/api";
 import type { Binding } from "@hearsay/node/binding";
@@ -15,11 +15,12 @@ import { NodeError } from "@hearsay/node/errors";
 import { logEvent } from "@hearsay/node/event-log";
 import type { Platform } from "@hearsay/node/platform";
 import { makeMachine } from "@hearsay/node/serf-machine";
+import type { Facade } from "@hearsay/sim/facade";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import type { Keyring } from "@hearsay/wire";
 import { KeyringLog } from "../../identity/node/keyring-log.ts";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import { isAdmitted } from "../../identity/protocol/ticket.ts";
-import { zoneOf } from "../protocol/names.ts";
 import type { UpperRequest } from "../protocol/types.ts";
 import type { ZoneOverview } from "./levels-api.ts";
 import { bridgeLabel, type LevelsSettings } from "./levels-options.ts";
@@ -45,7 +46,7 @@ export interface UpperPoolOptions {
 }
 
 export class UpperPool {
-  readonly machine: ExtendedSerf;
+  readonly machine: Facade;
   readonly #binding: Binding;
   readonly #engine: Engine<ExtendedEvent>;
   readonly #onFailure: (error: unknown) => void;
@@ -95,9 +96,9 @@ export class UpperPool {
       leave: (now) => machine.leave(now),
       setAddress: (addr, now) => machine.setAddress(addr, now),
       onEvent: (event) => {
-        logEvent(logger, event);
-        conditions.onEvent(event);
-        keyringLog.onEvent(event);
+        logEvent(logger, event as MeshEvent);
+        conditions.onEvent(event as MeshEvent);
+        keyringLog.onEvent(event as MeshEvent);
         onEvent(event);
       },
       onDrained: () => conditions.onDrained(() => machine.extensionDrops()),

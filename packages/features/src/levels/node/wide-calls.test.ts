@@ -18,13 +18,13 @@ function stand(handover: (ms: number) => Outcome = () => "done", options: Partia
     (text: string) =>
     (...given: unknown[]) =>
       void notes.push([text, ...given].join(" "));
-  const state = {
-    beginLeaving: note("leaves"),
-    handover: (now: number) => handover(now - begin),
-    endHandover: note("ends"),
-    addTo: note("adds"),
+  const links = {
+    handover: { begin: note("leaves"), outcome: (now: number) => handover(now - begin), end: note("ends") },
+    run: (now: number, command: (now: number) => unknown) => command(now),
+    find: () => undefined,
+    get: () => ({ add: note("adds") }),
   };
-  const levels = { upperName: "a.eu", refuseData: note("refuses"), wideState: () => state, useWideState: () => state };
+  const levels = { upperName: "a.eu", refuseData: note("refuses"), scope: () => links, useScope: () => links };
   const calls = new WideCalls({
     disk: realDisk,
     ...{ levels: levels as never, scope: "all", settings: {} as never, maxValueBytes: 100, time, logger },
@@ -68,7 +68,7 @@ test("nothing is written by an aborted call, or by a node that is closed", async
   const { calls, notes } = stand();
   await calls.add("visits", 2, undefined);
   await calls.add("visits", 0, undefined);
-  expect(notes).toEqual(["adds visits 2 1000 ", "command", "command"]);
+  expect(notes).toEqual(["adds visits 2 ", "command", "command"]);
   expect([
     await calls.add("visits", 2, undefined, AbortSignal.abort()).catch(errorText),
     await calls.setShared("key", new Uint8Array(), undefined, AbortSignal.abort()).catch(errorText),

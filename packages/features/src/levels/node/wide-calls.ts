@@ -3,19 +3,21 @@
  * write, here or in another zone. With a state file, it is saved in a file of its own, whose path ends in `.all` or `.region-NAME`.
  */
 
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { Logger } from "@hearsay/node/api";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { abortable, throwIfAborted } from "@hearsay/node/errors";
 import type { TimeSource } from "@hearsay/node/scheduler";
 import type { CounterTable } from "../../counters/protocol/counter-table.ts";
+import { Counters } from "../../counters/protocol/extension.ts";
 import { withStateErrors } from "../../state/node/state-errors.ts";
 import type { StateSettings } from "../../state/node/state-options.ts";
 import type { CounterReader, SharedListener, SharedPort, StoredShared } from "../../state/node/state-port.ts";
 import { StateStore } from "../../state/node/state-store.ts";
+import { StateExtension } from "../../state/protocol/extension.ts";
 import type { StateEvent } from "../../state/protocol/types.ts";
 import type { Levels } from "../protocol/levels.ts";
-import type { WideScope } from "../protocol/types.ts";
-import type { WideState } from "../protocol/wide-state.ts";
+import type { Links } from "../protocol/links.ts";
 
 /** Longest time that a leaving node takes to hand over its data, and time between two checks: ms. */
 const HANDOVER_MS = 5000;
@@ -53,12 +55,12 @@ export class WideCalls implements SharedPort {
   }
 
   get counters(): CounterReader {
-    return this.#state?.counterInstances ?? noCounters;
+    return this.#links?.find(Counters)?.instances ?? noCounters;
   }
 
   /** Undefined before the first use. */
   get table(): CounterTable | undefined {
-    return this.#state?.counters;
+    return this.#links?.find(Counters)?.table;
   }
 
   date(): Date {
@@ -66,31 +68,38 @@ export class WideCalls implements SharedPort {
   }
 
   getShared(key: string): StoredShared | undefined {
-    const shared = this.#state?.state.getShared(key);
+    const shared = this.#state?.replica.getShared(key);
     return shared && { key, value: shared.value, writer: shared.writer, ms: shared.stamp.ms };
   }
 
   sharedEntries(): readonly StoredShared[] {
-    const entries = this.#state?.state.sharedEntries() ?? [];
+    const entries = this.#state?.replica.sharedEntries() ?? [];
     return entries.map(({ key, value, writer, stamp }) => ({ key, value, writer, ms: stamp.ms }));
   }
 
   async setShared(key: string, value: Uint8Array, ttl: number | undefined, signal?: AbortSignal): Promise<void> {
-    this.#command("the write", signal, (state, now) => state.setShared(key, value, now, ttl));
+    this.#command("the write", signal, (state, now) =>
+      state.get(StateExtension).replica.setShared(key, value, now, ttl),
+    );
   }
 
   async deleteShared(key: string, signal: AbortSignal | undefined): Promise<boolean> {
-    return this.#command("the deletion", signal, (state, now) => state.deleteShared(key, now));
+    return this.#command("the deletion", signal, (state, now) =>
+      state.get(StateExtension).replica.deleteShared(key, now),
+    );
   }
 
   async add(counter: string, amount: number, ttl: number | undefined, signal?: AbortSignal): Promise<void> {
     // Adding 0 does not create a counter.
-    this.#command("counting", signal, (state, now) => amount !== 0 && state.addTo(counter, amount, now, ttl));
+    this.#command("counting", signal, (state) => {
+      const counters = state.get(Counters);
+      if (amount !== 0) counters.add(counter, amount, ttl);
+    });
     if (this.#store) await abortable(this.#counted(this.#store), signal, "counting");
   }
 
   async deleteCounter(counter: string, signal: AbortSignal | undefined): Promise<boolean> {
-    return this.#command("the deletion", signal, (state, now) => state.deleteCounter(counter, now));
+    return this.#command("the deletion", signal, (state) => state.get(Counters).delete(counter));
   }
 
   /**
@@ -100,7 +109,8 @@ export class WideCalls implements SharedPort {
   async restore(): Promise<void> {
     const { file } = this.#options.settings;
     if (file === undefined || !this.#options.disk.sync.exists(this.#pathFor(file))) return;
-    this.#options.levels.useWideState(this.#now, this.#options.scope);
+    const links = this.#options.levels.useScope(this.#options.scope);
+    links.run(this.#now, () => links.get(StateExtension));
     this.reviewStore();
     await this.#store;
   }
@@ -139,13 +149,13 @@ export class WideCalls implements SharedPort {
   async handOver(): Promise<void> {
     const { time, levels, onCommand, logger } = this.#options;
     const until = this.#now + HANDOVER_MS;
-    this.#state?.beginLeaving(this.#now);
+    this.#links?.handover.begin(this.#now);
     for (;;) {
       onCommand();
-      const outcome = this.#state?.handover(this.#now) ?? "done";
+      const outcome = this.#links?.handover.outcome(this.#now) ?? "done";
       if (outcome !== "running" || this.#now >= until) {
         levels.refuseData();
-        this.#state?.endHandover();
+        this.#links?.handover.end();
       }
       if (outcome === "done" || this.#isClosed) return;
       if (outcome === "lost" || this.#now >= until) break;
@@ -163,8 +173,12 @@ export class WideCalls implements SharedPort {
     await store?.close();
   }
 
-  get #state(): WideState | undefined {
-    return this.#options.levels.wideState(this.#options.scope);
+  get #state(): StateExtension | undefined {
+    return this.#links?.find(StateExtension);
+  }
+
+  get #links(): Links | undefined {
+    return this.#options.levels.scope(this.#options.scope);
   }
 
   /** The data of a region have its name in the path, so that a node that moves to another one does not take them there. */
@@ -185,7 +199,7 @@ export class WideCalls implements SharedPort {
       this.#options.disk,
       this.#options.time,
     );
-    await store?.begin(this.#state!, this.#now);
+    await store?.begin({ state: this.#state!.replica, counters: this.table! }, this.#now);
     return store;
   }
 
@@ -193,11 +207,12 @@ export class WideCalls implements SharedPort {
     await (await opening)?.counted();
   }
 
-  #command<T>(what: string, signal: AbortSignal | undefined, command: (state: WideState, now: number) => T): T {
+  #command<T>(what: string, signal: AbortSignal | undefined, command: (state: Links, now: number) => T): T {
     const { levels, requireOpen, onCommand } = this.#options;
     throwIfAborted(signal, what);
     requireOpen();
-    const result = withStateErrors(() => command(levels.useWideState(this.#now, this.#options.scope), this.#now));
+    const links = levels.useScope(this.#options.scope);
+    const result = withStateErrors(() => links.run(this.#now, (now) => command(links, now)));
     onCommand();
     return result;
   }

@@ -1,6 +1,5 @@
 /** The way of key changes between zones: which bridges are asked, and what happens if they do not answer. */
 import { Rng } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { closedError } from "@hearsay/node/errors";
 import type { KeyResult } from "@hearsay/node/serf-api";
 import { expect, test } from "vitest";
@@ -11,6 +10,7 @@ import {
   type ZoneKeyReply,
   type ZoneKeyRequest,
 } from "../protocol/key-messages.ts";
+import type { PoolEvent } from "../protocol/types.ts";
 import { type KeyPool, WideKeys, type WideKeysOptions } from "./wide-keys.ts";
 
 const counts = { ok: true, error: "", nodes: 1, responses: 1, errors: 0 };
@@ -33,15 +33,20 @@ class FakePool {
     this.pool = {
       machine: {
         swim: { aliveCount },
-        livingWith: () => Object.keys(answers),
-        requestLevels: (name: string) => {
-          const id = this.asked.push(name);
-          const answer = answers[name];
-          const body = answer === undefined || answer === "silent" ? undefined : encodeZoneKeyReply(answer);
-          if (answer !== "silent") queueMicrotask(() => this.event({ type: "levels-reply", id, body }));
-          return id;
+        scope: {
+          peers: { living: () => Object.keys(answers) },
+          find: () => undefined,
+          get: () => ({
+            request: (name: string) => {
+              const id = this.asked.push(name);
+              const answer = answers[name];
+              const body = answer === undefined || answer === "silent" ? undefined : encodeZoneKeyReply(answer);
+              if (answer !== "silent") queueMicrotask(() => this.event({ type: "levels-reply", id, body }));
+              return id;
+            },
+          }),
+          answer: (_: number, body: Uint8Array | undefined) => this.replies.push(body && decodeZoneKeyReply(body)),
         },
-        answerLevels: (_: number, body: Uint8Array | undefined) => this.replies.push(body && decodeZoneKeyReply(body)),
       },
       run: (command: (now: number) => unknown) => command(this.now),
     } as unknown as KeyPool;
@@ -50,7 +55,7 @@ class FakePool {
   readonly pool: KeyPool;
 
   event(event: object): boolean {
-    return this.keys!.onEvent(event as ExtendedEvent, this.pool);
+    return this.keys!.onEvent(event as PoolEvent, this.pool);
   }
 }
 

@@ -6,13 +6,14 @@
 import { evictOldest, type Rng } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
 import type { Logger } from "@hearsay/node/api";
 import { abortable, NodeError } from "@hearsay/node/errors";
 import { KeyQueue } from "@hearsay/node/key-queue";
 import type { TimeSource } from "@hearsay/node/scheduler";
 import type { KeyResult } from "@hearsay/node/serf-api";
 import type { KeyOperation } from "@hearsay/serf";
+import { Identity } from "../../identity/protocol/extension.ts";
+import { LevelsPort, type LevelsPortEvent } from "../protocol/extension.ts";
 import {
   decodeZoneKeyReply,
   decodeZoneKeyRequest,
@@ -23,6 +24,7 @@ import {
 } from "../protocol/key-messages.ts";
 import type { Levels } from "../protocol/levels.ts";
 import { messageKind } from "../protocol/messages.ts";
+import type { PoolEvent } from "../protocol/types.ts";
 import { changeKeysOfAll } from "./key-change.ts";
 
 /** Time limit for connecting to a bridge, and again for its reply: ms. A peer keeps a stream open for 30 s. */
@@ -68,7 +70,7 @@ interface Waiting {
   resolve(reply: ZoneKeyReply | undefined): void;
 }
 
-type StreamEvent = Extract<ExtendedEvent, { readonly type: "levels-request" | "levels-reply" }>;
+type StreamEvent = Extract<LevelsPortEvent, { readonly type: "levels-request" | "levels-reply" }>;
 
 export class WideKeys {
   readonly #options: WideKeysOptions;
@@ -104,7 +106,7 @@ export class WideKeys {
   }
 
   /** Handles an event of one of the two pools. Returns false if it has nothing to do with keys. */
-  onEvent(event: ExtendedEvent, pool: KeyPool): boolean {
+  onEvent(event: PoolEvent, pool: KeyPool): boolean {
     if (event.type === "levels-reply") return this.#onReply(event, pool);
     if (event.type !== "levels-request" || event.body[1] !== messageKind.keys) return false;
     void this.#onRequest(event, pool);
@@ -145,7 +147,7 @@ export class WideKeys {
     const upper = this.#options.upper();
     const zones = levels.remoteZones(time.now());
     if (!upper || !zones || !isEncrypted) return undefined;
-    const able = new Set(upper.machine.livingWith(Capability.wideKeys));
+    const able = new Set(upper.machine.scope.peers.living(Capability.wideKeys));
     if (request.zone === "") {
       const problemOf = (bridges: readonly string[]) => {
         if (bridges.length === 0) return "cannot be reached";
@@ -202,13 +204,14 @@ export class WideKeys {
     if (!request) levels.drops.malformed++;
     this.#requests++;
     let reply: ZoneKeyReply | undefined;
-    const { keyGuard, name } = pool.machine;
+    const { scope, name } = pool.machine;
+    const keyGuard = scope.find(Identity)?.keyGuard;
     if (request && keyGuard?.judge(from, signedPart(request, name), request.signature) === "refused")
       reply = { type: "refusal", reason: `${name} obeys key requests only with the signature of a living member` };
     else if (request && this.#requests <= MAX_REQUESTS)
       reply = await (pool === lower ? this.#pass(request) : this.#carryOut(request, from));
     this.#requests--;
-    if (this.#isOpen(pool)) pool.run((now) => pool.machine.answerLevels(id, reply && encodeZoneKeyReply(reply), now));
+    if (this.#isOpen(pool)) pool.run(() => scope.answer(id, reply && encodeZoneKeyReply(reply)));
   }
 
   /** Whether this node is still a member of the pool: a closed one gives no replies. */
@@ -219,12 +222,12 @@ export class WideKeys {
   #send(pool: KeyPool, to: string, request: ZoneKeyRequest, timeoutMs: number): Promise<ZoneKeyReply | undefined> {
     const message = encodeZoneKeyRequest({
       ...request,
-      signature: pool.machine.keyGuard?.sign(signedPart(request, to)),
+      signature: pool.machine.scope.find(Identity)?.keyGuard.sign(signedPart(request, to)),
     });
     return new Promise((resolve) => {
       if (!this.#isOpen(pool)) return resolve(undefined);
-      pool.run((now) => {
-        const id = pool.machine.requestLevels(to, message, timeoutMs, now);
+      pool.run(() => {
+        const id = pool.machine.scope.get(LevelsPort).request(to, message, timeoutMs);
         if (id === undefined) resolve(undefined);
         else this.#waiting.add({ pool, id, resolve });
       });

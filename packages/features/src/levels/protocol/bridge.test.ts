@@ -1,12 +1,11 @@
 /** When the first bridge of a zone writes its summary for the others, and sends notices to its members. */
 
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { beforeEach, expect, test } from "vitest";
 import { Bridge } from "./bridge.ts";
 import { decodeNotice, decodeSummary, encodeSummary, type Notice, type ZoneSummary } from "./messages.ts";
 import { rankOf, scoreOf } from "./ranking.ts";
-import type { LevelsHost } from "./types.ts";
+import type { LevelsHost, PoolEvent } from "./types.ts";
 import type { ZoneReport } from "./zone-report.ts";
 
 const endpoint = { address: "10.0.0.2", port: 8302 };
@@ -22,13 +21,26 @@ let known: Uint8Array | undefined;
 let state: { aliveAbove: number; canBridge: string[]; hasAggregates: boolean; informedAt: number };
 
 function bridgeOf(name = own, bridges = 3, region?: string): Bridge {
+  const receivers: string[] = [];
+  let notice: Uint8Array;
+  const replica = {
+    getOf: () => known,
+    set: (key: string, bytes: Uint8Array) => log.push(`${now} ${key} ${decodeSummary(bytes)!.members}`),
+  };
   const host = {
     lower: {
-      maxExtensionBytes: 1200,
-      livingWith: (letter: string) => (letter === "l" ? members : state.canBridge),
-      sendToMembers(names: readonly string[], message: Uint8Array) {
-        log.push(`${now} notice to ${names}`);
-        notices.push(decodeNotice(message)!);
+      scope: {
+        maxBytes: 1200,
+        peers: { living: (letter: string) => (letter === "l" ? members : state.canBridge) },
+        send(name: string, message: Uint8Array) {
+          receivers.push(name);
+          notice = message;
+        },
+        run(_: number, command: () => void) {
+          command();
+          log.push(`${now} notice to ${receivers.splice(0)}`);
+          notices.push(decodeNotice(notice)!);
+        },
       },
     },
     upper: {
@@ -38,8 +50,7 @@ function bridgeOf(name = own, bridges = 3, region?: string): Bridge {
         },
       },
       serf: { stats: () => ({ eventTime: 77 }) },
-      state: { getOf: () => known },
-      setState: (key: string, bytes: Uint8Array) => log.push(`${now} ${key} ${decodeSummary(bytes)!.members}`),
+      scope: { get: () => ({ replica }), run: (_: number, command: () => void) => command() },
     },
     run: (_: ExtendedSerf, command: (at: number) => void) => command(now),
   } as unknown as LevelsHost;
@@ -66,7 +77,7 @@ function bridgeOf(name = own, bridges = 3, region?: string): Bridge {
 }
 
 const event = (type: string, name: string, changes: object = {}) =>
-  ({ type, member: { name, endpoint, status: "alive", tags: {}, ...changes } }) as unknown as ExtendedEvent;
+  ({ type, member: { name, endpoint, status: "alive", tags: {}, ...changes } }) as unknown as PoolEvent;
 
 function run(bridge: Bridge, end: number): string[] {
   log = [];
@@ -107,10 +118,7 @@ test("failures are reported after half a second, other changes after five", () =
   bridge.onUpperEvent(event("member-join", "x.us"), 14_500);
   const bytes = encodeSummary({ ...summary, failures: [failure] });
   expect(
-    bridge.onUpperEvent(
-      { type: "node-change", key: "zone", owner: "x.us", after: bytes } as unknown as ExtendedEvent,
-      now,
-    ),
+    bridge.onUpperEvent({ type: "node-change", key: "zone", owner: "x.us", after: bytes } as unknown as PoolEvent, now),
   ).toBe(true);
   expect(run(bridge, 15_000)).toEqual(["14500 notice to m1,m2", "14500 own notice"]);
   expect(notices.at(-1)).toMatchObject({ zones: 2, members: 12, failures: [{ zone: "us", name: "x" }] });
@@ -233,7 +241,7 @@ test("aggregates for which a notice has no space are counted: more than eight, o
 test("a malformed summary is refused; other keys, deletions and unknown zones are not", () => {
   const bridge = bridgeOf();
   const change = (key: string, owner: string, after: Uint8Array | null) =>
-    bridge.onUpperEvent({ type: "node-change", key, owner, after } as unknown as ExtendedEvent, 0);
+    bridge.onUpperEvent({ type: "node-change", key, owner, after } as unknown as PoolEvent, 0);
   bridge.onUpperEvent(event("member-join", "x.us"), 0);
   const wrong = Uint8Array.of(0xc1);
   expect([change("zone", "x.us", wrong), change("other", "x.us", wrong), change("zone", "x.us", null)]).toEqual([

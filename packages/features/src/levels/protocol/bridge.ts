@@ -4,11 +4,12 @@
  */
 import { equalBytes } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { Tags } from "@hearsay/serf";
+import { StateExtension } from "../../state/protocol/extension.ts";
 import { decodeNotice, encodeNotice, encodeSummary, type Notice } from "./messages.ts";
 import { rankOf } from "./ranking.ts";
-import type { LevelsHost, WideScope } from "./types.ts";
+import { type LevelsHost, type PoolEvent, runIn } from "./types.ts";
 import { aggregateMs, type ZoneReport } from "./zone-report.ts";
 import { type OtherZone, ZoneTable } from "./zone-table.ts";
 
@@ -111,7 +112,7 @@ export class Bridge {
   }
 
   /** Handles an event of the upper pool. Returns false if it has a malformed summary. */
-  onUpperEvent(event: ExtendedEvent, now: number): boolean {
+  onUpperEvent(event: PoolEvent, now: number): boolean {
     switch (event.type) {
       case "member-join":
       case "member-leave":
@@ -120,7 +121,7 @@ export class Bridge {
         const { name, endpoint, status, tags } = event.member;
         this.#table.setBridge(name, endpoint, status, now, regionIn(tags));
         // A member that returns has replicated its summary before.
-        const summary = this.#options.host.upper?.state.getOf(name, summaryKey);
+        const summary = this.#options.host.upper?.scope.get(StateExtension).replica.getOf(name, summaryKey);
         if (status === "alive" && summary) this.#table.setSummary(name, summary);
         break;
       }
@@ -161,7 +162,7 @@ export class Bridge {
     const bytes = encodeSummary(summary);
     if (this.#summary === undefined || !equalBytes(this.#summary, bytes)) {
       this.#summary = bytes;
-      this.#options.host.run(upper, (at) => upper.setState(summaryKey, bytes, at));
+      runIn(this.#options.host, upper, (scope, at) => scope.get(StateExtension).replica.set(summaryKey, bytes, at));
     }
     this.#inform(this.#table.notice(this.#options, summary), upper.serf.stats().eventTime, now);
   }
@@ -191,7 +192,7 @@ export class Bridge {
   /** Whether other members of the zone are probably bridges, also if this one cannot reach them above. */
   get #hasColleagues(): boolean {
     const { name, zone, bridges, host } = this.#options;
-    const able = host.lower.livingWith(Capability.bridges);
+    const able = host.lower.scope.peers.living(Capability.bridges);
     const nameBelow = (bridge: string) => bridge.slice(0, -1 - zone.length);
     // Seeds, and the first member of the latest version, are bridges in addition to the chosen ones.
     const isChosen = rankOf(nameBelow(name), able, 0, bridges) < bridges;
@@ -203,7 +204,7 @@ export class Bridge {
 
   #inform(content: Omit<Notice, "eventTime">, eventTime: number, now: number): void {
     const { lower } = this.#options.host;
-    const receivers = lower.livingWith(Capability.levels);
+    const receivers = lower.scope.peers.living(Capability.levels);
     const urgent = JSON.stringify([content.lost, content.failures]);
     // A new Lamport time alone is no reason for a notice.
     const text = JSON.stringify(content);
@@ -217,7 +218,7 @@ export class Bridge {
       this.#noticeAt = now + this.#repeatMs;
       this.#notice = text;
       this.#urgent = urgent;
-      const message = encodeNotice({ ...content, eventTime }, lower.maxExtensionBytes);
+      const message = encodeNotice({ ...content, eventTime }, lower.scope.maxBytes);
       this.#send(receivers, message);
       if (isChanged) {
         // As the others get it: without what did not fit.
@@ -230,7 +231,7 @@ export class Bridge {
     } else if (this.#newcomers.size > 0) {
       const alive = new Set(receivers);
       const newcomers = [...this.#newcomers].filter((name) => alive.has(name));
-      this.#send(newcomers, encodeNotice({ ...content, eventTime }, lower.maxExtensionBytes));
+      this.#send(newcomers, encodeNotice({ ...content, eventTime }, lower.scope.maxBytes));
     }
     this.#newcomers.clear();
     this.#newcomersAt = Number.POSITIVE_INFINITY;
@@ -238,8 +239,10 @@ export class Bridge {
 
   #send(names: readonly string[], notice: Uint8Array): void {
     const { host } = this.#options;
-    const { lower } = host;
-    if (names.length > 0) host.run(lower, (now) => lower.sendToMembers(names, notice, now));
+    if (names.length === 0) return;
+    runIn(host, host.lower, (scope) => {
+      for (const name of names) scope.send(name, notice);
+    });
   }
 }
 

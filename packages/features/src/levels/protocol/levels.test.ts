@@ -1,14 +1,13 @@
 /** What one member with levels tells its driver and its two machines. Whole zones are in `sim/src/levels-pool.test.ts`. */
 import { Rng } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { type CrossingEvent, type EventOrigin, type QueryRequest, type QueryTicket, SerfError } from "@hearsay/serf";
 import { beforeEach, expect, test } from "vitest";
 import { Levels } from "./levels.ts";
 import { encodeNotice, type Notice } from "./messages.ts";
 import { decodeRemoteQuery, encodeRemoteQuery, encodeRemoteResponse } from "./query-messages.ts";
 import { rankOf } from "./ranking.ts";
-import type { LevelsHost, LevelsOptions } from "./types.ts";
+import type { LevelsHost, LevelsOptions, PoolEvent } from "./types.ts";
 
 const notice: Notice = {
   ...{ zones: 2, members: 9, contacts: [{ address: "10.0.0.9", port: 8302 }], lost: [], failures: [] },
@@ -30,16 +29,30 @@ let messages: Uint8Array[];
 /** A machine whose commands are noted as `lower` or `upper`. */
 function machineOf(level: string): ExtendedSerf {
   const note = (text: string) => void log.push(`${level} ${text}`);
+  /** Stands for the extensions of levels, identity and state. */
+  const extension = {
+    setCanBridge: (canBridge: boolean) => note(`can bridge: ${canBridge}`),
+    claims: { revocations: () => [revocation] },
+    revoke: () => note("revokes a key"),
+    replica: { getOf: () => undefined, set: (key: string) => note(`sets ${key}`) },
+  };
   return {
-    ...{ maxExtensionBytes: 1200, swim: { aliveCount: 3 }, state: { wallAt: () => 0, getOf: () => undefined } },
+    swim: { aliveCount: 3 },
+    scope: {
+      ...{ maxBytes: 1200, wallAt: () => 0, peers: { living: () => bridges }, extensions: [] },
+      ...{ find: () => extension, get: () => extension },
+      send(name: string, message: Uint8Array) {
+        note(`sends to ${name}`);
+        messages.push(message);
+      },
+      run: (_: number, command: () => unknown) => command(),
+    },
     serf: {
       hasSeenEvent: () => false,
       stats: () => ({ eventTime: upperTime }),
       members: () => [],
       member: () => undefined,
     },
-    livingWith: () => bridges,
-    setCanBridge: (canBridge: boolean) => note(`can bridge: ${canBridge}`),
     userEvent: (_name: string, _payload: unknown, _coalesce: boolean, _now: number, origin: EventOrigin) => {
       origins.push(origin);
       return 7;
@@ -48,15 +61,6 @@ function machineOf(level: string): ExtendedSerf {
       if (refusal) throw new SerfError(refusal, "refused");
       note(`gets ${name}`);
     },
-    revocations: () => [revocation],
-    revokeKey: () => note("revokes a key"),
-    openAggregate: (name: string) => note(`opens ${name}`),
-    closeAggregate: (name: string) => name === "load",
-    sendToMembers(names: readonly string[], message: Uint8Array) {
-      note(`sends to ${names}`);
-      messages.push(message);
-    },
-    setState: (key: string) => note(`sets ${key}`),
     query: ({ name }: QueryRequest) => {
       note(`asks ${name}`);
       return { handle: 1, deadline: 5000 };
@@ -94,7 +98,7 @@ const event = (name: string, changes: Partial<EventOrigin> = {}, lTime = 60) =>
   ({
     ...{ type: "user-event", name, payload: null, coalesce: false, lTime },
     origin: { id: lTime, scope: "all", zone: "us", ...changes },
-  }) as unknown as ExtendedEvent;
+  }) as unknown as PoolEvent;
 const message = (from: string, payload: Uint8Array) => ({ type: "levels-message", from, payload }) as const;
 
 beforeEach(() => {
@@ -222,16 +226,8 @@ test("revoked keys are passed on between the two pools", () => {
   const revoked = { type: "key-revoked", key, names: [], isOwn: false } as const;
   levels.onLowerEvent(revoked, 7000);
   levels.onUpperEvent(revoked, 7000);
-  levels.onLowerEvent({ ...revoked, key: "other" }, 7000);
+  levels.onLowerEvent({ ...revoked, key: "other" } as PoolEvent, 7000);
   expect(log).toEqual(["upper revokes a key", "lower revokes a key"]);
-});
-
-test("aggregates are opened and closed in the zone", () => {
-  const levels = levelsOf();
-  levels.openAggregate("load", () => 1);
-  expect([log, levels.closeAggregate("load"), levels.closeAggregate("other")]).toEqual([
-    ...[["lower opens load"], true, false],
-  ]);
 });
 
 test("a member that is no bridge ignores the rest of the events of the upper pool", () => {
@@ -268,10 +264,10 @@ test("an aggregate over the region has the value of the region", () => {
   const levels = levelsOf();
   const regional = [{ ...notice.aggregates[0]!, mean: 7 }];
   levels.onLowerEvent(message("a", encodeNotice({ ...notice, regional }, 1200)), 0);
-  levels.openAggregate("load", () => 1, {}, "region");
+  levels.addAggregate("load", "region", () => undefined);
   expect(levels.estimate("load")?.mean).toBe(7);
-  levels.closeAggregate("load");
-  levels.openAggregate("load", () => 1);
+  levels.removeAggregate("load");
+  levels.addAggregate("load", "all", () => undefined);
   expect(levels.estimate("load")?.mean).toBe(2);
 });
 
@@ -304,7 +300,7 @@ test.each(["member-failed", "member-leave", "member-update", "member-reap", "mem
     levels.start(0);
     expect([run(levels, 20_000), levels.nextDeadline()]).toEqual([[], Number.POSITIVE_INFINITY]);
     bridges = [];
-    levels.onLowerEvent({ type, member: { name: first, incarnation: 1 } } as unknown as ExtendedEvent, now);
+    levels.onLowerEvent({ type, member: { name: first, incarnation: 1 } } as unknown as PoolEvent, now);
     expect([run(levels, 20_499), run(levels, 20_500)[0]]).toEqual([[], "{type:bridge,isBridge:true}"]);
   },
 );
@@ -342,10 +338,7 @@ test("a bridge runs the queries of other zones in its own", () => {
   const levels = bridge();
   const query = encodeRemoteQuery({ id: 5, name: "load", payload: null, filterTags: {}, timeoutMs: 1000 });
   levels.onUpperEvent(message("x.us", query), 7000);
-  levels.onLowerEvent(
-    { type: "query-response", handle: 1, from: "m", payload: Uint8Array.of(1) } as ExtendedEvent,
-    7000,
-  );
+  levels.onLowerEvent({ type: "query-response", handle: 1, from: "m", payload: Uint8Array.of(1) } as PoolEvent, 7000);
   // Its confirmation, and the response.
   expect(log).toEqual(["lower asks load", "upper sends to x.us", "upper sends to x.us"]);
 });
@@ -372,11 +365,9 @@ test.each([
   ["b", "b", false],
 ])("a member with the capabilities %s is a bridge in addition to a chosen one with %s: %s", (own, chosen, isBridge) => {
   const first = ["a", "b", "c", "d"].find((name) => rankOf("web", [name], 0) > 0)!;
-  const lower = {
-    ...machineOf("lower"),
-    livingWith: (letter: string) => (chosen.includes(letter) ? [first] : []),
-  } as unknown as ExtendedSerf;
-  Object.assign(lower.serf, { local: () => ({ tags: { hs: `1${own}` } }) });
+  const lower = machineOf("lower");
+  const living = (letter: string) => (chosen.includes(letter) ? [first] : []);
+  Object.assign(lower.scope, { announced: own, peers: { living } });
   const host = {
     lower,
     upper: undefined,

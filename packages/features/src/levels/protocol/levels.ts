@@ -9,9 +9,10 @@
  * machines. Pure: no clock, no sockets. See `LevelsHost`.
  */
 import type { Rng } from "@hearsay/core";
-import { Capability, capabilitiesOf } from "@hearsay/mesh/capabilities";
+import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { ExtensionEvent } from "@hearsay/mesh/extension";
+import { checkRegionName, checkZoneName, upperName, type WideScope } from "@hearsay/mesh/scope-names";
 import {
   type CrossingEvent,
   type EventOrigin,
@@ -20,23 +21,19 @@ import {
   SerfError,
   type SerfUserEvent,
 } from "@hearsay/serf";
-import type { AggregateSettings } from "../../aggregates/protocol/aggregate-config.ts";
-import type { ChannelEvent } from "../../channels/protocol/channels.ts";
+import { Identity } from "../../identity/protocol/extension.ts";
 import { revokedKey } from "../../identity/protocol/revocation.ts";
-import type { StateEvent } from "../../state/protocol/types.ts";
 import { Bridge } from "./bridge.ts";
 import { BridgeRole } from "./bridge-role.ts";
 import { type Direction, EventRelay } from "./event-relay.ts";
+import { LevelsPort } from "./extension.ts";
 import { Links } from "./links.ts";
 import { type AggregateSummary, decodeNotice, messageKind, type Notice } from "./messages.ts";
-import { checkRegionName, checkZoneName, upperName } from "./names.ts";
 import { rankOf, scoreOf, senderKeyOf } from "./ranking.ts";
 import { RemoteQueries } from "./remote-queries.ts";
 import { RemoteView } from "./remote-view.ts";
-import type { LevelsDropReason, LevelsHost, LevelsOptions, WideScope } from "./types.ts";
-import { WideChannels, wideChannelType } from "./wide-channels.ts";
-import { WideState, wideStateTypes } from "./wide-state.ts";
-import { ZoneReport } from "./zone-report.ts";
+import { type LevelsDropReason, type LevelsHost, type LevelsOptions, type PoolEvent, runIn } from "./types.ts";
+import { type Estimator, ZoneReport } from "./zone-report.ts";
 import type { OtherZone } from "./zone-table.ts";
 
 /** An event that arrived shortly before the latest notice may not have been relayed when all bridges failed: ms. */
@@ -67,12 +64,9 @@ export class Levels {
   readonly #view: RemoteView;
   readonly #queries: RemoteQueries;
   readonly #rng: Rng;
-  /** Undefined before the first use of data of all zones. */
-  #links: Links | undefined;
-  #regionLinks: Links | undefined;
-  readonly #wideStates: Partial<Record<WideScope, WideState>> = {};
+  /** The scopes that are in use: that of all zones first. */
+  #scopes: readonly Links[] = [];
   #refusesData = false;
-  #wideChannels: WideChannels | undefined;
   /** The member that has sent the latest notice: a bridge. */
   #informer: string | undefined;
   /** When the latest notice came: ms. */
@@ -105,7 +99,7 @@ export class Levels {
       otherZones: (scope) => this.#bridge?.otherZones(scope) ?? [],
       send: (level, to, message) => {
         const machine = host[level];
-        if (machine) host.run(machine, (now) => machine.sendToMembers([to], message, now));
+        if (machine) runIn(host, machine, (scope) => scope.send(to, message));
       },
       run: (request, onStart) => this.#runQuery(request, onStart),
       onResponse: (handle, from, payload) => host.onEvent({ type: "remote-response", handle, from, payload }),
@@ -198,7 +192,7 @@ export class Levels {
   /** Members of this zone with a capability that may be bridges, the likeliest first. */
   likelyBridges(capability: string): readonly string[] {
     const isInformer = (name: string) => Number(name === this.#informer);
-    const members = this.#host.lower.livingWith(capability);
+    const members = this.#host.lower.scope.peers.living(capability);
     return members.toSorted((a, b) => isInformer(b) - isInformer(a) || scoreOf(b, 0) - scoreOf(a, 0));
   }
 
@@ -208,23 +202,15 @@ export class Levels {
   }
 
   /**
-   * Opens an aggregate over the members of all zones in the scope that open it: see `Aggregates.open`. `estimate` of the zone's machine gives the
-   * value for the zone. Every member should open it, because only members that did can report it to other zones.
+   * Combines an aggregate that is open in this zone with those of the other zones in the scope. Every member should do so, because only
+   * members that did can report it to other zones.
    */
-  openAggregate(
-    name: string,
-    source: () => number | undefined,
-    settings?: Partial<AggregateSettings>,
-    scope: WideScope = "all",
-  ): void {
-    const { lower } = this.#host;
-    this.#host.run(lower, (now) => lower.openAggregate(name, source, now, settings));
-    this.#report.addAggregate(name, scope);
+  addAggregate(name: string, scope: WideScope, estimate: Estimator): void {
+    this.#report.addAggregate(name, scope, estimate);
   }
 
-  closeAggregate(name: string): boolean {
+  removeAggregate(name: string): void {
     this.#report.removeAggregate(name);
-    return this.#host.lower.closeAggregate(name);
   }
 
   /** The latest value of an aggregate over other zones. Undefined before the first. */
@@ -232,48 +218,28 @@ export class Levels {
     return this.#view.estimate(aggregate, this.#report.isRegional(aggregate) ? "region" : "all");
   }
 
-  /** Shared keys and counters of other zones, too. Undefined before their first use by this node, or by another one that reaches it. */
-  wideState(scope: WideScope = "all"): WideState | undefined {
-    return this.#wideStates[scope];
+  /** A scope of several zones. Undefined before its first use by this node, or by another one that reaches it. */
+  scope(kind: WideScope): Links | undefined {
+    return this.#scopes.find((links) => links.kind === kind);
   }
 
   /**
-   * The same. Starts them before their first use.
-   * @param scope "region" only if this node has one
+   * The same. Starts it before its first use.
+   * @param kind "region" only if this node has one
    */
-  useWideState(now: number, scope: WideScope = "all"): WideState {
-    const known = this.#wideStates[scope];
+  useScope(kind: WideScope): Links {
+    const known = this.scope(kind);
     if (known) return known;
-    const links = scope === "all" ? this.#useLinks() : this.#useRegionLinks();
-    const { lower } = this.#host;
-    const onEvent = (event: StateEvent) => this.#host.onEvent({ type: "wide-state", scope, event });
-    const options = {
-      ...{ name: this.upperName, links, scope, lower, rng: this.#rng, onEvent },
+    const links = new Links({
+      ...{ zone: this.zone, name: this.upperName, host: this.#host, rng: this.#rng },
+      region: kind === "region" ? this.region : undefined,
+      bridges: () => this.#bridge?.colleagues.length ?? 0,
       bridge: () => (this.#informer === undefined ? undefined : upperName(this.#informer, this.zone)),
       hasOtherZones: () => (this.#view.notice?.zones ?? 1) > 1,
-    };
-    const state = new WideState(options, now);
-    this.#wideStates[scope] = state;
-    links.add(state, now);
-    return state;
-  }
-
-  /** Channels of all zones. Undefined before their first use. */
-  get wideChannels(): WideChannels | undefined {
-    return this.#wideChannels;
-  }
-
-  /** The same. Started by the first call, or by another member that uses them. */
-  useWideChannels(now: number): WideChannels {
-    if (this.#wideChannels === undefined) {
-      const links = this.#useLinks();
-      const onEvents = (events: readonly ChannelEvent[]) => this.#host.onEvent({ type: "wide-channels", events });
-      const options = { name: this.upperName, links, lower: this.#host.lower, rng: this.#rng, onEvents };
-      this.#wideChannels = new WideChannels(options);
-      links.add(this.#wideChannels, now);
-      if (this.#host.upper) this.#wideChannels.setBridge(true, now);
-    }
-    return this.#wideChannels;
+      refusesData: () => this.#refusesData,
+    });
+    this.#scopes = kind === "all" ? [links, ...this.#scopes] : [...this.#scopes, links];
+    return links;
   }
 
   /** To be called when this node leaves and has handed over its data: other members must not rely on it any more. */
@@ -281,13 +247,9 @@ export class Levels {
     this.#refusesData = true;
   }
 
-  /** For a message of another member. */
-  #wideStateFor(scope: WideScope, now: number): WideState | undefined {
-    return this.#wideStates[scope] ?? (this.#refusesData ? undefined : this.useWideState(now, scope));
-  }
-
   /** Handles an event of the zone's machine. */
-  onLowerEvent(event: ExtendedEvent, now: number): void {
+  onLowerEvent(received: ExtensionEvent, now: number): void {
+    const event = received as PoolEvent;
     this.#onLinkEvent("lower", event, now);
     switch (event.type) {
       case "member-failed":
@@ -323,7 +285,8 @@ export class Levels {
   }
 
   /** Handles an event of the upper pool's machine. */
-  onUpperEvent(event: ExtendedEvent, now: number): void {
+  onUpperEvent(received: ExtensionEvent, now: number): void {
+    const event = received as PoolEvent;
     if (!this.isBridge) return;
     this.#onLinkEvent("upper", event, now);
     if (event.type === "key-revoked") this.#passRevocation(event.key, "upper", "lower");
@@ -346,8 +309,7 @@ export class Levels {
     this.#relay.handleTimeout(now);
     this.#bridge?.handleTimeout(now);
     this.#queries.handleTimeout(now);
-    this.#links?.handleTimeout(now);
-    this.#regionLinks?.handleTimeout(now);
+    for (const links of this.#scopes) links.handleTimeout(now);
   }
 
   /** When to call `handleTimeout`: ms. It can change with every call of a method. */
@@ -357,61 +319,30 @@ export class Levels {
       this.#relay.nextDeadline(),
       this.#queries.nextDeadline(),
       this.#bridge?.nextDeadline() ?? Number.POSITIVE_INFINITY,
-      this.#links?.nextDeadline() ?? Number.POSITIVE_INFINITY,
-      this.#regionLinks?.nextDeadline() ?? Number.POSITIVE_INFINITY,
+      ...this.#scopes.map((links) => links.nextDeadline()),
     );
-  }
-
-  #useLinks(): Links {
-    this.#links ??= new Links({
-      zone: this.zone,
-      name: this.upperName,
-      host: this.#host,
-      bridges: () => this.#bridge?.colleagues.length ?? 0,
-      protocolOf: (type, now) => {
-        if (type === wideChannelType) return this.useWideChannels(now);
-        return wideStateTypes.includes(type) ? this.#wideStateFor("all", now) : undefined;
-      },
-    });
-    return this.#links;
-  }
-
-  /** The members of this node's region. To be called only if it has one. */
-  #useRegionLinks(): Links {
-    this.#regionLinks ??= new Links({
-      zone: this.zone,
-      region: this.region!,
-      name: this.upperName,
-      host: this.#host,
-      bridges: () => this.#bridge?.colleagues.length ?? 0,
-      protocolOf: (type, now) => (wideStateTypes.includes(type) ? this.#wideStateFor("region", now) : undefined),
-    });
-    return this.#regionLinks;
   }
 
   /** The links for a message of this kind. Undefined for other messages. */
   #linksFor(kind: number | undefined): Links | undefined {
-    if (kind === messageKind.link) return this.#useLinks();
-    return kind === messageKind.regionLink && this.region !== undefined ? this.#useRegionLinks() : undefined;
+    if (kind === messageKind.link) return this.useScope("all");
+    return kind === messageKind.regionLink && this.region !== undefined ? this.useScope("region") : undefined;
   }
 
   /** To be called when the machine of the upper pool has started or ended. */
   #onUpperChanged(now: number): void {
-    this.#links?.onUpperChanged(now);
-    this.#regionLinks?.onUpperChanged(now);
-    this.#wideChannels?.setBridge(this.#host.upper !== undefined, now);
+    for (const links of this.#scopes) links.onUpperChanged(now);
   }
 
   /** Passes the events of one of the two machines to the protocols over all zones. */
-  #onLinkEvent(level: "lower" | "upper", event: ExtendedEvent, now: number): void {
+  #onLinkEvent(level: "lower" | "upper", event: PoolEvent, now: number): void {
     switch (event.type) {
       case "member-join":
       case "member-leave":
       case "member-failed":
       case "member-update":
       case "member-reap":
-        this.#links?.onMember(level, event.member.name, now);
-        this.#regionLinks?.onMember(level, event.member.name, now);
+        for (const links of this.#scopes) links.onMember(level, event.member.name, now);
         break;
       case "levels-message": {
         const { from, payload } = event;
@@ -421,11 +352,10 @@ export class Levels {
       }
       case "levels-request":
         // Other messages get no reply.
-        (this.#linksFor(event.body[1]) ?? this.#useLinks()).onRequest(level, event.id, event.from, event.body, now);
+        (this.#linksFor(event.body[1]) ?? this.useScope("all")).onRequest(level, event.id, event.from, event.body, now);
         break;
       case "levels-reply":
-        this.#links?.onReply(level, event.id, event.body, now);
-        this.#regionLinks?.onReply(level, event.id, event.body, now);
+        for (const links of this.#scopes) links.onReply(level, event.id, event.body, now);
         break;
       default:
     }
@@ -434,8 +364,11 @@ export class Levels {
   /** The authority has revoked a key in one of the two pools: passes that on to the other one. */
   #passRevocation(key: string, from: "lower" | "upper", to: "lower" | "upper"): void {
     const machine = this.#host[to];
-    const revocation = this.#host[from]?.revocations().find((one) => revokedKey(one) === key);
-    if (machine && revocation) this.#host.run(machine, (now) => machine.revokeKey(revocation, now));
+    const revocation = this.#host[from]?.scope
+      .find(Identity)
+      ?.claims.revocations()
+      .find((one) => revokedKey(one) === key);
+    if (machine && revocation) runIn(this.#host, machine, (scope) => scope.find(Identity)?.revoke(revocation));
   }
 
   #onMember(now: number): void {
@@ -450,13 +383,13 @@ export class Levels {
     }
     const notice = decodeNotice(message);
     if (notice === undefined) this.drops.malformed++;
-    else if (this.#host.lower.livingWith(Capability.bridges).includes(from)) {
+    else if (this.#host.lower.scope.peers.living(Capability.bridges).includes(from)) {
       this.#informer = from;
       this.#informedAt = now;
       this.#view.take(notice);
       const { region } = notice;
       if (region !== this.region) this.#host.onEvent({ type: "other-region", bridge: from, region });
-      this.#wideChannels?.onNotice(upperName(from, this.zone), now);
+      this.scope("all")?.onNotice(upperName(from, this.zone), now);
     } else this.drops["no-bridge"]++;
   }
 
@@ -472,7 +405,7 @@ export class Levels {
   }
 
   #review(now: number): void {
-    const others = this.#host.lower.livingWith(Capability.bridges);
+    const others = this.#host.lower.scope.peers.living(Capability.bridges);
     if (!this.#role.review(others, now, this.#upToDate(others))) return;
     if (this.isBridge) {
       this.#bridge = new Bridge({
@@ -508,13 +441,13 @@ export class Levels {
   #upToDate(members: readonly string[]): readonly string[] {
     const { lower } = this.#host;
     // Members with equal capabilities are in one list.
-    if (lower.livingWith(Capability.extraBridge) === members) return members;
-    const own = capabilitiesOf(lower.serf.local().tags);
+    if (lower.scope.peers.living(Capability.extraBridge) === members) return members;
+    const own = lower.scope.announced;
     // Members that have no space for the newer letter do as the versions that do not know it.
     const latest = own.includes(Capability.extraBridge) ? Capability.extraBridge : Capability.regionState;
     if (!own.includes(latest)) return members;
     const all = new Set(members);
-    return lower.livingWith(latest).filter((name) => all.has(name));
+    return lower.scope.peers.living(latest).filter((name) => all.has(name));
   }
 
   #end(): void {
@@ -524,8 +457,7 @@ export class Levels {
   }
 
   #announce(canBridge: boolean): void {
-    const { lower } = this.#host;
-    this.#host.run(lower, (now) => lower.setCanBridge(canBridge, now));
+    runIn(this.#host, this.#host.lower, (scope) => scope.get(LevelsPort).setCanBridge(canBridge));
   }
 
   /** The machine of the pool that events in this direction enter. */

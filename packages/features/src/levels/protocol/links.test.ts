@@ -1,8 +1,10 @@
 /** The members of all zones as one pool: who they are, and by which pool each of them is reached. */
 
+import { Rng } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { Extension } from "@hearsay/mesh/extension";
 import { beforeEach, expect, test } from "vitest";
-import { type LinkProtocol, Links, type LinksOptions } from "./links.ts";
+import { Links, type LinksOptions } from "./links.ts";
 import { scoreOf } from "./ranking.ts";
 import type { LevelsHost } from "./types.ts";
 
@@ -30,15 +32,21 @@ class FakePool {
     };
     const text = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes).toString("hex");
     return {
-      maxExtensionBytes: 1200,
       serf: { members: () => Object.keys(this.members).map(member), member },
-      sendToMembers: (names: string[], message: Uint8Array) => this.sent.push(`${names} ${text(message)}`),
-      requestLevels: (name: string, message: Uint8Array, timeoutMs: number) => {
-        if (this.members[name] === undefined) return undefined;
-        this.sent.push(`${name} ${text(message)} within ${timeoutMs}`);
-        return ++this.#requests;
+      scope: {
+        maxBytes: 1200,
+        extensions: [new Protocol()],
+        run: (_: number, command: () => unknown) => command(),
+        send: (name: string, message: Uint8Array) => this.sent.push(`${name} ${text(message)}`),
+        answer: (id: number, body?: Uint8Array) => this.answers.push(`${id} ${text(body)}`),
+        get: () => ({
+          request: (name: string, message: Uint8Array, timeoutMs: number) => {
+            if (this.members[name] === undefined) return undefined;
+            this.sent.push(`${name} ${text(message)} within ${timeoutMs}`);
+            return ++this.#requests;
+          },
+        }),
       },
-      answerLevels: (id: number, body?: Uint8Array) => this.answers.push(`${id} ${text(body)}`),
     } as unknown as ExtendedSerf;
   }
 }
@@ -46,17 +54,25 @@ class FakePool {
 let lower: FakePool;
 let upper: FakePool | undefined;
 let log: string[];
-const protocol: LinkProtocol = {
-  onPeer: (name) => void log.push(`peer ${name}`),
-  onMessage: ({ name }, message) => void log.push(`${name}: ${[...message]}`),
-  onRequest({ name }, message) {
+
+class Protocol implements Extension {
+  readonly types = [1];
+  readonly streamTypes = [1];
+  inScope = () => new Protocol();
+  onPeer = (name: string) => void log.push(`peer ${name}`);
+  onMessage = ({ name }: { name: string }, message: Uint8Array) => log.push(`${name}: ${[...message]}`) > 0;
+  handleTimeout = () => void log.push("timeout");
+  nextDeadline = () => 5000;
+
+  onRequest({ name }: { name: string }, message: Uint8Array): Uint8Array {
     log.push(`${name} asks ${[...message]}`);
     return Uint8Array.of(9);
-  },
-  onReply: (id, message) => void log.push(`reply ${id}: ${message && [...message]}`),
-  handleTimeout: () => void log.push("timeout"),
-  nextDeadline: () => 5000,
-};
+  }
+}
+
+/** The log without the peers that a protocol learns at its start. */
+const messages = () => log.filter((line) => !line.startsWith("peer"));
+const send = (links: Links, to: string, message: Uint8Array) => links.run(0, () => links.send(to, message));
 
 function linksOf(options: Partial<LinksOptions> = {}): Links {
   const machines = new Map<FakePool, ExtendedSerf>();
@@ -70,8 +86,8 @@ function linksOf(options: Partial<LinksOptions> = {}): Links {
     },
     run: (_: ExtendedSerf, command: (now: number) => unknown) => command(7),
   } as unknown as LevelsHost;
-  const protocolOf = (type: number) => (type === 1 ? protocol : undefined);
-  return new Links({ zone: "eu", name: "me.eu", host, bridges: () => 3, protocolOf, ...options });
+  const answers = { bridges: () => 3, bridge: () => undefined, hasOtherZones: () => true, refusesData: () => false };
+  return new Links({ zone: "eu", name: "me.eu", host, rng: new Rng(1), ...answers, ...options });
 }
 
 beforeEach(() => {
@@ -98,7 +114,7 @@ test("the members of the own zone, and those of the upper pool, but Serf agents 
 
 test("changes reach the protocols once, and count", () => {
   const links = linksOf();
-  links.add(protocol, 0);
+  links.get(Protocol);
   expect(log.splice(0)).toHaveLength(5);
   const { version } = links.zone;
   lower.members.a = "failed";
@@ -115,10 +131,10 @@ test("changes reach the protocols once, and count", () => {
 
 test("a member is reached in the zone if it lives there, else in the upper pool", () => {
   const links = linksOf();
-  for (const to of ["a.eu", "b.eu", "x.us", "unknown.us"]) links.send(to, Uint8Array.of(1, 2));
+  for (const to of ["a.eu", "b.eu", "x.us", "unknown.us"]) send(links, to, Uint8Array.of(1, 2));
   expect([lower.sent.splice(0), upper!.sent.splice(0)]).toEqual([["a f0030102", "b f0030102"], ["x.us f0030102"]]);
   lower.members.b = "failed";
-  links.send("b.eu", Uint8Array.of(1));
+  send(links, "b.eu", Uint8Array.of(1));
   expect([lower.sent, upper!.sent]).toEqual([[], ["b.eu f00301"]]);
 });
 
@@ -126,25 +142,25 @@ test("links of a region have its zones alone, and leave messages of another regi
   upper!.members["z.asia"] = "alive eu-region";
   const links = linksOf({ region: "eu-region" });
   expect([...links.peers.names()]).toEqual(["a.eu", "b.eu", "dead.eu", "z.asia"]);
-  links.send("a.eu", Uint8Array.of(1));
+  send(links, "a.eu", Uint8Array.of(1));
   const head = `f005${scoreOf("eu-region", 0).toString(16).padStart(8, "0")}`;
   expect(lower.sent).toEqual([`a ${head}01`]);
   const message = (hex: string) => Uint8Array.from(Buffer.from(hex, "hex"));
   expect(links.onMessage("lower", "a", message(`${head}01`), 0)).toBe(true);
   expect(links.onMessage("lower", "a", message("f0050000000001"), 0)).toBe(true);
-  expect(log).toEqual(["a.eu: 1"]);
+  expect(messages()).toEqual(["a.eu: 1"]);
 });
 
 test("a message needs a known sender and a known protocol", () => {
   const links = linksOf();
   const accepts = (from: string, type: number) => links.onMessage("upper", from, Uint8Array.of(0xf0, 3, type), 0);
   expect([accepts("x.us", 1), accepts("z.us", 1), accepts("x.us", 2)]).toEqual([true, false, false]);
-  expect(log).toEqual(["x.us: 1"]);
+  expect(messages()).toEqual(["x.us: 1"]);
 });
 
 test("a request is answered after the call of the machine", () => {
   const links = linksOf();
-  links.add(protocol, 0);
+  links.get(Protocol);
   log = [];
   links.onRequest("upper", 4, "x.us", Uint8Array.of(0xf0, 3, 1), 100);
   links.onRequest("lower", 5, "a", Uint8Array.of(0xf0, 3, 2), 100);
@@ -157,17 +173,24 @@ test("a request is answered after the call of the machine", () => {
 
 test("a reply goes to the protocol that has asked; requests in the upper pool end with it", () => {
   const links = linksOf();
-  const ask = (id: number, to: string) => links.request(protocol, id, to, Uint8Array.of(1), 3000);
-  expect([ask(10, "a.eu"), ask(11, "x.us"), ask(12, "unknown.us")]).toEqual([true, true, false]);
+  const ask = (id: number, address: string) => {
+    const onEnd = (reply?: Uint8Array) => void log.push(`reply ${id}: ${reply && [...reply]}`);
+    links.run(0, () =>
+      links.open({ to: { address, port: 0 }, timeoutMs: 3000, payload: () => Uint8Array.of(1), onEnd }),
+    );
+  };
+  for (const [i, to] of ["a.eu", "x.us", "unknown.us"].entries()) ask(10 + i, to);
+  expect(log).toEqual(["reply 12: undefined"]);
   expect(upper!.sent).toEqual(["x.us f00301 within 3000"]);
   links.onReply("upper", 99, undefined, 0);
   links.onRequest("upper", 4, "x.us", Uint8Array.of(0xf0, 3, 1), 0);
   log = [];
   upper = undefined;
   links.onUpperChanged(0);
-  expect([log.splice(0), links.isBridge, [...links.peers.names()]]).toEqual([
+  expect([messages(), links.isBridge, [...links.peers.names()]]).toEqual([
     ...[["reply 11: undefined"], false, ["a.eu", "b.eu", "dead.eu"]],
   ]);
+  log = [];
   links.handleTimeout(0);
   for (let i = 0; i < 2; i++) links.onReply("lower", 1, Uint8Array.of(0xf0, 3, 8), 0);
   expect(log).toEqual(["reply 10: 8"]);

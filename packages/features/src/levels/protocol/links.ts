@@ -1,6 +1,7 @@
 /**
- * The members with which this node exchanges messages about all zones: those of its own zone, and on a bridge also those of the upper
- * pool. A protocol in which every member passes on what it has received reaches all zones by these links. A bridge is then an ordinary
+ * The scope of all zones. Its peers are the members of this node's zone, and on a bridge also those of the upper pool. An extension of
+ * the zone gets an instance here at its first use, by this node or by a peer.
+ * A protocol in which every member passes on what it has received reaches all zones by these links. A bridge is then an ordinary
  * member with more peers, and its failure only removes links.
  *
  *     0xf0   kind 3, u8   message of the protocol, its type byte first
@@ -11,42 +12,30 @@
  *
  * While the members of a zone get another region one after another, the hash keeps the data of the two regions apart.
  */
-import { levelsMessageType, type Zone } from "@hearsay/core";
+import { type Endpoint, levelsMessageType, type Rng, wideRefusalType, type Zone } from "@hearsay/core";
 import { capabilitiesOf } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { Extension, ExtensionClass, ExtensionEvent, HeldData, Packet, Stream } from "@hearsay/mesh/extension";
+import { ExtensionList } from "@hearsay/mesh/extension-list";
+import { upperName, type WideScope, zoneOf } from "@hearsay/mesh/scope-names";
 import type { SerfMember } from "@hearsay/serf";
 import { utf8Length } from "@hearsay/wire";
+import { LevelsPort } from "./extension.ts";
+import { Handover, type HandoverScope } from "./handover.ts";
 import { messageKind } from "./messages.ts";
-import { upperName, zoneOf } from "./names.ts";
 import { scoreOf } from "./ranking.ts";
-import type { LevelsHost } from "./types.ts";
+import { type LevelsHost, runIn } from "./types.ts";
 
-/** A protocol over all zones. */
-export interface LinkProtocol {
-  /** A member was added, removed, or has changed: `Links.peers` has its present state. */
-  onPeer(name: string, now: number): void;
-  /** Handles a message, type byte first. `message` is borrowed. */
-  onMessage(from: CapablePeer, message: Uint8Array, now: number): void;
-  /** Handles a message on a stream. Returns the reply, if any. */
-  onRequest?(from: CapablePeer, message: Uint8Array, now: number): Uint8Array | undefined;
-  /** Handles the reply to the request with this number. Undefined: there is none. */
-  onReply?(id: number, message: Uint8Array | undefined, now: number): void;
-  handleTimeout(now: number): void;
-  nextDeadline(): number;
-}
-
-export interface LinksOptions {
+export interface LinksOptions extends Pick<HandoverScope, "name" | "rng" | "bridge" | "hasOtherZones"> {
   readonly zone: string;
-  /** Name of this node in the upper pool. */
-  readonly name: string;
   readonly host: LevelsHost;
   /** Only members of this region. Undefined: those of all zones. */
   readonly region?: string | undefined;
   /** Number of living bridges of this zone, if this node is one. */
   bridges(): number;
-  /** Returns the protocol of a message, and starts it if this is its first message. Undefined: it is unknown. */
-  protocolOf(messageType: number, now: number): LinkProtocol | undefined;
+  /** Whether this node has left, so that a peer's message must start no extension that holds data. */
+  refusesData(): boolean;
 }
 
 type Level = "lower" | "upper";
@@ -54,21 +43,33 @@ type Level = "lower" | "upper";
 /** Bytes by which the envelope and the framing in the upper pool may be longer, apart from the name of the zone. */
 const reservedBytes = 16;
 
-export class Links {
+export class Links implements HandoverScope {
+  readonly kind: WideScope;
+  readonly name: string;
+  readonly rng: Rng;
+  readonly bridge: () => string | undefined;
+  readonly hasOtherZones: () => boolean;
+  readonly handover = new Handover(this);
   readonly peers = new CapablePeers();
-  /** For the choice of random peers. */
   readonly zone: Zone;
-  /** Largest message for `send`: bytes. */
   readonly maxBytes: number;
   readonly #options: LinksOptions;
   /** The first bytes of each message. */
   readonly #head: Uint8Array;
-  readonly #protocols = new Set<LinkProtocol>();
+  readonly #list = new ExtensionList();
+  /** The extensions of the zone that have an instance here. */
+  readonly #started = new Set<Extension>();
+  readonly #outbox: Packet[] = [];
+  readonly #streams: Stream[] = [];
+  readonly #events: ExtensionEvent[] = [];
+  #now = 0;
+  /** Number of commands whose output has not been passed on. */
+  #unflushed = 0;
   /** Living peers in other zones. */
   #outside = 0;
   #version = 0;
-  /** Open requests: the protocol and its number, by pool and the number there. */
-  readonly #requests = new Map<string, { readonly protocol: LinkProtocol; readonly id: number }>();
+  /** Open requests: the streams by pool and the number there. */
+  readonly #requests = new Map<string, Stream>();
   /** Replies to requests. They are sent in a later call, because the machine still handles the request. */
   #answers: { readonly level: Level; readonly id: number; readonly body: Uint8Array | undefined }[] = [];
   #answerAt = Number.POSITIVE_INFINITY;
@@ -76,8 +77,11 @@ export class Links {
   constructor(options: LinksOptions) {
     this.#options = options;
     const { host, zone, region } = options;
+    this.kind = region === undefined ? "all" : "region";
+    ({ name: this.name, rng: this.rng, bridge: this.bridge, hasOtherZones: this.hasOtherZones } = options);
+    this.#list.add(this.handover);
     this.#head = headFor(region);
-    this.maxBytes = host.lower.maxExtensionBytes - this.#head.length - utf8Length(zone) - reservedBytes;
+    this.maxBytes = host.lower.scope.maxBytes - this.#head.length - utf8Length(zone) - reservedBytes;
     const links = this;
     this.zone = {
       get outside() {
@@ -95,10 +99,87 @@ export class Links {
     for (const { name } of host.upper?.serf.members() ?? []) this.#review(name);
   }
 
-  /** Starts to pass peers and timeouts to a protocol. */
-  add(protocol: LinkProtocol, now: number): void {
-    this.#protocols.add(protocol);
-    for (const name of this.peers.names()) protocol.onPeer(name, now);
+  // For extensions and their callers: see `Scope` and `HandoverScope`
+
+  get data(): readonly HeldData[] {
+    return this.#list.data;
+  }
+
+  get isBridge(): boolean {
+    return this.#options.host.upper !== undefined;
+  }
+
+  get wallOffsetMs(): number {
+    return this.#options.host.lower.scope.wallOffsetMs;
+  }
+
+  wallAt(now: number): number {
+    return this.#options.host.lower.scope.wallAt(now);
+  }
+
+  find<T>(type: ExtensionClass<T>): T | undefined {
+    return this.#list.find(type);
+  }
+
+  get<T>(type: ExtensionClass<T>): T {
+    if (!this.find(type)) this.#start((extension) => extension instanceof type);
+    const extension = this.find(type);
+    if (extension === undefined) throw new RangeError(`extensions: not spoken in the scope "${this.kind}"`);
+    return extension;
+  }
+
+  run<T>(now: number, command: (now: number) => T): T {
+    this.#now = now;
+    this.#list.onInput(now);
+    const result = command(now);
+    // A packet can lead to an event of the pool, and a listener may run commands. The outermost call passes on their output.
+    if (this.#unflushed++ > 0) return result;
+    try {
+      for (; this.#unflushed > 0; this.#unflushed = Math.min(1, this.#unflushed - 1)) this.#flush();
+    } finally {
+      this.#unflushed = 0;
+    }
+    return result;
+  }
+
+  send(to: Packet["to"], body: Uint8Array): void {
+    this.#outbox.push({ to, bytes: new Uint8Array(body) });
+  }
+
+  open(stream: Stream): void {
+    this.#streams.push(stream);
+  }
+
+  emit<E extends ExtensionEvent>(event: E): void {
+    this.#events.push(event);
+  }
+
+  drops(): Record<string, number> {
+    return this.#list.drops();
+  }
+
+  serves(name: string): boolean {
+    return this.handover.serves(name);
+  }
+
+  refuse(name: string): void {
+    this.send(name, Uint8Array.of(wideRefusalType));
+  }
+
+  isInUpper(name: string): boolean {
+    return isLiving(this.#options.host.upper?.serf.member(name));
+  }
+
+  isStaying(name: string): boolean {
+    const place = this.#placeOf(name);
+    return place?.machine.serf.member(place.name)?.status === "alive";
+  }
+
+  // For `Levels`
+
+  /** A bridge of this zone has sent a notice. */
+  onNotice(from: string, now: number): void {
+    this.#each(now, (extension) => extension.onOwnBridge?.(from, now));
   }
 
   /** To be called after each event about a member of one of the two pools. */
@@ -114,74 +195,32 @@ export class Links {
       if (key.startsWith("upper")) this.onReply("upper", Number(key.slice("upper ".length)), undefined, now);
     for (const { name } of this.#options.host.upper?.serf.members() ?? []) this.#update(name, now);
     for (const name of [...this.peers.names()]) this.#update(name, now);
+    this.#each(now, (extension) => extension.setBridge?.(this.isBridge, now));
   }
 
-  /** Handles a message of this kind. Returns false if its sender or its protocol is unknown. One of another region is ignored. */
+  /** Handles a message of this kind. Returns false if its sender or its type is unknown. One of another region is ignored. */
   onMessage(level: Level, from: string, message: Uint8Array, now: number): boolean {
     const body = this.#bodyOf(message);
     if (body === undefined) return true;
     const peer = this.#sender(level, from);
-    const protocol = this.#options.protocolOf(body[0] ?? 0, now);
-    if (peer && protocol) protocol.onMessage(peer, body, now);
-    return peer !== undefined && protocol !== undefined;
+    return this.#receive("types", peer, body, now, (extension) => extension.onMessage!(peer!, body, now)) ?? false;
   }
 
   /** Handles a message on a stream, with the number for the reply. */
   onRequest(level: Level, id: number, from: string, message: Uint8Array, now: number): void {
     const peer = this.#sender(level, from);
     const body = this.#bodyOf(message);
-    const protocol = body && this.#options.protocolOf(body[0] ?? 0, now);
-    const reply = peer && protocol?.onRequest?.(peer, body!, now);
-    this.#answers.push({ level, id, body: reply && this.#framed(reply) });
+    const reply = body && this.#receive("streamTypes", peer, body, now, (one) => one.onRequest!(peer!, body, now, id));
+    this.#answers.push({ level, id, body: typeof reply === "object" ? this.#framed(reply) : undefined });
     this.#answerAt = now;
   }
 
   /** Handles the reply on a stream. Undefined: there is none. */
   onReply(level: Level, id: number, message: Uint8Array | undefined, now: number): void {
     const key = `${level} ${id}`;
-    const request = this.#requests.get(key);
+    const stream = this.#requests.get(key);
     this.#requests.delete(key);
-    request?.protocol.onReply?.(request.id, message && this.#bodyOf(message), now);
-  }
-
-  /** Sends a message by packet. It is copied. */
-  send(to: string, message: Uint8Array): void {
-    const place = this.#placeOf(to);
-    if (place === undefined) return;
-    const { machine, name } = place;
-    const frame = this.#framed(message);
-    this.#options.host.run(machine, (now) => machine.sendToMembers([name], frame, now));
-  }
-
-  /**
-   * Sends a message of any size on a stream. `LinkProtocol.onReply` follows with this number. Returns false if the member is unknown.
-   * @param timeoutMs time limit for connecting, and again for the reply
-   */
-  request(protocol: LinkProtocol, id: number, to: string, message: Uint8Array, timeoutMs: number): boolean {
-    const place = this.#placeOf(to);
-    if (place === undefined) return false;
-    const { machine, level, name } = place;
-    return this.#options.host.run(machine, (now) => {
-      const sent = machine.requestLevels(name, this.#framed(message), timeoutMs, now);
-      if (sent !== undefined) this.#requests.set(`${level} ${sent}`, { protocol, id });
-      return sent !== undefined;
-    });
-  }
-
-  /** Whether this node is a bridge. */
-  get isBridge(): boolean {
-    return this.#options.host.upper !== undefined;
-  }
-
-  /** Whether a member is a living bridge. Unknown to nodes that are none. */
-  isInUpper(name: string): boolean {
-    return isLiving(this.#options.host.upper?.serf.member(name));
-  }
-
-  /** Whether a living member is not about to leave. */
-  isStaying(name: string): boolean {
-    const place = this.#placeOf(name);
-    return place?.machine.serf.member(place.name)?.status === "alive";
+    if (stream) this.run(now, () => stream.onEnd?.(message && this.#bodyOf(message), now));
   }
 
   handleTimeout(now: number): void {
@@ -190,15 +229,76 @@ export class Links {
     this.#answerAt = Number.POSITIVE_INFINITY;
     for (const { level, id, body } of answers) {
       const machine = this.#options.host[level];
-      if (machine) this.#options.host.run(machine, (at) => machine.answerLevels(id, body, at));
+      if (machine) runIn(this.#options.host, machine, (scope) => scope.answer(id, body));
     }
-    for (const protocol of this.#protocols) if (now >= protocol.nextDeadline()) protocol.handleTimeout(now);
+    if (now >= this.#list.nextDeadline()) this.run(now, () => this.#list.handleTimeout(now));
   }
 
   nextDeadline(): number {
-    let deadline = this.#answerAt;
-    for (const protocol of this.#protocols) deadline = Math.min(deadline, protocol.nextDeadline());
-    return deadline;
+    return Math.min(this.#answerAt, this.#list.nextDeadline());
+  }
+
+  /** Starts the instance of an extension of the zone. Those that hold data are handed over together, and so start together. */
+  #start(isWanted: (extension: Extension) => boolean): void {
+    const { extensions } = this.#options.host.lower.scope;
+    const wanted = extensions.find(isWanted);
+    for (const origin of extensions) {
+      if (this.#started.has(origin) || (origin !== wanted && !(origin.data && wanted?.data))) continue;
+      this.#started.add(origin);
+      const extension = origin.inScope?.(this, this.#now);
+      if (extension === undefined) continue;
+      this.#list.add(extension);
+      for (const name of this.peers.names()) extension.onPeer?.(name, this.#now, undefined);
+      if (this.isBridge) extension.setBridge?.(true, this.#now);
+    }
+  }
+
+  /** Passes a message to the extension of its type. Undefined: there is none, or the sender is unknown. */
+  #receive<T>(
+    by: "types" | "streamTypes",
+    from: CapablePeer | undefined,
+    [type]: Uint8Array,
+    now: number,
+    handle: (extension: Extension) => T,
+  ): T | undefined {
+    return this.run(now, () => {
+      if (!this.#list.receiver(by, type))
+        this.#start((one) => one[by]?.includes(type!) === true && !(one.data && this.#options.refusesData()));
+      const extension = from && this.#list.receiver(by, type);
+      return extension?.data
+        ? this.handover.watch(from!.name, now, () => handle(extension))
+        : extension && handle(extension);
+    });
+  }
+
+  #each(now: number, call: (extension: Extension) => void): void {
+    this.run(now, () => this.#list.all.forEach(call));
+  }
+
+  /** Sends the packets, opens the streams, and reports the events. */
+  #flush(): void {
+    const { host } = this.#options;
+    this.#list.review(this.#now);
+    this.#list.flush(this.#outbox, ({ to, bytes }) => {
+      const place = this.#placeOf(nameOf(to));
+      if (place) runIn(host, place.machine, (scope) => scope.send(place.name, this.#framed(bytes)));
+    });
+    for (const stream of this.#streams.splice(0))
+      if (!this.#request(stream)) this.run(this.#now, (now) => stream.onEnd?.(undefined, now));
+    if (this.#events.length > 0)
+      host.onEvent({ type: "scope-events", scope: this.kind, events: this.#events.splice(0) });
+  }
+
+  /** Returns false if the stream is not opened. */
+  #request(stream: Stream): boolean {
+    const place = this.#placeOf(nameOf(stream.to));
+    const body = place && stream.payload(this.#now);
+    if (!place || !body) return false;
+    return runIn(this.#options.host, place.machine, (scope) => {
+      const id = scope.get(LevelsPort).request(place.name, this.#framed(body), stream.timeoutMs);
+      if (id !== undefined) this.#requests.set(`${place.level} ${id}`, stream);
+      return id !== undefined;
+    });
   }
 
   #sender(level: Level, from: string): CapablePeer | undefined {
@@ -206,12 +306,19 @@ export class Links {
   }
 
   #update(name: string, now: number): void {
-    if (this.#review(name)) for (const protocol of this.#protocols) protocol.onPeer(name, now);
+    const before = this.peers.find(name);
+    if (!this.#review(name)) return;
+    // Only in the own zone: bridges of other zones leave the upper pool while they live on.
+    const isReaped = this.peers.find(name) === undefined && this.zone.has(name);
+    this.#each(now, (extension) => {
+      extension.onPeer?.(name, now, before);
+      if (isReaped) extension.onReap?.(name);
+    });
   }
 
   /** Takes over the present state of a member. Returns whether it has changed. */
   #review(name: string): boolean {
-    if (name === this.#options.name) return false;
+    if (name === this.name) return false;
     const place = this.#placeOf(name);
     const member = place?.machine.serf.member(place.name);
     const { region } = this.#options;
@@ -263,6 +370,10 @@ function headFor(region: string | undefined): Uint8Array {
   if (region === undefined) return Uint8Array.of(levelsMessageType, messageKind.link);
   const hash = scoreOf(region, 0);
   return Uint8Array.of(levelsMessageType, messageKind.regionLink, hash >>> 24, hash >>> 16, hash >>> 8, hash);
+}
+
+function nameOf(to: Endpoint | string): string {
+  return typeof to === "string" ? to : to.address;
 }
 
 function isLiving(member: SerfMember | undefined): boolean {

@@ -8,9 +8,10 @@
  * A query is repeated until it is confirmed. Responses are sent once, like those of Serf.
  */
 import type { Rng } from "@hearsay/core";
+import type { WideScope } from "@hearsay/mesh/scope-names";
+import { upperName, zoneOf } from "@hearsay/mesh/scope-names";
 import type { QueryRequest } from "@hearsay/serf";
 import { messageKind } from "./messages.ts";
-import { upperName, zoneOf } from "./names.ts";
 import {
   decodeRemoteQuery,
   decodeRemoteResponse,
@@ -18,7 +19,6 @@ import {
   encodeRemoteResponse,
   type RemoteQuery,
 } from "./query-messages.ts";
-import type { WideScope } from "./types.ts";
 
 type Level = "lower" | "upper";
 

@@ -1,7 +1,8 @@
 /** What a member knows about the other zones, from the notices of its zone's bridges. */
 import { evictOldest } from "@hearsay/core";
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import { type AggregateSummary, maxLost, type Notice, type RemoteFailure } from "./messages.ts";
-import type { LevelsEvent, WideScope } from "./types.ts";
+import type { LevelsEvent } from "./types.ts";
 
 /**
  * Limit of remembered failures and returns, and of lost zones. A notice has up to 16 failures and 32 zones, and the notices of two bridges

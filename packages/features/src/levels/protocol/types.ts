@@ -1,12 +1,16 @@
 /** Types of `Levels`: its settings, and what it needs from the driver of a node. */
 import type { Endpoint } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtensionEvent, ZoneScope } from "@hearsay/mesh/extension";
+import type { WideScope } from "@hearsay/mesh/scope-names";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import type { Tags } from "@hearsay/serf";
-import type { ChannelEvent } from "../../channels/protocol/channels.ts";
-import type { StateEvent } from "../../state/protocol/types.ts";
+import type { IdentityEvent } from "../../identity/protocol/types.ts";
+import type { StateExtensionEvent } from "../../state/protocol/extension.ts";
+import type { LevelsPortEvent } from "./extension.ts";
 
-/** Receivers in other zones: the zones of this node's region, or all zones. */
-export type WideScope = "region" | "all";
+/** The events of the two machines that `Levels` reads. It ignores others. */
+export type PoolEvent = MeshEvent | LevelsPortEvent | IdentityEvent | StateExtensionEvent;
 
 export interface LevelsOptions {
   /** Name of this node in the pool of its zone. */
@@ -38,6 +42,11 @@ export interface LevelsHost {
   onEvent(event: LevelsEvent): void;
 }
 
+/** Runs a command of an extension in one of the two machines. */
+export function runIn<T>(host: LevelsHost, machine: ExtendedSerf, command: (scope: ZoneScope, now: number) => T): T {
+  return host.run(machine, (now) => machine.scope.run(now, () => command(machine.scope, now)));
+}
+
 export interface UpperRequest {
   /** Name of this node in the upper pool: `name.zone`. */
   readonly name: string;
@@ -65,10 +74,8 @@ export type LevelsEvent =
   | { readonly type: "other-region"; readonly bridge: string; readonly region: string | undefined }
   /** A member of another zone has responded to a query: see `Levels.query`. `from` is `name.zone`. */
   | { readonly type: "remote-response"; readonly handle: number; readonly from: string; readonly payload: Uint8Array }
-  /** A shared key of this scope has changed, or another event of `WideState`. */
-  | { readonly type: "wide-state"; readonly scope: WideScope; readonly event: StateEvent }
-  /** Events of `WideChannels`. */
-  | { readonly type: "wide-channels"; readonly events: readonly ChannelEvent[] };
+  /** The events that a call has caused in the extensions of this scope. */
+  | { readonly type: "scope-events"; readonly scope: WideScope; readonly events: readonly ExtensionEvent[] };
 
 /** Reasons for input that was dropped. */
 export type LevelsDropReason =

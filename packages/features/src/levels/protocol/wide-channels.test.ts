@@ -1,10 +1,8 @@
 /** Channels of two zones with one bridge each. Whole pools are in `sim/src/wide-channels.test.ts`. */
-import { Rng } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { beforeEach, expect, test } from "vitest";
-import { channelDefaults } from "../../channels/protocol/channels.ts";
+import type { ChannelEvent } from "../../channels/protocol/channels.ts";
 import { type LinkedMember, LinkedZones } from "./testing/linked-zones.ts";
-import { WideChannels } from "./wide-channels.ts";
+import { channelsIn, type WideChannels } from "./testing/scope-calls.ts";
 
 type Member = LinkedMember<WideChannels>;
 
@@ -15,45 +13,31 @@ let a: Member;
 let b: Member;
 let bridge: Member;
 let far: Member;
-let farBridge: Member;
 
-function channelsOf({ name, links }: Member): WideChannels {
-  const lower = {
-    state: { inspect: () => ({ generation: 1 }), wallAt: (now: number) => now },
-    channelSettings: channelDefaults,
-  };
-  return new WideChannels({
-    ...{ name, links, lower: lower as unknown as ExtendedSerf, rng: new Rng(name.length) },
-    onEvents(all) {
-      events.push(
-        ...all.map(
-          (event) => `${name} ${event.type === "channel-message" ? `${event.from}: ${event.value}` : event.type}`,
-        ),
-      );
-      // The program answers within the event.
-      for (const event of all)
-        if (event.type === "channel-message" && event.value[0] === 1) publish(pool.members.get(name)!, 2);
-    },
-  });
+function onEvents(name: string, all: readonly ChannelEvent[]): void {
+  events.push(
+    ...all.map((event) => `${name} ${event.type === "channel-message" ? `${event.from}: ${event.value}` : event.type}`),
+  );
+  // The program answers within the event.
+  for (const event of all)
+    if (event.type === "channel-message" && event.value[0] === 1) publish(pool.members.get(name)!, 2);
 }
 
 beforeEach(() => {
-  [pool, events] = [new LinkedZones(), []];
-  [a, b, bridge, far, farBridge] = pool.addAll(["a.eu", "b.eu", "bridge.eu", "x.us", "bridge.us"], "u", channelsOf) as [
-    ...[Member, Member, Member, Member, Member],
+  [pool, events] = [new LinkedZones(channelsIn), []];
+  pool.onEvents = (name, all) => onEvents(name, all as ChannelEvent[]);
+  [a, b, bridge, far] = pool.addAll(["a.eu", "b.eu", "bridge.eu", "x.us", "bridge.us"], "u") as [
+    ...[Member, Member, Member, Member],
   ];
-  for (const one of [bridge, farBridge]) one.protocol.setBridge(true, 0);
   pool.run(5000);
 });
 
 function subscribe({ protocol }: Member): void {
-  protocol.subscribe("x", new Map(), 0, pool.now);
-  protocol.send();
+  protocol.subscribe("x", pool.now);
 }
 
 function publish({ protocol }: Member, value: number): void {
   protocol.publish("x", Uint8Array.of(value), pool.now);
-  protocol.send();
 }
 
 test("a message reaches the subscribers of both zones once, and an answer within the event does, too", () => {

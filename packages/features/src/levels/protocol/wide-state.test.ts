@@ -1,44 +1,28 @@
 /** Shared keys and counters of two zones with one bridge each: who gets the data of members that leave. */
-import { Rng } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { beforeEach, expect, test } from "vitest";
-import { CounterTable } from "../../counters/protocol/counter-table.ts";
-import { ReplicatedState } from "../../state/protocol/replicated-state.ts";
-import type { StateEvent } from "../../state/protocol/types.ts";
 import { type LinkedMember, LinkedZones, zoneIn } from "./testing/linked-zones.ts";
-import type { WideScope } from "./types.ts";
-import { WideState } from "./wide-state.ts";
+import { dataIn, type WideData } from "./testing/scope-calls.ts";
 
-type Member = LinkedMember<WideState>;
+type Member = LinkedMember<WideData>;
 const wallMs = 1_790_000_000_000;
 const value = Uint8Array.of(1, 2);
 
-let pool: LinkedZones<WideState>;
+let pool: LinkedZones<WideData>;
 let clockAheadMs: number;
 /** The member and the type of each event. */
 let events: string[];
 let knowsBridge: boolean;
 let hasOtherZones: boolean;
 
-function stateOf({ name, links }: Member, scope: WideScope = "all"): WideState {
-  const lower = {
-    state: new ReplicatedState({ name, generation: 1, rng: new Rng(1) }),
-    counters: new CounterTable({ writer: name, counterGeneration: 1 }),
-  };
-  lower.state.wallAt = (now) => wallMs + clockAheadMs + now;
-  const bridge = `bridge.${zoneIn(name)}`;
-  const options = {
-    ...{ name, links, scope, lower: lower as unknown as ExtendedSerf, rng: new Rng(name.length) },
-    onEvent: ({ type }: StateEvent) => void events.push(`${name} ${type}`),
-    bridge: () => (knowsBridge && name !== bridge ? bridge : undefined),
-    hasOtherZones: () => hasOtherZones,
-  };
-  return new WideState(options, pool.now);
-}
-
 function poolOf(...names: readonly string[]): Member[] {
-  [pool, clockAheadMs, events, knowsBridge, hasOtherZones] = [new LinkedZones(), 0, [], true, true];
-  return pool.addAll(names, "ge", (member) => stateOf(member));
+  [pool, clockAheadMs, events, knowsBridge, hasOtherZones] = [new LinkedZones(dataIn), 0, [], true, true];
+  pool.wallAt = (now) => wallMs + clockAheadMs + now;
+  pool.onEvents = (name, all) => events.push(...all.map(({ type }) => `${name} ${type}`));
+  pool.optionsOf = (name) => {
+    const bridge = `bridge.${zoneIn(name)}`;
+    return { bridge: () => (knowsBridge && name !== bridge ? bridge : undefined), hasOtherZones: () => hasOtherZones };
+  };
+  return pool.addAll(names, "ge");
 }
 
 let [a, b, bridge, far, farBridge] = [] as unknown as [Member, Member, Member, Member, Member];
@@ -151,7 +135,7 @@ test.each([
   ["all", "a.eu"],
   ["region", "b.eu"],
 ] as const)("data of the scope %s go to the members that take part in it", (scope, receiver) => {
-  const one = pool.add("new.eu", (member) => stateOf(member, scope));
+  const one = pool.add("new.eu", scope === "region" ? "west" : undefined);
   one.know("a.eu", "g");
   one.know("b.eu", "e");
   one.protocol.setShared("k", value, pool.now);

@@ -8,10 +8,10 @@ import { ZoneReport } from "./zone-report.ts";
 
 const estimates = new Map<string, Partial<AggregateEstimate>>();
 const machine = {
-  state: { wallAt: (now: number) => 1_000_000 + now },
+  scope: { wallAt: (now: number) => 1_000_000 + now },
   swim: { aliveCount: 7 },
-  estimate: (name: string) => estimates.get(name),
 } as unknown as ExtendedSerf;
+const estimateOf = (name: string) => () => estimates.get(name) as AggregateEstimate | undefined;
 const member = (name: string, incarnation = 1) => ({ name, incarnation }) as SerfMember;
 const accurate = { epoch: 1, finished: false, meanError: 0, countError: 0 };
 const value = { ...accurate, count: 100, mean: 10, variance: 1, min: 0, max: 20 };
@@ -33,7 +33,7 @@ test("a summary has the latest 16 failures, and says which members have returned
 test("an aggregate is read every five seconds, and reported when it has changed by half a percent", () => {
   const report = new ZoneReport(machine, "eu");
   expect(report.hasAggregates).toBe(false);
-  report.addAggregate("load", "all");
+  report.addAggregate("load", "all", estimateOf("load"));
   expect([report.hasAggregates, report.summary(0).aggregates]).toEqual([true, []]);
   let now = 0;
   const meanAfter = (changes: Partial<AggregateEstimate>, ms = 5000) => {
@@ -61,7 +61,7 @@ test("an aggregate is read every five seconds, and reported when it has changed 
 
 test("an estimate is not reported while its error is above 5 %, unless its epoch has ended", () => {
   const report = new ZoneReport(machine, "eu");
-  report.addAggregate("load", "all");
+  report.addAggregate("load", "all", estimateOf("load"));
   let now = 0;
   const meanOf = (changes: Partial<AggregateEstimate>) => {
     estimates.set("load", { ...value, ...changes });
@@ -77,13 +77,13 @@ test("at most eight aggregates for all zones, and eight for the region", () => {
   const report = new ZoneReport(machine, "eu");
   for (let i = 0; i < 20; i++) {
     estimates.set(`a${i}`, value);
-    report.addAggregate(`a${i}`, i % 2 === 0 ? "all" : "region");
+    report.addAggregate(`a${i}`, i % 2 === 0 ? "all" : "region", estimateOf(`a${i}`));
   }
   const { aggregates, regional } = report.summary(0);
   const names = (start: number) => Array.from({ length: 8 }, (_, i) => `a${start + 2 * i}`);
   expect([aggregates, regional].map((list) => list.map(({ name }) => name))).toEqual([names(0), names(1)]);
   expect([report.isRegional("a1"), report.isRegional("a0")]).toEqual([true, false]);
   report.removeAggregate("a1");
-  report.addAggregate("a1", "all");
+  report.addAggregate("a1", "all", estimateOf("a1"));
   expect(report.isRegional("a1")).toBe(false);
 });

@@ -1,9 +1,9 @@
 /** The summary of this node's own zone. Every member keeps it, because it may become a bridge after the others have failed. */
 
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { SerfMember } from "@hearsay/serf";
 import { type AggregateSummary, maxAggregates, maxFailures, type RemoteFailure, type ZoneSummary } from "./messages.ts";
-import type { WideScope } from "./types.ts";
 
 /** A smaller change of an estimate within an epoch is not reported: relative to the value, or to the standard deviation. */
 const leastChange = 0.005;
@@ -14,6 +14,14 @@ const leastChange = 0.005;
 const mostError = 0.05;
 /** How often a value is read: ms. */
 export const aggregateMs = 5000;
+
+/** Reads the present estimate of an aggregate in this zone. */
+export type Estimator = (
+  now: number,
+) =>
+  | (Omit<AggregateSummary, "name"> &
+      Readonly<{ epoch: number; finished: boolean; meanError: number; countError: number }>)
+  | undefined;
 
 interface ReportedAggregate {
   readonly epoch: number;
@@ -27,10 +35,8 @@ export class ZoneReport {
   readonly #zone: string;
   /** Latest first. */
   #failures: readonly RemoteFailure[] = [];
-  /** The aggregates over other zones by name. Undefined: no value yet. */
-  readonly #aggregates = new Map<string, ReportedAggregate | undefined>();
-  /** Names of those over the region. */
-  readonly #regional = new Set<string>();
+  /** The aggregates over other zones by name. */
+  readonly #aggregates = new Map<string, { scope: WideScope; estimate: Estimator; reported?: ReportedAggregate }>();
 
   constructor(machine: ExtendedSerf, zone: string) {
     this.#machine = machine;
@@ -38,7 +44,7 @@ export class ZoneReport {
   }
 
   onFailed({ name, incarnation }: SerfMember, now: number): void {
-    const wallMs = this.#machine.state.wallAt(now);
+    const wallMs = this.#machine.scope.wallAt(now);
     const failure = { zone: this.#zone, name, incarnation, wallMs, hasReturned: false };
     this.#failures = [failure, ...this.#failures].slice(0, maxFailures);
   }
@@ -53,17 +59,15 @@ export class ZoneReport {
   }
 
   isRegional(aggregate: string): boolean {
-    return this.#regional.has(aggregate);
+    return this.#aggregates.get(aggregate)?.scope === "region";
   }
 
-  addAggregate(name: string, scope: WideScope): void {
-    this.#aggregates.set(name, undefined);
-    if (scope === "region") this.#regional.add(name);
+  addAggregate(name: string, scope: WideScope, estimate: Estimator): void {
+    this.#aggregates.set(name, { scope, estimate });
   }
 
   removeAggregate(name: string): void {
     this.#aggregates.delete(name);
-    this.#regional.delete(name);
   }
 
   summary(now: number): ZoneSummary {
@@ -77,16 +81,17 @@ export class ZoneReport {
   }
 
   #aggregate(name: string, now: number): AggregateSummary | undefined {
-    const before = this.#aggregates.get(name);
+    const aggregate = this.#aggregates.get(name)!;
+    const before = aggregate.reported;
     if (before !== undefined && now < before.readAt + aggregateMs) return before.summary;
-    const estimate = this.#machine.estimate(name, now);
+    const estimate = aggregate.estimate(now);
     if (estimate === undefined) return before?.summary;
     const { epoch, finished, meanError, countError, count, mean, variance, min, max } = estimate;
     if (!finished && Math.max(meanError, countError) > mostError) return before?.summary;
     const summary = { name, count, mean, variance, min, max };
     if (before?.epoch === epoch && before.finished === finished && isNear(before.summary, summary))
       return before.summary;
-    this.#aggregates.set(name, { epoch, finished, readAt: now, summary });
+    aggregate.reported = { epoch, finished, readAt: now, summary };
     return summary;
   }
 }

@@ -1,5 +1,6 @@
 /** All zones as a bridge sees them: the bridges of each zone in the upper pool, and the summaries that they replicate. */
 import type { Endpoint } from "@hearsay/core";
+import { zoneOf } from "@hearsay/mesh/scope-names";
 import {
   type AggregateSummary,
   decodeSummary,
@@ -12,7 +13,6 @@ import {
   type ZoneSize,
   type ZoneSummary,
 } from "./messages.ts";
-import { zoneOf } from "./names.ts";
 import { scoreOf } from "./ranking.ts";
 
 /**

@@ -4,11 +4,11 @@
  * one.
  */
 
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import { remoteMethod } from "@hearsay/node/isolate/remote-method";
 import type { AggregateReading } from "../../aggregates/node/aggregate-api.ts";
 import { CounterInstances } from "../../counters/protocol/counter-instances.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
-import type { WideScope } from "../../levels/protocol/types.ts";
 import type { StateListener } from "./state-calls.ts";
 import type {
   AggregateTerms,

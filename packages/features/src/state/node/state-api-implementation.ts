@@ -1,5 +1,6 @@
 /** Implements the public API of replicated state: checks arguments, encodes and decodes values, and delivers changes. */
 
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { CallOptions } from "@hearsay/node/api";
 import { checkScope } from "@hearsay/node/call-checks";
 import { callOptions } from "@hearsay/node/call-options";
@@ -10,7 +11,6 @@ import type { Aggregate, AggregateOptions } from "../../aggregates/node/aggregat
 import { OpenAggregates } from "../../aggregates/node/open-aggregates.ts";
 import type { Counter } from "../../counters/node/counter-api.ts";
 import { regionError } from "../../levels/node/scope.ts";
-import type { WideScope } from "../../levels/protocol/types.ts";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type {
   MemberState,

@@ -4,11 +4,11 @@
  * before the call resolves.
  */
 
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { abortable, optionError, throwIfAborted } from "@hearsay/node/errors";
 import type { TimeSource } from "@hearsay/node/scheduler";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
+import type { Facade } from "@hearsay/sim/facade";
+import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import type { AggregateReading } from "../../aggregates/node/aggregate-api.ts";
 import { readingFor, wideReading } from "../../aggregates/node/aggregate-reading.ts";
 import type { CounterInstances } from "../../counters/protocol/counter-instances.ts";
@@ -21,7 +21,7 @@ import type { StateStore } from "./state-store.ts";
 
 /** The functions of the protocol machine that this file uses. */
 export type StateVerbs = Pick<
-  ExtendedSerf,
+  Facade,
   | "name"
   | "state"
   | "counterInstances"

@@ -4,9 +4,9 @@
  * that are read must not be changed or kept.
  */
 
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { Scope } from "@hearsay/node/serf-api";
 import type { AggregateReading } from "../../aggregates/node/aggregate-api.ts";
-import type { WideScope } from "../../levels/protocol/types.ts";
 
 export interface StoredKey {
   readonly key: string;

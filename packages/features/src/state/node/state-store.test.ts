@@ -41,8 +41,6 @@ function machine() {
   const made: StoredMachine = {
     state,
     counters,
-    restoreShared: (bytes, now) => state.restoreShared(bytes, now),
-    setWallClock: (wallMs, now) => state.setWallClock(wallMs, now),
   };
   return { ...made, state, counters };
 }

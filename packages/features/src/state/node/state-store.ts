@@ -4,7 +4,6 @@
  */
 
 import { resolve } from "node:path";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { Logger } from "@hearsay/node/api";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import type { Disk } from "@hearsay/node/disk/disk";
@@ -15,7 +14,9 @@ import { within } from "@hearsay/node/pause";
 import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/scheduler";
 import { CounterLog, readCounterLog } from "../../counters/node/counter-log.ts";
 import type { GenerationDelta } from "../../counters/protocol/counter-generation.ts";
+import type { CounterTable } from "../../counters/protocol/counter-table.ts";
 import { StateError } from "../protocol/errors.ts";
+import type { ReplicatedState } from "../protocol/replicated-state.ts";
 import { keepDamagedFile, readStateFile, stateFileError, writerOfStateFile, writeStateFile } from "./state-file.ts";
 import type { StateSettings } from "./state-options.ts";
 
@@ -23,7 +24,10 @@ import type { StateSettings } from "./state-options.ts";
 const DISK_TIMEOUT_MS = 5000;
 
 /** The functions of the protocol machine that this file uses. */
-export type StoredMachine = Pick<ExtendedSerf, "state" | "counters" | "restoreShared" | "setWallClock">;
+export interface StoredMachine {
+  readonly state: ReplicatedState;
+  readonly counters: CounterTable;
+}
 
 interface SavedData {
   /** Time of the save: wall-clock ms. */
@@ -233,9 +237,9 @@ export class StateStore {
     this.#savedMs = savedMs;
     // Some computers have a wrong clock until they have contacted a time server. This node's own keys would then seem to come
     // from the future, and would be refused and lost. The protocol machine receives the actual time when it starts.
-    machine.setWallClock(Math.max(this.#time.wallNow(), savedMs), now);
+    machine.state.setWallClock(Math.max(this.#time.wallNow(), savedMs), now);
     try {
-      if (shared) machine.restoreShared(shared, now);
+      if (shared) machine.state.restoreShared(shared, now);
     } catch (error) {
       if (!(error instanceof StateError)) throw error;
       // The checksum is correct, so the file was written with other settings.

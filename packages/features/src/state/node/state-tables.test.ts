@@ -1,5 +1,5 @@
-import type { ExtendedEvent } from "@hearsay/mesh/types";
 import { expect, test } from "vitest";
+import type { StateExtensionEvent } from "../protocol/extension.ts";
 import { StateMeasures } from "./state-tables.ts";
 
 test.each([
@@ -13,7 +13,7 @@ test.each([
   const counts = new StateMeasures(() => now);
   now = 5000;
   const change = { type: "shared-change", stamp: { ms: 4800 }, after: new Uint8Array(1), isLocal: false, ...changes };
-  counts.onEvent(change as unknown as ExtendedEvent);
+  counts.onEvent(change as unknown as StateExtensionEvent);
   const { sumMs, counts: buckets } = counts.measures().writeDelay;
   expect(Array.from(buckets).reduce((sum, count) => sum + count, 0)).toBe(expected.length);
   expect(sumMs).toBe(expected[0] ?? 0);

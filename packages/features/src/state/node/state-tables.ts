@@ -3,7 +3,7 @@
 import { resolve } from "node:path";
 import type { DropReason } from "@hearsay/core";
 import { formatEndpoint } from "@hearsay/core";
-import type { ExtendedEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import { duration } from "@hearsay/node/condition-log";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
@@ -19,6 +19,7 @@ import type { MetricSpec } from "@hearsay/node/metrics/metric-table";
 import { counter } from "@hearsay/node/metrics/metric-table";
 import { systemTime } from "@hearsay/node/scheduler";
 import type { NodeSettings } from "@hearsay/node/settings";
+import type { StateExtensionEvent } from "../protocol/extension.ts";
 import type { StateDropReason } from "../protocol/types.ts";
 import type { KeysOptions } from "./state-api.ts";
 import { stateFileError } from "./state-file.ts";
@@ -49,7 +50,7 @@ export class StateMeasures {
     this.#startedAt = wallNow();
   }
 
-  onEvent(event: ExtendedEvent): void {
+  onEvent(event: MeshEvent | StateExtensionEvent): void {
     if (event.type === "clock-ahead") this.#clockRefusals++;
     // A new node receives old writes late, and an expired key has the stamp of its write.
     if (event.type !== "shared-change" || event.isLocal || event.after === null || event.stamp.ms < this.#startedAt)
@@ -145,7 +146,7 @@ export const stateTables: FeatureTables = {
     },
   ],
   dropTexts,
-  log(event: ExtendedEvent, { conditions, drop }) {
+  log(event: MeshEvent | StateExtensionEvent, { conditions, drop }) {
     switch (event.type) {
       case "clock-ahead": {
         const { writer, aheadMs } = event;

@@ -4,7 +4,15 @@
  *
  *     0xea   wall clock of the sender: ms since 1970, float64, big-endian
  */
-import { clockNoticeType } from "@hearsay/core";
+import { clockNoticeType, type Endpoint } from "@hearsay/core";
+import type { Peer } from "./peers.ts";
+import { expiryTransitMs } from "./shared-map.ts";
+
+export type ClockEvent =
+  /** A member refuses this node's shared writes, because this node's clock is ahead of its own. */
+  | { readonly type: "clock-refused"; readonly name: string; readonly endpoint: Endpoint; readonly aheadMs: number }
+  /** Shared keys of this node have expired at a member before they arrived, because this node's clock is behind its own. */
+  | { readonly type: "clock-slow"; readonly name: string; readonly behindMs: number };
 
 const length = 9;
 
@@ -21,4 +29,10 @@ export function decodeClockNotice(bytes: Uint8Array): number | undefined {
   if (bytes[0] !== clockNoticeType || bytes.length !== length) return undefined;
   const wallMs = new DataView(bytes.buffer, bytes.byteOffset, length).getFloat64(1);
   return Number.isFinite(wallMs) ? wallMs : undefined;
+}
+
+/** The event for a notice by which this node's clock is `aheadMs` ahead. Undefined: it has been corrected meanwhile. */
+export function clockEvent({ name, endpoint }: Peer, aheadMs: number, maxDriftMs: number): ClockEvent | undefined {
+  if (aheadMs > maxDriftMs) return { type: "clock-refused", name, endpoint, aheadMs };
+  return aheadMs < -expiryTransitMs ? { type: "clock-slow", name, behindMs: -aheadMs } : undefined;
 }

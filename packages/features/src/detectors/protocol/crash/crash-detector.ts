@@ -88,7 +88,7 @@ export class CrashDetector {
   }
 
   /** The table of peers has changed at this name. */
-  onPeerChanged(name: string, now: number): void {
+  onPeer(name: string, now: number): void {
     const peer = this.#context.peers.find(name);
     const isWatchable = peer?.alive === true && peer.can.includes(Capability.crashes);
     if (!peer?.alive) {
@@ -104,7 +104,9 @@ export class CrashDetector {
   }
 
   /** A live member has another place on the ring, because its zone or that of this node has changed. */
-  onZoneChanged(name: string, now: number): void {
+  onZoneChanged(moved: string, now: number): void {
+    // If this node has moved, any other member has another distance, and causes a comparison of all of them.
+    const name = moved === this.#context.name ? (this.#living[0] ?? "") : moved;
     const peer = this.#context.peers.find(name);
     if (peer?.alive !== true || !peer.can.includes(Capability.crashes)) return;
     const living = () => this.#living;

@@ -48,7 +48,7 @@ beforeEach(() => {
 
 function know(name: string, alive = true, address = endpointOf(name)): void {
   peers.set({ name, endpoint: address, can: "k", alive });
-  crashes.onPeerChanged(name, 0);
+  crashes.onPeer(name, 0);
 }
 
 function receive(...reports: CrashReport[]): boolean {

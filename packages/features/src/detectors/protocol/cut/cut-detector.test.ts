@@ -27,7 +27,7 @@ class Cluster {
       const note = (what: string) => void this.log.push(`${this.now} ${name} ${what}`);
       const change = (other: string, alive: boolean) => {
         peers.set(this.#peer(other, alive, can(other)));
-        this.nodes.get(name)!.onPeerChanged(other, this.now);
+        this.nodes.get(name)!.onPeer(other, this.now);
       };
       const detector = new CutDetector({
         ...{ name, rng: new Rng(names.indexOf(name)), peers, maxBytes: 1200 },
@@ -87,7 +87,7 @@ class Cluster {
   reap(): void {
     for (const name of others) {
       this.#peers.get(name)!.delete(subject);
-      this.nodes.get(name)!.onPeerChanged(subject, this.now);
+      this.nodes.get(name)!.onPeer(subject, this.now);
     }
   }
 
@@ -100,7 +100,7 @@ class Cluster {
     if (this.isLost(from, to)) return;
     const run = () => {
       const peer = this.#peers.get(to)!.find(from);
-      if (peer) expect(this.nodes.get(to)!.handleMessage(peer, message, this.now)).toBe(true);
+      if (peer) expect(this.nodes.get(to)!.onMessage(peer, message, this.now)).toBe(true);
       // The bytes are only borrowed.
       message.fill(0xee);
     };
@@ -184,7 +184,7 @@ test("SWIM decides about members without this detector, and if fewer than three 
 test("malformed messages are refused", () => {
   const peer = { name: "n1", endpoint: { address: "n1", port: 1 }, can: "o", alive: true };
   const handle = (...bytes: readonly number[]) =>
-    cluster.nodes.get("n0")!.handleMessage(peer, Uint8Array.from([0xee, ...bytes]), 0);
+    cluster.nodes.get("n0")!.onMessage(peer, Uint8Array.from([0xee, ...bytes]), 0);
   expect([handle(), handle(1, 0), handle(4, 0, 9), handle(99)]).toEqual([false, false, false, true]);
 });
 

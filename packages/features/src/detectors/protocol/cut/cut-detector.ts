@@ -169,7 +169,7 @@ export class CutDetector {
   }
 
   /** The table of peers has changed at this name. */
-  onPeerChanged(name: string, now: number): void {
+  onPeer(name: string, now: number): void {
     const peer = this.#context.peers.find(name);
     const isAlive = peer?.alive === true && peer.can.includes(Capability.cuts);
     if (peer && !isAlive && this.#rule.isUnstable(name) && !this.#returns.has(name)) {
@@ -189,7 +189,7 @@ export class CutDetector {
   }
 
   /** Handles a message in a packet. Returns false if it is malformed. */
-  handleMessage(from: CapablePeer, body: Uint8Array, now: number): boolean {
+  onMessage(from: CapablePeer, body: Uint8Array, now: number): boolean {
     const message = decodeCutMessage(body);
     if (message === undefined) return false;
     switch (message.kind) {

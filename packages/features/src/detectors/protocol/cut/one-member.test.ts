@@ -39,7 +39,7 @@ beforeEach(() => {
       } else if ("seqNo" in message) {
         log.push(`pings ${address}`);
         const ack = encodeEcho(CutMessageKind.ack, message.seqNo);
-        if (!silent.has(address)) acks.push(() => cuts.handleMessage(peerOf(address), ack, now));
+        if (!silent.has(address)) acks.push(() => cuts.onMessage(peerOf(address), ack, now));
       }
     },
     actions: {
@@ -64,11 +64,11 @@ beforeEach(() => {
 
 function know(name: string, alive = true): void {
   peers.set(peerOf(name, alive));
-  cuts.onPeerChanged(name, now);
+  cuts.onPeer(name, now);
 }
 
 function receive(from: string, kind: RecordKind, subject: string, incarnation = 1, observers: string[] = []): void {
-  cuts.handleMessage(peerOf(from), encodeRecords(kind, [{ subject, incarnation, observers }]), now);
+  cuts.onMessage(peerOf(from), encodeRecords(kind, [{ subject, incarnation, observers }]), now);
 }
 
 /** Runs all deadlines up to `end`. Returns what happened, with its time. */
@@ -119,7 +119,7 @@ test("an unreachable member is reported to those that have asked and to its othe
 test("a check goes on if the member changes its tags meanwhile", () => {
   receive("n1", CutMessageKind.check, x);
   peers.set({ ...peerOf(x), can: "ot" });
-  cuts.onPeerChanged(x, now);
+  cuts.onPeer(x, now);
   run(1000);
   expect(sent).toEqual([`reached n1 ${x} 1 me`]);
 });

@@ -92,9 +92,9 @@ export class HeartbeatWatch {
     this.#forget(name);
   }
 
-  handlePacket(from: Endpoint, bytes: Uint8Array, now: number): void {
+  handlePacket(from: Endpoint, bytes: Uint8Array, now: number): boolean {
     this.#detectStall(now);
-    this.state.handlePacket(from, bytes, now);
+    return this.state.handlePacket(from, bytes, now);
   }
 
   handleTimeout(now: number): void {

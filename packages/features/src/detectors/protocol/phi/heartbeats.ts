@@ -3,14 +3,25 @@
  * are in docs/experiments.md.
  */
 
-import type { ExtensionSettings } from "@hearsay/mesh/types";
 import type { StateConfig } from "../../../state/protocol/config.ts";
 import type { PhiSettings } from "./phi-config.ts";
 
-export type Detector = NonNullable<ExtensionSettings["detector"]>;
+export type Detector = "swim" | "phi" | "cut";
+
+export interface PhiChoice {
+  /**
+   * Failure detector: "swim" (failed probes, default), "phi" (phi accrual, for members that send heartbeats) or "cut"
+   * (several observers, for members that use it too).
+   */
+  readonly detector?: Detector;
+  /** Overrides single settings of `phiDefaults`; with the detector "phi", of those that `phiOf` chooses. */
+  readonly phi?: Partial<PhiSettings>;
+  /** Use phi accrual from the start, so that all members send heartbeats. Default: only with the detector "phi". */
+  readonly usesPhi?: boolean;
+}
 
 /** Whether a node with these settings uses phi accrual from the start. */
-export function usesPhiFromStart({ detector, usesPhi }: Pick<ExtensionSettings, "detector" | "usesPhi">): boolean {
+export function usesPhiFromStart({ detector, usesPhi }: PhiChoice): boolean {
   return usesPhi ?? detector === "phi";
 }
 

@@ -1,8 +1,8 @@
 /** A few complete machines that know each other, without a simulated world. For tests only. */
 import { type Codec, type Endpoint, lanConfig, Rng, type StreamMessage, type StreamRequest } from "@hearsay/core";
+import { Facade } from "@hearsay/sim/facade";
+import type { ExtendedEvent, ExtendedOptions, ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { createCodec } from "@hearsay/wire";
-import { ExtendedSerf } from "../extended-serf.ts";
-import type { ExtendedEvent, ExtendedOptions, ExtensionSettings } from "../types.ts";
 
 export const endpointOf = (n: number): Endpoint => ({ address: `10.0.0.${n}`, port: 7946 });
 
@@ -12,7 +12,7 @@ export class Network {
   /** Called with each event, and whenever time has passed. */
   onEvent = (_n: number, _event: ExtendedEvent): void => {};
   onTime = (): void => {};
-  readonly machines: ExtendedSerf[] = [];
+  readonly machines: Facade[] = [];
   readonly events: ExtendedEvent[][] = [];
   readonly streams: StreamRequest[] = [];
   /** Machines whose packets are lost, in both directions. */
@@ -20,9 +20,9 @@ export class Network {
   /** Streams that wait for a later reply: the machine that asks, and its number. */
   readonly #waiting = new Map<string, readonly [asking: number, id: number]>();
 
-  add(settings: Partial<ExtensionSettings> | undefined, tags = {}, more: Partial<ExtendedOptions> = {}): ExtendedSerf {
+  add(settings: Partial<ExtensionSettings> | undefined, tags = {}, more: Partial<ExtendedOptions> = {}): Facade {
     const n = this.machines.length;
-    const machine = new ExtendedSerf({
+    const machine = new Facade({
       ...{ name: `n${n}`, addr: Uint8Array.of(10, 0, 0, n), port: 7946, config: lanConfig, rng: new Rng(n), tags },
       codec: codecWithReceivers(),
       ...(settings && { extensions: { wallOffsetMs: 1.79e12, generation: 1, counterGeneration: n, ...settings } }),
@@ -90,7 +90,7 @@ export class Network {
     return isBusy;
   }
 
-  #at({ address }: Endpoint): ExtendedSerf | undefined {
+  #at({ address }: Endpoint): Facade | undefined {
     const n = Number(address.split(".")[3]);
     return this.cutOff.has(n) ? undefined : this.machines[n];
   }

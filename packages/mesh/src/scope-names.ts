@@ -3,7 +3,10 @@
  * may not.
  */
 
-import { isLearning } from "@hearsay/mesh/zone-finder";
+import { isLearning } from "./zone-finder.ts";
+
+/** Receivers in other zones: the zones of this node's region, or all zones. */
+export type WideScope = "region" | "all";
 
 const namePattern = /^[A-Za-z0-9_-]{1,63}$/;
 

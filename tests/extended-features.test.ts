@@ -1,10 +1,10 @@
 /** What the settings and calls of a complete machine cause at the others. Requests are in `extended-serf.test.ts`. */
 import { lanConfig, type StreamMessage } from "@hearsay/core";
+import type { ExtendedSerf } from "@hearsay/sim/facade";
+import type { ExtendedOptions, ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { capabilityTag } from "./capabilities.ts";
-import type { ExtendedSerf } from "./extended-serf.ts";
-import { endpointOf, Network } from "./testing/network.ts";
-import type { ExtendedOptions, ExtensionSettings } from "./types.ts";
+import { capabilityTag } from "../packages/mesh/src/capabilities.ts";
+import { endpointOf, Network } from "./machine-network.ts";
 
 const value = Uint8Array.of(1, 2);
 const nothing = new Uint8Array(0);

@@ -1,9 +1,10 @@
 /** Data of all zones within one zone: how a leaving member hands them over. Several zones are in `sim/src/wide-state.test.ts`. */
 import { Rng } from "@hearsay/core";
+import type { ChannelEvent } from "@hearsay/features/channels/protocol/channels";
+import { channelsIn, dataIn, type WideData } from "@hearsay/features/levels/protocol/testing/scope-calls";
 import { beforeEach, expect, test } from "vitest";
-import { Network } from "../../../../mesh/src/testing/network.ts";
-import { Levels } from "./levels.ts";
-import type { WideState } from "./wide-state.ts";
+import { Levels } from "../packages/features/src/levels/protocol/levels.ts";
+import { Network } from "./machine-network.ts";
 
 const value = Uint8Array.of(1, 2);
 let network: Network;
@@ -11,7 +12,7 @@ let all: Levels[];
 let published: string[];
 
 /** Members of one zone, none of which is a bridge. */
-function zoneOf(count: number): readonly WideState[] {
+function zoneOf(count: number): readonly WideData[] {
   network = new Network();
   [all, published] = [[], []];
   network.onEvent = (n, event) => all[n]?.onLowerEvent(event, network.now);
@@ -27,7 +28,7 @@ function zoneOf(count: number): readonly WideState[] {
           ...{ lower, upper: undefined, openUpper() {}, closeUpper() {} },
           run: (_, command) => command(network.now),
           onEvent: (event) => {
-            for (const one of event.type === "wide-channels" ? event.events : [])
+            for (const one of event.type === "scope-events" ? (event.events as ChannelEvent[]) : [])
               if (one.type === "channel-message") published.push(`${n} ${one.from} ${one.value}`);
           },
         },
@@ -38,11 +39,11 @@ function zoneOf(count: number): readonly WideState[] {
     all.push(levels);
   }
   network.run(1000);
-  return all.map((levels) => levels.useWideState(network.now));
+  return all.map((levels) => dataIn(levels.useScope("all"), network.now));
 }
 
 /** Runs until the handover of a member is over. Returns its result and the time that it took. */
-function leave(state: WideState): readonly [string, number] {
+function leave(state: WideData): readonly [string, number] {
   const since = network.now;
   state.beginLeaving(network.now);
   let result = state.handover(network.now);
@@ -53,13 +54,13 @@ function leave(state: WideState): readonly [string, number] {
   return [result, network.now - since];
 }
 
-let states: readonly WideState[];
+let states: readonly WideData[];
 beforeEach(() => {
   states = zoneOf(3);
 });
 
 test("keys and counters reach all members, and deletions, too", () => {
-  const [a, b] = states as [WideState, WideState];
+  const [a, b] = states as [WideData, WideData];
   a.setShared("k", value, network.now);
   a.addTo("jobs", 3, network.now);
   b.addTo("jobs", 4, network.now);
@@ -78,7 +79,7 @@ test("keys and counters reach all members, and deletions, too", () => {
 });
 
 test("a member that leaves hands over what it has just written, and confirms nothing afterwards", () => {
-  const [a, b, c] = states as [WideState, WideState, WideState];
+  const [a, b, c] = states as [WideData, WideData, WideData];
   expect(leave(b)).toEqual(["done", 0]);
   a.setShared("late", value, network.now);
   a.addTo("jobs", 3, network.now);
@@ -91,23 +92,20 @@ test("a member that leaves hands over what it has just written, and confirms not
 });
 
 test("a channel of all zones works within one", () => {
-  const [a, b] = all.map((levels) => levels.useWideChannels(network.now));
-  b!.subscribe("news", new Map(), 0, network.now);
-  b!.send();
+  const [a, b] = all.map((levels) => channelsIn(levels.useScope("all"), network.now));
+  b!.subscribe("news", network.now);
   network.run(2000);
   a!.publish("news", value, network.now);
-  a!.send();
   network.run(1000);
   expect(published).toEqual(["1 n0.eu 1,2"]);
-  b!.unsubscribe("news");
+  b!.unsubscribe("news", network.now);
   a!.publish("news", value, network.now);
-  a!.send();
   network.run(2000);
   expect([published.length, a!.drops]).toEqual([1, { malformed: 0, unsent: 0, full: 0 }]);
 });
 
 test("keys of the region reach its members, apart from those of all zones", () => {
-  const regional = all.map((levels) => levels.useWideState(network.now, "region"));
+  const regional = all.map((levels) => dataIn(levels.useScope("region"), network.now));
   regional[0]!.setShared("k", value, network.now);
   network.run(5000);
   expect(regional.map(({ state }) => state.getShared("k")?.value)).toEqual([value, value, value]);

@@ -1,10 +1,10 @@
 /** Requests of complete machines to each other, whose packets and streams arrive at once. Pools are in `tests/extended-pool.test.ts`. */
 import { counterMessageType } from "@hearsay/core";
+import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { beforeEach, expect, test } from "vitest";
-import { capabilityTag, fits } from "./capabilities.ts";
-import { Sealer } from "./envelope.ts";
-import type { ExtendedSerf } from "./extended-serf.ts";
-import { endpointOf, Network } from "./testing/network.ts";
+import { capabilityTag, fits } from "../packages/mesh/src/capabilities.ts";
+import { Sealer } from "../packages/mesh/src/envelope.ts";
+import { endpointOf, Network } from "./machine-network.ts";
 
 const [question, answer, bulk] = [Uint8Array.of(0xf1, 1), Uint8Array.of(0xf1, 2), Uint8Array.of(3, 4)];
 const nothing = new Uint8Array(0);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkRegionName, checkZoneName, zoneOf } from "./names.ts";
+import { checkRegionName, checkZoneName, zoneOf } from "./scope-names.ts";
 
 test.each([checkZoneName, checkRegionName])("%o refuses names that are malformed or learnt", (check) => {
   for (const name of ["eu-west", "a", "A_1", "automatic"]) check(name);

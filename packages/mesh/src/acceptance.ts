@@ -11,11 +11,10 @@ import {
   type Swim,
   sameAddress,
 } from "@hearsay/core";
-import { publicKeyIn } from "./identity-tag.ts";
-import type { RefusalReason } from "./messages.ts";
-
-/** Why no member accepts this node. `name-taken`: the members know another process by its name. */
-export type RefusalCause = RefusalReason | "name-taken";
+import type { SerfEvent } from "@hearsay/serf";
+import type { Extension } from "./extension.ts";
+import { publicKeyIn } from "./key-tag.ts";
+import type { RefusalCause } from "./types.ts";
 
 /** Members asked at a time. */
 const asked = 3;
@@ -23,7 +22,7 @@ const asked = 3;
 const shortestPauseMs = 1000;
 const longestPauseMs = 8000;
 
-export class Acceptance {
+export class Acceptance implements Extension {
   readonly #swim: Swim;
   readonly #rng: Rng;
   readonly #onChange: (cause: RefusalCause | undefined) => void;
@@ -51,6 +50,10 @@ export class Acceptance {
     const text = formatEndpoint(to);
     if (text === formatEndpoint(this.#swim.endpoint)) return;
     this.#seeds = [...this.#seeds.filter((seed) => formatEndpoint(seed) !== text), to].slice(-asked);
+  }
+
+  onSerfEvent(event: SerfEvent, now: number): undefined {
+    if (event.type === "conflict" && event.own) this.onHint("name-taken", now);
   }
 
   onHint(cause: RefusalCause, now: number): void {

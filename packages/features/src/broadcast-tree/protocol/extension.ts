@@ -1,0 +1,70 @@
+/** The broadcast tree as an extension: it carries Serf's user events and queries in place of gossip. */
+import { treeMessageType } from "@hearsay/core";
+import { Capability, capabilitiesOf } from "@hearsay/mesh/capabilities";
+import type { Extension, ExtensionFactory, SerfHooks, ZoneScope } from "@hearsay/mesh/extension";
+import type { SerfEvent } from "@hearsay/serf";
+import { BroadcastTree } from "./broadcast-tree.ts";
+import { Outsiders } from "./outsiders.ts";
+
+const types = [treeMessageType];
+
+/** A pool without gossip has no tree. */
+export const treeExtension: ExtensionFactory = (scope) =>
+  scope.config.gossipIntervalMs > 0 ? new TreeExtension(scope) : {};
+
+export class TreeExtension extends BroadcastTree implements Extension {
+  readonly types = types;
+  readonly #scope: ZoneScope;
+  readonly #outsiders: Outsiders;
+
+  constructor(scope: ZoneScope) {
+    const { name, peers, zone, maxBytes } = scope;
+    const { gossipIntervalMs, gossipNodes } = scope.config;
+    const outsiders = new Outsiders(zone, scope.rootRng.fork("outsiders"));
+    super({
+      ...{ name, peers, zone, maxBytes, gossipIntervalMs },
+      rng: scope.rng.fork("extension-tree"),
+      send: (to, message) => scope.send(to, message),
+      deliver: (broadcast, from) => scope.serf.receive(broadcast, from, scope.now),
+      sendOutside: (broadcasts) => {
+        if (outsiders.count === 0) return 0;
+        const { swim } = scope.serf;
+        const others = swim.aliveCount - 1;
+        const names = outsiders.pick(others, swim.transmitLimit);
+        if (names.length > 0) swim.sendUsers(names, broadcasts, scope.now);
+        // The rate of `Backlog` in the core.
+        return (gossipIntervalMs / 8) * (Math.min(others, swim.transmitLimit) / (4 * gossipNodes));
+      },
+      onSent: (id) => scope.serf.onSent(id, scope.now),
+    });
+    this.#scope = scope;
+    this.#outsiders = outsiders;
+  }
+
+  letters(): string {
+    return Capability.tree;
+  }
+
+  serfHooks(): SerfHooks {
+    const scope = this.#scope;
+    const isInTree = () => scope.isRunning && scope.announced.includes(Capability.tree);
+    return { broadcast: (message, id, now) => isInTree() && this.broadcast(message, id, now) };
+  }
+
+  onSerfEvent(event: SerfEvent): undefined {
+    const { type } = event;
+    if (type !== "member-join" && type !== "member-leave" && type !== "member-failed" && type !== "member-update")
+      return;
+    const { name, status, tags } = event.member;
+    const isOther = name !== this.#scope.name && (status === "alive" || status === "leaving");
+    this.#outsiders.set(name, isOther && !capabilitiesOf(tags).includes(Capability.tree));
+  }
+
+  onReap(name: string): void {
+    this.#outsiders.set(name, false);
+  }
+
+  review(now: number): void {
+    if (this.#scope.isRunning) this.flush(now);
+  }
+}

@@ -1,0 +1,102 @@
+/** Channels as an extension: of a zone, or of all zones, where bridges pass the messages on. */
+import { channelMessageType } from "@hearsay/core";
+import { Capability } from "@hearsay/mesh/capabilities";
+import { type CapablePeer, isAble } from "@hearsay/mesh/capable-peers";
+import type { Extension, ExtensionFactory, Scope, ZoneScope } from "@hearsay/mesh/extension";
+import { zoneIn } from "@hearsay/mesh/own-zone";
+import type { Tags } from "@hearsay/serf";
+import { StateExtension } from "../../state/protocol/extension.ts";
+import { type ChannelPeers, type ChannelSettings, Channels } from "./channels.ts";
+
+const types = [channelMessageType];
+
+/** Follows the state in the list, and has its generation. */
+export function channelsExtension(settings: Partial<ChannelSettings> = {}): ExtensionFactory {
+  return (scope) => new ChannelsExtension(scope, zonePeers(scope), scope.get(StateExtension), settings);
+}
+
+/** `publish`, `subscribe` and `unsubscribe` belong in `Scope.run`. */
+export class ChannelsExtension extends Channels implements Extension {
+  readonly label = "channels";
+  readonly types = types;
+  readonly #scope: Scope;
+  readonly #state: StateExtension;
+
+  /** @param state that of the zone */
+  constructor(scope: Scope, peers: ChannelPeers, state: StateExtension, settings: Partial<ChannelSettings>) {
+    const rng = scope.rng.fork(scope.kind === "zone" ? "extension-channels" : "wide-channels");
+    super(peers, rng, state.replica.generation, scope.maxBytes, settings);
+    this.#scope = scope;
+    this.#state = state;
+  }
+
+  inScope(scope: Scope): ChannelsExtension | undefined {
+    return scope.kind === "all"
+      ? new ChannelsExtension(scope, widePeers(scope), this.#state, this.settings)
+      : undefined;
+  }
+
+  letters(tags: Tags): string {
+    return Capability.channels + (zoneIn(tags) === undefined ? "" : Capability.zones);
+  }
+
+  override onPeer(name: string, now: number, before?: CapablePeer): void {
+    const { kind, peers, zone } = this.#scope;
+    const letter = kind === "zone" ? Capability.channels : Capability.wideChannels;
+    const peer = peers.find(name);
+    const isGone = !peer?.can.includes(letter);
+    const [isAlive, wasAlive] = [isAble(peer, letter), isAble(before, letter)];
+    if (kind !== "zone" && !zone.has(name)) {
+      if (isAlive !== wasAlive) this.onBridge(name, isAlive, now);
+    } else if (!isAlive) this.onPeerGone(name, isGone, now);
+    else if (!wasAlive) super.onPeer(name, now);
+  }
+
+  onMessage({ name }: CapablePeer, body: Uint8Array, now: number): boolean {
+    this.handlePacket(name, body, now);
+    return true;
+  }
+
+  override handleTimeout(now: number): void {
+    if (now >= this.nextDeadline()) super.handleTimeout(now);
+  }
+
+  review(): void {
+    for (let event = this.pollEvent(); event; event = this.pollEvent()) this.#scope.emit(event);
+  }
+
+  drops(): Record<string, number> {
+    return this.stats;
+  }
+}
+
+function zonePeers(scope: ZoneScope): ChannelPeers {
+  const { name, peers, zone } = scope;
+  return {
+    name,
+    zone,
+    living: () => peers.living(Capability.channels),
+    isAlive: (peer) => isAble(peers.find(peer), Capability.channels),
+    wallAt: (now) => scope.wallAt(now),
+    zoneOf: (peer) => (peer === name || peers.find(peer)?.can.includes(Capability.zones) ? zone.of(peer) : undefined),
+  };
+}
+
+/** The living members of this zone, and the bridges of other zones. */
+function widePeers(scope: Scope): ChannelPeers {
+  const { name, peers, zone } = scope;
+  let known = { version: -1, mates: [] as string[], bridges: [] as string[] };
+  const present = () => {
+    if (known.version === zone.version) return known;
+    known = { version: zone.version, mates: [], bridges: [] };
+    for (const peer of peers.living(Capability.wideChannels)) (zone.has(peer) ? known.mates : known.bridges).push(peer);
+    return known;
+  };
+  return {
+    name,
+    living: () => present().mates,
+    isAlive: (peer) => zone.has(peer) && isAble(peers.find(peer), Capability.wideChannels),
+    wallAt: (now) => scope.wallAt(now),
+    others: { bridges: () => present().bridges },
+  };
+}

@@ -1,0 +1,136 @@
+/** Replicated counters as an extension, in any scope. Deletions are shared keys of the state in the same scope. */
+import { counterMessageType, type Rng } from "@hearsay/core";
+import type { Attestor } from "@hearsay/mesh/attestor";
+import { Capability } from "@hearsay/mesh/capabilities";
+import { type CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
+import type { Extension, ExtensionFactory, HeldData, Packet, Scope } from "@hearsay/mesh/extension";
+import { StateExtension } from "../../state/protocol/extension.ts";
+import { CounterSync, type CounterSyncSettings } from "./counter-sync.ts";
+import { type CounterLimits, CounterTable } from "./counter-table.ts";
+import { EndingCounters } from "./ending-counters.ts";
+
+export type CounterSettings = Partial<CounterLimits & CounterSyncSettings>;
+
+const types = [counterMessageType];
+
+/** @param generation must never be reused: 0 … 2^53 - 1 (see `CounterOptions`) */
+export function countersExtension(generation: number, settings: CounterSettings = {}): ExtensionFactory {
+  return (scope) => {
+    const maxPacketBytes = Math.min(settings.maxPacketBytes ?? scope.maxBytes, scope.maxBytes);
+    const rng = scope.rng.fork("extension-counters");
+    return new Counters(scope, generation, { ...settings, maxPacketBytes }, rng, 0, scope.attestor);
+  };
+}
+
+/** `add` and `delete` belong in `Scope.run`. Merge saved counters into `table` before the start. */
+export class Counters extends EndingCounters implements Extension, HeldData {
+  readonly label = "counters";
+  readonly types = types;
+  readonly letter: string;
+  readonly table: CounterTable;
+  readonly #scope: Scope;
+  readonly #sync: CounterSync;
+
+  constructor(scope: Scope, generation: number, settings: CounterSettings, rng: Rng, now: number, attestor?: Attestor) {
+    const table = new CounterTable({ writer: scope.name, counterGeneration: generation, ...settings });
+    const state = scope.get(StateExtension);
+    // Over several zones all members drop deleted and expired counters, so no member is an old one.
+    super(table, state.replica, scope.kind === "zone" ? scope.peers : new CapablePeers());
+    this.letter = scope.kind === "zone" ? Capability.counters : state.letter;
+    this.table = table;
+    this.#scope = scope;
+    this.#sync = new CounterSync(table, rng, now, settings, attestor, scope.zone);
+    this.onInput(now);
+  }
+
+  inScope(scope: Scope, now: number): Counters {
+    const { table } = this;
+    const settings = { ...table.limits, maxPacketBytes: scope.get(StateExtension).replica.config.maxPacketBytes };
+    const rng = scope.rng.fork(`wide-state ${scope.kind}`).fork("counters");
+    return new Counters(scope, table.generation(table.ownId)!.number!, settings, rng, now);
+  }
+
+  letters(): string {
+    return Capability.counters + Capability.counterEnds;
+  }
+
+  onPeer(): void {
+    this.#sync.setPeers(this.#scope.peers.living(this.letter));
+  }
+
+  onReap(name: string): void {
+    this.table.compact(name);
+  }
+
+  onMessage({ name }: CapablePeer, body: Uint8Array): boolean {
+    if (this.#scope.serves?.(name)) this.#sync.serve(name, body);
+    else if (!this.#sync.handlePacket(name, body)) this.#scope.refuse?.(name);
+    return true;
+  }
+
+  // Without counters there is nothing to compare. Peers with counters will contact this node.
+
+  handleTimeout(now: number): void {
+    if (this.holdsAnything) this.sweep();
+    if (now >= this.nextDeadline()) this.#sync.handleTimeout(now);
+  }
+
+  nextDeadline(): number {
+    return this.holdsAnything ? this.#sync.nextDeadline() : Number.POSITIVE_INFINITY;
+  }
+
+  latestDeadline(slackMs: number): number {
+    return this.holdsAnything ? this.#sync.latestDeadline(slackMs) : Number.POSITIVE_INFINITY;
+  }
+
+  pollPacket(): Packet | undefined {
+    return this.#sync.pollTransmit();
+  }
+
+  drops(): Record<string, number> {
+    const { gap, full, own, malformed, unsent } = this.#sync.stats;
+    return { gap, full, own, malformed, unsent };
+  }
+
+  // HeldData
+
+  get data(): HeldData {
+    return this;
+  }
+
+  get holdsAnything(): boolean {
+    return !this.table.isEmpty;
+  }
+
+  get checksum(): string {
+    return this.table.checksums().join(" ");
+  }
+
+  fetchFrom(peer: CapablePeer | undefined): void {
+    this.#sync.fetchFrom(peer?.name);
+  }
+
+  askFetch(): void {
+    this.#sync.askFetch();
+  }
+
+  isFetched(): true | undefined {
+    return this.#sync.isFetched() || undefined;
+  }
+
+  beginLeaving(): void {
+    this.#sync.beginLeaving();
+  }
+
+  handOff({ name }: CapablePeer): void {
+    this.#sync.handOff(name);
+  }
+
+  askHandoff(): void {
+    this.#sync.askHandoff();
+  }
+
+  get isHandedOff(): boolean {
+    return this.#sync.isHandedOff;
+  }
+}

@@ -1,0 +1,94 @@
+/** The crash detector as an extension. Its watch streams have an opening message, and at the end a stop notice. */
+import { crashMessageType } from "@hearsay/core";
+import { Capability } from "@hearsay/mesh/capabilities";
+import { type CapablePeer, livingMember } from "@hearsay/mesh/capable-peers";
+import type { Extension, ZoneScope } from "@hearsay/mesh/extension";
+import { Identity } from "../../../identity/protocol/extension.ts";
+import { CrashDetector, type FailureDetector } from "./crash-detector.ts";
+import type { WatchDial } from "./watch-streams.ts";
+
+const types = [crashMessageType];
+/** Shortest time that a member gets to answer a ping after its connections were refused: ms. More in slow networks. */
+const minAnswerMs = 50;
+
+export class CrashExtension extends CrashDetector implements Extension {
+  readonly types = types;
+  readonly streamTypes = types;
+  /** A new member may watch this node before gossip has made it known. */
+  readonly strangers = "streams";
+  readonly #scope: ZoneScope;
+  /** The scope's numbers of the open streams, by those of the detector. */
+  readonly #streams = new Map<number, number>();
+
+  constructor(scope: ZoneScope, graceMs: number) {
+    const { name, peers, zone, maxBytes } = scope;
+    super({
+      ...{ name, peers, zone, maxBytes },
+      detector: failureDetectorOf(scope, graceMs),
+      rng: scope.rng.fork("extension-crashes"),
+      send: (to, message) => scope.send(to, message),
+    });
+    this.#scope = scope;
+  }
+
+  letters(): string {
+    return Capability.crashes;
+  }
+
+  onMessage(_from: CapablePeer, body: Uint8Array, now: number): boolean {
+    return this.handleMessage(body, now);
+  }
+
+  onRequest(_from: CapablePeer, body: Uint8Array): "hold" {
+    this.onWatched(body);
+    return "hold";
+  }
+
+  override handleTimeout(now: number): void {
+    if (now >= this.nextDeadline()) super.handleTimeout(now);
+  }
+
+  review(): void {
+    for (let dial = this.pollDial(); dial; dial = this.pollDial()) this.#dial(dial);
+    for (let id = this.pollClose(); id !== undefined; id = this.pollClose()) {
+      this.#scope.close(this.#streams.get(id)!);
+      this.#streams.delete(id);
+    }
+  }
+
+  #dial({ id, to, timeoutMs }: WatchDial): void {
+    const stream = this.#scope.open({
+      ...{ to, timeoutMs },
+      kind: "watch",
+      payload: (now) => this.onConnected(id, now),
+      onEnd: (notice, now, failure) => {
+        this.#streams.delete(id);
+        if (notice) this.onStreamMessage(id, notice, now);
+        else this.onStreamEnd(id, failure, now);
+      },
+    });
+    this.#streams.set(id, stream);
+  }
+}
+
+function failureDetectorOf(scope: ZoneScope, graceMs: number): FailureDetector {
+  const claims = scope.find(Identity)?.claims;
+  return {
+    graceMs,
+    answerMs: Math.max(minAnswerMs, scope.config.probeTimeoutMs / 10),
+    subject: (name) => livingMember(scope.serf.swim, name),
+    poolSize: () => scope.serf.swim.aliveCount,
+    check: (name) => scope.serf.swim.check(name, scope.now),
+    answeredAt: (name) => scope.serf.swim.answeredAt(name),
+    note: (name, incarnation, by) => scope.serf.swim.noteObserved("refused", name, incarnation, by, scope.now),
+    report: (name, incarnation, dead) => void scope.serf.reportObserved(name, incarnation, dead, scope.now),
+    isProtected: (name) => claims?.isProtected(name) ?? false,
+    sign: (statement) => claims?.signStatement(statement),
+    hasSigned: (name, statement, signature) => claims?.hasSigned(name, statement, signature) ?? false,
+    onStopping: (name) => scope.emit({ type: "member-stopping", name }),
+    refuteStop: (incarnation) => {
+      const { serf, now } = scope;
+      if (incarnation >= serf.swim.local().incarnation) serf.setTags(serf.local().tags, now);
+    },
+  };
+}

@@ -1,0 +1,120 @@
+/**
+ * The handover of a leaving node's data of several zones. If the whole zone leaves, its members hand over to a bridge, and the bridges
+ * to other zones. So a leaving bridge still takes the data of leaving members of its zone, and hands them over, too.
+ */
+import { wideRefusalType } from "@hearsay/core";
+import type { CapablePeer } from "@hearsay/mesh/capable-peers";
+import type { Extension, HeldData, Scope } from "@hearsay/mesh/extension";
+import { Handoff } from "@hearsay/mesh/handoff";
+
+/** Time without a request of a leaving member after which a leaving bridge takes its own handover for complete: ms. */
+const quietMs = 250;
+const types = [wideRefusalType];
+
+export interface HandoverScope extends Scope {
+  readonly data: readonly HeldData[];
+  readonly isBridge: boolean;
+  /** A bridge of this zone, but this node. Undefined: none is known. */
+  bridge(): string | undefined;
+  /** Whether other zones can be reached. */
+  hasOtherZones(): boolean;
+  /** Whether a member is a living bridge. Unknown to nodes that are none. */
+  isInUpper(name: string): boolean;
+  /** Whether a living member is not about to leave. */
+  isStaying(name: string): boolean;
+}
+
+export class Handover implements Extension {
+  readonly types = types;
+  readonly #scope: HandoverScope;
+  #handoff: Handoff | undefined;
+  /** Members that have refused the data of this node, because they leave, too. */
+  readonly #leaving = new Set<string>();
+  /** When a member of this zone has last handed over its data to this bridge: ms. */
+  #servedAt = Number.NEGATIVE_INFINITY;
+  /** This bridge has got data since it began to hand over its own. */
+  #hasMore = false;
+  /** The handover is over, so no other member may rely on this node. */
+  #isGone = false;
+
+  constructor(scope: HandoverScope) {
+    this.#scope = scope;
+  }
+
+  /** Begins to hand over the data of this node, if it has any, to a member that stays. */
+  begin(now: number): void {
+    if (!this.#handoff && this.#scope.data.some(({ holdsAnything }) => holdsAnything)) this.#handOff(now);
+  }
+
+  /** What became of the data after `begin`. "lost": no other member could take them. */
+  outcome(now: number): "running" | "done" | "lost" {
+    const [scope, handoff] = [this.#scope, this.#handoff];
+    if (handoff === undefined || this.#isGone) {
+      this.end();
+      return "done";
+    }
+    if (!scope.run(now, () => handoff.isOver(now)) || now - this.#servedAt < quietMs) return "running";
+    if (handoff.isDone && this.#hasMore) this.#handOff(now);
+    // Without a bridge, this node may become one.
+    const waits = !handoff.isDone && !scope.isBridge && scope.hasOtherZones();
+    if (waits || this.#handoff !== handoff) return "running";
+    this.end();
+    return handoff.isDone ? "done" : "lost";
+  }
+
+  /** From now on this node confirms nothing, because it will not hand over what it gets. */
+  end(): void {
+    this.#isGone = true;
+    for (const data of this.#scope.data) data.beginLeaving();
+  }
+
+  /** See `Scope.serves`. */
+  serves(name: string): boolean {
+    const scope = this.#scope;
+    return (
+      this.#handoff !== undefined && !this.#isGone && scope.isBridge && scope.zone.has(name) && !scope.isInUpper(name)
+    );
+  }
+
+  /** Handles a message about data, and notes whether it has brought any that must be handed over, too. */
+  watch<T>(name: string, now: number, handle: () => T): T {
+    this.#handoff?.onAnswer(name, now);
+    if (!this.serves(name)) return handle();
+    const checksum = () => this.#scope.data.map((data) => data.checksum).join();
+    const before = checksum();
+    const result = handle();
+    this.#servedAt = now;
+    this.#hasMore ||= checksum() !== before;
+    return result;
+  }
+
+  onMessage({ name }: CapablePeer): boolean {
+    if (this.#handoff) this.#leaving.add(name);
+    return true;
+  }
+
+  handleTimeout(now: number): void {
+    if (now >= this.nextDeadline()) this.#handoff!.handleTimeout(now);
+  }
+
+  nextDeadline(): number {
+    return this.#handoff?.nextDeadline() ?? Number.POSITIVE_INFINITY;
+  }
+
+  #handOff(now: number): void {
+    const handoff = new Handoff(this.#scope.data, () => this.#receivers());
+    this.#handoff = handoff;
+    this.#hasMore = false;
+    this.#scope.run(now, () => handoff.start(now));
+  }
+
+  /** A bridge first tries other zones, because its own may leave as a whole. Another member first tries a bridge. */
+  #receivers(): readonly CapablePeer[] {
+    const scope = this.#scope;
+    const living = scope.peers.living(scope.data[0]!.letter).filter((name) => !this.#leaving.has(name));
+    const first = scope.bridge();
+    const isFirst = (name: string) => name === first || !scope.zone.has(name);
+    const others = living.filter((name) => !isFirst(name) && scope.isStaying(name));
+    return [...living.filter(isFirst), ...others].map((name) => scope.peers.find(name)!);
+  }
+}

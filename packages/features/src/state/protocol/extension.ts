@@ -1,0 +1,198 @@
+/** Replicated state as an extension, in any scope. Over several zones it has only the shared map. */
+import { clockNoticeType, stateMessageType, streamPushType } from "@hearsay/core";
+import { Capability } from "@hearsay/mesh/capabilities";
+import { type CapablePeer, isAble } from "@hearsay/mesh/capable-peers";
+import type { Extension, ExtensionFactory, HeldData, Packet, Scope } from "@hearsay/mesh/extension";
+import { type ClockEvent, clockEvent, decodeClockNotice, encodeClockNotice } from "./clock-notice.ts";
+import type { StateConfig } from "./config.ts";
+import { ReplicatedState } from "./replicated-state.ts";
+import type { StateEvent, StateOptions, StateStreamRequest } from "./types.ts";
+
+export type StateExtensionEvent = Exclude<StateEvent, { readonly type: "heartbeat" }> | ClockEvent;
+
+/** The methods of the replica that another machine may call in place of the extension, to watch its heartbeats. */
+export type StateDriver = Pick<
+  ReplicatedState,
+  | "start"
+  | "updatePeer"
+  | "removePeer"
+  | "handlePacket"
+  | "handleTimeout"
+  | "pollEvent"
+  | "nextDeadline"
+  | "latestDeadline"
+>;
+
+const zoneTypes = [stateMessageType, clockNoticeType];
+const wideTypes = [stateMessageType];
+const streamTypes = [stateMessageType, streamPushType];
+const letterIn = { zone: Capability.state, region: Capability.regionState, all: Capability.wideState };
+
+/** @param generation must grow with each restart: 1 … 2^52. The wall clock in ms is suitable */
+export function stateExtension(generation: number, config: Partial<StateConfig> = {}): ExtensionFactory {
+  return (scope) => {
+    const { attestor, names, maxBytes } = scope;
+    const maxPacketBytes = Math.min(config.maxPacketBytes ?? maxBytes, maxBytes);
+    const rng = scope.rng.fork("extension-state");
+    return new StateExtension(scope, { generation, rng, config: { ...config, maxPacketBytes }, attestor, names });
+  };
+}
+
+export class StateExtension implements Extension, HeldData {
+  readonly label = "state";
+  readonly types: readonly number[];
+  readonly streamTypes = streamTypes;
+  readonly letter: string;
+  /** Its commands belong in `Scope.run`. A wall clock that is set here holds only until the next input. */
+  readonly replica: ReplicatedState;
+  driver: StateDriver;
+  readonly #scope: Scope;
+  #fetch: { isComplete?: boolean } | undefined;
+
+  constructor(scope: Scope, options: Omit<StateOptions, "name" | "zone">) {
+    this.#scope = scope;
+    this.types = scope.kind === "zone" ? zoneTypes : wideTypes;
+    this.letter = letterIn[scope.kind];
+    this.replica = new ReplicatedState({ ...options, name: scope.name, zone: scope.zone });
+    this.driver = this.replica;
+  }
+
+  inScope(scope: Scope, now: number): StateExtension {
+    const { generation, config } = this.replica;
+    const maxPacketBytes = Math.max(512, Math.min(config.maxPacketBytes, scope.maxBytes));
+    const wide = new StateExtension(scope, {
+      generation,
+      rng: scope.rng.fork(`wide-state ${scope.kind}`),
+      config: { ...config, maxPacketBytes, heartbeatIntervalMs: 0, flow: undefined },
+      hasOwners: false,
+    });
+    wide.replica.start(now, scope.wallAt(now));
+    return wide;
+  }
+
+  letters(): string {
+    return Capability.state + Capability.clockNotices;
+  }
+
+  start(now: number): void {
+    this.driver.start(now, now + this.#scope.wallOffsetMs);
+  }
+
+  onInput(now: number): void {
+    const wallMs = this.#scope.wallAt(now);
+    // Both clocks are rounded.
+    if (Math.abs(wallMs - this.replica.wallAt(now)) > 1) this.replica.setWallClock(wallMs, now);
+  }
+
+  onPeer(name: string, now: number): void {
+    const peer = this.#scope.peers.find(name);
+    if (peer?.can.includes(this.letter)) this.driver.updatePeer(peer, now);
+    else this.driver.removePeer(name);
+  }
+
+  onMessage(from: CapablePeer, body: Uint8Array, now: number): boolean {
+    const scope = this.#scope;
+    if (body[0] === clockNoticeType) {
+      const wallMs = decodeClockNotice(body);
+      if (wallMs === undefined) return false;
+      const event = clockEvent(from, scope.wallAt(now) - wallMs, this.replica.config.maxDriftMs);
+      if (event) scope.emit(event);
+      return true;
+    }
+    if (!this.driver.handlePacket(from.endpoint, body, now, scope.serves?.(from.name))) scope.refuse?.(from.name);
+    return true;
+  }
+
+  onRequest({ name, endpoint }: CapablePeer, body: Uint8Array, now: number): Uint8Array | undefined {
+    if (body[0] === streamPushType) return void this.replica.handleStreamPush(endpoint, body.subarray(1), now);
+    return this.replica.handleStreamRequest(endpoint, body, now, this.#scope.serves?.(name));
+  }
+
+  handleTimeout(now: number): void {
+    if (now >= this.driver.nextDeadline()) this.driver.handleTimeout(now);
+  }
+
+  nextDeadline(): number {
+    return this.driver.nextDeadline();
+  }
+
+  latestDeadline(slackMs: number): number {
+    return this.driver.latestDeadline(slackMs);
+  }
+
+  review(): void {
+    const scope = this.#scope;
+    for (let event = this.driver.pollEvent(); event; event = this.driver.pollEvent()) {
+      if (event.type === "heartbeat") continue;
+      scope.emit(event);
+      if (scope.kind !== "zone" || (event.type !== "clock-ahead" && event.type !== "clock-behind")) continue;
+      const writer = scope.peers.find(event.writer);
+      if (isAble(writer, Capability.clockNotices)) scope.send(writer.endpoint, encodeClockNotice(event.wallMs));
+    }
+    for (let stream = this.replica.pollStream(); stream; stream = this.replica.pollStream()) this.#exchange(stream);
+  }
+
+  pollPacket(): Packet | undefined {
+    return this.replica.pollPacket();
+  }
+
+  drops(): Record<string, number> {
+    return Object.fromEntries(this.replica.counters.drops);
+  }
+
+  /** Request and reply use one stream. If the reply asks for data, a second stream carries them. */
+  #exchange({ id, to, timeoutMs }: StateStreamRequest): void {
+    const { replica } = this;
+    const onEnd = (reply: Uint8Array | undefined, now: number) => {
+      const data = reply?.[0] === stateMessageType ? replica.handleStreamReply(id, reply, now) : undefined;
+      // Ends the exchange also if the reply was malformed.
+      replica.handleStreamEnd(id);
+      if (data === undefined) return;
+      const push = new Uint8Array(1 + data.length);
+      push[0] = streamPushType;
+      push.set(data, 1);
+      this.#scope.open({ to, timeoutMs, payload: () => push });
+    };
+    this.#scope.open({ to, timeoutMs, payload: () => replica.streamPayload(id), onEnd });
+  }
+
+  // HeldData
+
+  get data(): HeldData {
+    return this;
+  }
+
+  get holdsAnything(): boolean {
+    return this.replica.holdsAnything;
+  }
+
+  get checksum(): string {
+    return String(this.replica.roots[1]);
+  }
+
+  fetchFrom(peer: CapablePeer | undefined): void {
+    const fetch: { isComplete?: boolean } = {};
+    this.#fetch = peer && fetch;
+    if (peer) this.replica.fetchFrom(peer.endpoint, (isComplete) => (fetch.isComplete = isComplete));
+  }
+
+  isFetched(): boolean | undefined {
+    return this.#fetch?.isComplete;
+  }
+
+  beginLeaving(): void {
+    this.replica.beginLeaving();
+  }
+
+  handOff({ endpoint }: CapablePeer, now: number): void {
+    this.replica.handOff(endpoint, now);
+  }
+
+  askHandoff(): void {
+    this.replica.askHandoff();
+  }
+
+  get isHandedOff(): boolean {
+    return this.replica.isHandedOff;
+  }
+}

@@ -1,0 +1,72 @@
+/** Streams of the extensions in a pool. They carry memberlist's user messages, the only stream messages for upper layers. */
+import { type Codec, type Endpoint, Fifo, MessageType, type StreamAnswer, type StreamRequest } from "@hearsay/core";
+import type { Sealer } from "./envelope.ts";
+import type { Stream } from "./extension.ts";
+
+export class ZoneStreams {
+  readonly requests = new Fifo<StreamRequest>();
+  readonly closes = new Fifo<number>();
+  readonly answers = new Fifo<StreamAnswer>();
+  readonly #codec: Codec;
+  readonly #sealer: Sealer;
+  readonly #open = new Map<number, Stream>();
+  /** Senders of the requests that wait for a later reply. */
+  readonly #waiting = new Map<number, { readonly to: Endpoint; readonly isBare: boolean }>();
+  /** The number for the next accepted stream that is answered later. */
+  nextAccepted = 1;
+  /** Number of the last opened stream: negative, while those of Serf are positive. */
+  #lastId = 0;
+
+  constructor(codec: Codec, sealer: Sealer) {
+    this.#codec = codec;
+    this.#sealer = sealer;
+  }
+
+  open(stream: Stream): number {
+    const { to, timeoutMs, kind = "user" } = stream;
+    const id = --this.#lastId;
+    this.#open.set(id, stream);
+    this.requests.push({ id, kind, to, timeoutMs, reply: stream.onEnd !== undefined });
+    return id;
+  }
+
+  payload(id: number, now: number): Uint8Array | undefined {
+    const stream = this.#open.get(id);
+    const body = stream?.payload(now);
+    return (
+      body && this.#codec.encodeStream({ type: MessageType.user, payload: this.#sealer.seal(body) }, true, stream!.to)
+    );
+  }
+
+  /** Removes an opened stream that has ended. */
+  take(id: number): Stream | undefined {
+    const stream = this.#open.get(id);
+    this.#open.delete(id);
+    return stream;
+  }
+
+  /** The bytes to write on an accepted stream. */
+  reply(to: Endpoint, body: Uint8Array, isBare = false, bulk?: Uint8Array): Uint8Array {
+    const payload = isBare ? body : this.#sealer.seal(body);
+    return this.#codec.encodeStream({ type: MessageType.user, payload, ...(bulk ? { bulk } : {}) }, false, to);
+  }
+
+  /** Expects a later reply. Returns its number. */
+  later(to: Endpoint, isBare: boolean): number {
+    this.#waiting.set(this.nextAccepted, { to, isBare });
+    return this.nextAccepted++;
+  }
+
+  /** See `ZoneScope.answer`. */
+  answer(id: number, body: Uint8Array | undefined, bulk?: Uint8Array, onEnd?: () => void): void {
+    const waiting = this.#waiting.get(id);
+    this.#waiting.delete(id);
+    if (waiting === undefined) onEnd?.();
+    else
+      this.answers.push({
+        id,
+        bytes: body && this.reply(waiting.to, body, waiting.isBare, bulk),
+        ...(onEnd ? { onEnd } : {}),
+      });
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * The machine of `ExtendedPool` as programs that use `hearsay/sim` know it: with one method for each command of a feature. Deprecated:
+ * it gets no new members, and no other part of the source uses it. `hearsay/testing` runs whole nodes with the public API.
+ */
+import type { Endpoint } from "@hearsay/core";
+import type { AggregateSettings } from "@hearsay/features/aggregates/protocol/aggregate-config";
+import { AggregatesExtension } from "@hearsay/features/aggregates/protocol/extension";
+import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
+import type { ChannelPosition } from "@hearsay/features/channels/protocol/types";
+import { Counters } from "@hearsay/features/counters/protocol/extension";
+import { CrashExtension } from "@hearsay/features/detectors/protocol/crash/extension";
+import { DampingExtension } from "@hearsay/features/detectors/protocol/extension";
+import { PhiExtension } from "@hearsay/features/detectors/protocol/phi/extension";
+import { FileStreams } from "@hearsay/features/files/protocol/extension";
+import { Identity } from "@hearsay/features/identity/protocol/extension";
+import { LevelsPort } from "@hearsay/features/levels/protocol/extension";
+import { StateExtension } from "@hearsay/features/state/protocol/extension";
+import { Capability } from "@hearsay/mesh/capabilities";
+import type { ExtensionClass } from "@hearsay/mesh/extension";
+import type { SerfMember, SerfOptions, Tags } from "@hearsay/serf";
+import { type ExtendedPoolOptions, machineOptions } from "./pools/extended-pool.ts";
+import { announcedTags, type ExtendedEvent, HearsayMachine } from "./pools/hearsay-machine.ts";
+import { PoolOfSerfs } from "./pools/serf-pool.ts";
+import type { SimNode } from "./world/sim-node.ts";
+
+type Bytes = Uint8Array;
+
+// biome-ignore format: a table of old and new calls
+export class Facade extends HearsayMachine {
+  get traffic() { return this.isExtended ? this.scope.traffic : undefined; }
+  get maxExtensionBytes() { return this.scope.maxBytes; }
+  livingWith(capability: string) { return this.scope.peers.living(capability); }
+  isInZone(name: string) { return this.scope.zone.has(name); }
+  extensionDrops() { return this.scope.drops(); }
+  sendToMembers(names: readonly string[], message: Bytes, now: number) { for (const name of names) this.run(now, () => this.scope.send(name, message)); }
+
+  get state() { return this.scope.get(StateExtension).replica; }
+  setState(key: string, value: Bytes, now: number, ttlMs?: number) { this.run(now, () => this.state.set(key, value, now, ttlMs)); }
+  deleteState(key: string, now: number) { return this.run(now, () => this.state.delete(key, now)); }
+  setShared(key: string, value: Bytes, now: number, ttlMs?: number) { this.run(now, () => this.state.setShared(key, value, now, ttlMs)); }
+  deleteShared(key: string, now: number) { return this.run(now, () => this.state.deleteShared(key, now)); }
+  restoreShared(snapshot: Bytes, now: number) { return this.run(now, () => this.state.restoreShared(snapshot, now)); }
+
+  get counters() { return this.scope.get(Counters).table; }
+  get counterInstances() { return this.scope.get(Counters).instances; }
+  addTo(counter: string, amount: number, now: number, ttlMs?: number) { this.#in(Counters, now, (it) => it.add(counter, amount, ttlMs)); }
+  deleteCounter(counter: string, now: number) { return this.#in(Counters, now, (it) => it.delete(counter)); }
+
+  openAggregate(name: string, source: () => number | undefined, now: number, settings?: Partial<AggregateSettings>) {
+    this.#in(AggregatesExtension, now, (it) => it.open(name, source, now, settings));
+  }
+  closeAggregate(name: string) { return this.scope.get(AggregatesExtension).close(name); }
+  aggregates() { return this.scope.get(AggregatesExtension).names(); }
+  estimate(name: string, now: number) { return this.scope.get(AggregatesExtension).estimate(name, now); }
+
+  get channelSettings() { return this.scope.get(ChannelsExtension).settings; }
+  publish(channel: string, value: Bytes, now: number) { return this.#in(ChannelsExtension, now, (it) => it.publish(channel, value, now)); }
+  subscribe(channel: string, start: ChannelPosition, ageMs: number, now: number) { this.#in(ChannelsExtension, now, (it) => it.subscribe(channel, now, start, ageMs)); }
+  unsubscribe(channel: string, now: number) { this.#in(ChannelsExtension, now, (it) => it.unsubscribe(channel)); }
+
+  usePhi(now: number) { this.#in(PhiExtension, now, (it) => it.use(now)); }
+  phi(name: string, now: number) { return this.scope.find(PhiExtension)?.watch.inspect(name, now); }
+  isStopping(name: string) { return this.scope.find(CrashExtension)?.isStopping(name) ?? false; }
+  isDamped(name: string) { return this.scope.find(DampingExtension)?.isDamped(name) ?? false; }
+
+  serveFiles(now: number) { this.#in(FileStreams, now, (it) => it.serve()); }
+  fileServers() { return this.livingWith(Capability.files); }
+  requestFile(member: string, body: Bytes, timeoutMs: number, now: number) { return this.#in(FileStreams, now, (it) => it.request(member, body.slice(), timeoutMs)); }
+  answerFile(id: number, body: Bytes | undefined, bulk: Bytes, onEnd: () => void, now: number) { this.run(now, () => this.scope.answer(id, body, bulk, onEnd)); }
+  answerDevice(id: number, body: Bytes | undefined, bulk: Bytes, onEnd: () => void, now: number) { this.answerFile(id, body, bulk, onEnd, now); }
+  refuseDevice(id: number, from: Endpoint, now: number) { this.answerLevels(id, undefined, now); this.scope.drop("extension-malformed", from); }
+
+  setCanBridge(canBridge: boolean, now: number) { this.run(now, () => this.scope.find(LevelsPort)?.setCanBridge(canBridge)); }
+  requestLevels(member: string, body: Bytes, timeoutMs: number, now: number) { return this.run(now, () => new LevelsPort(this.scope, false).request(member, body.slice(), timeoutMs)); }
+  answerLevels(id: number, body: Bytes | undefined, now: number) { this.run(now, () => this.scope.answer(id, body)); }
+
+  identity() { return this.scope.find(Identity)?.claims.view(); }
+  hasProven(member: Pick<SerfMember, "name" | "incarnation">) { return this.scope.find(Identity)?.claims.hasProven(member) ?? false; }
+  revocations() { return this.scope.find(Identity)?.claims.revocations() ?? []; }
+  revokeKey(revocation: Bytes, now: number) { return this.run(now, () => this.scope.find(Identity)?.revoke(revocation)); }
+  releaseName(name: string, now: number) { return this.run(now, () => this.scope.find(Identity)?.claims.releaseName(name)); }
+
+  #in<T, R>(type: ExtensionClass<T>, now: number, command: (extension: T) => R): R {
+    return this.run(now, () => command(this.scope.get(type)));
+  }
+}
+
+/** The scope and its extensions are not part of the published types. */
+export type ExtendedSerf = Omit<Facade, "scope" | "run">;
+export type ExtendedNode = SimNode<ExtendedSerf, ExtendedEvent>;
+
+/** A simulated pool of complete Hearsay nodes with the extensions to Serf, to study phi accrual and mixed pools. */
+export class ExtendedPool extends PoolOfSerfs<ExtendedSerf, ExtendedEvent> {
+  readonly #extensions: NonNullable<ExtendedPoolOptions["extensions"]>;
+  readonly #optionsOf = machineOptions();
+
+  constructor({ extensions = () => ({}), ...options }: ExtendedPoolOptions) {
+    super(options);
+    this.#extensions = extensions;
+  }
+
+  protected make(options: SerfOptions): ExtendedSerf {
+    return new Facade(this.#optionsOf(options, this.#extensions(options.name)));
+  }
+
+  protected override tagsOf(name: string, tags: Tags): Tags {
+    const settings = this.#extensions(name);
+    return settings ? announcedTags(tags, settings) : tags;
+  }
+}
