@@ -227,3 +227,17 @@ test("members of one zone with different regions warn", async () => {
   await pool.until(() => lines.length > 0);
   expect(lines[0]).toContain("the region of this node (asia) differs from that of the bridge eu-0 (eu)");
 });
+
+test("bridges forget a lost zone after reconnectTimeoutMs", async () => {
+  const config = { reconnectTimeoutMs: 60_000 };
+  await using pool = await createTestPool({
+    nodes: ["eu", "us", "as"].map((zone) => ({ tags: { zone }, levels: {}, config })),
+  });
+  const lostAfter = async (duration: string) => {
+    await pool.advance(duration);
+    return (await pool.nodes[0]!.zones()).lost;
+  };
+  await pool.advance("5s");
+  pool.crash(2);
+  expect([await lostAfter("50s"), await lostAfter("90s")]).toEqual([["as"], []]);
+});

@@ -158,7 +158,7 @@ function upperSettings({ settings, levels, request }: UpperPoolOptions): AllSett
     label: bridgeLabel(settings.label),
     seeds: [...new Set([...request.contacts.map(formatEndpoint), ...seeds])],
     lazySeeds: false,
-    config: wanConfig,
+    config: { ...wanConfig, reconnectTimeoutMs: settings.config.reconnectTimeoutMs },
     snapshotPath: undefined,
     signedClaims: settings.signedClaims && identityAbove(settings.signedClaims),
     state: settings.state && { ...settings.state, file: undefined },
