@@ -7,23 +7,18 @@ import { type Runtime, Session } from "node:inspector";
 /** Tables with a limit in numbers, below which they are not cleaned. */
 export const limitedTables = new Set([
   "AnswerableQueries.#waiting",
-  "ChannelLog.#messages",
   "Checks.#checks",
   "Checks.#names",
   "EvidenceLog.#byName",
   "EvidenceLog.#byName[]",
   "Fifo.#items",
   "GenerationBuckets.#buckets",
-  "Gossip.#turns",
-  "KnownPeers.#seenAt",
   "MessageQueue.#waiting",
   "RpcConnection.#feeds",
   "RpcConnection.#stopped",
   "Supply.#sent",
   "TokenBucket.#taken",
   "Vivaldi.#shown.vec",
-  "ZoneReport.#failures",
-  "ZoneTable.#zones[].summaries[].failures",
 ]);
 
 /**

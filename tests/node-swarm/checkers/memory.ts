@@ -15,8 +15,21 @@ export const FORGET_MS = 90_000;
 
 /** The classes of the test pool itself, and of tables that its nodes share. */
 const shared = /^(World|SimNode|VirtualTime|Scheduler|MemoryDisk|NameTable|SeenPeers)\b/;
-/** Tables with a place for each name in the process: `shared-parts.ts` limits them. */
-const byName = new Set(["MemberList.#seen", "NameMap.#values"]);
+/** Tables with a limit in numbers, below which they are not cleaned, or only later than `FORGET_MS`. */
+const limited = new Set([
+  ...limitedTables,
+  "ChannelLog.#messages",
+  "Gossip.#turns",
+  "KnownPeers.#seenAt",
+  "MemberList.#seen",
+  "NameMap.#values",
+  "RateLimiter.#causes",
+  "RecentIntents.#intents",
+  "ZoneReport.#failures",
+  "ZoneTable.#zones[].summaries[].failures",
+]);
+/** The classes of channels. Their tables grow together, and count as one kind of violation. */
+const ofChannels = /^(Channel|LogReader|Publications\.#held|Relay|Sender|Subscribers|ZoneLink)/;
 
 export class MemoryChecker implements Checker {
   readonly #run: Context;
@@ -35,8 +48,11 @@ export class MemoryChecker implements Checker {
       const [a, b, c] = this.#sizes.slice(-3).map((sizes) => sizes.get(table) ?? 0) as [number, number, number];
       // The bundler numbers classes whose names are equal.
       const plain = table.replace(/\$\d+/, "");
-      if (a < b && b < c && !limitedTables.has(plain) && !byName.has(plain))
-        this.#run.report(`memory: ${plain.split(".")[0]}`, `${plain} has ${a}, ${b} and ${c} entries on ${name}`);
+      if (a < b && b < c && !limited.has(plain))
+        this.#run.report(
+          `memory: ${ofChannels.test(plain) ? "channels" : plain.split(".")[0]}`,
+          `${plain} has ${a}, ${b} and ${c} entries on ${name}`,
+        );
     }
   }
 }
