@@ -46,8 +46,8 @@ async function start(fields: Partial<AgentConfig> = {}, ...others: MemberOptions
   };
   const log = new AgentLog({ level: "INFO", format: "text", write });
   log.open();
-  const createNode: typeof program.createNode = async ({ tags = {}, state = true }) => {
-    pool = await AgentPool.start({ name: "me", tags, state }, ...others);
+  const createNode: typeof program.createNode = async ({ tags = {} }) => {
+    pool = await AgentPool.start({ name: "me", tags, state: fields.state ?? true }, ...others);
     node = pool.node;
     return node;
   };
