@@ -1,4 +1,5 @@
 /** The answers that a member has sent during an epoch, one for each requester, in case that a request is repeated. */
+import { setNewest } from "@hearsay/core";
 
 const maxAnswers = 1_024;
 /** Answers share buffers of this size: one of its own would take twice the memory. */
@@ -20,11 +21,9 @@ export class SentAnswers {
 
   /** Copies the answer. Returns false if the oldest one was forgotten for it. */
   add(requester: string, exchange: number, bytes: Uint8Array): boolean {
-    this.#latest.delete(requester);
-    const isFull = this.#latest.size >= maxAnswers;
-    if (isFull) this.#latest.delete(this.#latest.keys().next().value!);
-    this.#latest.set(requester, { exchange, bytes: this.#copy(bytes) });
-    return !isFull;
+    const hasRoom = this.#latest.has(requester) || this.#latest.size < maxAnswers;
+    setNewest(this.#latest, requester, { exchange, bytes: this.#copy(bytes) }, maxAnswers);
+    return hasRoom;
   }
 
   clear(): void {

@@ -11,7 +11,7 @@
  *
  * The id of a broadcast is a hash of its bytes, so it needs no space beside them.
  */
-import { treeMessageType } from "@hearsay/core";
+import { fnvBasis, fnvPrime, treeMessageType } from "@hearsay/core";
 
 const kinds = { broadcast: 1, have: 2, ask: 3, graft: 4, prune: 5 } as const;
 
@@ -31,10 +31,10 @@ export interface TreeParts {
 
 /** Hash of a broadcast: 48 bits. */
 export function idOf(broadcast: Uint8Array): number {
-  let low = 0x811c9dc5;
+  let low = fnvBasis;
   let high = 0x2f0b4c47;
   for (let i = 0; i < broadcast.length; i++) {
-    low = Math.imul(low ^ broadcast[i]!, 0x01000193);
+    low = Math.imul(low ^ broadcast[i]!, fnvPrime);
     high = Math.imul(high + broadcast[i]!, 0x85ebca6b) ^ (high >>> 13);
   }
   return ((high ^ (high >>> 16)) & 0xffff) * 0x1_0000_0000 + ((low ^ (low >>> 15)) >>> 0);

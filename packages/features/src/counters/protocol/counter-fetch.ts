@@ -4,12 +4,11 @@
  * first list of a generation counts, so that the check also ends while members keep counting.
  */
 import type { CounterMessage } from "./counter-codec.ts";
+import { questionFor } from "./counter-handoff.ts";
 import { bucketCount } from "./counter-limits.ts";
 import type { CounterTable } from "./counter-table.ts";
 import { bucketOf } from "./generation-buckets.ts";
 
-/** Maximum number of buckets in one question: about as many as one answer can describe. */
-const maxQuestions = 8;
 /** While more listed generations of a bucket are missing, further lists of it are ignored. */
 const maxListed = 1024;
 /** Number of possible ids in a bucket. */
@@ -47,13 +46,7 @@ export class CounterFetch {
   }
 
   question(): CounterMessage {
-    if (this.#sums === undefined) {
-      const sum = this.#table.checksums().reduce((all, one) => (all + one) >>> 0, 0);
-      return { type: "summary", checksum: ~sum >>> 0 };
-    }
-    const checksums = this.#sums.slice();
-    for (const bucket of [...this.#open.keys()].slice(0, maxQuestions)) checksums[bucket] = ~checksums[bucket]!;
-    return { type: "buckets", checksums };
+    return questionFor(this.#table, this.#sums, this.#open.keys(), (bucket) => bucket);
   }
 
   /** Evaluates a message from the peer. */

@@ -11,6 +11,23 @@ import { bucketOf } from "./generation-buckets.ts";
 /** Maximum number of buckets in one question: about as many as one answer can describe. */
 const maxQuestions = 8;
 
+/**
+ * Asks for the peer's checksums, or for its generations in the buckets of the first open items.
+ * @param sums bucket checksums of the peer, once received
+ */
+export function questionFor<T>(
+  table: CounterTable,
+  sums: Uint32Array | undefined,
+  open: Iterable<T>,
+  bucketFor: (item: T) => number,
+): CounterMessage {
+  if (sums === undefined)
+    return { type: "summary", checksum: ~table.checksums().reduce((all, one) => (all + one) >>> 0, 0) >>> 0 };
+  const asked = new Set<number>();
+  for (const item of open) if (asked.add(bucketFor(item)).size === maxQuestions) break;
+  return { type: "buckets", checksums: sums.map((sum, bucket) => (asked.has(bucket) ? ~sum : sum)) };
+}
+
 export class CounterHandoff {
   readonly peer: string;
   readonly #table: CounterTable;
@@ -33,18 +50,7 @@ export class CounterHandoff {
   }
 
   question(): CounterMessage {
-    if (this.#sums === undefined) {
-      const sum = this.#table.checksums().reduce((all, one) => (all + one) >>> 0, 0);
-      return { type: "summary", checksum: ~sum >>> 0 };
-    }
-    const checksums = this.#sums.slice();
-    const asked = new Set<number>();
-    for (const id of this.#open) {
-      if (asked.size === maxQuestions) break;
-      asked.add(bucketOf(id));
-    }
-    for (const bucket of asked) checksums[bucket] = ~checksums[bucket]!;
-    return { type: "buckets", checksums };
+    return questionFor(this.#table, this.#sums, this.#open, bucketOf);
   }
 
   /** Evaluates a message from the peer. */

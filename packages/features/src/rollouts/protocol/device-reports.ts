@@ -1,5 +1,6 @@
 /** The devices that a gateway is home to, with their latest reports. Bounded: the device that has been silent longest makes way. */
 
+import { setNewest } from "@hearsay/core";
 import {
   type DeviceCount,
   type DeviceProblem,
@@ -80,11 +81,8 @@ export class DeviceReports {
     const others = this.#devices.get(name)?.reports ?? [];
     const kept = others.filter((one) => one.rollout !== rollout && now - one.at <= awayAfter * (period || dayMs));
     if (news.length > 0) this.#names.add(rollout);
-    this.#devices.delete(name);
-    this.#devices.set(name, { seenAt: now, periodMs: period, reports: [...news, ...kept].slice(0, maxCounted) });
-    if (this.#devices.size <= this.#most) return;
-    const [oldest] = this.#devices.keys();
-    this.#devices.delete(oldest!);
+    const reports = [...news, ...kept].slice(0, maxCounted);
+    setNewest(this.#devices, name, { seenAt: now, periodMs: period, reports }, this.#most);
   }
 
   /** To be called when the gateways have changed. Returns the names of all devices, for `forget`. */
