@@ -6,15 +6,17 @@ import { SerfType } from "@hearsay/serf";
 import { beforeEach, expect, test } from "vitest";
 import { BroadcastTree } from "./broadcast-tree.ts";
 import { decodeTreeParts, idOf, TreeEncoder, type TreeParts } from "./messages.ts";
-import { Neighbours } from "./neighbours.ts";
+import { neighbourRing } from "./neighbours.ts";
 
 const names = Array.from({ length: 20 }, (_, i) => `m${i}`);
 const neighbours = [
-  ...new Neighbours(
-    "me",
-    () => undefined,
-    () => names,
-  ).names,
+  ...new Set(
+    neighbourRing(
+      "me",
+      () => undefined,
+      () => names,
+    ).nearest,
+  ),
 ];
 const strangers = names.filter((name) => !neighbours.includes(name));
 const [near, second] = neighbours as [string, string];

@@ -14,9 +14,10 @@ import { type Endpoint, equalBytes, Fifo, type Rng } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
 import type { CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
 import type { OwnZone } from "@hearsay/mesh/own-zone";
+import type { Ring } from "@hearsay/mesh/ring";
 import { SerfType } from "@hearsay/serf";
 import { broadcastOverhead, decodeTreeParts, idOf, TreeEncoder, treeOverhead } from "./messages.ts";
-import { Neighbours } from "./neighbours.ts";
+import { neighbourRing } from "./neighbours.ts";
 
 /** Times as shares of the gossip interval, which is 200 ms in the LAN profile. */
 const shares = {
@@ -125,7 +126,7 @@ export class BroadcastTree {
   readonly #delays: Readonly<Record<keyof typeof shares, number>>;
   #encoder: TreeEncoder | undefined;
   /** Undefined before the first broadcast. */
-  #neighbours: Neighbours | undefined;
+  #neighbours: Ring | undefined;
   readonly #links = new Map<string, Link>();
   /** By id, in the order of their receipt. */
   readonly #kept = new Map<number, Kept>();
@@ -451,7 +452,7 @@ export class BroadcastTree {
   #connect(): void {
     if (this.#neighbours !== undefined) return;
     const { name, zone } = this.#context;
-    this.#neighbours = new Neighbours(
+    this.#neighbours = neighbourRing(
       name,
       (member) => zone.of(member),
       () => this.#living,
@@ -461,7 +462,7 @@ export class BroadcastTree {
 
   /** Sets the links to the present neighbours. */
   #relink(now: number): void {
-    const { names } = this.#neighbours!;
+    const names = new Set(this.#neighbours!.nearest);
     let used = 0;
     for (const [name, { bit }] of this.#links) {
       if (names.has(name)) used |= bit;

@@ -1,13 +1,13 @@
 import { Rng } from "@hearsay/core";
 import { expect, it } from "vitest";
-import { Neighbours } from "./neighbours.ts";
+import { neighbourRing } from "./neighbours.ts";
 
 const names = (count: number) => Array.from({ length: count }, (_, i) => `member ${i}`);
 
 /** The neighbours of each member of a pool. */
 function linksOf(all: readonly string[], zoneOf: (name: string) => string | undefined = () => undefined) {
   return new Map(
-    all.map((self) => [self, new Neighbours(self, zoneOf, () => all.filter((one) => one !== self)).names]),
+    all.map((self) => [self, new Set(neighbourRing(self, zoneOf, () => all.filter((one) => one !== self)).nearest)]),
   );
 }
 
@@ -39,7 +39,7 @@ it("the same members have the same neighbours, in whatever order they joined and
   const rng = new Rng(1);
   const others = new Set(names(30));
   const zones = new Map<string, string>();
-  const neighbours = new Neighbours(
+  const neighbours = neighbourRing(
     "self",
     (name) => zones.get(name),
     () => [...others],
@@ -52,11 +52,11 @@ it("the same members have the same neighbours, in whatever order they joined and
       others.add(name);
       neighbours.add(name);
     }
-    const fresh = new Neighbours(
+    const fresh = neighbourRing(
       "self",
       (one) => zones.get(one),
       () => [...others],
     );
-    expect([...neighbours.names].sort()).toEqual([...fresh.names].sort());
+    expect([...neighbours.nearest].sort()).toEqual([...fresh.nearest].sort());
   }
 });

@@ -8,6 +8,7 @@ import { Capability } from "@hearsay/mesh/capabilities";
 import type { CapablePeers } from "@hearsay/mesh/capable-peers";
 import type { OwnZone } from "@hearsay/mesh/own-zone";
 import { pickSome, RapidGossip } from "@hearsay/mesh/rapid-gossip";
+import { Ring, type RingShape } from "@hearsay/mesh/ring";
 import {
   type CrashReport,
   decodeReports,
@@ -18,11 +19,10 @@ import {
   statementOf,
 } from "./messages.ts";
 import { type Judge, Refusals, type Subject } from "./refusals.ts";
-import { WatchRing } from "./watch-ring.ts";
 import { type WatchDial, WatchStreams } from "./watch-streams.ts";
 
-/** Members that each node watches. */
-const watchedMembers = 3;
+/** A node watches the next three members on one ring, so each member is watched by three others. */
+export const watchRing: RingShape = { seeds: [undefined], count: 3, sides: 1 };
 
 /** The functions of the failure detector that concern ended processes. */
 export interface FailureDetector extends Judge {
@@ -53,7 +53,7 @@ export interface CrashContext {
 
 export class CrashDetector {
   readonly #context: CrashContext;
-  readonly #ring: WatchRing;
+  readonly #ring: Ring;
   readonly #streams: WatchStreams;
   readonly #refusals: Refusals;
   readonly #gossip: RapidGossip<CrashReport>;
@@ -62,7 +62,12 @@ export class CrashDetector {
 
   constructor(context: CrashContext) {
     this.#context = context;
-    this.#ring = new WatchRing(context.name, watchedMembers, (name) => context.zone.of(name));
+    this.#ring = new Ring(
+      context.name,
+      watchRing,
+      (name) => context.zone.of(name),
+      () => this.#living,
+    );
     this.#streams = new WatchStreams(context.rng, (name, endpoint, now) => this.#onRefused(name, endpoint, now));
     this.#refusals = new Refusals(context.name, context.detector);
     this.#gossip = new RapidGossip<CrashReport>(
@@ -96,9 +101,8 @@ export class CrashDetector {
       this.#gossip.remove(name);
       this.#stopping.delete(name);
     }
-    const before = this.#ring.watched;
-    const living = () => this.#living;
-    const hasChanged = isWatchable ? this.#ring.add(name, living) : this.#ring.remove(name, living);
+    const before = this.#ring.nearest;
+    const hasChanged = isWatchable ? this.#ring.add(name) : this.#ring.remove(name);
     // A watched member may have a new address.
     if (hasChanged || before.includes(name)) this.#setTargets(now);
   }
@@ -109,9 +113,8 @@ export class CrashDetector {
     const name = moved === this.#context.name ? (this.#living[0] ?? "") : moved;
     const peer = this.#context.peers.find(name);
     if (peer?.alive !== true || !peer.can.includes(Capability.crashes)) return;
-    const living = () => this.#living;
-    this.#ring.remove(name, living);
-    this.#ring.add(name, living);
+    this.#ring.remove(name);
+    this.#ring.add(name);
     this.#setTargets(now);
   }
 
@@ -238,7 +241,7 @@ export class CrashDetector {
   }
 
   #setTargets(now: number): void {
-    const targets = new Map(this.#ring.watched.map((name) => [name, this.#context.peers.find(name)!.endpoint]));
+    const targets = new Map(this.#ring.nearest.map((name) => [name, this.#context.peers.find(name)!.endpoint]));
     this.#streams.setTargets(targets, now);
   }
 }

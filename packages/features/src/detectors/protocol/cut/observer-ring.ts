@@ -1,14 +1,9 @@
 /**
  * The members that observe a member: the ones before it on a ring of hashed names. All members derive the same observers from the
- * same member list, without a message. `crash/watch-ring.ts` uses the same order to find the members that this node watches.
+ * same member list, without a message. Unlike `Ring`, this class keeps all places, and ignores zones.
  */
-import { finish, hashText } from "@hearsay/mesh/hash";
+import { angleOf, comparePlaces, type Place } from "@hearsay/mesh/ring";
 import { mostObservers } from "./thresholds.ts";
-
-interface Place {
-  readonly name: string;
-  readonly hash: number;
-}
 
 export class ObserverRing {
   /** In ring order. Built at the first use: without a suspicion it takes no memory. */
@@ -41,7 +36,7 @@ export class ObserverRing {
   }
 
   #from(name: string, step: 1 | -1): readonly string[] {
-    this.#places ??= this.#living().map(placeOf).sort(compare);
+    this.#places ??= this.#living().map(placeOf).sort(comparePlaces);
     const places = this.#places;
     const found: string[] = [];
     const start = indexOf(places, placeOf(name)) + (step === 1 ? 0 : -1);
@@ -54,11 +49,7 @@ export class ObserverRing {
 }
 
 function placeOf(name: string): Place {
-  return { name, hash: finish(hashText(name)) };
-}
-
-function compare(a: Place, b: Place): number {
-  return a.hash - b.hash || (a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
+  return { name, distance: angleOf(name) };
 }
 
 /** Index of the first place that is not before this one. */
@@ -67,7 +58,7 @@ function indexOf(places: readonly Place[], place: Place): number {
   let high = places.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (compare(places[middle]!, place) < 0) low = middle + 1;
+    if (comparePlaces(places[middle]!, place) < 0) low = middle + 1;
     else high = middle;
   }
   return low;

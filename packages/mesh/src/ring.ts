@@ -1,0 +1,111 @@
+/**
+ * Hash rings, as in consistent hashing, and the members nearest to this node on them. All members derive the same order from the
+ * same member list, without a message, and a change of the membership moves few links. The places are in the order of the hashed
+ * zones, then of the hashed names, so that few links connect different zones.
+ */
+import { finish, hashText } from "./hash.ts";
+
+const zoneCount = 2 ** 20;
+const circumference = zoneCount * 2 ** 32;
+
+export interface RingShape {
+  /** Seeds of the hash: one ring for each. Undefined is the default seed. */
+  readonly seeds: readonly (number | undefined)[];
+  /** Number of nearest members on each side. */
+  readonly count: number;
+  /** 1: the members after this node. 2: also those before it. */
+  readonly sides: 1 | 2;
+}
+
+export interface Place {
+  readonly name: string;
+  /** Distance from the start of the ring, or from this node in one direction. */
+  readonly distance: number;
+}
+
+/** The distance of a member from the start of a ring. Members of all versions must compute the same. */
+export function angleOf(name: string, zone = "", seed?: number): number {
+  return (finish(hashText(zone, seed)) % zoneCount) * 2 ** 32 + finish(hashText(name, seed));
+}
+
+export function comparePlaces(a: Place, b: Place): number {
+  return a.distance - b.distance || (a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
+}
+
+export class Ring {
+  readonly #self: string;
+  readonly #shape: RingShape;
+  readonly #zoneOf: (name: string) => string | undefined;
+  readonly #living: () => readonly string[];
+  #own: readonly number[];
+  /** For each side of each ring, its nearest members in order. */
+  #nearest: (readonly Place[])[] = [];
+
+  /**
+   * Begins without members.
+   * @param living names of all members but this node. Read when one of the nearest is lost, or this node has changed its zone
+   */
+  constructor(
+    self: string,
+    shape: RingShape,
+    zoneOf: (name: string) => string | undefined,
+    living: () => readonly string[],
+  ) {
+    this.#self = self;
+    this.#shape = shape;
+    this.#zoneOf = zoneOf;
+    this.#living = living;
+    this.#own = this.#anglesOf(self);
+  }
+
+  /** Names of the nearest members. A member that is near on several sides is listed for each. */
+  get nearest(): readonly string[] {
+    return this.#nearest.flatMap((side) => side.map(({ name }) => name));
+  }
+
+  /** Adds a live member. Returns whether the nearest members may have changed. */
+  add(name: string): boolean {
+    if (this.#anglesOf(this.#self).every((angle, i) => angle === this.#own[i])) return this.#insert(name);
+    this.rebuild();
+    return true;
+  }
+
+  /** Removes a member. Returns whether it was one of the nearest. */
+  remove(name: string): boolean {
+    if (!this.#nearest.some((side) => side.some((place) => place.name === name))) return false;
+    this.rebuild(name);
+    return true;
+  }
+
+  /** Places all live members anew, except the given one. */
+  rebuild(except?: string): void {
+    this.#own = this.#anglesOf(this.#self);
+    this.#nearest = [];
+    for (const name of this.#living()) if (name !== except) this.#insert(name);
+  }
+
+  #insert(name: string): boolean {
+    const { sides } = this.#shape;
+    let hasChanged = false;
+    for (const [ring, angle] of this.#anglesOf(name).entries()) {
+      const after = (angle - this.#own[ring]! + circumference) % circumference;
+      if (this.#offer(sides * ring, { name, distance: after })) hasChanged = true;
+      if (sides === 2 && this.#offer(2 * ring + 1, { name, distance: circumference - after })) hasChanged = true;
+    }
+    return hasChanged;
+  }
+
+  #offer(side: number, place: Place): boolean {
+    const { count } = this.#shape;
+    const nearest = this.#nearest[side] ?? [];
+    if (nearest.length === count && comparePlaces(place, nearest[count - 1]!) > 0) return false;
+    if (nearest.some(({ name }) => name === place.name)) return false;
+    this.#nearest[side] = [...nearest, place].sort(comparePlaces).slice(0, count);
+    return true;
+  }
+
+  #anglesOf(name: string): number[] {
+    const zone = this.#zoneOf(name);
+    return this.#shape.seeds.map((seed) => angleOf(name, zone, seed));
+  }
+}
