@@ -170,7 +170,7 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
     );
     const { error } = await serf("join", "10.0.0.2");
     expect(error).toContain(
-      "Error joining the cluster: 1 error occurred:\n\t* Failed to join 10.0.0.2:7946: connection refused",
+      "Error joining the cluster: 1 error occurred:\n\t* Failed to join 10.0.0.2:7946: cannot be reached (connection refused)",
     );
   });
 
@@ -223,6 +223,9 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
 
   test("query, as text and as JSON, with its filters", async () => {
     host.pool.answer("a", "load", "0.42\n");
+    // Serf's command drops the records that it has not read when the query ends, so the end comes in real time.
+    host.pool.queryMs = 0;
+    host.node.on("query", () => void sleep(1000).then(() => host.pool.settle()));
     const { out } = await serf("query", "-timeout=300ms", "-relay-factor=2", "-node=a", "-tag=role=.*", "load", "15m");
     // Serf's command reads acks and responses from two channels, in random order if both are ready.
     expect(out.trimEnd().split("\n").sort()).toEqual([

@@ -162,7 +162,8 @@ describe("after calls", () => {
       await guest.close();
       await expect.poll(() => server.connections).toBe(1);
     };
-    const isOther = (part: object) => isTimed(part) || part === host.node || part === host.logBuffer;
+    const isOther = (part: object) =>
+      isTimed(part) || [host.node, host.pool, host.logBuffer].some((own) => own === part);
     expect(await growing(() => tableSizes([server, lasting], isOther), call)).toEqual([]);
   });
 });
