@@ -13,7 +13,7 @@
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { Rng } from "../packages/core/dist/index.js";
-import { decodeStateMessage } from "../packages/features/dist/state/protocol/decode.js";
+import { decodeStateMessage } from "../packages/features/dist/state/protocol/codec/decode.js";
 import { ReplicatedState } from "../packages/features/dist/state/protocol/replicated-state.js";
 
 /** @typedef {import("../packages/core/dist/index.js").Endpoint} Endpoint */
@@ -53,7 +53,7 @@ const shared = sharedMap();
 console.log(table(["operation", "a second", "us each"], [...owned.rows, ...shared.rows]));
 console.log(table(["memory", "keys", "MB", "bytes a key"], [owned.memory, shared.memory]));
 
-/** @param {string} name @param {Partial<import("../packages/features/dist/state/protocol/config.js").StateConfig>} config */
+/** @param {string} name @param {Partial<import("../packages/features/dist/state/protocol/config/config.js").StateConfig>} config */
 function machine(name, config = {}) {
   return new ReplicatedState({
     name,

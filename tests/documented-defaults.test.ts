@@ -1,8 +1,8 @@
 /** The defaults of replicated state in the manual are those of the code. */
 import { readFileSync } from "node:fs";
 import { phiDefaults } from "@hearsay/features/detectors/protocol/phi/phi-config";
-import { stateDefaults } from "@hearsay/features/state/protocol/config";
-import { flowDefaults } from "@hearsay/features/state/protocol/flow-config";
+import { stateDefaults } from "@hearsay/features/state/protocol/config/config";
+import { flowDefaults } from "@hearsay/features/state/protocol/config/flow-config";
 import { expect, test } from "vitest";
 import { aggregateDefaults } from "../packages/features/src/aggregates/protocol/aggregate-config.ts";
 import { channelDefaults } from "../packages/features/src/channels/protocol/channels.ts";

@@ -19,7 +19,7 @@ import { encodeCounterMessage } from "../packages/features/src/counters/protocol
 import { encodeReports } from "../packages/features/src/detectors/protocol/crash/messages.ts";
 import { encodeClaimMessage } from "../packages/features/src/identity/protocol/messages.ts";
 import { encodeClaim, noNonce, signedBytes } from "../packages/features/src/identity/protocol/signed-claim.ts";
-import type { NodeWrite } from "../packages/features/src/state/protocol/messages.ts";
+import type { NodeWrite } from "../packages/features/src/state/protocol/codec/messages.ts";
 import { forged } from "../packages/features/src/state/protocol/testing/forge.ts";
 import { Sealer } from "../packages/mesh/src/envelope.ts";
 import { encodeLeave, encodeQuery, encodeState } from "../packages/serf/src/encode.ts";

@@ -16,7 +16,7 @@ import {
 import { encodeCounterMessage, maxVersion } from "../packages/features/src/counters/protocol/counter-codec.ts";
 import { CounterTable } from "../packages/features/src/counters/protocol/counter-table.ts";
 import { encodeReports } from "../packages/features/src/detectors/protocol/crash/messages.ts";
-import { maxCounter } from "../packages/features/src/state/protocol/config.ts";
+import { maxCounter } from "../packages/features/src/state/protocol/config/config.ts";
 import { forged } from "../packages/features/src/state/protocol/testing/forge.ts";
 import { Sealer } from "../packages/mesh/src/envelope.ts";
 import { encodeLeave, encodeQuery, encodeState, encodeUserEvent } from "../packages/serf/src/encode.ts";

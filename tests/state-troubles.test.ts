@@ -3,7 +3,7 @@
  * which a case is taken.
  */
 import { describe, expect, it } from "vitest";
-import type { SharedWrite } from "../packages/features/src/state/protocol/messages.ts";
+import type { SharedWrite } from "../packages/features/src/state/protocol/codec/messages.ts";
 import type { ReplicatedState } from "../packages/features/src/state/protocol/replicated-state.ts";
 import { type Forgery, forged } from "../packages/features/src/state/protocol/testing/forge.ts";
 import {

@@ -52,11 +52,11 @@ import * as devices from "../../packages/features/src/rollouts/protocol/device-m
 import * as rpcState from "../../packages/features/src/state/agent/state-messages.ts";
 import { decodeValue, encodeValue } from "../../packages/features/src/state/node/value-codec.ts";
 import { decodeClockNotice, encodeClockNotice } from "../../packages/features/src/state/protocol/clock-notice.ts";
-import { decodeStateMessage } from "../../packages/features/src/state/protocol/decode.ts";
-import * as state from "../../packages/features/src/state/protocol/encode.ts";
-import { ShortHeartbeatWriter } from "../../packages/features/src/state/protocol/heartbeat-codec.ts";
-import { Section, type StateMessage } from "../../packages/features/src/state/protocol/messages.ts";
-import { decodeSnapshot } from "../../packages/features/src/state/protocol/snapshot.ts";
+import { decodeStateMessage } from "../../packages/features/src/state/protocol/codec/decode.ts";
+import * as state from "../../packages/features/src/state/protocol/codec/encode.ts";
+import { ShortHeartbeatWriter } from "../../packages/features/src/state/protocol/codec/heartbeat-codec.ts";
+import { Section, type StateMessage } from "../../packages/features/src/state/protocol/codec/messages.ts";
+import { decodeSnapshot } from "../../packages/features/src/state/protocol/codec/snapshot.ts";
 import { openEnvelope, Sealer } from "../../packages/mesh/src/envelope.ts";
 import { CoordinateWriter, decodeCoordinate } from "../../packages/serf/src/coordinate-codec.ts";
 import * as serf from "../../packages/serf/src/decode.ts";

@@ -40,6 +40,7 @@ const digester = new Digester([
   "MessageDispatcher.from",
   "Extensions.traffic",
   "ReplicatedState.counters",
+  "StateParts.counters",
   "Heartbeats.counters",
   "HeartbeatWatch.calledAt",
   "CounterSync.stats",
@@ -53,7 +54,7 @@ const digester = new Digester([
   "Aggregate.stats",
   "AggregatesExtension.stats",
   "ChannelsExtension.stats",
-  "SignedClaims.drops",
+  "SignedClaims.dropped",
   "SignedClaims.from",
   "DataProofs.drops",
 ]);

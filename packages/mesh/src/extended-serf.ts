@@ -403,13 +403,9 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   /** The members that can take over the data of this node. */
   #receivers() {
     const { peers, list, attestor } = this.#scope;
-    const letters = list.data.map(({ letter }) => letter);
-    const all = peers
-      .living(letters[0]!)
-      .map((name) => peers.find(name)!)
-      .filter(
-        ({ name, can }) => this.serf.member(name)?.status === "alive" && letters.every((one) => can.includes(one)),
-      );
+    const all = list
+      .holders(peers)
+      .flatMap((name) => (this.serf.member(name)?.status === "alive" ? peers.find(name)! : []));
     // Members that require proofs refuse what others pass on.
     const signing = all.filter(({ name }) => attestor?.understands(name));
     return signing.length > 0 ? signing : all;

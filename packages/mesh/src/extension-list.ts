@@ -1,5 +1,6 @@
 /** The extensions of one scope. The methods that run on every input visit only the extensions that have them. */
 import type { Endpoint } from "@hearsay/core";
+import type { CapablePeers } from "./capable-peers.ts";
 import type { Extension, ExtensionClass, HeldData, Packet } from "./extension.ts";
 
 export class ExtensionList {
@@ -20,6 +21,16 @@ export class ExtensionList {
 
   get data(): readonly HeldData[] {
     return this.all.flatMap(({ data }) => data ?? []);
+  }
+
+  /** The live peers that hold all kinds of these data. */
+  holders(peers: CapablePeers): readonly string[] {
+    const [first, ...others] = this.all.flatMap(({ letter }) => (letter ? [peers.living(letter)] : []));
+    // Members with equal capabilities are in one list.
+    return others.reduce(
+      (some, names) => (some === names ? some : some.filter((name) => names.includes(name))),
+      first ?? [],
+    );
   }
 
   find<T>(type: ExtensionClass<T>): T | undefined {

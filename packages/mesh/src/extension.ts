@@ -29,6 +29,8 @@ export interface Extension {
   readonly streamTypes?: readonly number[];
   /** Set if the extension holds replicated data. */
   readonly data?: HeldData;
+  /** With `data`: the capability of the peers that hold them, too. */
+  readonly letter?: string;
   /** The prefix of its reasons in `Scope.drops`. */
   readonly label?: string;
 
@@ -91,8 +93,6 @@ export interface Extension {
 
 /** Replicated data, which a node fetches when it joins (`first-sync.ts`) and hands over when it leaves (`handoff.ts`). */
 export interface HeldData {
-  /** The capability of the peers that hold such data. */
-  readonly letter: string;
   /** Whether data could be lost if this node left now. */
   readonly holdsAnything: boolean;
   /** Changes with the data. */
@@ -151,7 +151,7 @@ export interface Scope {
   get<T>(type: ExtensionClass<T>): T;
   /** Runs a command of an extension, then passes on the messages and events that it has caused. */
   run<T>(now: number, command: (now: number) => T): T;
-  /** Sends a message by packet. It is copied. */
+  /** Sends a message by packet, at the end of the present call. `body` must not change until then. */
   send(to: Packet["to"], body: Uint8Array): void;
   open(stream: Stream): void;
   emit<E extends ExtensionEvent>(event: E): void;

@@ -120,7 +120,7 @@ export class Extensions implements ZoneScope {
   }
 
   send(to: Packet["to"], body: Uint8Array): void {
-    this.#outbox.push({ to, bytes: new Uint8Array(body) });
+    this.#outbox.push({ to, bytes: body });
   }
 
   open(stream: Stream): number {

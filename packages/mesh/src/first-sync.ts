@@ -101,9 +101,9 @@ export class FirstSync implements Extension {
   #advance(progress: JoinProgress, now: number): boolean | undefined {
     if (this.#since === undefined) this.#askAt = now;
     this.#since ??= now;
-    const { peers, extensions } = this.#scope;
+    const { peers, extensions, list } = this.#scope;
     const hasUnproven = extensions.some(({ holdsBackMembers }) => holdsBackMembers);
-    const living = peers.living(this.#data[0]!.letter);
+    const living = list.holders(peers);
     // A member that is asked for a proof has replicated state, also if its proof never arrives.
     this.#hadPeers ||= living.length > 0 || hasUnproven;
     const source = this.#source;

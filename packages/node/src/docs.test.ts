@@ -3,8 +3,8 @@
 import { readFileSync } from "node:fs";
 import { lanConfig, localConfig, wanConfig } from "@hearsay/core";
 import { phiDefaults } from "@hearsay/features/detectors/protocol/phi/phi-config";
-import { stateDefaults } from "@hearsay/features/state/protocol/config";
-import { flowDefaults } from "@hearsay/features/state/protocol/flow-config";
+import { stateDefaults } from "@hearsay/features/state/protocol/config/config";
+import { flowDefaults } from "@hearsay/features/state/protocol/config/flow-config";
 import { expect, test } from "vitest";
 
 const page = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");

@@ -3,7 +3,7 @@
  * loses none. It measures the staleness of copies. Streams always fail, so that packets are the only capacity.
  */
 import { type Endpoint, Rng } from "@hearsay/core";
-import type { StateConfig } from "@hearsay/features/state/protocol/config";
+import type { StateConfig } from "@hearsay/features/state/protocol/config/config";
 import { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
 import { DeliveryQueue } from "@hearsay/sim/world/delivery-queue";
 import { type Latency, LatencySampler } from "@hearsay/sim/world/latency";

@@ -3,7 +3,7 @@
  * with a limited number of deltas can carry, then for a while much faster, then as before. Measures how stale copies
  * become and how soon they recover, for different orders of deltas in full packets, and with flow control.
  */
-import type { DeltaOrder } from "@hearsay/features/state/protocol/config";
+import type { DeltaOrder } from "@hearsay/features/state/protocol/config/config";
 import { advance, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
 import type { Report } from "@hearsay/sim/report/report";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";

@@ -3,7 +3,7 @@
  * owner's key and to a shared key.
  */
 import { Rng, retransmitLimit } from "@hearsay/core";
-import { type ExchangeMode, stateDefaults } from "@hearsay/features/state/protocol/config";
+import { type ExchangeMode, stateDefaults } from "@hearsay/features/state/protocol/config/config";
 import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
 import type { StateEvent } from "@hearsay/features/state/protocol/types";
 import { StatePool } from "@hearsay/sim/pools/state-pool";

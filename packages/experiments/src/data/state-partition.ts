@@ -4,7 +4,7 @@
  * determines the members, as on real nodes: each side loses the other and finds it again.
  */
 import { Rng } from "@hearsay/core";
-import { stateDefaults } from "@hearsay/features/state/protocol/config";
+import { stateDefaults } from "@hearsay/features/state/protocol/config/config";
 import { StatePool } from "@hearsay/sim/pools/state-pool";
 import { type Contents, stateHeapMb } from "@hearsay/sim/pools/state-warm";
 import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";

@@ -3,7 +3,7 @@
  * changes, compared with an exchange of the full state (`full-state.ts`). Also compares the modes of exchange.
  */
 import { Rng } from "@hearsay/core";
-import type { ExchangeMode } from "@hearsay/features/state/protocol/config";
+import type { ExchangeMode } from "@hearsay/features/state/protocol/config/config";
 import { stateHeapMb } from "@hearsay/sim/pools/state-warm";
 import type { Experiment, Progress, Settings } from "@hearsay/sim/report/experiment";
 import type { Report } from "@hearsay/sim/report/report";

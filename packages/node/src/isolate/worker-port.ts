@@ -9,7 +9,7 @@ import { channelDefaults } from "@hearsay/features/channels/protocol/channels";
 import type { FilePort } from "@hearsay/features/files/node/file-port";
 import { MirroredState } from "@hearsay/features/state/node/mirrored-state";
 import type { SharedCommands } from "@hearsay/features/state/node/state-port";
-import { stateDefaults } from "@hearsay/features/state/protocol/config";
+import { stateDefaults } from "@hearsay/features/state/protocol/config/config";
 import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { QueryRequest } from "@hearsay/serf";
 import type { AllSettings } from "../all-tables.ts";

@@ -17,7 +17,7 @@ import { type FileStreamEvent, filesExtension } from "@hearsay/features/files/pr
 import { identityExtension } from "@hearsay/features/identity/protocol/extension";
 import type { IdentityEvent, IdentitySettings } from "@hearsay/features/identity/protocol/types";
 import { type LevelsPortEvent, levelsExtension } from "@hearsay/features/levels/protocol/extension";
-import type { StateConfig } from "@hearsay/features/state/protocol/config";
+import type { StateConfig } from "@hearsay/features/state/protocol/config/config";
 import { type StateExtensionEvent, stateExtension } from "@hearsay/features/state/protocol/extension";
 import { Capability, requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/capabilities";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";

@@ -6,7 +6,7 @@ import { addressText, type Endpoint, lanConfig, type Member, Rng, type SwimConfi
 import { Levels } from "@hearsay/features/levels/protocol/levels";
 import { rankOf, senderKeyOf } from "@hearsay/features/levels/protocol/ranking";
 import type { LevelsEvent, LevelsOptions, UpperRequest } from "@hearsay/features/levels/protocol/types";
-import { encodeOwners } from "@hearsay/features/state/protocol/encode";
+import { encodeOwners } from "@hearsay/features/state/protocol/codec/encode";
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
 import type { SerfOptions, SerfUserEvent, Tags } from "@hearsay/serf";
 import { NodeEndpoint } from "../world/node-endpoint.ts";

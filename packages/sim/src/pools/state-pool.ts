@@ -3,7 +3,7 @@
  * members, or all nodes stay members forever. All messages are sent as real bytes.
  */
 import { Rng, type SwimConfig, type SwimOptions } from "@hearsay/core";
-import { type StateConfig, stateDefaults } from "@hearsay/features/state/protocol/config";
+import { type StateConfig, stateDefaults } from "@hearsay/features/state/protocol/config/config";
 import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
 import type { StateEvent } from "@hearsay/features/state/protocol/types";
 import type { SimNode } from "../world/sim-node.ts";

@@ -5,8 +5,8 @@
  * once: the nodes share the values, which none may modify.
  */
 import type { Endpoint, Rng } from "@hearsay/core";
-import type { StateConfig } from "@hearsay/features/state/protocol/config";
-import { decodeStateMessage } from "@hearsay/features/state/protocol/decode";
+import { decodeStateMessage } from "@hearsay/features/state/protocol/codec/decode";
+import type { StateConfig } from "@hearsay/features/state/protocol/config/config";
 import { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
 import type { StateDecoder } from "@hearsay/features/state/protocol/types";
 import { encodeUtf8 } from "@hearsay/wire";

@@ -12,11 +12,12 @@
  */
 import { type Endpoint, equalBytes, Fifo, type Rng } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
-import type { CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
+import { type CapablePeer, type CapablePeers, isAble } from "@hearsay/mesh/capable-peers";
 import type { OwnZone } from "@hearsay/mesh/own-zone";
 import type { Ring } from "@hearsay/mesh/ring";
 import { SerfType } from "@hearsay/serf";
-import { broadcastOverhead, decodeTreeParts, idOf, TreeEncoder, treeOverhead } from "./messages.ts";
+import { broadcastOverhead, decodeTreeParts, idOf, Outbox, TreeEncoder, treeOverhead } from "./messages.ts";
+import { MissingBroadcasts } from "./missing.ts";
 import { neighbourRing } from "./neighbours.ts";
 
 /** Times as shares of the gossip interval, which is 200 ms in the LAN profile. */
@@ -32,17 +33,13 @@ const shares = {
   /** From a request to the next one, to another member that has announced the broadcast. */
   retry: 1 / 2,
 } as const;
-/** Requests to each member that has announced it. Further announcements follow. */
-const graftsPerMember = 2;
-/** Members that are remembered for each missing broadcast. */
-const mostAnnouncers = 4;
 /** How often a silent neighbour is asked. The intervals double, from one gossip interval on. */
 const mostAsks = 5;
 /** After as many questions, random members are asked, too: many neighbours may have failed at once. */
 const asksAlone = 1;
 /** A new neighbour is asked for broadcasts that are not older: ms. */
 const recentMs = 2000;
-/** Limits of the kept broadcasts, and of the missing ones. The oldest are evicted. */
+/** Limits of the kept broadcasts. The oldest are evicted. */
 const keptMs = 30_000;
 const mostKept = 4096;
 const mostKeptBytes = 1024 * 1024;
@@ -95,35 +92,14 @@ interface Kept {
   readonly askedOthers: string[];
 }
 
-interface Missing {
-  readonly announcers: string[];
-  grafts: number;
-  at: number;
-}
-
 interface Entering {
   readonly message: Uint8Array;
   readonly id: number;
   readonly number: number;
 }
 
-/** Parts that wait for a packet to one member. */
-class Outbox {
-  broadcasts: Uint8Array[] = [];
-  have: number[] = [];
-  ask: number[] = [];
-  graft: number[] = [];
-  prune = false;
-
-  get isUrgent(): boolean {
-    return this.broadcasts.length > 0 || this.graft.length > 0;
-  }
-}
-
 export class BroadcastTree {
   readonly #context: TreeContext;
-  /** ms */
-  readonly #delays: Readonly<Record<keyof typeof shares, number>>;
   #encoder: TreeEncoder | undefined;
   /** Undefined before the first broadcast. */
   #neighbours: Ring | undefined;
@@ -133,7 +109,7 @@ export class BroadcastTree {
   #keptBytes = 0;
   /** Broadcasts that some neighbour may not have. */
   #open = new Map<number, Kept>();
-  readonly #missing = new Map<number, Missing>();
+  readonly #missing = new MissingBroadcasts();
   readonly #outboxes = new Map<string, Outbox>();
   /** Broadcasts for the members outside the tree, and those that are sent to them a second time. */
   #outside: Uint8Array[] = [];
@@ -149,20 +125,11 @@ export class BroadcastTree {
   #lastPushAt = Number.NEGATIVE_INFINITY;
   #pushAt = Number.POSITIVE_INFINITY;
   #announceAt = Number.POSITIVE_INFINITY;
-  #graftAt = Number.POSITIVE_INFINITY;
   #askAt = Number.POSITIVE_INFINITY;
   #outsideAt = Number.POSITIVE_INFINITY;
 
   constructor(context: TreeContext) {
     this.#context = context;
-    const share = (one: keyof typeof shares) => context.gossipIntervalMs * shares[one];
-    this.#delays = {
-      push: share("push"),
-      query: share("query"),
-      announce: share("announce"),
-      graft: share("graft"),
-      retry: share("retry"),
-    };
   }
 
   /**
@@ -188,7 +155,7 @@ export class BroadcastTree {
     }
     // All members answer a query. Some delay at each hop keeps the answers from arriving at the same time.
     const isQuery = message[0] === SerfType.query;
-    this.#pushSoon(now, isQuery ? this.#context.rng.float() * this.#delays.query : 0);
+    this.#pushSoon(now, isQuery ? this.#context.rng.float() * this.#delay("query") : 0);
     return true;
   }
 
@@ -212,7 +179,7 @@ export class BroadcastTree {
     const link = this.#links.get(peer.name);
     if (parts.prune && link) link.isEager = false;
     for (const broadcast of parts.broadcasts) this.#onBroadcast(peer, broadcast, now);
-    for (const id of parts.have) this.#onHave(peer.name, id, now + this.#delays.graft);
+    for (const id of parts.have) this.#onHave(peer.name, id, now + this.#delay("graft"));
     for (const id of parts.ask) {
       // The sender has waited already.
       if (!this.#onHave(peer.name, id, now)) continue;
@@ -239,9 +206,7 @@ export class BroadcastTree {
   /** The table of peers has changed at this name. */
   onPeer(name: string, now: number): void {
     if (this.#neighbours === undefined) return;
-    const peer = this.#context.peers.find(name);
-    const isMember = peer?.alive === true && peer.can.includes(Capability.tree);
-    if (isMember) this.#neighbours.add(name);
+    if (isAble(this.#context.peers.find(name), Capability.tree)) this.#neighbours.add(name);
     else {
       this.#neighbours.remove(name);
       this.#outboxes.delete(name);
@@ -253,19 +218,18 @@ export class BroadcastTree {
   onZoneChanged(moved: string, now: number): void {
     // If this node has moved, any other member has another distance, and causes a comparison of all of them.
     const name = moved === this.#context.name ? (this.#living[0] ?? "") : moved;
-    const peer = this.#context.peers.find(name);
-    if (this.#neighbours === undefined || peer?.alive !== true || !peer.can.includes(Capability.tree)) return;
+    if (this.#neighbours === undefined || !isAble(this.#context.peers.find(name), Capability.tree)) return;
     this.#neighbours.remove(name);
     this.#neighbours.add(name);
     this.#relink(now);
   }
 
   nextDeadline(): number {
-    return Math.min(this.#pushAt, this.#announceAt, this.#graftAt, this.#askAt, this.#outsideAt);
+    return Math.min(this.#pushAt, this.#announceAt, this.#missing.graftAt, this.#askAt, this.#outsideAt);
   }
 
   handleTimeout(now: number): void {
-    if (now >= this.#graftAt) this.#graft(now);
+    if (now >= this.#missing.graftAt) this.#graft(now);
     if (now >= this.#askAt) this.#ask(now);
     if (now >= this.#announceAt) this.#announce();
     if (now >= this.#outsideAt) this.#sendOutsideAgain(now);
@@ -336,8 +300,7 @@ export class BroadcastTree {
     }
     if (link) link.isEager = true;
     let holders = link?.bit ?? 0;
-    for (const name of this.#missing.get(id)?.announcers ?? []) holders |= this.#links.get(name)?.bit ?? 0;
-    this.#missing.delete(id);
+    for (const name of this.#missing.onArrived(id)) holders |= this.#links.get(name)?.bit ?? 0;
     this.#delivering = { id, from: peer.name, holders };
     const isDone = this.#context.deliver(broadcast, peer.endpoint);
     this.#delivering = undefined;
@@ -362,15 +325,7 @@ export class BroadcastTree {
       kept.holders |= this.#links.get(name)?.bit ?? 0;
       return true;
     }
-    let missing = this.#missing.get(id);
-    if (missing === undefined) {
-      if (this.#missing.size >= mostKept) return false;
-      missing = { announcers: [], grafts: 0, at: graftAt };
-      this.#missing.set(id, missing);
-    }
-    if (missing.grafts === 0) missing.at = Math.min(missing.at, graftAt);
-    if (missing.announcers.length < mostAnnouncers && !missing.announcers.includes(name)) missing.announcers.push(name);
-    this.#graftAt = Math.min(this.#graftAt, missing.at);
+    this.#missing.onAnnounced(id, name, graftAt);
     return false;
   }
 
@@ -378,23 +333,12 @@ export class BroadcastTree {
 
   /** Requests missing broadcasts. */
   #graft(now: number): void {
-    this.#graftAt = Number.POSITIVE_INFINITY;
-    for (const [id, missing] of this.#missing) {
-      if (missing.at <= now) {
-        if (missing.grafts === graftsPerMember * missing.announcers.length) {
-          this.#missing.delete(id);
-          continue;
-        }
-        const name = missing.announcers[missing.grafts % missing.announcers.length]!;
-        missing.grafts++;
-        missing.at = now + this.#delays.retry;
-        const link = this.#links.get(name);
-        if (link) link.isEager = true;
-        this.#outboxOf(name).graft.push(id);
-        this.#pushSoon(now);
-      }
-      this.#graftAt = Math.min(this.#graftAt, missing.at);
-    }
+    this.#missing.graft(now, this.#delay("retry"), (name, id) => {
+      const link = this.#links.get(name);
+      if (link) link.isEager = true;
+      this.#outboxOf(name).graft.push(id);
+      this.#pushSoon(now);
+    });
   }
 
   /** Asks the neighbours that have not announced a broadcast. */
@@ -502,12 +446,17 @@ export class BroadcastTree {
     return outbox;
   }
 
+  /** ms */
+  #delay(of: keyof typeof shares): number {
+    return this.#context.gossipIntervalMs * shares[of];
+  }
+
   #pushSoon(now: number, delayMs = 0): void {
-    this.#pushAt = Math.min(this.#pushAt, Math.max(now + delayMs, this.#lastPushAt + this.#delays.push));
+    this.#pushAt = Math.min(this.#pushAt, Math.max(now + delayMs, this.#lastPushAt + this.#delay("push")));
   }
 
   #announceSoon(now: number): void {
-    this.#announceAt = Math.min(this.#announceAt, now + this.#delays.announce);
+    this.#announceAt = Math.min(this.#announceAt, now + this.#delay("announce"));
   }
 
   #send(name: string, outbox: Outbox): void {

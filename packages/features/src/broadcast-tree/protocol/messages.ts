@@ -29,6 +29,19 @@ export interface TreeParts {
   readonly prune: boolean;
 }
 
+/** Parts that wait for a packet to one member. */
+export class Outbox implements TreeParts {
+  broadcasts: Uint8Array[] = [];
+  have: number[] = [];
+  ask: number[] = [];
+  graft: number[] = [];
+  prune = false;
+
+  get isUrgent(): boolean {
+    return this.broadcasts.length > 0 || this.graft.length > 0;
+  }
+}
+
 /** Hash of a broadcast: 48 bits. */
 export function idOf(broadcast: Uint8Array): number {
   let low = fnvBasis;

@@ -8,7 +8,8 @@
  *   So a message arrives even if its packets were lost, or its sender has died.
  * - Over several zones, all of this happens in each zone. Bridges hold all messages, and pass them on to other zones: see `zone-link.ts`.
  */
-import { exchangesPerZone, ZonedPeers } from "@hearsay/core";
+
+import { Comparisons } from "./comparisons.ts";
 import type { Feed } from "./feed.ts";
 import { Greetings } from "./greetings.ts";
 import type { ChannelMessage, Data, Position, Positions } from "./messages.ts";
@@ -16,17 +17,12 @@ import { DataPackets } from "./packets.ts";
 import { Publications } from "./publications.ts";
 import { isWithin, Reports } from "./reports.ts";
 import { Senders } from "./senders.ts";
-import { isDirect, Subscribers } from "./subscribers.ts";
-import { gapMs, Subscription } from "./subscription.ts";
+import { Subscribers } from "./subscribers.ts";
+import { Subscription } from "./subscription.ts";
 import { Supply } from "./supply.ts";
 import { type ChannelContext, type ChannelPosition, channelRefusal, isElsewhere, type OwnPlace } from "./types.ts";
 import { ZoneLink } from "./zone-link.ts";
 
-/** Interval of comparisons after a change: ms. It doubles after each one. */
-const firstCompareMs = 60;
-const lastCompareMs = 5000;
-/** Comparisons stop after this time without a difference: ms. It is longer than a suspicion, after which members return. */
-const quietMs = 90_000;
 /** Senders that do not return are forgotten after this multiple of the time for which messages are kept. */
 const forgetAges = 4;
 /** How long a refusal of the bridges holds, before they are asked again: ms. */
@@ -46,11 +42,9 @@ export class Channel {
   readonly #reports: Reports;
   readonly #zones: ZoneLink;
   readonly #subscription: Subscription;
+  readonly #comparisons: Comparisons;
   /** When old messages are dropped although nothing happens. */
   #evictAt = Number.POSITIVE_INFINITY;
-  #compareAt = Number.POSITIVE_INFINITY;
-  #intervalMs = firstCompareMs;
-  #changedAt = Number.NEGATIVE_INFINITY;
   /** A bridge of this zone has refused the channel. Others may still take part in it. */
   #isRefused = false;
   /** When all of them have last done so: ms. */
@@ -72,14 +66,21 @@ export class Channel {
       passed: (feed, at) => this.#zones.passed(feed, at),
     });
     this.#zones = new ZoneLink(context, this.#senders, this.#supply, this.#reports);
-    this.#subscription = new Subscription(name, context, {
+    const parts = {
       senders: this.#senders,
       subscribers: this.#subscribers,
       publications: this.#publications,
       greetings: this.#greetings,
       reports: this.#reports,
       zones: this.#zones,
-      onLacking: (at) => this.#touch(at),
+    };
+    this.#subscription = new Subscription(name, context, { ...parts, onLacking: (at) => this.#touch(at) });
+    const flush = (at: number) => this.#flush(at);
+    this.#comparisons = new Comparisons(context, {
+      ...parts,
+      subscription: this.#subscription,
+      supply: this.#supply,
+      flush,
     });
     this.#greetAll(now);
   }
@@ -233,7 +234,7 @@ export class Channel {
       this.#greetings.nextDeadline,
       this.#subscription.nextDeadline,
       this.#zones.nextDeadline(),
-      this.#compareAt,
+      this.#comparisons.nextAt,
       this.#evictAt,
     );
   }
@@ -244,7 +245,7 @@ export class Channel {
     if (now >= this.#publications.nextDeadline) this.#push(now);
     if (now >= this.#subscription.nextDeadline) this.#subscription.release(now);
     if (now >= this.#evictAt) this.#evict(now);
-    if (now >= this.#compareAt) this.#compare(now);
+    if (now >= this.#comparisons.nextAt) this.#comparisons.compare(now);
     if (now >= this.#zones.nextDeadline()) {
       this.#zones.handleTimeout(now);
       this.#settle(now);
@@ -269,7 +270,7 @@ export class Channel {
         // A subscriber that greets may have restarted and lost the messages that it held.
         this.#publications.forget(from);
         this.#noteSubscriber(from, message.subscribed, now);
-        this.#answerGreeting(from, message.ageMs, message.all, now);
+        this.#reports.onGreeting(from, message, this.#publications.keepFrom, now);
         this.#touch(now);
         break;
       case "digest":
@@ -437,23 +438,6 @@ export class Channel {
     this.#settle(now);
   }
 
-  /**
-   * Tells a subscriber where it begins: after the messages from before its subscription. Messages that no subscriber has yet are
-   * not among them.
-   * @param all list all senders, and not only those that cannot answer themselves
-   */
-  #answerGreeting(to: string, ageMs: number, all: boolean, now: number): void {
-    const subscribedAt = now - ageMs;
-    const { name, isAlive } = this.#context;
-    // For the senders of other zones, only bridges answer.
-    const cannotAnswer = (sender: string) =>
-      isElsewhere(sender, this.#context) ? this.#zones.isBridge : !isAlive(sender);
-    const others = [...this.#senders].filter((sender) => sender.name !== name && (all || cannotAnswer(sender.name)));
-    const positions = others.flatMap((sender) => sender.feedAt(subscribedAt)?.positionAt(subscribedAt) ?? []);
-    const own = this.#senders.own.positionAt(subscribedAt, this.#publications.keepFrom);
-    this.#reports.answerGreeting(to, [...positions, own], ageMs);
-  }
-
   /** Asks the bridges again that have refused the channel, or throws if they have just done so. */
   #checkRefusal(now: number): void {
     const { refusing } = this.#zones;
@@ -485,9 +469,7 @@ export class Channel {
 
   /** After a change: schedules comparisons at short intervals. */
   #touch(now: number): void {
-    this.#changedAt = now;
-    this.#intervalMs = firstCompareMs;
-    this.#compareAt = Math.min(this.#compareAt, now + this.#context.rng.jitter(firstCompareMs, 0.3));
+    this.#comparisons.onChange(now);
     this.#evictAt = Math.min(this.#evictAt, now + this.#context.retention.maxAgeMs + 1);
   }
 
@@ -507,43 +489,5 @@ export class Channel {
     this.#evictAt = isKept ? now + Math.max(1000, maxAgeMs / 4) : Number.POSITIVE_INFINITY;
     // Bridges close a channel that no program uses.
     if (!isKept && !this.#isUser) this.#inform();
-  }
-
-  #compare(now: number): void {
-    const targets = this.#subscribers.living;
-    const isSmall = isDirect(targets);
-    // In large groups, only the members that forward a message confirm it.
-    const behind = isSmall ? this.#publications.lagging(targets) : [];
-    const bridges = this.#zones.bridges;
-    const isWaiting = bridges.length > 0 && this.#publications.isPending;
-    const isActive = targets.length > 0 && (behind.length > 0 || isWaiting || now - this.#changedAt < quietMs);
-    this.#compareAt = isActive ? now + this.#context.rng.jitter(this.#intervalMs, 0.2) : Number.POSITIVE_INFINITY;
-    if (!isActive) return;
-    this.#flush(now);
-    const zoned = new ZonedPeers<string>(this.#context.zone, (name) => name);
-    zoned.set(targets);
-    const to = this.#pick(zoned.candidates(1, exchangesPerZone, this.#context.rng));
-    if (this.#subscription.isActive && this.#subscription.isReady) {
-      this.#reports.sendDigest(to);
-      // Only bridges certainly have the messages of other zones.
-      if (bridges.length > 0 && !this.#zones.isBridge && !bridges.includes(to))
-        this.#reports.sendDigest(this.#pick(bridges));
-    }
-    const lagging = isSmall ? behind : [to];
-    if (this.#senders.own.last > 0 && (isSmall || !this.#subscription.isActive)) {
-      for (const name of lagging) this.#reports.send(name, [this.#senders.own.position], { reply: true });
-    }
-    if (isWaiting) {
-      // The bridges have the messages, but have not confirmed that other zones have them.
-      for (const name of bridges)
-        if (!lagging.includes(name)) this.#reports.send(name, [this.#senders.own.position], { reply: true });
-    }
-    const isUrgent = isSmall && (lagging.length > 0 || isWaiting) && now - this.#changedAt < gapMs;
-    if (!isUrgent) this.#intervalMs = Math.min(lastCompareMs, this.#intervalMs * 2);
-    this.#supply.limitMemory();
-  }
-
-  #pick(targets: readonly string[]): string {
-    return targets[this.#context.rng.below(targets.length)]!;
   }
 }

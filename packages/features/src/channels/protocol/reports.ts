@@ -3,7 +3,7 @@ import type { Feed } from "./feed.ts";
 import type { Part, Position, Positions } from "./messages.ts";
 import { droppedMs } from "./packets.ts";
 import type { Senders } from "./senders.ts";
-import type { ChannelContext } from "./types.ts";
+import { type ChannelContext, isElsewhere } from "./types.ts";
 
 /** What each report says about this node. */
 export interface Reporter {
@@ -87,6 +87,22 @@ export class Reports {
       this.send(to, positions, { reply: true, range: [from, upTo] });
       from = upTo;
     }
+  }
+
+  /**
+   * Tells a subscriber where it begins: after the messages from before its subscription. Without `all`, only the senders that cannot
+   * answer themselves are listed.
+   * @param keepFrom the first message of this node that no subscriber has yet: the subscription includes it
+   */
+  onGreeting(to: string, { ageMs, all }: { ageMs: number; all: boolean }, keepFrom: number, now: number): void {
+    const subscribedAt = now - ageMs;
+    const { name, isAlive } = this.#context;
+    // For the senders of other zones, only bridges answer.
+    const cannotAnswer = (sender: string) =>
+      isElsewhere(sender, this.#context) ? this.#reporter.part().isBridge : !isAlive(sender);
+    const others = [...this.#senders].filter((sender) => sender.name !== name && (all || cannotAnswer(sender.name)));
+    const positions = others.flatMap((sender) => sender.feedAt(subscribedAt)?.positionAt(subscribedAt) ?? []);
+    this.answerGreeting(to, [...positions, this.#senders.own.positionAt(subscribedAt, keepFrom)], ageMs);
   }
 
   /**

@@ -16,6 +16,8 @@
  */
 import { Fifo, type Rng, type Zone, ZonedPeers } from "@hearsay/core";
 import type { Attestor } from "@hearsay/mesh/attestor";
+import type { CapablePeer } from "@hearsay/mesh/capable-peers";
+import type { HeldData } from "@hearsay/mesh/extension";
 import { intervalStart, roundSlack } from "@hearsay/mesh/timer-slack";
 import { DeltaBatch, packSigned } from "./counter-batch.ts";
 import {
@@ -89,7 +91,7 @@ const signedPerPacket = 16;
 const firstId = "0".repeat(16);
 const lastId = "f".repeat(16);
 
-export class CounterSync {
+export class CounterSync implements HeldData {
   readonly table: CounterTable;
   readonly settings: CounterSyncSettings;
   /**
@@ -145,40 +147,38 @@ export class CounterSync {
     this.#peers.set(names);
   }
 
-  /**
-   * Marks this node as leaving. From now on it accepts counts but does not report which ones it holds: another leaving
-   * node must not rely on it.
-   */
+  get holdsAnything(): boolean {
+    return !this.table.isEmpty;
+  }
+
+  get checksum(): string {
+    return this.table.checksums().join(" ");
+  }
+
   beginLeaving(): void {
     this.#isLeaving = true;
   }
 
-  /** Starts to ensure that this peer holds every count that this node holds. See `askHandoff`. */
-  handOff(peer: string): void {
-    this.#handoff = new CounterHandoff(peer, this.table);
+  handOff({ name }: Pick<CapablePeer, "name">): void {
+    this.#handoff = new CounterHandoff(name, this.table);
   }
 
-  /** Whether the peer given to `handOff` has confirmed that it holds everything. */
   get isHandedOff(): boolean {
     return this.#handoff?.isDone ?? false;
   }
 
-  /** Asks the peer given to `handOff` about the counts that it has not confirmed yet. Repeat until `isHandedOff`. */
   askHandoff(): void {
     if (this.#handoff !== undefined && !this.isHandedOff) this.#send(this.#handoff.peer, this.#handoff.question());
   }
 
-  /** Starts to fetch every count that this peer holds. Undefined ends that. See `askFetch`. */
-  fetchFrom(peer: string | undefined): void {
-    this.#fetch = peer === undefined ? undefined : new CounterFetch(peer, this.table);
+  fetchFrom(peer: CapablePeer | undefined): void {
+    this.#fetch = peer && new CounterFetch(peer.name, this.table);
   }
 
-  /** Whether this node holds every count of the peer given to `fetchFrom`. */
-  isFetched(): boolean {
-    return this.#fetch?.review() ?? false;
+  isFetched(): true | undefined {
+    return this.#fetch?.review() || undefined;
   }
 
-  /** Asks the peer given to `fetchFrom` for the counts that are still missing. Repeat until `isFetched`. */
   askFetch(): void {
     if (this.#fetch !== undefined && !this.isFetched()) this.#send(this.#fetch.peer, this.#fetch.question());
   }
@@ -216,12 +216,13 @@ export class CounterSync {
   /**
    * Handles a packet. The bytes are borrowed for the call. A malformed packet is only counted. Returns false if this node, which
    * leaves, does not answer the sender.
+   * @param serves answer the sender even while this node leaves: it hands over what it gets
    */
-  handlePacket(from: string, bytes: Uint8Array): boolean {
+  handlePacket(from: string, bytes: Uint8Array, _now?: number, serves = false): boolean {
     const message = decodeCounterMessage(bytes);
     if (message !== undefined && from === this.#handoff?.peer) this.#handoff.take(message);
     if (message !== undefined && from === this.#fetch?.peer) this.#fetch.take(message);
-    if (this.#isLeaving && (message?.type === "summary" || message?.type === "buckets")) return false;
+    if (this.#isLeaving && !serves && (message?.type === "summary" || message?.type === "buckets")) return false;
     if (message?.type === "summary") this.#onSummary(from, message.checksum);
     else if (message?.type === "buckets") this.#onBuckets(from, message.checksums);
     else if (message?.type === "digest") this.#onDigest(from, message);
@@ -231,14 +232,6 @@ export class CounterSync {
       this.#onSigned(from, message.deltas, this.#proofs, bytes.length);
     else this.stats.malformed++;
     return true;
-  }
-
-  /** The same for a sender that is answered even while this node leaves: this node hands over what it gets. */
-  serve(from: string, bytes: Uint8Array): void {
-    const isLeaving = this.#isLeaving;
-    this.#isLeaving = false;
-    this.handlePacket(from, bytes);
-    this.#isLeaving = isLeaving;
   }
 
   /** The next packet to send, or undefined. Drain after each call of a handle method. */

@@ -3,7 +3,7 @@ import { counterMessageType, type Rng } from "@hearsay/core";
 import type { Attestor } from "@hearsay/mesh/attestor";
 import { Capability } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
-import type { Extension, ExtensionFactory, HeldData, Packet, Scope } from "@hearsay/mesh/extension";
+import type { Extension, ExtensionFactory, Packet, Scope } from "@hearsay/mesh/extension";
 import { StateExtension } from "../../state/protocol/extension.ts";
 import { CounterSync, type CounterSyncSettings } from "./counter-sync.ts";
 import { type CounterLimits, CounterTable } from "./counter-table.ts";
@@ -23,13 +23,13 @@ export function countersExtension(generation: number, settings: CounterSettings 
 }
 
 /** `add` and `delete` belong in `Scope.run`. Merge saved counters into `table` before the start. */
-export class Counters extends EndingCounters implements Extension, HeldData {
+export class Counters extends EndingCounters implements Extension {
   readonly label = "counters";
   readonly types = types;
   readonly letter: string;
   readonly table: CounterTable;
   readonly #scope: Scope;
-  readonly #sync: CounterSync;
+  readonly data: CounterSync;
 
   constructor(scope: Scope, generation: number, settings: CounterSettings, rng: Rng, now: number, attestor?: Attestor) {
     const table = new CounterTable({ writer: scope.name, counterGeneration: generation, ...settings });
@@ -39,7 +39,7 @@ export class Counters extends EndingCounters implements Extension, HeldData {
     this.letter = scope.kind === "zone" ? Capability.counters : state.letter;
     this.table = table;
     this.#scope = scope;
-    this.#sync = new CounterSync(table, rng, now, settings, attestor, scope.zone);
+    this.data = new CounterSync(table, rng, now, settings, attestor, scope.zone);
     this.onInput(now);
   }
 
@@ -55,82 +55,39 @@ export class Counters extends EndingCounters implements Extension, HeldData {
   }
 
   onPeer(): void {
-    this.#sync.setPeers(this.#scope.peers.living(this.letter));
+    this.data.setPeers(this.#scope.peers.living(this.letter));
   }
 
   onReap(name: string): void {
     this.table.compact(name);
   }
 
-  onMessage({ name }: CapablePeer, body: Uint8Array): boolean {
-    if (this.#scope.serves?.(name)) this.#sync.serve(name, body);
-    else if (!this.#sync.handlePacket(name, body)) this.#scope.refuse?.(name);
+  onMessage({ name }: CapablePeer, body: Uint8Array, now: number): boolean {
+    if (!this.data.handlePacket(name, body, now, this.#scope.serves?.(name))) this.#scope.refuse?.(name);
     return true;
   }
 
   // Without counters there is nothing to compare. Peers with counters will contact this node.
 
   handleTimeout(now: number): void {
-    if (this.holdsAnything) this.sweep();
-    if (now >= this.nextDeadline()) this.#sync.handleTimeout(now);
+    if (this.data.holdsAnything) this.sweep();
+    if (now >= this.nextDeadline()) this.data.handleTimeout(now);
   }
 
   nextDeadline(): number {
-    return this.holdsAnything ? this.#sync.nextDeadline() : Number.POSITIVE_INFINITY;
+    return this.data.holdsAnything ? this.data.nextDeadline() : Number.POSITIVE_INFINITY;
   }
 
   latestDeadline(slackMs: number): number {
-    return this.holdsAnything ? this.#sync.latestDeadline(slackMs) : Number.POSITIVE_INFINITY;
+    return this.data.holdsAnything ? this.data.latestDeadline(slackMs) : Number.POSITIVE_INFINITY;
   }
 
   pollPacket(): Packet | undefined {
-    return this.#sync.pollTransmit();
+    return this.data.pollTransmit();
   }
 
   drops(): Record<string, number> {
-    const { gap, full, own, malformed, unsent } = this.#sync.stats;
+    const { gap, full, own, malformed, unsent } = this.data.stats;
     return { gap, full, own, malformed, unsent };
-  }
-
-  // HeldData
-
-  get data(): HeldData {
-    return this;
-  }
-
-  get holdsAnything(): boolean {
-    return !this.table.isEmpty;
-  }
-
-  get checksum(): string {
-    return this.table.checksums().join(" ");
-  }
-
-  fetchFrom(peer: CapablePeer | undefined): void {
-    this.#sync.fetchFrom(peer?.name);
-  }
-
-  askFetch(): void {
-    this.#sync.askFetch();
-  }
-
-  isFetched(): true | undefined {
-    return this.#sync.isFetched() || undefined;
-  }
-
-  beginLeaving(): void {
-    this.#sync.beginLeaving();
-  }
-
-  handOff({ name }: CapablePeer): void {
-    this.#sync.handOff(name);
-  }
-
-  askHandoff(): void {
-    this.#sync.askHandoff();
-  }
-
-  get isHandedOff(): boolean {
-    return this.#sync.isHandedOff;
   }
 }

@@ -11,7 +11,7 @@
 import type { Attestor, Judgement } from "@hearsay/mesh/attestor";
 import { TokenBucket } from "@hearsay/serf";
 import { encodeUtf8 } from "@hearsay/wire";
-import type { SignedClaims } from "./signed-claims.ts";
+import type { KnownKeys } from "./known-keys.ts";
 import { signatureBytes } from "./signer.ts";
 import type { IdentitySettings } from "./types.ts";
 
@@ -23,8 +23,8 @@ const checksAtOnce = 4000;
 
 type DataDropReason = "data-unsigned" | "data-invalid" | "data-surplus";
 
-/** The functions of `SignedClaims` that this file uses. */
-type KnownClaims = Pick<SignedClaims, "now" | "source" | "isUnsigned" | "keyOf" | "startOf">;
+/** The functions of `KnownKeys` that this file uses. */
+type KnownClaims = Pick<KnownKeys, "now" | "source" | "isUnsigned" | "keyOf" | "startOf">;
 
 export class DataProofs implements Attestor {
   readonly #settings: IdentitySettings;

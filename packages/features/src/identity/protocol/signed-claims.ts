@@ -25,55 +25,36 @@ import {
   RateLimiter,
 } from "@hearsay/core";
 import { Capability, revisionOf } from "@hearsay/mesh/capabilities";
-import { publicKeyIn, publicKeyOf } from "@hearsay/mesh/key-tag";
+import { publicKeyIn } from "@hearsay/mesh/key-tag";
 import { pickSome, RapidGossip } from "@hearsay/mesh/rapid-gossip";
-import { upperName } from "@hearsay/mesh/scope-names";
 import type { RefusalReason } from "@hearsay/mesh/types";
-import { decodeTags, type Tags, TokenBucket } from "@hearsay/serf";
+import { decodeTags, TokenBucket } from "@hearsay/serf";
 import { Challenges } from "./challenges.ts";
+import { KnownKeys } from "./known-keys.ts";
 import { type ClaimMessage, decodeClaimMessage, encodeClaimMessage } from "./messages.ts";
-import { isRevocation, revokedKey } from "./revocation.ts";
+import { revokedKey } from "./revocation.ts";
 import { type RevocationOutcome, Revocations } from "./revocations.ts";
-import {
-  type ClaimAge,
-  compareAge,
-  encodeClaim,
-  noNonce,
-  nonceBytes,
-  type SignedClaim,
-  signedBytes,
-  signedLength,
-  statementBytes,
-} from "./signed-claim.ts";
-import { ticketProblem, validUntil } from "./ticket.ts";
-import { Trust, type TrustSettings } from "./trust.ts";
-
-import type { ClaimContext, IdentitySettings, IdentityView, ReleaseOutcome, UnprovenReason } from "./types.ts";
+import { type ClaimAge, compareAge, noNonce, nonceBytes, type SignedClaim, signedLength } from "./signed-claim.ts";
+import type { TrustSettings } from "./trust.ts";
+import type { ClaimContext, IdentitySettings, ReleaseOutcome, UnprovenReason } from "./types.ts";
 
 /** Time for gossip to bring the proof of a living member's change, before the member is asked: ms. */
 const gossipMs = 500;
 /** In the mode `observe`: time until a living member that has not answered is asked again: ms. */
 const retryMs = 30_000;
-/** Limits for work that any peer can cause: signatures checked, and signed answers, per second. */
-const checksPerSecond = 2000;
+/** Limit for the signed answers that any peer can cause, per second. */
 const answersPerSecond = 2000;
 /** Limits for telling processes that they are refused: the time between two messages to one of them (ms), and all per second. */
 const refusalIntervalMs = 5000;
 const refusalsPerSecond = 32;
 
-export class SignedClaims implements ClaimGuard {
-  readonly #settings: IdentitySettings;
-  readonly #context: ClaimContext;
-  readonly #trust: Trust;
+export class SignedClaims extends KnownKeys implements ClaimGuard {
   readonly #challenges: Challenges;
   readonly #gossip: RapidGossip<SignedClaim>;
   readonly #revocations: Revocations;
-  /** The latest proven claim of each member. */
-  readonly #latest = new Map<string, ClaimAge>();
   /** The members to ask again, and when. */
   readonly #silent = new Set<string>();
   #retryAt = Number.POSITIVE_INFINITY;
-  readonly #checks = new TokenBucket(checksPerSecond, checksPerSecond);
   readonly #answers = new TokenBucket(answersPerSecond, answersPerSecond);
   readonly #told = new RateLimiter(refusalIntervalMs);
   readonly #refusals = new TokenBucket(refusalsPerSecond, refusalsPerSecond);
@@ -81,28 +62,9 @@ export class SignedClaims implements ClaimGuard {
   #signed: MemberView | undefined;
   /** The member whose proven claim is being applied. */
   #applying: string | undefined;
-  #now = 0;
-  /** Sender of the packet or stream that is being handled. */
-  #from: Endpoint | undefined;
-  /** Number of claims without a proof, by reason; of invalid signatures; and of messages beyond the limits. */
-  readonly #drops = {
-    ...{
-      "no-key": 0,
-      "other-key": 0,
-      revoked: 0,
-      "not-listed": 0,
-      "no-ticket": 0,
-      "ticket-expired": 0,
-      "ticket-invalid": 0,
-    },
-    ...{ "no-answer": 0, denied: 0, invalid: 0, surplus: 0 },
-  };
 
   constructor(settings: IdentitySettings, context: ClaimContext) {
-    this.#settings = settings;
-    this.#context = context;
-    this.#trust = new Trust(settings.trust);
-    this.#trust.bind(context.name, settings.signer.publicKey);
+    super(settings, context);
     this.#challenges = new Challenges(
       () => settings.signer.randomBytes(nonceBytes),
       (to, name, nonce) => this.#send(to, { type: "challenge", nonce, name }),
@@ -123,64 +85,15 @@ export class SignedClaims implements ClaimGuard {
       maxBytes: context.maxBytes,
       peers: () => context.living(Capability.revocations),
       send: (to, message) => this.#sendTo(to, message),
-      isValid: (revocation) => this.#isRevocation(revocation),
+      isValid: (revocation) => this.isRevocation(revocation),
       onRevoked: (key) => this.#onRevoked(key),
     });
     for (const revocation of settings.revocations ?? []) this.#restore(revocation);
   }
 
-  /** Whether the member has proven its present state, or a later one, to this node. */
-  hasProven({ name, incarnation }: Pick<MemberView, "name" | "incarnation">): boolean {
-    const latest = this.#latest.get(name);
-    return latest !== undefined && latest.incarnation >= incarnation;
-  }
-
-  /** Number of refused claims and messages by reason. */
-  drops(): Readonly<Record<string, number>> {
-    return this.#drops;
-  }
-
   /** Whether members have been asked for a proof and have not answered yet. */
   get hasChallenges(): boolean {
     return this.#challenges.nextDeadline() !== Number.POSITIVE_INFINITY;
-  }
-
-  /** Time of the present input: monotonic ms. */
-  get now(): number {
-    return this.#now;
-  }
-
-  /** The peer that causes the present work. Undefined: this node itself. */
-  get source(): string | undefined {
-    return this.#from && formatEndpoint(this.#from);
-  }
-
-  /** Whether a member of this name needs no key. */
-  isUnsigned(name: string): boolean {
-    return this.#trust.isUnsigned(name);
-  }
-
-  /** The key that this name belongs to. */
-  keyOf(name: string): string | undefined {
-    return this.#trust.keyOf(name);
-  }
-
-  /** Number of the latest proven start of a member. 0: none is known. */
-  startOf(name: string): number {
-    return this.#latest.get(name)?.start ?? 0;
-  }
-
-  /** Signs a statement of this node about another member. */
-  signStatement(statement: Uint8Array): Uint8Array {
-    const { signer, label } = this.#settings;
-    return signer.sign(statementBytes(label, statement));
-  }
-
-  /** Whether a member has signed a statement. False for members whose key is not known. */
-  hasSigned(name: string, statement: Uint8Array, signature: Uint8Array): boolean {
-    const { signer, label } = this.#settings;
-    const key = this.#trust.keyOf(name);
-    return key !== undefined && this.#mayCheck() && signer.verify(statementBytes(label, statement), signature, key);
   }
 
   /** The revocations that this node knows. */
@@ -190,28 +103,14 @@ export class SignedClaims implements ClaimGuard {
 
   /** Accepts a revocation from a caller of this node, and spreads it. */
   revoke(revocation: Uint8Array): RevocationOutcome {
-    const names = this.#trust.namesOf(revokedKey(revocation) ?? "");
-    const outcome = this.#revocations.add(revocation, true, this.#now);
+    const names = this.trust.namesOf(revokedKey(revocation) ?? "");
+    const outcome = this.#revocations.add(revocation, true, this.now);
     // The others exclude these members before gossip reaches them.
     const message = encodeClaimMessage({ type: "revocations", revocations: [revocation] });
     if (outcome === "new") for (const name of names) this.#sendTo(name, message);
     // The first round at once: the caller may close this node next.
-    this.#revocations.handleTimeout(this.#now);
+    this.#revocations.handleTimeout(this.now);
     return outcome;
-  }
-
-  view(): IdentityView {
-    const { signer, mode, ticket } = this.#settings;
-    const { authority } = this.#trust;
-    return {
-      publicKey: signer.publicKey,
-      start: signer.start,
-      mode,
-      authority,
-      ticketUntil: ticket ? validUntil(ticket) : 0,
-      revoked: this.#trust.revoked(),
-      known: this.#trust.known().filter(({ name }) => name !== this.#context.name),
-    };
   }
 
   /**
@@ -219,24 +118,24 @@ export class SignedClaims implements ClaimGuard {
    * Returns their names.
    */
   setTrust(trust: TrustSettings, members: readonly MemberView[]): readonly string[] {
-    const { name: own } = this.#context;
+    const { name: own } = this.context;
     const isTrusted = ({ name, meta }: MemberView) =>
-      this.#trust.isUnsigned(name) || (this.#trust.keyOf(name) ?? "") === publicKeyIn(meta);
+      this.trust.isUnsigned(name) || (this.trust.keyOf(name) ?? "") === publicKeyIn(meta);
     const trusted = members.filter((member) => member.name !== own && isTrusted(member));
-    this.#trust.setLists(trust, (name) => this.#living(name) !== undefined);
-    this.#trust.bind(own, this.#settings.signer.publicKey);
+    this.trust.setLists(trust, (name) => this.living(name) !== undefined);
+    this.trust.bind(own, this.settings.signer.publicKey);
     const excluded: string[] = [];
     for (const { name, meta, incarnation, endpoint } of trusted.filter((member) => !isTrusted(member))) {
-      this.#latest.delete(name);
+      this.latest.delete(name);
       this.#challenges.drop(name);
-      if (!this.#living(name)) continue;
+      if (!this.living(name)) continue;
       const key = publicKeyIn(meta);
-      const reason = key === undefined ? "no-key" : this.#trust.refusalOf(name, key, undefined);
+      const reason = key === undefined ? "no-key" : this.trust.refusalOf(name, key, undefined);
       // The member's answer shows whether it has a valid ticket, or binds its key.
-      if (reason === "not-listed" && this.#trust.admitsUnlisted)
+      if (reason === "not-listed" && this.trust.admitsUnlisted)
         this.#challenge(name, endpoint, { kind: "alive", incarnation }, 0);
       else this.#onUnproven(name, reason);
-      if (this.#settings.mode !== "enforce") continue;
+      if (this.settings.mode !== "enforce") continue;
       this.#apply({ type: MessageType.dead, incarnation, node: name, from: name });
       excluded.push(name);
     }
@@ -245,10 +144,10 @@ export class SignedClaims implements ClaimGuard {
 
   /** Releases the name of a member that is gone, so that a process with another key can use it. */
   releaseName(name: string): ReleaseOutcome {
-    const known = this.#trust.known().find((one) => one.name === name);
+    const known = this.trust.known().find((one) => one.name === name);
     if (known === undefined) return "unknown";
     if (known.isListed) return "listed";
-    if (name === this.#context.name || this.#living(name)) return "alive";
+    if (name === this.context.name || this.living(name)) return "alive";
     this.forget(name);
     return "released";
   }
@@ -258,62 +157,47 @@ export class SignedClaims implements ClaimGuard {
   judgeAlive(claim: Alive, known: Member | undefined): "refused" | "accepted" | "proven" {
     const { node, incarnation, addr, port, meta } = claim;
     if (node === this.#applying) return "proven";
-    if (this.#trust.isUnsigned(node)) return "accepted";
+    if (this.trust.isUnsigned(node)) return "accepted";
     const wanted = { kind: "alive", incarnation } as const;
-    const isBound = this.#trust.keyOf(node) !== undefined;
-    if (known && isBound && this.#living(node)) this.#challenge(node, known.endpoint, wanted, gossipMs);
+    const isBound = this.trust.keyOf(node) !== undefined;
+    if (known && isBound && this.living(node)) this.#challenge(node, known.endpoint, wanted, gossipMs);
     else this.#challengeNew(node, meta, { address: addressText(addr!), port }, wanted);
     return this.#verdict;
   }
 
   believesLeave({ name, incarnation, endpoint }: Member): boolean {
-    if (name === this.#applying || this.#latest.get(name)?.kind === "left") return true;
-    if (this.#trust.keyOf(name) !== undefined) {
+    if (name === this.#applying || this.latest.get(name)?.kind === "left") return true;
+    if (this.trust.keyOf(name) !== undefined) {
       this.#challenge(name, endpoint, { kind: "left", incarnation }, gossipMs);
     }
-    return this.#settings.mode === "observe";
+    return this.settings.mode === "observe";
   }
 
   isProtected(name: string): boolean {
-    return this.#settings.mode === "enforce" && (name === this.#applying || this.#trust.keyOf(name) !== undefined);
+    return this.settings.mode === "enforce" && (name === this.#applying || this.trust.keyOf(name) !== undefined);
   }
 
   needsProof(name: string): boolean {
-    return this.#settings.mode === "enforce" && !this.#trust.isUnsigned(name);
+    return this.settings.mode === "enforce" && !this.trust.isUnsigned(name);
   }
 
   onDoubt({ name, endpoint, incarnation }: Member): void {
-    if (this.isProtected(name) && this.#living(name))
-      this.#challenges.start(name, endpoint, { kind: "alive", incarnation }, 0, undefined, this.#now);
+    if (this.isProtected(name) && this.living(name))
+      this.#challenges.start(name, endpoint, { kind: "alive", incarnation }, 0, undefined, this.now);
   }
 
   // Input
 
-  /**
-   * Sets the time for the guard's methods: monotonic ms. To be called first on every input.
-   * @param from sender of a packet or of an accepted stream
-   */
-  setTime(now: number, from: Endpoint | undefined): void {
-    this.#now = now;
-    this.#from = from;
-  }
-
-  /** Adopts a member of the initial member list, which this node has not checked itself. */
-  adopt(name: string, tags: Tags): void {
-    const key = publicKeyOf(tags);
-    if (key !== undefined && !this.#trust.isUnsigned(name)) this.#trust.bind(name, key);
-  }
-
   /** The member is removed from the member list. */
   forget(name: string): void {
-    this.#trust.release(name);
-    this.#latest.delete(name);
+    this.trust.release(name);
+    this.latest.delete(name);
     this.#challenges.drop(name);
   }
 
   /** A member with the capability `revocations` has joined or returned. */
   onPeer(name: string): void {
-    this.#revocations.onPeer(name, this.#now);
+    this.#revocations.onPeer(name, this.now);
   }
 
   /**
@@ -337,7 +221,7 @@ export class SignedClaims implements ClaimGuard {
         for (const revocation of message.revocations) this.#onRevocation(revocation, message.type === "revocations");
         break;
       case "revocation-request":
-        this.#revocations.answer(sender, message, this.#now);
+        this.#revocations.answer(sender, message, this.now);
         break;
       default:
         return false;
@@ -347,7 +231,7 @@ export class SignedClaims implements ClaimGuard {
 
   /** Signs and spreads this node's own state if it has changed. To be called after every input. */
   review(): void {
-    const local = this.#context.local();
+    const local = this.context.local();
     const signed = this.#signed;
     if (
       signed?.incarnation === local.incarnation &&
@@ -358,9 +242,9 @@ export class SignedClaims implements ClaimGuard {
       return;
     }
     this.#signed = local;
-    if (this.#context.living().length === 0) return;
-    const claim = this.#sign(local, noNonce);
-    this.#gossip.add(local.name, () => claim, this.#now);
+    if (this.context.living().length === 0) return;
+    const claim = this.sign(local, noNonce);
+    this.#gossip.add(local.name, () => claim, this.now);
   }
 
   nextDeadline(): number {
@@ -378,13 +262,7 @@ export class SignedClaims implements ClaimGuard {
   // Internal
 
   get #verdict(): "refused" | "accepted" {
-    return this.#settings.mode === "enforce" ? "refused" : "accepted";
-  }
-
-  /** The member if it is alive or suspect here. */
-  #living(name: string): MemberView | undefined {
-    const member = this.#context.member(name);
-    return member?.state === "alive" || member?.state === "suspect" ? member : undefined;
+    return this.settings.mode === "enforce" ? "refused" : "accepted";
   }
 
   /** Asks a process that claims the name of a member which is unknown or gone here. */
@@ -396,31 +274,31 @@ export class SignedClaims implements ClaimGuard {
   ): void {
     const key = publicKeyIn(meta);
     if (key === undefined) this.#refuse(name, meta, to, "no-key");
-    else if (this.#trust.isRevoked(key)) this.#refuse(name, meta, to, "revoked");
+    else if (this.trust.isRevoked(key)) this.#refuse(name, meta, to, "revoked");
     else this.#challenge(name, to, wanted, 0);
   }
 
   #challenge(name: string, to: Endpoint, wanted: Pick<ClaimAge, "kind" | "incarnation">, delayMs: number): void {
-    const latest = this.#latest.get(name);
+    const latest = this.latest.get(name);
     // The proof came first.
     if (delayMs > 0 && latest && (latest.kind === "left" || latest.incarnation >= wanted.incarnation)) return;
-    this.#challenges.start(name, to, wanted, delayMs, this.source, this.#now);
+    this.#challenges.start(name, to, wanted, delayMs, this.source, this.now);
   }
 
   /** A challenge has ended without a proof. Acks do not end the suspicion that follows: only a signed refutation does. */
   #onSilent(name: string, isRefused: boolean): void {
     if (!isRefused) this.#onUnproven(name, "no-answer");
-    const member = this.#living(name);
-    if (member && this.isProtected(name)) this.#context.suspect(member);
+    const member = this.living(name);
+    if (member && this.isProtected(name)) this.context.suspect(member);
     // The member list has accepted the claim, so no later message causes a question.
-    if (!member || isRefused || this.#settings.mode !== "observe") return;
+    if (!member || isRefused || this.settings.mode !== "observe") return;
     this.#silent.add(name);
-    this.#retryAt = Math.min(this.#retryAt, this.#now + retryMs);
+    this.#retryAt = Math.min(this.#retryAt, this.now + retryMs);
   }
 
   #askSilent(): void {
     for (const name of this.#silent) {
-      const member = this.#living(name);
+      const member = this.living(name);
       if (member && !this.hasProven(member))
         this.#challenge(name, member.endpoint, { kind: "alive", incarnation: member.incarnation }, 0);
     }
@@ -429,29 +307,29 @@ export class SignedClaims implements ClaimGuard {
   }
 
   #onChallenge(name: string, nonce: Uint8Array, from: Endpoint): void {
-    if (name !== this.#context.name || !this.#context.isHealthy()) return;
-    if (!this.#answers.takeFor(this.source, this.#now)) {
-      this.#drops.surplus++;
+    if (name !== this.context.name || !this.context.isHealthy()) return;
+    if (!this.#answers.takeFor(this.source, this.now)) {
+      this.dropped.surplus++;
       return;
     }
-    const { ticket = emptyBytes } = this.#settings;
-    this.#send(from, { type: "answer", nonce, claim: this.#sign(this.#context.local(), nonce), ticket });
+    const { ticket = emptyBytes } = this.settings;
+    this.#send(from, { type: "answer", nonce, claim: this.sign(this.context.local(), nonce), ticket });
   }
 
   #onAnswer(claim: SignedClaim, nonce: Uint8Array, ticket: Uint8Array): void {
     const { name } = claim;
     const wanted = this.#challenges.wantedBy(name, nonce);
-    if (wanted === undefined || !this.#mayCheck()) return;
-    const key = this.#signerOf(claim, nonce);
+    if (wanted === undefined || !this.mayCheck()) return;
+    const key = this.signerOf(claim, nonce);
     if (key === undefined) return;
-    const refusal = this.#admit(name, key, ticket);
+    const refusal = this.admit(name, key, ticket);
     if (refusal) {
       this.#challenges.onRefused(name);
       this.#refuse(name, claim.meta, { address: addressText(claim.addr), port: claim.port }, refusal);
       return;
     }
     this.#challenges.drop(name);
-    const latest = this.#latest.get(name);
+    const latest = this.latest.get(name);
     // A newer claim has overtaken the answer.
     if (latest?.start === claim.start && compareAge(claim, latest) < 0) return;
     // A member that has restarted may have made the claim before.
@@ -459,109 +337,70 @@ export class SignedClaims implements ClaimGuard {
     if (isSameStart && (wanted.kind === "left" || claim.incarnation < wanted.incarnation)) {
       this.#onUnproven(name, "denied");
     }
-    this.#latest.set(name, { kind: claim.kind, start: claim.start, incarnation: claim.incarnation });
+    this.latest.set(name, { kind: claim.kind, start: claim.start, incarnation: claim.incarnation });
     this.#onAccepted(claim);
   }
 
   #onClaim(claim: SignedClaim): void {
     const { name, kind, incarnation, addr, port, meta } = claim;
-    const latest = this.#latest.get(name);
-    if (name === this.#context.name || this.#trust.isUnsigned(name)) return;
+    const latest = this.latest.get(name);
+    if (name === this.context.name || this.trust.isUnsigned(name)) return;
     if (latest && compareAge(claim, latest) <= 0) return;
-    const known = this.#trust.keyOf(name);
-    if (known === undefined || !this.#living(name)) {
+    const known = this.trust.keyOf(name);
+    if (known === undefined || !this.living(name)) {
       if (kind === "alive") this.#challengeNew(name, meta, { address: addressText(addr), port }, { kind, incarnation });
       return;
     }
-    if (!this.#mayCheck() || this.#signerOf(claim, noNonce) !== known) return;
-    this.#latest.set(name, { kind, start: claim.start, incarnation });
+    if (!this.mayCheck() || this.signerOf(claim, noNonce) !== known) return;
+    this.latest.set(name, { kind, start: claim.start, incarnation });
     this.#challenges.onProven(name, claim);
-    this.#gossip.add(name, () => claim, this.#now);
+    this.#gossip.add(name, () => claim, this.now);
     this.#onAccepted(claim);
   }
 
   /** The authority has revoked a key: in the mode `enforce`, the members that have it are declared left. */
   #onRevoked(key: string): void {
-    const names = this.#trust.namesOf(key);
+    const names = this.trust.namesOf(key);
     const excluded: MemberView[] = [];
     for (const name of names) {
-      const member = name === this.#context.name ? undefined : this.#living(name);
-      this.#latest.delete(name);
+      const member = name === this.context.name ? undefined : this.living(name);
+      this.latest.delete(name);
       this.#challenges.drop(name);
-      if (member && this.#settings.mode === "enforce") {
+      if (member && this.settings.mode === "enforce") {
         this.#apply({ type: MessageType.dead, incarnation: member.incarnation, node: name, from: name });
         excluded.push(member);
       }
     }
-    this.#trust.revoke(key);
-    this.#context.onRevoked(key, names, excluded);
+    this.trust.revoke(key);
+    this.context.onRevoked(key, names, excluded);
   }
 
   /** Adds a saved revocation. The file may be from a time when the pool had another authority. */
   #restore(revocation: Uint8Array): void {
     const key = revokedKey(revocation);
-    if (key === undefined || !this.#isRevocation(revocation)) return;
+    if (key === undefined || !this.isRevocation(revocation)) return;
     this.#revocations.restore(key, revocation);
-    this.#trust.revoke(key);
-    if (key === this.#settings.signer.publicKey) this.#context.onRevoked(key, [this.#context.name], []);
+    this.trust.revoke(key);
+    if (key === this.settings.signer.publicKey) this.context.onRevoked(key, [this.context.name], []);
   }
 
   #onRevocation(revocation: Uint8Array, passOn: boolean): void {
-    if (this.#revocations.has(revocation) || !this.#mayCheck()) return;
-    const outcome = this.#revocations.add(revocation, passOn, this.#now);
-    if (outcome === "invalid") this.#drops.invalid++;
-    else if (outcome === "full") this.#drops.surplus++;
-  }
-
-  #isRevocation(revocation: Uint8Array): boolean {
-    const { authority } = this.#trust;
-    return authority !== undefined && isRevocation(this.#settings.signer, revocation, authority);
-  }
-
-  /** Limits the signatures that are checked: any peer can send some. */
-  #mayCheck(): boolean {
-    if (this.#checks.takeFor(this.source, this.#now)) return true;
-    this.#drops.surplus++;
-    return false;
-  }
-
-  /** The key of a claim, if the signature is valid. */
-  #signerOf({ meta, body, signature }: SignedClaim, nonce: Uint8Array): string | undefined {
-    const { signer, label } = this.#settings;
-    const key = publicKeyIn(meta);
-    if (key !== undefined && signer.verify(signedBytes(label, nonce, body), signature, key)) return key;
-    this.#drops.invalid++;
-    return undefined;
-  }
-
-  /** Decides whether the process that has proven this key may use the name. Returns the reason if it may not. */
-  #admit(name: string, key: string, ticket: Uint8Array): RefusalReason | undefined {
-    const { authority } = this.#trust;
-    const { signer, zone } = this.#settings;
-    const names = zone === undefined ? [name] : [upperName(name, zone), name];
-    const problem =
-      authority === undefined
-        ? undefined
-        : ticketProblem(signer, ticket, authority, names, key, this.#context.wallNow());
-    // A ticket admits a member. Its end does not remove one.
-    const isMember = this.#trust.keyOf(name) === key && this.#living(name) !== undefined;
-    const until = authority === undefined || problem ? 0 : validUntil(ticket);
-    return this.#trust.admit(name, key, until) || isMember ? undefined : this.#trust.refusalOf(name, key, problem);
+    if (this.#revocations.has(revocation) || !this.mayCheck()) return;
+    const outcome = this.#revocations.add(revocation, passOn, this.now);
+    if (outcome === "invalid") this.dropped.invalid++;
+    else if (outcome === "full") this.dropped.surplus++;
   }
 
   /** Reports a refused process. In the mode `enforce` the process is told, at a limited rate. */
   #refuse(name: string, meta: Uint8Array | null, to: Endpoint, reason: RefusalReason): void {
     this.#onUnproven(name, reason);
-    if (this.#settings.mode !== "enforce" || revisionOf(decodeTags(meta ?? emptyBytes)) < 2) return;
-    if (
-      this.#told.take(`${formatEndpoint(to)} ${name}`, this.#now) > 0 &&
-      this.#refusals.takeFor(this.source, this.#now)
-    )
+    if (this.settings.mode !== "enforce" || revisionOf(decodeTags(meta ?? emptyBytes)) < 2) return;
+    if (this.#told.take(`${formatEndpoint(to)} ${name}`, this.now) > 0 && this.#refusals.takeFor(this.source, this.now))
       this.#send(to, { type: "refusal", reason, key: publicKeyIn(meta) ?? "", name });
   }
 
   #onAccepted({ kind, name, incarnation, addr, port, vsn, meta }: SignedClaim): void {
-    if (this.#settings.mode === "enforce") {
+    if (this.settings.mode === "enforce") {
       this.#apply(
         kind === "alive"
           ? { type: MessageType.alive, incarnation, node: name, addr, port, meta, vsn }
@@ -569,36 +408,28 @@ export class SignedClaims implements ClaimGuard {
       );
     }
     // The member list is full, or the member had left before this node knew it.
-    if (this.#context.member(name) === undefined) this.forget(name);
-    else this.#context.onProven(name);
+    if (this.context.member(name) === undefined) this.forget(name);
+    else this.context.onProven(name);
   }
 
   /** Changes the member list. */
   #apply(claim: Alive | Dead): void {
     this.#applying = claim.node;
-    this.#context.apply(claim);
+    this.context.apply(claim);
     this.#applying = undefined;
   }
 
   #onUnproven(name: string, reason: UnprovenReason): void {
-    this.#drops[reason]++;
-    this.#context.onUnproven(name, reason);
-  }
-
-  #sign({ name, state, incarnation, addr, port, vsn, meta }: MemberView, nonce: Uint8Array): SignedClaim {
-    const { signer, label } = this.#settings;
-    const kind = state === "left" ? "left" : "alive";
-    const claim = { kind, name, start: signer.start, incarnation, addr, port, vsn, meta } as const;
-    const body = encodeClaim(claim);
-    return { ...claim, body, signature: signer.sign(signedBytes(label, nonce, body)) };
+    this.dropped[reason]++;
+    this.context.onUnproven(name, reason);
   }
 
   #sendTo(member: string, message: Uint8Array): void {
-    const endpoint = this.#context.member(member)?.endpoint;
-    if (endpoint) this.#context.send(endpoint, message);
+    const endpoint = this.context.member(member)?.endpoint;
+    if (endpoint) this.context.send(endpoint, message);
   }
 
   #send(to: Endpoint, message: ClaimMessage): void {
-    this.#context.send(to, encodeClaimMessage(message));
+    this.context.send(to, encodeClaimMessage(message));
   }
 }

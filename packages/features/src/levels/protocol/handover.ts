@@ -4,7 +4,8 @@
  */
 import { wideRefusalType } from "@hearsay/core";
 import type { CapablePeer } from "@hearsay/mesh/capable-peers";
-import type { Extension, HeldData, Scope } from "@hearsay/mesh/extension";
+import type { Extension, Scope } from "@hearsay/mesh/extension";
+import type { ExtensionList } from "@hearsay/mesh/extension-list";
 import { Handoff } from "@hearsay/mesh/handoff";
 
 /** Time without a request of a leaving member after which a leaving bridge takes its own handover for complete: ms. */
@@ -12,7 +13,7 @@ const quietMs = 250;
 const types = [wideRefusalType];
 
 export interface HandoverScope extends Scope {
-  readonly data: readonly HeldData[];
+  readonly list: ExtensionList;
   readonly isBridge: boolean;
   /** A bridge of this zone, but this node. Undefined: none is known. */
   bridge(): string | undefined;
@@ -43,7 +44,7 @@ export class Handover implements Extension {
 
   /** Begins to hand over the data of this node, if it has any, to a member that stays. */
   begin(now: number): void {
-    if (!this.#handoff && this.#scope.data.some(({ holdsAnything }) => holdsAnything)) this.#handOff(now);
+    if (!this.#handoff && this.#scope.list.data.some(({ holdsAnything }) => holdsAnything)) this.#handOff(now);
   }
 
   /** What became of the data after `begin`. "lost": no other member could take them. */
@@ -65,7 +66,7 @@ export class Handover implements Extension {
   /** From now on this node confirms nothing, because it will not hand over what it gets. */
   end(): void {
     this.#isGone = true;
-    for (const data of this.#scope.data) data.beginLeaving();
+    for (const data of this.#scope.list.data) data.beginLeaving();
   }
 
   /** See `Scope.serves`. */
@@ -80,7 +81,7 @@ export class Handover implements Extension {
   watch<T>(name: string, now: number, handle: () => T): T {
     this.#handoff?.onAnswer(name, now);
     if (!this.serves(name)) return handle();
-    const checksum = () => this.#scope.data.map((data) => data.checksum).join();
+    const checksum = () => this.#scope.list.data.map((data) => data.checksum).join();
     const before = checksum();
     const result = handle();
     this.#servedAt = now;
@@ -102,7 +103,7 @@ export class Handover implements Extension {
   }
 
   #handOff(now: number): void {
-    const handoff = new Handoff(this.#scope.data, () => this.#receivers());
+    const handoff = new Handoff(this.#scope.list.data, () => this.#receivers());
     this.#handoff = handoff;
     this.#hasMore = false;
     this.#scope.run(now, () => handoff.start(now));
@@ -111,7 +112,7 @@ export class Handover implements Extension {
   /** A bridge first tries other zones, because its own may leave as a whole. Another member first tries a bridge. */
   #receivers(): readonly CapablePeer[] {
     const scope = this.#scope;
-    const living = scope.peers.living(scope.data[0]!.letter).filter((name) => !this.#leaving.has(name));
+    const living = scope.list.holders(scope.peers).filter((name) => !this.#leaving.has(name));
     const first = scope.bridge();
     const isFirst = (name: string) => name === first || !scope.zone.has(name);
     const others = living.filter((name) => !isFirst(name) && scope.isStaying(name));

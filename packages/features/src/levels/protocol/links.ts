@@ -16,7 +16,7 @@ import { type Endpoint, levelsMessageType, type Rng, wideRefusalType, type Zone 
 import { capabilitiesOf } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Extension, ExtensionClass, ExtensionEvent, HeldData, Packet, Stream } from "@hearsay/mesh/extension";
+import type { Extension, ExtensionClass, ExtensionEvent, Packet, Stream } from "@hearsay/mesh/extension";
 import { ExtensionList } from "@hearsay/mesh/extension-list";
 import { upperName, type WideScope, zoneOf } from "@hearsay/mesh/scope-names";
 import type { SerfMember } from "@hearsay/serf";
@@ -49,6 +49,7 @@ export class Links implements HandoverScope {
   readonly rng: Rng;
   readonly bridge: () => string | undefined;
   readonly hasOtherZones: () => boolean;
+  readonly list = new ExtensionList();
   readonly handover = new Handover(this);
   readonly peers = new CapablePeers();
   readonly zone: Zone;
@@ -56,7 +57,6 @@ export class Links implements HandoverScope {
   readonly #options: LinksOptions;
   /** The first bytes of each message. */
   readonly #head: Uint8Array;
-  readonly #list = new ExtensionList();
   /** The extensions of the zone that have an instance here. */
   readonly #started = new Set<Extension>();
   readonly #outbox: Packet[] = [];
@@ -79,7 +79,7 @@ export class Links implements HandoverScope {
     const { host, zone, region } = options;
     this.kind = region === undefined ? "all" : "region";
     ({ name: this.name, rng: this.rng, bridge: this.bridge, hasOtherZones: this.hasOtherZones } = options);
-    this.#list.add(this.handover);
+    this.list.add(this.handover);
     this.#head = headFor(region);
     this.maxBytes = host.lower.scope.maxBytes - this.#head.length - utf8Length(zone) - reservedBytes;
     const links = this;
@@ -101,10 +101,6 @@ export class Links implements HandoverScope {
 
   // For extensions and their callers: see `Scope` and `HandoverScope`
 
-  get data(): readonly HeldData[] {
-    return this.#list.data;
-  }
-
   get isBridge(): boolean {
     return this.#options.host.upper !== undefined;
   }
@@ -118,7 +114,7 @@ export class Links implements HandoverScope {
   }
 
   find<T>(type: ExtensionClass<T>): T | undefined {
-    return this.#list.find(type);
+    return this.list.find(type);
   }
 
   get<T>(type: ExtensionClass<T>): T {
@@ -130,7 +126,7 @@ export class Links implements HandoverScope {
 
   run<T>(now: number, command: (now: number) => T): T {
     this.#now = now;
-    this.#list.onInput(now);
+    this.list.onInput(now);
     const result = command(now);
     // A packet can lead to an event of the pool, and a listener may run commands. The outermost call passes on their output.
     if (this.#unflushed++ > 0) return result;
@@ -143,7 +139,7 @@ export class Links implements HandoverScope {
   }
 
   send(to: Packet["to"], body: Uint8Array): void {
-    this.#outbox.push({ to, bytes: new Uint8Array(body) });
+    this.#outbox.push({ to, bytes: body });
   }
 
   open(stream: Stream): void {
@@ -155,7 +151,7 @@ export class Links implements HandoverScope {
   }
 
   drops(): Record<string, number> {
-    return this.#list.drops();
+    return this.list.drops();
   }
 
   serves(name: string): boolean {
@@ -231,11 +227,11 @@ export class Links implements HandoverScope {
       const machine = this.#options.host[level];
       if (machine) runIn(this.#options.host, machine, (scope) => scope.answer(id, body));
     }
-    if (now >= this.#list.nextDeadline()) this.run(now, () => this.#list.handleTimeout(now));
+    if (now >= this.list.nextDeadline()) this.run(now, () => this.list.handleTimeout(now));
   }
 
   nextDeadline(): number {
-    return Math.min(this.#answerAt, this.#list.nextDeadline());
+    return Math.min(this.#answerAt, this.list.nextDeadline());
   }
 
   /** Starts the instance of an extension of the zone. Those that hold data are handed over together, and so start together. */
@@ -247,7 +243,7 @@ export class Links implements HandoverScope {
       this.#started.add(origin);
       const extension = origin.inScope?.(this, this.#now);
       if (extension === undefined) continue;
-      this.#list.add(extension);
+      this.list.add(extension);
       for (const name of this.peers.names()) extension.onPeer?.(name, this.#now, undefined);
       if (this.isBridge) extension.setBridge?.(true, this.#now);
     }
@@ -262,9 +258,9 @@ export class Links implements HandoverScope {
     handle: (extension: Extension) => T,
   ): T | undefined {
     return this.run(now, () => {
-      if (!this.#list.receiver(by, type))
+      if (!this.list.receiver(by, type))
         this.#start((one) => one[by]?.includes(type!) === true && !(one.data && this.#options.refusesData()));
-      const extension = from && this.#list.receiver(by, type);
+      const extension = from && this.list.receiver(by, type);
       return extension?.data
         ? this.handover.watch(from!.name, now, () => handle(extension))
         : extension && handle(extension);
@@ -272,14 +268,14 @@ export class Links implements HandoverScope {
   }
 
   #each(now: number, call: (extension: Extension) => void): void {
-    this.run(now, () => this.#list.all.forEach(call));
+    this.run(now, () => this.list.all.forEach(call));
   }
 
   /** Sends the packets, opens the streams, and reports the events. */
   #flush(): void {
     const { host } = this.#options;
-    this.#list.review(this.#now);
-    this.#list.flush(this.#outbox, ({ to, bytes }) => {
+    this.list.review(this.#now);
+    this.list.flush(this.#outbox, ({ to, bytes }) => {
       const place = this.#placeOf(nameOf(to));
       if (place) runIn(host, place.machine, (scope) => scope.send(place.name, this.#framed(bytes)));
     });

@@ -6,7 +6,7 @@
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import { NodeError } from "@hearsay/node/errors";
 import type { NodePort } from "@hearsay/node/node-port";
-import { stateDefaults } from "../../state/protocol/config.ts";
+import { stateDefaults } from "../../state/protocol/config/config.ts";
 
 /** Name of the query. Only members of revision 2 get it, and their programs do not. The answer is ms since 1970, in decimal. */
 export const clockQuery = "_hearsay_clock";

@@ -5,7 +5,7 @@
 
 import type { CallOptions } from "@hearsay/node/cancellation";
 import type { Scope } from "@hearsay/node/serf-api";
-import type { StateConfig } from "../protocol/config.ts";
+import type { StateConfig } from "../protocol/config/config.ts";
 
 /** A value that JSON can hold. As in JSON, -0 is read as 0, and properties of an array other than its elements are lost. */
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };

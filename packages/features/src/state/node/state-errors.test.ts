@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { CounterError, type CounterErrorCode } from "../../counters/protocol/counter-errors.ts";
-import { StateError, type StateErrorCode } from "../protocol/errors.ts";
+import { StateError, type StateErrorCode } from "../protocol/config/errors.ts";
 import { withStateErrors } from "./state-errors.ts";
 
 test.each<[Error & { code: string }, string]>([

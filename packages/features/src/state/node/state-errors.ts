@@ -2,7 +2,7 @@
 
 import { NodeError, type NodeErrorCode } from "@hearsay/node/errors";
 import { CounterError, type CounterErrorCode } from "../../counters/protocol/counter-errors.ts";
-import { StateError, type StateErrorCode } from "../protocol/errors.ts";
+import { StateError, type StateErrorCode } from "../protocol/config/errors.ts";
 
 const codes: Readonly<Record<StateErrorCode | CounterErrorCode, NodeErrorCode>> = {
   "key-invalid": "BAD_KEY_NAME",

@@ -2,7 +2,7 @@
 
 import { optionError } from "@hearsay/node/errors";
 import { checkNames, checkPath, checkSetting, inOptionWords } from "@hearsay/node/option-checks";
-import { checkedConfig, type StateConfig, stateDefaults } from "../protocol/config.ts";
+import { checkedConfig, type StateConfig, stateDefaults } from "../protocol/config/config.ts";
 import type { KeysOptions } from "./state-api.ts";
 
 /** Serf protocol version from which on all tags are sent, and with them the capabilities of a member. */

@@ -15,7 +15,7 @@ import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/scheduler";
 import { CounterLog, readCounterLog } from "../../counters/node/counter-log.ts";
 import type { GenerationDelta } from "../../counters/protocol/counter-generation.ts";
 import type { CounterTable } from "../../counters/protocol/counter-table.ts";
-import { StateError } from "../protocol/errors.ts";
+import { StateError } from "../protocol/config/errors.ts";
 import type { ReplicatedState } from "../protocol/replicated-state.ts";
 import { keepDamagedFile, readStateFile, stateFileError, writerOfStateFile, writeStateFile } from "./state-file.ts";
 import type { StateSettings } from "./state-options.ts";

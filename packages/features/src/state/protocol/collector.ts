@@ -2,7 +2,7 @@
  * Removes expired tombstones and the maps of members that are gone, from time to time. A node that was out of touch with
  * the pool keeps its shared tombstones: a peer could bring back a deleted key.
  */
-import type { StateConfig } from "./config.ts";
+import type { StateConfig } from "./config/config.ts";
 import type { NodeMaps } from "./node-maps.ts";
 import type { Peers } from "./peers.ts";
 import type { SharedMap } from "./shared-map.ts";

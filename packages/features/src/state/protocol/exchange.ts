@@ -16,7 +16,6 @@
  * mode "pull" only the peer.
  */
 import type { Rng } from "@hearsay/core";
-import type { StateConfig } from "./config.ts";
 import {
   encodeDigest,
   encodeKeyLine,
@@ -25,10 +24,11 @@ import {
   encodeTreeNode,
   MessageBuilder,
   messageOverhead,
-} from "./encode.ts";
-import { fanOut, firstChild, type HashTree, isLeaf, leafOf, treeNodes } from "./hash-tree.ts";
+} from "./codec/encode.ts";
+import { fanOut, firstChild, type HashTree, isLeaf, leafOf, treeNodes } from "./codec/hash-tree.ts";
+import { type RateLine, Section, type StateMessage, type SubtreeDigest, Tree, type TreeId } from "./codec/messages.ts";
+import type { StateConfig } from "./config/config.ts";
 import type { Heartbeats } from "./heartbeats.ts";
-import { type RateLine, Section, type StateMessage, type SubtreeDigest, Tree, type TreeId } from "./messages.ts";
 import type { NodeMaps } from "./node-maps.ts";
 import type { OwnerMap } from "./owner-map.ts";
 import { OverflowedDeltas, type Place, packDeltas, packWrites, shuffle } from "./packing.ts";

@@ -4,7 +4,7 @@ import { Capability } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, isAble } from "@hearsay/mesh/capable-peers";
 import type { Extension, ExtensionFactory, HeldData, Packet, Scope } from "@hearsay/mesh/extension";
 import { type ClockEvent, clockEvent, decodeClockNotice, encodeClockNotice } from "./clock-notice.ts";
-import type { StateConfig } from "./config.ts";
+import type { StateConfig } from "./config/config.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import type { StateEvent, StateOptions, StateStreamRequest } from "./types.ts";
 

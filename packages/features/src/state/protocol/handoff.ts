@@ -8,10 +8,10 @@
  * exchange (`exchange.ts`).
  */
 
-import type { StateConfig } from "./config.ts";
-import { encodeTreeNode, MessageBuilder } from "./encode.ts";
-import { fanOut, firstChild, type HashTree } from "./hash-tree.ts";
-import { type OwnerLine, Section, type StateMessage, type SubtreeDigest, Tree, type TreeId } from "./messages.ts";
+import { encodeTreeNode, MessageBuilder } from "./codec/encode.ts";
+import { fanOut, firstChild, type HashTree } from "./codec/hash-tree.ts";
+import { type OwnerLine, Section, type StateMessage, type SubtreeDigest, Tree, type TreeId } from "./codec/messages.ts";
+import type { StateConfig } from "./config/config.ts";
 import type { NodeMaps } from "./node-maps.ts";
 import { compareLines, type SharedMap } from "./shared-map.ts";
 

@@ -5,7 +5,7 @@ import { firstFor } from "../../channels/protocol/relay.ts";
 import { Senders } from "../../channels/protocol/senders.ts";
 import type { ChannelContext } from "../../channels/protocol/types.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
-import { leafOf } from "./hash-tree.ts";
+import { leafOf } from "./codec/hash-tree.ts";
 import { generationHash } from "./process-generations.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { forged } from "./testing/forge.ts";

@@ -1,11 +1,11 @@
 import { Rng } from "@hearsay/core";
 import { describe, expect, it, test } from "vitest";
-import { checkedConfig, type StateConfig, stateDefaults } from "./config.ts";
-import { decodeStateMessage } from "./decode.ts";
-import { encodeHeartbeat, MessageBuilder, messageOverhead } from "./encode.ts";
+import { decodeStateMessage } from "./codec/decode.ts";
+import { encodeHeartbeat, MessageBuilder, messageOverhead } from "./codec/encode.ts";
+import type { StateMessage } from "./codec/messages.ts";
+import { type Heartbeat, Section } from "./codec/messages.ts";
+import { checkedConfig, type StateConfig, stateDefaults } from "./config/config.ts";
 import { Heartbeats } from "./heartbeats.ts";
-import type { StateMessage } from "./messages.ts";
-import { type Heartbeat, Section } from "./messages.ts";
 import { NodeMaps } from "./node-maps.ts";
 import { OwnerMap } from "./owner-map.ts";
 import { Peers } from "./peers.ts";

@@ -14,11 +14,11 @@
  * last accepted one was wrong: it was forged, or dates from before this process was suspended.
  */
 import { retransmitLimit } from "@hearsay/core";
-import { maxCounter, type StateConfig } from "./config.ts";
-import { encodeHeartbeat, type MessageBuilder } from "./encode.ts";
-import { ShortHeartbeatWriter } from "./heartbeat-codec.ts";
+import { encodeHeartbeat, type MessageBuilder } from "./codec/encode.ts";
+import { ShortHeartbeatWriter } from "./codec/heartbeat-codec.ts";
+import { type Heartbeat, Section, type ShortHeartbeat } from "./codec/messages.ts";
+import { maxCounter, type StateConfig } from "./config/config.ts";
 import { HeartbeatQueue } from "./heartbeat-queue.ts";
-import { type Heartbeat, Section, type ShortHeartbeat } from "./messages.ts";
 import type { NodeMaps } from "./node-maps.ts";
 import type { Peers } from "./peers.ts";
 import type { ProcessGeneration } from "./process-generations.ts";

@@ -1,9 +1,9 @@
 /** Well-formed messages with malicious contents: their cost, and what they cannot destroy. */
 import { describe, expect, it } from "vitest";
-import { decodeStateMessage } from "./decode.ts";
-import { encodeDigest, encodeKeyWant, encodeTreeNode, MessageBuilder } from "./encode.ts";
-import { noStamp } from "./hlc.ts";
-import { Section, type SectionId, Tree } from "./messages.ts";
+import { decodeStateMessage } from "./codec/decode.ts";
+import { encodeDigest, encodeKeyWant, encodeTreeNode, MessageBuilder } from "./codec/encode.ts";
+import { noStamp } from "./codec/hlc.ts";
+import { Section, type SectionId, Tree } from "./codec/messages.ts";
 import { forged } from "./testing/forge.ts";
 import { bytes, endpointOf, Net, nameOf, wallStartMs } from "./testing/net.ts";
 

@@ -5,11 +5,11 @@
 import { Rng } from "@hearsay/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeStateMessage } from "./decode.ts";
-import { MessageBuilder } from "./encode.ts";
-import { noStamp } from "./hlc.ts";
-import type { OwnerDelta, SharedWrite } from "./messages.ts";
-import { Section } from "./messages.ts";
+import { decodeStateMessage } from "./codec/decode.ts";
+import { MessageBuilder } from "./codec/encode.ts";
+import { noStamp } from "./codec/hlc.ts";
+import type { OwnerDelta, SharedWrite } from "./codec/messages.ts";
+import { Section } from "./codec/messages.ts";
 import { OwnerMap } from "./owner-map.ts";
 import { packDelta } from "./packing.ts";
 import { compareWrites, SharedMap } from "./shared-map.ts";

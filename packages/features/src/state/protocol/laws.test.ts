@@ -5,9 +5,9 @@
 import { Rng } from "@hearsay/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeStateMessage } from "./decode.ts";
-import { noStamp } from "./hlc.ts";
-import type { SharedWrite } from "./messages.ts";
+import { decodeStateMessage } from "./codec/decode.ts";
+import { noStamp } from "./codec/hlc.ts";
+import type { SharedWrite } from "./codec/messages.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { compareWrites, SharedMap } from "./shared-map.ts";
 import { bytes, endpointOf, nameOf, text, wallStartMs } from "./testing/net.ts";

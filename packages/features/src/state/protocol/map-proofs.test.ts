@@ -1,7 +1,7 @@
 /** Maps of members that sign them, with random writes, restarts and losses. */
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
-import type { NodeWrite } from "./messages.ts";
+import type { NodeWrite } from "./codec/messages.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { testAttestor } from "./testing/attestor.ts";
 import { forged } from "./testing/forge.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { checkName } from "../../aggregates/protocol/aggregate-codec.ts";
 import { Channels } from "../../channels/protocol/channels.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
-import { checkKey } from "./config.ts";
+import { checkKey } from "./config/config.ts";
 
 const channels = () => new Channels({ name: "a", living: () => [], isAlive: () => false }, new Rng(1), 1, 1300);
 

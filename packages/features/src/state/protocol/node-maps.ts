@@ -5,11 +5,11 @@
  */
 import { NameMap, NameTable } from "@hearsay/core";
 import { finish, hashNumber, hashText } from "@hearsay/mesh/hash";
-import { checkedTtl, checkKey, checkValue, maxCounter, maxOwners, type StateConfig } from "./config.ts";
-import { StateError } from "./errors.ts";
-import { HashTree } from "./hash-tree.ts";
+import { HashTree } from "./codec/hash-tree.ts";
+import type { OwnerDelta, OwnerLine } from "./codec/messages.ts";
+import { checkedTtl, checkKey, checkValue, maxCounter, maxOwners, type StateConfig } from "./config/config.ts";
+import { StateError } from "./config/errors.ts";
 import type { MapProofs } from "./map-proofs.ts";
-import type { OwnerDelta, OwnerLine } from "./messages.ts";
 import { type DeltaOutcome, entryBytes, OwnerMap, sameBytes } from "./owner-map.ts";
 import { ProcessGenerations } from "./process-generations.ts";
 

@@ -1,10 +1,10 @@
 /** A node's own map: what others say about it, and how many deletions it remembers. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import type { StateConfig } from "./config.ts";
-import { stateDefaults } from "./config.ts";
-import { decodeStateMessage } from "./decode.ts";
-import type { OwnerDelta, OwnerLine, StateMessage } from "./messages.ts";
+import { decodeStateMessage } from "./codec/decode.ts";
+import type { OwnerDelta, OwnerLine, StateMessage } from "./codec/messages.ts";
+import type { StateConfig } from "./config/config.ts";
+import { stateDefaults } from "./config/config.ts";
 import { NodeMaps } from "./node-maps.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { forged } from "./testing/forge.ts";

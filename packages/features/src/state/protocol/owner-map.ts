@@ -6,7 +6,7 @@
  * completely, as in chitchat.
  */
 import { finish, hashBytes, hashNumber, hashText } from "@hearsay/mesh/hash";
-import type { NodeWrite, OwnerDelta, OwnerLine } from "./messages.ts";
+import type { NodeWrite, OwnerDelta, OwnerLine } from "./codec/messages.ts";
 
 export interface NodeEntry extends NodeWrite {
   /** For a tombstone: since when it is known here, monotonic ms. Absent for live keys. */

@@ -1,10 +1,10 @@
 import { Rng } from "@hearsay/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type DeltaOrder, stateDefaults } from "./config.ts";
-import { decodeStateMessage } from "./decode.ts";
-import { MessageBuilder } from "./encode.ts";
-import type { OwnerDelta, StateMessage } from "./messages.ts";
+import { decodeStateMessage } from "./codec/decode.ts";
+import { MessageBuilder } from "./codec/encode.ts";
+import type { OwnerDelta, StateMessage } from "./codec/messages.ts";
+import { type DeltaOrder, stateDefaults } from "./config/config.ts";
 import { OwnerMap } from "./owner-map.ts";
 import { OverflowedDeltas, packDelta, packDeltas } from "./packing.ts";
 import { ReplicatedState } from "./replicated-state.ts";

@@ -6,10 +6,10 @@
  * version.
  */
 import type { Rng } from "@hearsay/core";
-import type { DeltaOrder } from "./config.ts";
-import { deltaOverhead, encodeDelta, encodeNodeWrite, encodeSharedWrite, type MessageBuilder } from "./encode.ts";
-import { leafOf } from "./hash-tree.ts";
-import { Section, Tree, type TreeId } from "./messages.ts";
+import { deltaOverhead, encodeDelta, encodeNodeWrite, encodeSharedWrite, type MessageBuilder } from "./codec/encode.ts";
+import { leafOf } from "./codec/hash-tree.ts";
+import { Section, Tree, type TreeId } from "./codec/messages.ts";
+import type { DeltaOrder } from "./config/config.ts";
 import type { NodeEntry, OwnerMap } from "./owner-map.ts";
 import type { SharedEntry } from "./shared-map.ts";
 

@@ -3,9 +3,10 @@
  * they were set. A key that is set again while it waits still costs a single write. Without flow control nothing is
  * queued.
  */
-import { checkedTtl, checkKey, checkValue, type StateConfig } from "./config.ts";
-import { StateError } from "./errors.ts";
-import type { RateLine } from "./messages.ts";
+
+import type { RateLine } from "./codec/messages.ts";
+import { checkedTtl, checkKey, checkValue, type StateConfig } from "./config/config.ts";
+import { StateError } from "./config/errors.ts";
 import type { NodeMaps } from "./node-maps.ts";
 import { sameBytes } from "./owner-map.ts";
 import type { WriteRate } from "./write-rate.ts";

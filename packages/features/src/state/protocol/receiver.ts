@@ -3,14 +3,14 @@
  * gossiped on as rumours. Refused parts are counted by reason.
  */
 
+import { defaultMaxItems } from "./codec/decode.ts";
+import type { HashTree } from "./codec/hash-tree.ts";
+import { noStamp } from "./codec/hlc.ts";
+import { type StateMessage, Tree } from "./codec/messages.ts";
 import type { Collector } from "./collector.ts";
-import type { StateConfig } from "./config.ts";
-import { defaultMaxItems } from "./decode.ts";
+import type { StateConfig } from "./config/config.ts";
 import type { Exchange } from "./exchange.ts";
-import type { HashTree } from "./hash-tree.ts";
 import type { HeartbeatOutcome, Heartbeats } from "./heartbeats.ts";
-import { noStamp } from "./hlc.ts";
-import { type StateMessage, Tree } from "./messages.ts";
 import { latestGenerationAt, type NodeMaps } from "./node-maps.ts";
 import type { Rounds } from "./rounds.ts";
 import type { Rumours } from "./rumours.ts";

@@ -1,7 +1,7 @@
 /** Limits of what a node takes from others: the limit itself is accepted, and more is refused and counted. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { maxOwners } from "./config.ts";
+import { maxOwners } from "./config/config.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { type Forgery, forged } from "./testing/forge.ts";
 import { endpointOf, Net, wallStartMs } from "./testing/net.ts";

@@ -9,171 +9,42 @@
  * Rounds of anti-entropy (`exchange.ts`) make all nodes equal. Recent writes spread faster as rumours (`rumours.ts`).
  * The driver reports only members that understand these messages as peers.
  */
-import { type Endpoint, Fifo, RateLimiter, type Transmit } from "@hearsay/core";
-import type { Attestor } from "@hearsay/mesh/attestor";
-import { Collector } from "./collector.ts";
-import { checkedConfig, checkedTtl, checkKey, checkValue, type StateConfig } from "./config.ts";
-import { decodeStateMessage } from "./decode.ts";
-import { StateError } from "./errors.ts";
-import { EventQueue } from "./event-queue.ts";
-import { Exchange } from "./exchange.ts";
-import { flowSettings } from "./flow-config.ts";
+import type { Endpoint, Transmit } from "@hearsay/core";
+import { decodeSnapshot, encodeSnapshot } from "./codec/snapshot.ts";
+import { checkedTtl, checkKey, checkValue, type StateConfig } from "./config/config.ts";
+import { StateError } from "./config/errors.ts";
 import { StateHandoff } from "./handoff.ts";
-import { HashTree } from "./hash-tree.ts";
-import { Heartbeats } from "./heartbeats.ts";
-import { MapProofs } from "./map-proofs.ts";
-import type { RateLine, StateMessage } from "./messages.ts";
-import { NodeMaps } from "./node-maps.ts";
-import { type Peer, Peers } from "./peers.ts";
-import { PendingLocalWrites } from "./pending-local-writes.ts";
-import { Receiver } from "./receiver.ts";
-import { Rounds } from "./rounds.ts";
-import { Rumours } from "./rumours.ts";
-import { type SharedEntry, SharedMap } from "./shared-map.ts";
-import { decodeSnapshot, encodeSnapshot } from "./snapshot.ts";
-import { type OpenStream, StreamRequests } from "./stream-requests.ts";
+import { StateParts } from "./parts.ts";
+import type { Peer } from "./peers.ts";
+import type { SharedEntry } from "./shared-map.ts";
 import type {
   NodeKey,
   PeerStatus,
   SharedKey,
   StateCounters,
-  StateDropReason,
   StateEvent,
   StateInspection,
   StateOptions,
+  StatePacket,
   StateStreamRequest,
 } from "./types.ts";
-import { WriteRate } from "./write-rate.ts";
-
-/** Maximum number of packets that wait to be polled. */
-const maxOutbox = 1024;
-/** Interval between two reports about the clock of one writer: ms. */
-const aheadReportMs = 60_000;
-/** Shortest interval between two exchanges with an owner whose map arrives without a proof: ms. */
-const ownerRequestMs = 1000;
 
 /** Maximum number of streams of one `fetchFrom`. */
 const maxFetchStreams = 16;
 
-export interface StatePacket {
-  readonly to: Endpoint;
-  readonly bytes: Uint8Array;
-}
-
 export class ReplicatedState {
   readonly name: string;
   readonly config: StateConfig;
-  readonly counters: StateCounters = {
-    packetsSent: 0,
-    bytesSent: 0,
-    packetsReceived: 0,
-    bytesReceived: 0,
-    idleRounds: 0,
-    streams: 0,
-    beatsSent: 0,
-    beatsReceived: 0,
-    beatsNew: 0,
-    drops: new Map(),
-  };
-  readonly #attestor: Attestor | undefined;
-  readonly #hasOwners: boolean;
-  readonly #maps: NodeMaps;
-  /** Undefined: no flow control. */
-  readonly #rate: WriteRate | undefined;
-  readonly #own: PendingLocalWrites;
-  readonly #shared: SharedMap;
-  readonly #keys = new HashTree();
-  readonly #exchange: Exchange;
-  readonly #rumours: Rumours;
-  readonly #peers: Peers;
-  readonly #heartbeats: Heartbeats;
-  readonly #rounds: Rounds;
-  readonly #outbox = new Fifo<StatePacket>();
-  readonly #streams: StreamRequests;
-  readonly #collector: Collector;
-  readonly #receiver: Receiver;
-  readonly #events: EventQueue;
-  #wallOffsetMs = 0;
-  #isLocal = false;
-  #aheadReports: RateLimiter | undefined;
-  #expiredReports: RateLimiter | undefined;
-  readonly #ownerRequests = new RateLimiter(ownerRequestMs);
+  readonly counters: StateCounters;
+  readonly #parts: StateParts;
   /** While this node leaves: the peer that must hold all of its keys. */
   #handoff: { readonly to: Endpoint; readonly check: StateHandoff } | undefined;
   #isLeaving = false;
 
   /** Throws RangeError for a setting or generation out of its range. */
   constructor(options: StateOptions) {
-    const {
-      name,
-      generation,
-      rng,
-      config = {},
-      decode = decodeStateMessage,
-      attestor,
-      zone,
-      hasOwners = true,
-      names,
-    } = options;
-    checkKey(name);
-    this.#hasOwners = hasOwners;
-    this.name = name;
-    this.config = checkedConfig(config);
-    this.#attestor = attestor;
-    this.#peers = new Peers(zone, names);
-    this.#events = new EventQueue(this.config.maxEvents);
-    this.#maps = new NodeMaps(
-      name,
-      generation,
-      this.config,
-      (owner, key, before, after, isLocal) =>
-        this.#events.push({ type: "node-change", owner, key, before, after, isLocal }),
-      attestor && new MapProofs(attestor, this.config.maxDriftMs),
-      hasOwners,
-      names,
-    );
-    this.#shared = new SharedMap(
-      this.config,
-      (entry, before) => this.#onShared(entry, before),
-      (key) => this.#keys.delete(key),
-      (writer, aheadMs) => this.#onAhead(writer, aheadMs),
-    );
-    const { flow, syncIntervalMs } = this.config;
-    this.#rate = flow && new WriteRate(flowSettings(flow), syncIntervalMs);
-    this.#own = new PendingLocalWrites(this.#maps, this.config, this.#rate);
-    this.#heartbeats = new Heartbeats(this.config, this.#maps, this.#peers, this.counters, (heartbeat) =>
-      this.#events.push({ type: "heartbeat", ...heartbeat }),
-    );
-    const packing = rng.fork("state-packing");
-    this.#exchange = new Exchange(this.config, this.#maps, this.#shared, this.#keys, this.#heartbeats, packing);
-    this.#streams = new StreamRequests(this.config, this.#exchange);
-    this.#rumours = new Rumours(this.#maps, this.#shared);
-    const sources = {
-      peers: this.#peers,
-      own: this.#own,
-      exchange: this.#exchange,
-      rumours: this.#rumours,
-      heartbeats: this.#heartbeats,
-    };
-    this.#rounds = new Rounds(this.config, sources, rng, (to, bytes) => this.#send(to, bytes));
-    this.#collector = new Collector(this.config, this.#maps, this.#shared, this.#peers);
-    this.#receiver = new Receiver({
-      config: this.config,
-      counters: this.counters,
-      decode,
-      maps: this.#maps,
-      shared: this.#shared,
-      keys: this.#keys,
-      exchange: this.#exchange,
-      rumours: this.#rumours,
-      heartbeats: this.#heartbeats,
-      rounds: this.#rounds,
-      collector: this.#collector,
-      rate: this.#rate,
-      onDrop: (reason) => this.#drop(reason),
-      onUnproven: (owner, now) => this.#askOwner(owner, now),
-      onExpired: (writer, now) => this.#onExpired(writer, now),
-    });
+    this.#parts = new StateParts(options);
+    ({ name: this.name, config: this.config, counters: this.counters } = this.#parts);
   }
 
   // Commands
@@ -184,9 +55,9 @@ export class ReplicatedState {
    */
   start(now: number, wallMs: number): void {
     this.setWallClock(wallMs, now);
-    this.#rate?.start(now);
-    this.#rounds.start(now);
-    this.#collector.start(now);
+    this.#parts.rate?.start(now);
+    this.#parts.rounds.start(now);
+    this.#parts.collector.start(now);
   }
 
   /**
@@ -194,10 +65,10 @@ export class ReplicatedState {
    * with `heartbeatIntervalMs` set. Initially true.
    */
   setHeartbeatsNeeded(areNeeded: boolean, now: number): void {
-    if (areNeeded === this.#heartbeats.areNeeded) return;
-    this.#heartbeats.areNeeded = areNeeded;
-    this.#rounds.followHeartbeats(now);
-    this.#resume(now);
+    if (areNeeded === this.#parts.heartbeats.areNeeded) return;
+    this.#parts.heartbeats.areNeeded = areNeeded;
+    this.#parts.rounds.followHeartbeats(now);
+    this.#parts.resume(now);
   }
 
   /**
@@ -205,12 +76,7 @@ export class ReplicatedState {
    * refused this node's shared writes, these keys are written again. If they refused its generation, it begins a current one.
    */
   setWallClock(wallMs: number, now: number): void {
-    this.#wallOffsetMs = wallMs - now;
-    this.#isLocal = true;
-    const again = this.#shared.onWallClockSet(this.wallAt(now), this.name);
-    this.#isLocal = false;
-    for (const key of again) this.#spreadKey(key, now);
-    if (this.#maps.onWallClockSet(this.wallAt(now))) this.#resume(now);
+    this.#parts.setWallClock(wallMs, now);
   }
 
   /** Adds a member that understands these messages, or updates its status or address. */
@@ -222,25 +88,25 @@ export class ReplicatedState {
   updatePeer(peer: Peer, now: number): void {
     const { name, alive } = peer;
     if (name === this.name) return;
-    this.#rounds.raiseHeartbeat(now);
-    if (alive && this.#peers.find(name)?.alive === false) this.#streams.onReunion(now);
-    this.#peers.set(peer, this.#attestor?.understands(name));
-    this.#collector.onPeer();
-    this.#resume(now);
-    if (!this.#hasOwners) return;
-    if (!alive) this.#maps.markDead(name, now);
-    else if (!this.#maps.admit(name)) this.#drop("member-limit");
+    this.#parts.rounds.raiseHeartbeat(now);
+    if (alive && this.#parts.peers.find(name)?.alive === false) this.#parts.streams.onReunion(now);
+    this.#parts.peers.set(peer, this.#parts.attestor?.understands(name));
+    this.#parts.collector.onPeer();
+    this.#parts.resume(now);
+    if (!this.#parts.hasOwners) return;
+    if (!alive) this.#parts.maps.markDead(name, now);
+    else if (!this.#parts.maps.admit(name)) this.#parts.drop("member-limit");
   }
 
   /** Whether this is a live peer. */
   isLivePeer(name: string): boolean {
-    return this.#peers.find(name)?.alive === true;
+    return this.#parts.peers.find(name)?.alive === true;
   }
 
   /** Removes a member and its map. */
   removePeer(name: string): void {
-    this.#peers.delete(name);
-    this.#maps.forget(name);
+    this.#parts.peers.delete(name);
+    this.#parts.maps.forget(name);
   }
 
   /**
@@ -248,12 +114,12 @@ export class ReplicatedState {
    * otherwise a leaving node would wait for a member that accepts its copy.
    */
   retire(name: string): void {
-    this.#maps.unlist(name);
+    this.#parts.maps.unlist(name);
   }
 
   /** Sets the addresses that are contacted occasionally, whether or not there are live peers. */
   setSeeds(seeds: readonly Endpoint[]): void {
-    this.#rounds.seeds = seeds.map((seed) => ({ ...seed }));
+    this.#parts.rounds.seeds = seeds.map((seed) => ({ ...seed }));
   }
 
   /**
@@ -262,12 +128,12 @@ export class ReplicatedState {
    * @param ttlMs time to live; without it the key does not expire
    */
   set(key: string, value: Uint8Array, now: number, ttlMs?: number): void {
-    this.#changeOwn(now, () => this.#own.set(key, value, ttlMs, now));
+    this.#parts.changeOwn(now, () => this.#parts.own.set(key, value, ttlMs, now));
   }
 
   /** Deletes a key of this node's map. Returns whether it existed. */
   delete(key: string, now: number): boolean {
-    return this.#changeOwn(now, () => this.#own.delete(key, now));
+    return this.#parts.changeOwn(now, () => this.#parts.own.delete(key, now));
   }
 
   /** Writes a key of the shared map and replaces any existing value. Throws the same errors as `set`. */
@@ -275,20 +141,20 @@ export class ReplicatedState {
     checkKey(key);
     checkValue(value, this.config);
     const ttl = checkedTtl(ttlMs);
-    this.#shared.expire(this.wallAt(now));
-    if (!this.#shared.hasSpaceFor(key, value))
+    this.#parts.shared.expire(this.wallAt(now));
+    if (!this.#parts.shared.hasSpaceFor(key, value))
       throw new StateError(
         "too-many-keys",
         `the shared map may have ${this.config.maxSharedKeys} keys, as many deleted ones, and ${this.config.maxSharedBytes} bytes: it is full`,
       );
-    this.#writeShared(key, value.slice(), ttl, now);
+    this.#parts.writeShared(key, value.slice(), ttl, now);
   }
 
   /** Deletes a key of the shared map. Returns whether it existed. */
   deleteShared(key: string, now: number): boolean {
-    const entry = this.#shared.get(key);
+    const entry = this.#parts.shared.get(key);
     if (entry === undefined || entry.dead) return false;
-    this.#writeShared(key, null, 0, now);
+    this.#parts.writeShared(key, null, 0, now);
     return true;
   }
 
@@ -299,28 +165,28 @@ export class ReplicatedState {
    * modified.
    */
   get(key: string): Uint8Array | undefined {
-    return this.#own.get(key) ?? undefined;
+    return this.#parts.own.get(key) ?? undefined;
   }
 
   /** Current rate limit on writes to this node's map: writes a second. Infinity without flow control. */
   get maxWriteRate(): number {
-    return this.#own.maxRate;
+    return this.#parts.own.maxRate;
   }
 
   /** Number of keys of this node's map whose writes are delayed. */
   get heldWrites(): number {
-    return this.#own.heldCount;
+    return this.#parts.own.heldCount;
   }
 
   /** A value of another node's map, as far as it has been received. */
   getOf(owner: string, key: string): Uint8Array | undefined {
-    return this.#maps.find(owner)?.get(key) ?? undefined;
+    return this.#parts.maps.find(owner)?.get(key) ?? undefined;
   }
 
   /** Replicated entries of an owner's map in order of versions. Default: this node's map. */
   entries(owner: string = this.name): NodeKey[] {
     const keys: NodeKey[] = [];
-    const map = this.#maps.find(owner);
+    const map = this.#parts.maps.find(owner);
     for (const { key, version } of map?.entries() ?? []) {
       const value = map!.get(key);
       if (value !== null) keys.push({ key, value, version });
@@ -330,31 +196,31 @@ export class ReplicatedState {
 
   /** The highest version held of the owner's map; all versions up to it are held. 0: none. */
   versionOf(owner: string): number {
-    return this.#maps.find(owner)?.maxVersion ?? 0;
+    return this.#parts.maps.find(owner)?.maxVersion ?? 0;
   }
 
   /** Generation of this node's map. It begins with that of the process. */
   get generation(): number {
-    return this.#maps.own.generation;
+    return this.#parts.maps.own.generation;
   }
 
   /** Names of all owners whose maps are known, this node included. */
   owners(): string[] {
-    return Array.from(this.#maps.owners(), ({ owner }) => owner);
+    return Array.from(this.#parts.maps.owners(), ({ owner }) => owner);
   }
 
   getShared(key: string): SharedKey | undefined {
-    const entry = this.#shared.get(key);
+    const entry = this.#parts.shared.get(key);
     return entry && asSharedKey(entry);
   }
 
   sharedEntries(): SharedKey[] {
-    return Array.from(this.#shared.entries(), asSharedKey).filter((key) => key !== undefined);
+    return Array.from(this.#parts.shared.entries(), asSharedKey).filter((key) => key !== undefined);
   }
 
   /** Encodes the shared map, tombstones included, for `restoreShared` after a restart. */
   saveShared(): Uint8Array {
-    return encodeSnapshot(this.#shared.gc, this.#shared.entries());
+    return encodeSnapshot(this.#parts.shared.gc, this.#parts.shared.entries());
   }
 
   /**
@@ -363,21 +229,21 @@ export class ReplicatedState {
    */
   restoreShared(snapshot: Uint8Array, now: number): number {
     const { gc, writes } = decodeSnapshot(snapshot, this.config.maxValueBytes);
-    if (writes.length > 0) this.#collector.onRestored();
+    if (writes.length > 0) this.#parts.collector.onRestored();
     let taken = 0;
-    for (const write of writes) if (this.#shared.apply(write, gc, this.wallAt(now)) === "applied") taken++;
-    this.#resume(now);
+    for (const write of writes) if (this.#parts.shared.apply(write, gc, this.wallAt(now)) === "applied") taken++;
+    this.#parts.resume(now);
     return taken;
   }
 
   /** Wall-clock time as set by `setWallClock`: ms since 1970. */
   wallAt(now: number): number {
-    return Math.floor(now + this.#wallOffsetMs);
+    return this.#parts.wallAt(now);
   }
 
   /** Whether data could be lost if this node left now: it holds a shared key, or has written one of its own. */
   get holdsAnything(): boolean {
-    return this.#shared.size > 0 || this.#maps.own.maxVersion > 0;
+    return this.#parts.shared.size > 0 || this.#parts.maps.own.maxVersion > 0;
   }
 
   /**
@@ -391,11 +257,17 @@ export class ReplicatedState {
   /** Starts to ensure that this peer holds everything that this node holds. See `askHandoff`. */
   handOff(to: Endpoint, now: number): void {
     // Flow control may still hold back writes.
-    this.#changeOwn(now, () => this.#own.release(now, true));
-    const check = new StateHandoff(this.config, this.#maps, this.#shared, this.#keys, this.wallAt(now));
+    this.#parts.changeOwn(now, () => this.#parts.own.release(now, true));
+    const check = new StateHandoff(
+      this.config,
+      this.#parts.maps,
+      this.#parts.shared,
+      this.#parts.keys,
+      this.wallAt(now),
+    );
     this.#handoff = { to: { ...to }, check };
     // Differences are sent on streams, as after a reunion.
-    this.#streams.onReunion(now);
+    this.#parts.streams.onReunion(now);
   }
 
   /** Whether the peer given to `handOff` has confirmed that it holds everything. */
@@ -405,7 +277,8 @@ export class ReplicatedState {
 
   /** Asks the peer given to `handOff` about the data that it has not confirmed yet. Repeat until `isHandedOff`. */
   askHandoff(): void {
-    if (this.#handoff !== undefined && !this.isHandedOff) this.#send(this.#handoff.to, this.#handoff.check.question());
+    if (this.#handoff !== undefined && !this.isHandedOff)
+      this.#parts.send(this.#handoff.to, this.#handoff.check.question());
   }
 
   /**
@@ -417,7 +290,7 @@ export class ReplicatedState {
     // An answer that has left out a key is full, except for less than the size of that key.
     const fullBytes = Math.max(maxStreamBytes / 2 - maxValueBytes, 1024);
     const fetch = (streamsLeft: number) =>
-      this.#streams.fetch(to, (answerBytes) => {
+      this.#parts.streams.fetch(to, (answerBytes) => {
         if (answerBytes === undefined || answerBytes < fullBytes) onEnd(answerBytes !== undefined);
         else if (streamsLeft > 0) fetch(streamsLeft - 1);
         else onEnd(false);
@@ -430,7 +303,7 @@ export class ReplicatedState {
    * heartbeats are off.
    */
   get heartbeatEveryMs(): number {
-    return this.#heartbeats.everyMs;
+    return this.#parts.heartbeats.everyMs;
   }
 
   /**
@@ -438,33 +311,33 @@ export class ReplicatedState {
    * heartbeats do not fit into the packets, or if many packets are lost. 0 when heartbeats are off.
    */
   get heartbeatHeardMs(): number {
-    return this.#heartbeats.heardMs;
+    return this.#parts.heartbeats.heardMs;
   }
 
   /** Root hashes of the node maps and of the shared map. Two nodes with the same data have the same roots. */
   get roots(): readonly [owners: number, keys: number] {
-    return [this.#maps.tree.root, this.#keys.root];
+    return [this.#parts.maps.tree.root, this.#parts.keys.root];
   }
 
   inspect(): StateInspection {
-    const owners = Array.from(this.#maps.owners(), (map) => ({
+    const owners = Array.from(this.#parts.maps.owners(), (map) => ({
       ...map.line(),
       keys: map.liveCount,
       tombstones: map.tombstoneCount,
       heartbeat: map.heartbeat,
-      isListed: this.#maps.isListed(map.owner),
+      isListed: this.#parts.maps.isListed(map.owner),
     }));
     return {
       name: this.name,
-      generation: this.#maps.own.generation,
+      generation: this.#parts.maps.own.generation,
       roots: this.roots,
       owners,
-      sharedKeys: this.#shared.liveCount,
-      sharedTombstones: this.#shared.size - this.#shared.liveCount,
-      sharedGc: this.#shared.gc,
-      rumours: this.#rumours.length,
-      heartbeats: this.#heartbeats.waiting,
-      heldWrites: this.#own.heldCount,
+      sharedKeys: this.#parts.shared.liveCount,
+      sharedTombstones: this.#parts.shared.size - this.#parts.shared.liveCount,
+      sharedGc: this.#parts.shared.gc,
+      rumours: this.#parts.rumours.length,
+      heartbeats: this.#parts.heartbeats.waiting,
+      heldWrites: this.#parts.own.heldCount,
     };
   }
 
@@ -476,7 +349,7 @@ export class ReplicatedState {
    * @param serves answer the sender even while this node leaves: it hands over what it gets
    */
   handlePacket(from: Endpoint, bytes: Uint8Array, now: number, serves = false): boolean {
-    const message = this.#receiver.receive(bytes, this.wallAt(now), now);
+    const message = this.#parts.receiver.receive(bytes, this.wallAt(now), now);
     if (message === undefined || message.rumour) return true;
     if (this.#isLeaving && !serves && message.initiator) return false;
     const handoff = this.#handoff;
@@ -484,31 +357,39 @@ export class ReplicatedState {
     const to = { ...from };
     const { maxPacketBytes, maxPacketWrites } = this.config;
     const wallMs = this.wallAt(now);
-    const rates = this.#shareRates(message, now);
-    const takesProofs = this.#peers.takesProofs(from);
-    const answer = this.#exchange.answer(message, maxPacketBytes, maxPacketWrites, wallMs, now, rates, takesProofs);
+    const rates = this.#parts.shareRates(message, now);
+    const takesProofs = this.#parts.peers.takesProofs(from);
+    const answer = this.#parts.exchange.answer(
+      message,
+      maxPacketBytes,
+      maxPacketWrites,
+      wallMs,
+      now,
+      rates,
+      takesProofs,
+    );
     const { bytes: reply, overflowed, gave } = answer;
-    if (gave) this.#rate?.onExchange(overflowed.bytes > 0, now);
-    if (reply !== undefined) this.#send(to, reply);
-    this.#streams.consider(to, overflowed, now);
+    if (gave) this.#parts.rate?.onExchange(overflowed.bytes > 0, now);
+    if (reply !== undefined) this.#parts.send(to, reply);
+    this.#parts.streams.consider(to, overflowed, now);
     return true;
   }
 
   /** Handles the first message of an accepted stream. Returns the answer to write, if any. `serves`: see `handlePacket`. */
   handleStreamRequest(from: Endpoint, bytes: Uint8Array, now: number, serves = false): Uint8Array | undefined {
-    if (!this.#isLeaving || serves) return this.#answerOnStream(from, bytes, now);
-    this.#receiver.receive(bytes, this.wallAt(now), now);
+    if (!this.#isLeaving || serves) return this.#parts.answerOnStream(from, bytes, now);
+    this.#parts.receiver.receive(bytes, this.wallAt(now), now);
     return undefined;
   }
 
   /** Handles the last message of an exchange on an accepted stream: what the peer wrote after this node's answer. */
   handleStreamPush(_from: Endpoint, bytes: Uint8Array, now: number): void {
-    this.#receiver.receive(bytes, this.wallAt(now), now);
+    this.#parts.receiver.receive(bytes, this.wallAt(now), now);
   }
 
   /** The message to write on a requested stream. Undefined when the stream is no longer needed: close it. */
   streamPayload(id: number): Uint8Array | undefined {
-    return this.#streams.payload(id);
+    return this.#parts.streams.payload(id);
   }
 
   /**
@@ -516,23 +397,24 @@ export class ReplicatedState {
    * complete.
    */
   handleStreamReply(id: number, bytes: Uint8Array, now: number): Uint8Array | undefined {
-    const stream = this.#streams.take(id);
-    if (stream) return this.#answerOnStream(stream.to, bytes, now, stream);
-    this.#drop("stream-unexpected");
+    const stream = this.#parts.streams.take(id);
+    if (stream) return this.#parts.answerOnStream(stream.to, bytes, now, stream);
+    this.#parts.drop("stream-unexpected");
     return undefined;
   }
 
   /** A requested stream has ended without an answer. */
   handleStreamEnd(id: number): void {
-    this.#streams.onEnd(id);
+    this.#parts.streams.onEnd(id);
   }
 
   /** Runs all timers that are due. Early, late and repeated calls are harmless. */
   handleTimeout(now: number): void {
-    this.#shared.expire(this.wallAt(now));
-    if (this.#maps.expiresAt <= now || this.#own.deadline <= now) this.#changeOwn(now, () => this.#maps.expire(now));
-    this.#collector.handleTimeout(!this.#rounds.areRunning, this.wallAt(now), now);
-    this.#rounds.handleTimeout(now);
+    this.#parts.shared.expire(this.wallAt(now));
+    if (this.#parts.maps.expiresAt <= now || this.#parts.own.deadline <= now)
+      this.#parts.changeOwn(now, () => this.#parts.maps.expire(now));
+    this.#parts.collector.handleTimeout(!this.#parts.rounds.areRunning, this.wallAt(now), now);
+    this.#parts.rounds.handleTimeout(now);
   }
 
   /** Writes the next packet into the caller's buffer. Returns false when there is none. */
@@ -547,7 +429,7 @@ export class ReplicatedState {
 
   /** The next packet, or undefined. The caller may keep it. */
   pollPacket(): StatePacket | undefined {
-    const next = this.#outbox.shift();
+    const next = this.#parts.outbox.shift();
     if (next === undefined) return undefined;
     this.counters.packetsSent++;
     this.counters.bytesSent += next.bytes.length;
@@ -555,21 +437,21 @@ export class ReplicatedState {
   }
 
   pollStream(): StateStreamRequest | undefined {
-    return this.#streams.poll();
+    return this.#parts.streams.poll();
   }
 
   pollEvent(): StateEvent | undefined {
-    return this.#events.shift();
+    return this.#parts.events.shift();
   }
 
   /** Monotonic ms of the next timer. Any call except the queries may change it. */
   nextDeadline(): number {
     return Math.min(
-      this.#rounds.deadline,
-      this.#collector.deadline,
-      this.#maps.expiresAt,
-      this.#own.deadline,
-      this.#shared.expiresAt - this.#wallOffsetMs,
+      this.#parts.rounds.deadline,
+      this.#parts.collector.deadline,
+      this.#parts.maps.expiresAt,
+      this.#parts.own.deadline,
+      this.#parts.shared.expiresAt - this.#parts.wallOffsetMs,
     );
   }
 
@@ -578,118 +460,16 @@ export class ReplicatedState {
    * @param slackMs allowed delay for timers whose effect is being waited for: 0 or more
    */
   latestDeadline(slackMs: number): number {
-    const soonest = Math.min(this.#maps.expiresAt, this.#own.deadline, this.#shared.expiresAt - this.#wallOffsetMs);
-    return Math.min(this.#rounds.latestDeadline(slackMs), this.#collector.latestDeadline, soonest + slackMs);
-  }
-
-  // Internals
-
-  /** Restarts the rounds and collections, which stop while there is nothing to do. */
-  #resume(now: number): void {
-    this.#rounds.resume(now);
-    this.#collector.resume(now);
-  }
-
-  #writeShared(key: string, value: Uint8Array | null, ttlMs: number, now: number): void {
-    this.#isLocal = true;
-    this.#shared.write(key, value, ttlMs, this.name, this.wallAt(now));
-    this.#isLocal = false;
-    this.#spreadKey(key, now);
-  }
-
-  #spreadKey(key: string, now: number): void {
-    this.#resume(now);
-    if (this.config.gossipNodes === 0) return;
-    this.#rumours.addKey(key);
-    this.#rounds.armGossip(now);
-  }
-
-  /** Changes this node's map and spreads the resulting writes. */
-  #changeOwn<T>(now: number, change: () => T): T {
-    const from = this.#maps.own.maxVersion;
-    const held = this.#own.heldCount;
-    const result = change();
-    this.#own.release(now);
-    this.#resume(now);
-    if (this.#maps.own.maxVersion > from) this.#spreadOwn(from, now);
-    const { heldCount, maxRate } = this.#own;
-    if (held > 0 !== heldCount > 0) this.#events.push({ type: "flow", held: heldCount, maxWriteRate: maxRate });
-    return result;
-  }
-
-  /** Flow control: exchanges write rates with the peer. Returns the rates for the answer, if any. */
-  #shareRates({ rates, roots, initiator }: StateMessage, now: number): RateLine | undefined {
-    if (rates === undefined || this.#rate === undefined) return undefined;
-    if (roots !== undefined) return this.#own.answerRates(rates, now);
-    if (initiator || !this.#rate.onAnswer(rates, now)) this.#drop("rates-unexpected");
-    return undefined;
-  }
-
-  #spreadOwn(from: number, now: number): void {
-    if (this.config.gossipNodes === 0) return;
-    const { generation, maxVersion } = this.#maps.own;
-    this.#rumours.addOwner(this.name, generation, from, maxVersion);
-    this.#rounds.armGossip(now);
-  }
-
-  /** @param asked the stream that this node opened, if the message is the answer on it */
-  #answerOnStream(peer: Endpoint, bytes: Uint8Array, now: number, asked?: OpenStream): Uint8Array | undefined {
-    const message = this.#receiver.receive(bytes, this.wallAt(now), now);
-    asked?.onEnd?.(message && bytes.length);
-    if (message === undefined) return undefined;
-    if (asked !== undefined && !asked.onEnd) this.#streams.onAnswer(asked, message, now);
-    this.counters.streams++;
-    const everything = Number.POSITIVE_INFINITY;
-    const { maxStreamBytes } = this.config;
-    const takesProofs = this.#peers.takesProofs(peer);
-    return this.#exchange.answer(message, maxStreamBytes, everything, this.wallAt(now), now, undefined, takesProofs)
-      .bytes;
-  }
-
-  /** Compares the maps with an owner itself: members of earlier versions pass on its map without the proof. */
-  #askOwner(owner: string, now: number): void {
-    const peer = this.#peers.find(owner);
-    if (peer?.alive !== true || this.#ownerRequests.take(owner, now) === 0) return;
-    this.#send(peer.endpoint, this.#exchange.open(undefined));
-  }
-
-  #send(to: Endpoint, bytes: Uint8Array): void {
-    if (this.#outbox.length >= maxOutbox) this.#drop("outbox-full");
-    else this.#outbox.push({ to, bytes });
-  }
-
-  #onShared(entry: SharedEntry, before: Uint8Array | null): void {
-    this.#keys.set(entry.key, entry.hash);
-    const { key, writer, ms, count, value } = entry;
-    const after = entry.dead ? null : value;
-    if (before === null && after === null) return;
-    this.#events.push({
-      type: "shared-change",
-      key,
-      before,
-      after,
-      writer,
-      stamp: { ms, count },
-      isLocal: this.#isLocal,
-    });
-  }
-
-  /** Reports a writer once a minute only, since all of its writes are refused repeatedly. */
-  #onAhead(writer: string, aheadMs: number): void {
-    this.#aheadReports ??= new RateLimiter(aheadReportMs);
-    if (writer === this.name || this.#aheadReports.take(writer, this.#collector.lastMessageAt) === 0) return;
-    this.#events.push({ type: "clock-ahead", writer, aheadMs, wallMs: this.wallAt(this.#collector.lastMessageAt) });
-  }
-
-  #onExpired(writer: string, now: number): void {
-    this.#drop("clock-behind");
-    this.#expiredReports ??= new RateLimiter(aheadReportMs);
-    if (writer === this.name || this.#expiredReports.take(writer, now) === 0) return;
-    this.#events.push({ type: "clock-behind", writer, wallMs: this.wallAt(now) });
-  }
-
-  #drop(reason: StateDropReason): void {
-    this.counters.drops.set(reason, (this.counters.drops.get(reason) ?? 0) + 1);
+    const soonest = Math.min(
+      this.#parts.maps.expiresAt,
+      this.#parts.own.deadline,
+      this.#parts.shared.expiresAt - this.#parts.wallOffsetMs,
+    );
+    return Math.min(
+      this.#parts.rounds.latestDeadline(slackMs),
+      this.#parts.collector.latestDeadline,
+      soonest + slackMs,
+    );
   }
 }
 

@@ -1,7 +1,7 @@
 /** Whom a node contacts in its rounds of anti-entropy, and when. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import type { StateConfig } from "./config.ts";
+import type { StateConfig } from "./config/config.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { bytes, endpointOf, wallStartMs } from "./testing/net.ts";
 

@@ -13,8 +13,8 @@
  */
 import { copiesPerZone, type Endpoint, exchangesPerZone, type Rng, retransmitLimit } from "@hearsay/core";
 import { intervalStart, roundSlack } from "@hearsay/mesh/timer-slack";
-import type { StateConfig } from "./config.ts";
-import type { MessageBuilder } from "./encode.ts";
+import type { MessageBuilder } from "./codec/encode.ts";
+import type { StateConfig } from "./config/config.ts";
 import type { Exchange } from "./exchange.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { Peers } from "./peers.ts";

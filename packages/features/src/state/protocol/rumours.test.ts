@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { stateDefaults } from "./config.ts";
-import { decodeStateMessage } from "./decode.ts";
-import type { StateMessage } from "./messages.ts";
+import { decodeStateMessage } from "./codec/decode.ts";
+import type { StateMessage } from "./codec/messages.ts";
+import { stateDefaults } from "./config/config.ts";
 import { NodeMaps } from "./node-maps.ts";
 import { Rumours } from "./rumours.ts";
 import { SharedMap } from "./shared-map.ts";

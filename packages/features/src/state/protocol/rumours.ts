@@ -4,8 +4,8 @@
  * packet. Delivery is not guaranteed: anti-entropy repairs losses.
  */
 import { setNewest } from "@hearsay/core";
-import { encodeSharedWrite, MessageBuilder } from "./encode.ts";
-import { Section } from "./messages.ts";
+import { encodeSharedWrite, MessageBuilder } from "./codec/encode.ts";
+import { Section } from "./codec/messages.ts";
 import type { NodeMaps } from "./node-maps.ts";
 import { leastWriteBytes, packDelta } from "./packing.ts";
 import type { SharedMap } from "./shared-map.ts";

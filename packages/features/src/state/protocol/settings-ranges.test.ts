@@ -6,8 +6,8 @@ import { Sketch } from "../../aggregates/protocol/sketch.ts";
 import { CounterSync } from "../../counters/protocol/counter-sync.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
 import { phiSettings } from "../../detectors/protocol/phi/phi-config.ts";
-import { checkedConfig, checkedTtl } from "./config.ts";
-import { flowSettings } from "./flow-config.ts";
+import { checkedConfig, checkedTtl } from "./config/config.ts";
+import { flowSettings } from "./config/flow-config.ts";
 
 const none = Number.POSITIVE_INFINITY;
 const table = (options: object) => new CounterTable({ writer: "a", counterGeneration: 1, ...options });

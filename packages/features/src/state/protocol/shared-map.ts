@@ -13,8 +13,8 @@
  */
 
 import { finish, hashBytes, hashNumber, hashText } from "@hearsay/mesh/hash";
-import { compareStamps, HybridClock, noStamp, type Stamp } from "./hlc.ts";
-import type { KeyLine, SharedWrite } from "./messages.ts";
+import { compareStamps, HybridClock, noStamp, type Stamp } from "./codec/hlc.ts";
+import type { KeyLine, SharedWrite } from "./codec/messages.ts";
 import { entryBytes } from "./owner-map.ts";
 
 export interface SharedEntry extends SharedWrite {

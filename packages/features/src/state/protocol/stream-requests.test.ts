@@ -1,9 +1,9 @@
 /** When a node opens a stream for differences that do not fit into packets. */
 import { expect, test } from "vitest";
-import { stateDefaults } from "./config.ts";
+import { leafOf } from "./codec/hash-tree.ts";
+import type { StateMessage } from "./codec/messages.ts";
+import { stateDefaults } from "./config/config.ts";
 import type { Exchange } from "./exchange.ts";
-import { leafOf } from "./hash-tree.ts";
-import type { StateMessage } from "./messages.ts";
 import { OverflowedDeltas, type Place } from "./packing.ts";
 import { StreamRequests } from "./stream-requests.ts";
 import { endpointOf } from "./testing/net.ts";

@@ -4,9 +4,9 @@
  */
 import { type Endpoint, Fifo } from "@hearsay/core";
 import { Backlog } from "./backlog.ts";
-import type { StateConfig } from "./config.ts";
+import { type StateMessage, Tree, updatesIn } from "./codec/messages.ts";
+import type { StateConfig } from "./config/config.ts";
 import type { Exchange } from "./exchange.ts";
-import { type StateMessage, Tree, updatesIn } from "./messages.ts";
 import type { OverflowedDeltas, Place } from "./packing.ts";
 import { PeerBackoff } from "./peer-backoff.ts";
 import type { StateStreamRequest } from "./types.ts";

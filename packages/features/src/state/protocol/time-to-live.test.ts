@@ -1,6 +1,6 @@
 /** A key with a time to live expires at the same time on every member, whether its owner is alive or not. */
 import { describe, expect, it } from "vitest";
-import { stateDefaults } from "./config.ts";
+import { stateDefaults } from "./config/config.ts";
 import { NodeMaps } from "./node-maps.ts";
 import { OwnerMap } from "./owner-map.ts";
 import { bytes, Net, text } from "./testing/net.ts";

@@ -3,8 +3,8 @@ import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
 import { CounterSync } from "../../counters/protocol/counter-sync.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
-import { type StateConfig, stateDefaults } from "./config.ts";
-import { leafOf } from "./hash-tree.ts";
+import { leafOf } from "./codec/hash-tree.ts";
+import { type StateConfig, stateDefaults } from "./config/config.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { SharedMap } from "./shared-map.ts";
 import { forged } from "./testing/forge.ts";
@@ -225,7 +225,7 @@ describe("counters of two nodes", () => {
   it("are handed over by a node that leaves, and another leaving node does not confirm them", () => {
     const [a, b] = [start("a", 100), start("b", 3)];
     a.beginLeaving();
-    a.handOff("b");
+    a.handOff({ name: "b" });
     for (let i = 0; i < 100 && !a.isHandedOff; i++) {
       a.askHandoff();
       while (deliver(a, b) + deliver(b, a) > 0);
@@ -235,11 +235,11 @@ describe("counters of two nodes", () => {
     expect(a.pollTransmit()).toBeUndefined();
     const [c, d] = [start("c", 1), start("d", 1)];
     for (const node of [c, d]) node.beginLeaving();
-    c.handOff("d");
+    c.handOff({ name: "d" });
     c.askHandoff();
     const question = c.pollTransmit()!.bytes;
     expect([d.handlePacket("c", question), d.pollTransmit()]).toEqual([false, undefined]);
-    d.serve("c", question);
+    d.handlePacket("c", question, 0, true);
     expect(d.pollTransmit()).toBeDefined();
     expect(d.handlePacket("c", question)).toBe(false);
   });

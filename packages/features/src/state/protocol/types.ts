@@ -1,9 +1,14 @@
 /** Types of the input and output of the replicated state machine. */
 import type { DropReason, Endpoint, NameTable, Rng, Zone } from "@hearsay/core";
 import type { Attestor } from "@hearsay/mesh/attestor";
-import type { StateConfig } from "./config.ts";
-import type { Stamp } from "./hlc.ts";
-import type { StateMessage } from "./messages.ts";
+import type { Stamp } from "./codec/hlc.ts";
+import type { StateMessage } from "./codec/messages.ts";
+import type { StateConfig } from "./config/config.ts";
+
+export interface StatePacket {
+  readonly to: Endpoint;
+  readonly bytes: Uint8Array;
+}
 
 export interface StateOptions {
   /** Name of the local member: 1 … 255 bytes of UTF-8. */

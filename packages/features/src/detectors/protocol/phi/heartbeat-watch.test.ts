@@ -1,7 +1,7 @@
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
-import { encodeDelta, encodeHeartbeat, MessageBuilder } from "../../../state/protocol/encode.ts";
-import { Section } from "../../../state/protocol/messages.ts";
+import { encodeDelta, encodeHeartbeat, MessageBuilder } from "../../../state/protocol/codec/encode.ts";
+import { Section } from "../../../state/protocol/codec/messages.ts";
 import { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
 import { endpointOf, Net, nameOf, wallStartMs } from "../../../state/protocol/testing/net.ts";
 import { WatchNet } from "../testing/watch-net.ts";

@@ -3,7 +3,7 @@
  * are in docs/experiments.md.
  */
 
-import type { StateConfig } from "../../../state/protocol/config.ts";
+import type { StateConfig } from "../../../state/protocol/config/config.ts";
 import type { PhiSettings } from "./phi-config.ts";
 
 export type Detector = "swim" | "phi" | "cut";

@@ -1,5 +1,5 @@
 /** Simulated network of state machines with failure detectors. Records which node suspected which. */
-import type { StateConfig } from "../../../state/protocol/config.ts";
+import type { StateConfig } from "../../../state/protocol/config/config.ts";
 import { Net, nameOf } from "../../../state/protocol/testing/net.ts";
 import { HeartbeatWatch } from "../phi/heartbeat-watch.ts";
 import type { PhiSettings } from "../phi/phi-config.ts";

@@ -9,8 +9,8 @@ import {
   encodeSharedWrite,
   encodeTreeNode,
   MessageBuilder,
-} from "../encode.ts";
-import { noStamp, type Stamp } from "../hlc.ts";
+} from "../codec/encode.ts";
+import { noStamp, type Stamp } from "../codec/hlc.ts";
 import {
   type Heartbeat,
   type OwnerDelta,
@@ -18,7 +18,7 @@ import {
   type SharedWrite,
   type SubtreeDigest,
   type TreeNode,
-} from "../messages.ts";
+} from "../codec/messages.ts";
 
 export interface Forgery {
   readonly rumour?: boolean;

@@ -5,7 +5,7 @@
 import { type Endpoint, Rng } from "@hearsay/core";
 import type { Attestor } from "@hearsay/mesh/attestor";
 import { encodeUtf8, readUtf8 } from "@hearsay/wire";
-import type { StateConfig } from "../config.ts";
+import type { StateConfig } from "../config/config.ts";
 import { ReplicatedState } from "../replicated-state.ts";
 import type { StateEvent } from "../types.ts";
 

@@ -2,7 +2,9 @@ import { Rng } from "@hearsay/core";
 import { Writer } from "@hearsay/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { maxCounter, maxOwners, maxTtlMs } from "./config.ts";
+import { maxCounter, maxOwners, maxTtlMs } from "../config/config.ts";
+import { ReplicatedState } from "../replicated-state.ts";
+import { bytes, endpointOf, Net, nameOf, wallStartMs } from "../testing/net.ts";
 import { decodeStateMessage } from "./decode.ts";
 import {
   deltaOverhead,
@@ -21,8 +23,6 @@ import {
 import { readShortHeartbeats, ShortHeartbeatWriter } from "./heartbeat-codec.ts";
 import { maxStampMs } from "./hlc.ts";
 import { type OwnerDelta, Section, type StateMessage } from "./messages.ts";
-import { ReplicatedState } from "./replicated-state.ts";
-import { bytes, endpointOf, Net, nameOf, wallStartMs } from "./testing/net.ts";
 
 const counter = fc.oneof(fc.integer({ min: 0, max: 300 }), fc.integer({ min: 0, max: maxCounter }));
 const u32 = fc.integer({ min: 0, max: 0xffff_ffff });

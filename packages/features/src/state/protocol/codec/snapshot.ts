@@ -1,7 +1,8 @@
 /** Encodes the shared map for a file: an ordinary state message that contains all writes and no other part. */
+
+import { StateError } from "../config/errors.ts";
 import { decodeStateMessage } from "./decode.ts";
 import { encodeSharedWrite, MessageBuilder } from "./encode.ts";
-import { StateError } from "./errors.ts";
 import type { Stamp } from "./hlc.ts";
 import { Section, type SharedWrite } from "./messages.ts";
 

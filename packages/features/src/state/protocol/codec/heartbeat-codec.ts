@@ -7,7 +7,7 @@
  * which takes five bytes up to heartbeat 127, six up to 16,383 and seven up to 2,097,151.
  */
 import { Writer } from "@hearsay/wire";
-import { maxCounter } from "./config.ts";
+import { maxCounter } from "../config/config.ts";
 import type { ShortHeartbeat } from "./messages.ts";
 
 /** Bytes of the hash, and of the largest heartbeat (2^52). */

@@ -2,7 +2,7 @@
  * The message of replicated state. There is one type of message with optional parts. `encode.ts` and
  * `decode.ts` hold its format, `exchange.ts` defines the protocol.
  */
-import type { ExchangeMode } from "./config.ts";
+import type { ExchangeMode } from "../config/config.ts";
 import type { Stamp } from "./hlc.ts";
 
 /** The flags of a message: its mode, as an index into `exchangeModes`, and two bits. */

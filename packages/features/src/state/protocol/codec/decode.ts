@@ -6,8 +6,8 @@
 import { type DropReason, stateMessageType } from "@hearsay/core";
 import { maxProofBytes } from "@hearsay/mesh/attestor";
 import { Reader, utf8Length } from "@hearsay/wire";
-import { maxCounter, maxKeyBytes, maxNameBytes, maxOwners, maxTtlMs } from "./config.ts";
-import { highestRate, rateUnit } from "./flow-config.ts";
+import { maxCounter, maxKeyBytes, maxNameBytes, maxOwners, maxTtlMs } from "../config/config.ts";
+import { highestRate, rateUnit } from "../config/flow-config.ts";
 import { fanOut, firstLeaf, treeNodes } from "./hash-tree.ts";
 import { readShortHeartbeats } from "./heartbeat-codec.ts";
 import { maxStampCount, maxStampMs, type Stamp } from "./hlc.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { aggregateDefaults, aggregateSettings } from "../../aggregates/protocol/aggregate-config.ts";
+import { aggregateDefaults, aggregateSettings } from "../../../aggregates/protocol/aggregate-config.ts";
 import { checkedConfig, stateDefaults } from "./config.ts";
 import { flowDefaults, flowSettings } from "./flow-config.ts";
 

@@ -1,0 +1,265 @@
+/** The parts of a `ReplicatedState`, and the steps that involve several of them: spreading a write, answering a stream, events. */
+import { type Endpoint, Fifo, RateLimiter } from "@hearsay/core";
+import type { Attestor } from "@hearsay/mesh/attestor";
+import { decodeStateMessage } from "./codec/decode.ts";
+import { HashTree } from "./codec/hash-tree.ts";
+import type { RateLine, StateMessage } from "./codec/messages.ts";
+import { Collector } from "./collector.ts";
+import { checkedConfig, checkKey, type StateConfig } from "./config/config.ts";
+import { flowSettings } from "./config/flow-config.ts";
+import { EventQueue } from "./event-queue.ts";
+import { Exchange } from "./exchange.ts";
+import { Heartbeats } from "./heartbeats.ts";
+import { MapProofs } from "./map-proofs.ts";
+import { NodeMaps } from "./node-maps.ts";
+import { Peers } from "./peers.ts";
+import { PendingLocalWrites } from "./pending-local-writes.ts";
+import { Receiver } from "./receiver.ts";
+import { Rounds } from "./rounds.ts";
+import { Rumours } from "./rumours.ts";
+import { type SharedEntry, SharedMap } from "./shared-map.ts";
+import { type OpenStream, StreamRequests } from "./stream-requests.ts";
+import type { StateCounters, StateDropReason, StateOptions, StatePacket } from "./types.ts";
+import { WriteRate } from "./write-rate.ts";
+
+/** Maximum number of packets that wait to be polled. */
+const maxOutbox = 1024;
+/** Interval between two reports about the clock of one writer: ms. */
+const aheadReportMs = 60_000;
+/** Shortest interval between two exchanges with an owner whose map arrives without a proof: ms. */
+const ownerRequestMs = 1000;
+
+export class StateParts {
+  readonly name: string;
+  readonly config: StateConfig;
+  readonly counters: StateCounters = {
+    packetsSent: 0,
+    bytesSent: 0,
+    packetsReceived: 0,
+    bytesReceived: 0,
+    idleRounds: 0,
+    streams: 0,
+    beatsSent: 0,
+    beatsReceived: 0,
+    beatsNew: 0,
+    drops: new Map(),
+  };
+  readonly attestor: Attestor | undefined;
+  readonly hasOwners: boolean;
+  readonly maps: NodeMaps;
+  /** Undefined: no flow control. */
+  readonly rate: WriteRate | undefined;
+  readonly own: PendingLocalWrites;
+  readonly shared: SharedMap;
+  readonly keys = new HashTree();
+  readonly exchange: Exchange;
+  readonly rumours: Rumours;
+  readonly peers: Peers;
+  readonly heartbeats: Heartbeats;
+  readonly rounds: Rounds;
+  readonly outbox = new Fifo<StatePacket>();
+  readonly streams: StreamRequests;
+  readonly collector: Collector;
+  readonly receiver: Receiver;
+  readonly events: EventQueue;
+  wallOffsetMs = 0;
+  #isLocal = false;
+  #aheadReports: RateLimiter | undefined;
+  #expiredReports: RateLimiter | undefined;
+  readonly #ownerRequests = new RateLimiter(ownerRequestMs);
+
+  /** Throws RangeError for a setting or generation out of its range. */
+  constructor(options: StateOptions) {
+    const {
+      name,
+      generation,
+      rng,
+      config = {},
+      decode = decodeStateMessage,
+      attestor,
+      zone,
+      hasOwners = true,
+      names,
+    } = options;
+    checkKey(name);
+    this.hasOwners = hasOwners;
+    this.name = name;
+    this.config = checkedConfig(config);
+    this.attestor = attestor;
+    this.peers = new Peers(zone, names);
+    this.events = new EventQueue(this.config.maxEvents);
+    this.maps = new NodeMaps(
+      name,
+      generation,
+      this.config,
+      (owner, key, before, after, isLocal) =>
+        this.events.push({ type: "node-change", owner, key, before, after, isLocal }),
+      attestor && new MapProofs(attestor, this.config.maxDriftMs),
+      hasOwners,
+      names,
+    );
+    this.shared = new SharedMap(
+      this.config,
+      (entry, before) => this.#onShared(entry, before),
+      (key) => this.keys.delete(key),
+      (writer, aheadMs) => this.#onAhead(writer, aheadMs),
+    );
+    const { flow, syncIntervalMs } = this.config;
+    this.rate = flow && new WriteRate(flowSettings(flow), syncIntervalMs);
+    this.own = new PendingLocalWrites(this.maps, this.config, this.rate);
+    this.heartbeats = new Heartbeats(this.config, this.maps, this.peers, this.counters, (heartbeat) =>
+      this.events.push({ type: "heartbeat", ...heartbeat }),
+    );
+    const packing = rng.fork("state-packing");
+    this.exchange = new Exchange(this.config, this.maps, this.shared, this.keys, this.heartbeats, packing);
+    this.streams = new StreamRequests(this.config, this.exchange);
+    this.rumours = new Rumours(this.maps, this.shared);
+    const sources = {
+      peers: this.peers,
+      own: this.own,
+      exchange: this.exchange,
+      rumours: this.rumours,
+      heartbeats: this.heartbeats,
+    };
+    this.rounds = new Rounds(this.config, sources, rng, (to, bytes) => this.send(to, bytes));
+    this.collector = new Collector(this.config, this.maps, this.shared, this.peers);
+    this.receiver = new Receiver({
+      config: this.config,
+      counters: this.counters,
+      decode,
+      maps: this.maps,
+      shared: this.shared,
+      keys: this.keys,
+      exchange: this.exchange,
+      rumours: this.rumours,
+      heartbeats: this.heartbeats,
+      rounds: this.rounds,
+      collector: this.collector,
+      rate: this.rate,
+      onDrop: (reason) => this.drop(reason),
+      onUnproven: (owner, now) => this.#askOwner(owner, now),
+      onExpired: (writer, now) => this.#onExpired(writer, now),
+    });
+  }
+
+  wallAt(now: number): number {
+    return Math.floor(now + this.wallOffsetMs);
+  }
+
+  setWallClock(wallMs: number, now: number): void {
+    this.wallOffsetMs = wallMs - now;
+    this.#isLocal = true;
+    const again = this.shared.onWallClockSet(this.wallAt(now), this.name);
+    this.#isLocal = false;
+    for (const key of again) this.#spreadKey(key, now);
+    if (this.maps.onWallClockSet(this.wallAt(now))) this.resume(now);
+  }
+
+  /** Restarts the rounds and collections, which stop while there is nothing to do. */
+  resume(now: number): void {
+    this.rounds.resume(now);
+    this.collector.resume(now);
+  }
+
+  writeShared(key: string, value: Uint8Array | null, ttlMs: number, now: number): void {
+    this.#isLocal = true;
+    this.shared.write(key, value, ttlMs, this.name, this.wallAt(now));
+    this.#isLocal = false;
+    this.#spreadKey(key, now);
+  }
+
+  #spreadKey(key: string, now: number): void {
+    this.resume(now);
+    if (this.config.gossipNodes === 0) return;
+    this.rumours.addKey(key);
+    this.rounds.armGossip(now);
+  }
+
+  /** Changes this node's map and spreads the resulting writes. */
+  changeOwn<T>(now: number, change: () => T): T {
+    const from = this.maps.own.maxVersion;
+    const held = this.own.heldCount;
+    const result = change();
+    this.own.release(now);
+    this.resume(now);
+    if (this.maps.own.maxVersion > from) this.#spreadOwn(from, now);
+    const { heldCount, maxRate } = this.own;
+    if (held > 0 !== heldCount > 0) this.events.push({ type: "flow", held: heldCount, maxWriteRate: maxRate });
+    return result;
+  }
+
+  /** Flow control: exchanges write rates with the peer. Returns the rates for the answer, if any. */
+  shareRates({ rates, roots, initiator }: StateMessage, now: number): RateLine | undefined {
+    if (rates === undefined || this.rate === undefined) return undefined;
+    if (roots !== undefined) return this.own.answerRates(rates, now);
+    if (initiator || !this.rate.onAnswer(rates, now)) this.drop("rates-unexpected");
+    return undefined;
+  }
+
+  #spreadOwn(from: number, now: number): void {
+    if (this.config.gossipNodes === 0) return;
+    const { generation, maxVersion } = this.maps.own;
+    this.rumours.addOwner(this.name, generation, from, maxVersion);
+    this.rounds.armGossip(now);
+  }
+
+  /** @param asked the stream that this node opened, if the message is the answer on it */
+  answerOnStream(peer: Endpoint, bytes: Uint8Array, now: number, asked?: OpenStream): Uint8Array | undefined {
+    const message = this.receiver.receive(bytes, this.wallAt(now), now);
+    asked?.onEnd?.(message && bytes.length);
+    if (message === undefined) return undefined;
+    if (asked !== undefined && !asked.onEnd) this.streams.onAnswer(asked, message, now);
+    this.counters.streams++;
+    const everything = Number.POSITIVE_INFINITY;
+    const { maxStreamBytes } = this.config;
+    const takesProofs = this.peers.takesProofs(peer);
+    return this.exchange.answer(message, maxStreamBytes, everything, this.wallAt(now), now, undefined, takesProofs)
+      .bytes;
+  }
+
+  /** Compares the maps with an owner itself: members of earlier versions pass on its map without the proof. */
+  #askOwner(owner: string, now: number): void {
+    const peer = this.peers.find(owner);
+    if (peer?.alive !== true || this.#ownerRequests.take(owner, now) === 0) return;
+    this.send(peer.endpoint, this.exchange.open(undefined));
+  }
+
+  send(to: Endpoint, bytes: Uint8Array): void {
+    if (this.outbox.length >= maxOutbox) this.drop("outbox-full");
+    else this.outbox.push({ to, bytes });
+  }
+
+  #onShared(entry: SharedEntry, before: Uint8Array | null): void {
+    this.keys.set(entry.key, entry.hash);
+    const { key, writer, ms, count, value } = entry;
+    const after = entry.dead ? null : value;
+    if (before === null && after === null) return;
+    this.events.push({
+      type: "shared-change",
+      key,
+      before,
+      after,
+      writer,
+      stamp: { ms, count },
+      isLocal: this.#isLocal,
+    });
+  }
+
+  /** Reports a writer once a minute only, since all of its writes are refused repeatedly. */
+  #onAhead(writer: string, aheadMs: number): void {
+    this.#aheadReports ??= new RateLimiter(aheadReportMs);
+    if (writer === this.name || this.#aheadReports.take(writer, this.collector.lastMessageAt) === 0) return;
+    this.events.push({ type: "clock-ahead", writer, aheadMs, wallMs: this.wallAt(this.collector.lastMessageAt) });
+  }
+
+  #onExpired(writer: string, now: number): void {
+    this.drop("clock-behind");
+    this.#expiredReports ??= new RateLimiter(aheadReportMs);
+    if (writer === this.name || this.#expiredReports.take(writer, now) === 0) return;
+    this.events.push({ type: "clock-behind", writer, wallMs: this.wallAt(now) });
+  }
+
+  drop(reason: StateDropReason): void {
+    this.counters.drops.set(reason, (this.counters.drops.get(reason) ?? 0) + 1);
+  }
+}
