@@ -5,3 +5,7 @@ import type { Member } from "@hearsay/node/api";
 export function wireTags({ tags, reservedTags }: Pick<Member, "tags" | "reservedTags">): Record<string, string> {
   return { ...tags, ...reservedTags };
 }
+
+export function tagOf(tags: Readonly<Record<string, string>>, tag: string): string {
+  return Object.hasOwn(tags, tag) ? tags[tag]! : "";
+}

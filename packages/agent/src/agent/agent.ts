@@ -241,13 +241,7 @@ export class Agent implements RpcHost, AsyncDisposable {
   }
 
   async debugFiles(): Promise<Readonly<Record<string, string>>> {
-    const { debugFiles } = await import("../debug/debug-files.ts");
-    return debugFiles({
-      ...{ node: this.node, config: this.config, logBuffer: this.logBuffer },
-      stats: () => this.stats(),
-      health: () => this.health(),
-      metrics: () => this.metrics(),
-    });
+    return (await import("../debug/debug-files.ts")).debugFiles(this);
   }
 
   /** The configuration in force: of the settings that a reload changes, the latest values. */

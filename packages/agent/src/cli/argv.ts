@@ -34,7 +34,8 @@ export function readWords(argv: readonly string[], flags: readonly FlagSpec[], f
     }
     const [, name = "", inline] = /^--?([^=]*)(?:=(.*))?$/s.exec(word)!;
     const flag = flags.find((known) => known.name === name);
-    if (flag === undefined) throw new UsageError(`unknown flag -${name}${suggestion(name, flags)}`);
+    if (flag === undefined)
+      throw new UsageError(`unknown flag -${name}${suggestion(name, flags, (near) => `-${near}`)}`);
     if (flag.value === undefined) given.push([name, switchValue(name, inline)]);
     else if (inline !== undefined) given.push([name, inline]);
     else if (++i < argv.length) given.push([name, argv[i]!]);
@@ -70,12 +71,15 @@ function switchValue(name: string, inline: string | undefined): "true" | "false"
   throw new UsageError(`-${name} is a switch: write -${name} or -${name}=false, not -${name}=${inline}`);
 }
 
-function suggestion(name: string, flags: readonly FlagSpec[]): string {
-  const near = nearest(
-    name,
-    flags.map((flag) => flag.name),
-  );
-  return near === undefined ? "" : `; did you mean -${near}?`;
+/** The end of an error about an unknown word: `; did you mean "members"?`. Empty if no known word is similar. */
+export function suggestion(
+  word: string,
+  known: readonly (string | { name: string })[],
+  shown = (near: string) => `"${near}"`,
+): string {
+  const words = known.map((one) => (typeof one === "string" ? one : one.name));
+  const near = nearest(word, words);
+  return near === undefined ? "" : `; did you mean ${shown(near)}?`;
 }
 
 /** The known word that was most likely meant by a misspelt one; undefined if none is similar. */

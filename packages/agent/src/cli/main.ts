@@ -1,11 +1,12 @@
 /** The command line: selects a command, runs it, and prints errors as one line. */
-import { nearest, wordsBeforeData } from "./argv.ts";
+import { suggestion, wordsBeforeData } from "./argv.ts";
 import type { Groups } from "./groups.ts";
+import { enumeration } from "./output.ts";
 import { parseCommand } from "./parse.ts";
 import { CommandError, type CommandSpec, Flags, type Io, UsageError, WRONG_SETTINGS, withFlags } from "./spec.ts";
 import { guardStandardStreams } from "./standard-streams.ts";
 
-const HELP = new Set(["-h", "-help", "--help", "--h"]);
+export const HELP = new Set(["-h", "-help", "--help", "--h"]);
 const VERSION = new Set(["-v", "-version", "--version", "--v"]);
 
 /**
@@ -36,7 +37,11 @@ export async function runCommandLine(
   const flagWords = named?.flagsFirst ? wordsBeforeData(words, named.flags) : words.slice(0, endOfFlags(words));
   if (flagWords.some((word) => VERSION.has(word))) return runCommand(find("version")!, commands, [], io);
   if (named === undefined) {
-    io.err(name === undefined ? await overview() : `${unknownCommand(name, commands)} (see "hearsay -h")\n`);
+    io.err(
+      name === undefined
+        ? await overview()
+        : `"${name}" is no command${suggestion(name, commands)} (see "hearsay -h")\n`,
+    );
     return 127;
   }
   if (named.ownWords || !flagWords.some((word) => HELP.has(word))) return runCommand(named, commands, words, io);
@@ -77,19 +82,9 @@ async function asTyped(words: readonly string[]): Promise<readonly string[]> {
 
 function unknownVerb({ name, verbs = [] }: CommandSpec, word: string | undefined): UsageError {
   const known = verbs.map((verb) => verb.name.slice(name.length + 1));
-  const list = known.join(", ").replace(/, (\w+)$/, " or $1");
+  const list = enumeration(known, "or");
   if (word === undefined) return new UsageError(`what to do is missing: ${list}`);
-  const near = nearest(word, known);
-  const hint = near === undefined ? `; it can be ${list}` : `; did you mean "${near}"?`;
-  return new UsageError(`"${word}" is not a command of ${name}${hint}`);
-}
-
-function unknownCommand(name: string, commands: readonly CommandSpec[]): string {
-  const near = nearest(
-    name,
-    commands.map((spec) => spec.name),
-  );
-  return `"${name}" is no command${near === undefined ? "" : `; did you mean "${near}"?`}`;
+  return new UsageError(`"${word}" is not a command of ${name}${suggestion(word, known) || `; it can be ${list}`}`);
 }
 
 /** Some terminals report a width of 0, such as those of `docker run -t` at first. */

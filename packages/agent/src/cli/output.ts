@@ -92,3 +92,14 @@ function escapedJson(value: unknown, indent: number): string {
 export function sorted<T>(fields: Readonly<Record<string, T>>): Record<string, T> {
   return Object.fromEntries(Object.entries(fields).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)));
 }
+
+/** `lan, wan or local` */
+export function enumeration(words: readonly string[], last: "and" | "or"): string {
+  return words.length < 2 ? words.join("") : `${words.slice(0, -1).join(", ")} ${last} ${words.at(-1)}`;
+}
+
+export function fileProblem({ code, message }: NodeJS.ErrnoException): string {
+  if (code === "ENOENT") return "no such file or directory";
+  if (code === "EACCES") return "permission denied";
+  return code === "EISDIR" ? "it is a directory" : message;
+}

@@ -2,12 +2,13 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { JsonFile } from "@hearsay/node/disk/json-file";
-import { nearest } from "../cli/argv.ts";
+import { suggestion } from "../cli/argv.ts";
+import { enumeration, fileProblem } from "../cli/output.ts";
 import type { Flags } from "../cli/spec.ts";
 import { parseTags } from "../cli/tags.ts";
 import { type AgentConfig, ConfigError, type ConfigLayer, mergeConfig, type SettingTable } from "./config.ts";
 import { settingWarnings } from "./setting-effects.ts";
-import { enumeration, objectOf, readValue } from "./setting-values.ts";
+import { objectOf, readValue } from "./setting-values.ts";
 import { type AgentSetting, isRepeatable } from "./settings.ts";
 
 /** The name of a setting, its value (undefined if the file says nothing about it), and the keys that lead to it. */
@@ -101,7 +102,10 @@ function readKey(written: string, value: unknown, table: SettingTable): readonly
   const key = written.toLowerCase();
   const where = `"${written}"`;
   const settings = table.entries.filter(([, setting]) => setting.key.split(".")[0] === key);
-  if (settings.length === 0) throw new ConfigError(`unknown key ${where}${suggestion(key, table)}`);
+  if (settings.length === 0) {
+    const known = new Set(table.entries.map(([, setting]) => setting.key.split(".")[0]!));
+    throw new ConfigError(`unknown key ${where}${suggestion(key, [...known])}`);
+  }
   // Go treats null as a missing value.
   if (value === null) return [];
   const single = settings.find(([, setting]) => setting.key === key);
@@ -113,11 +117,6 @@ function readKey(written: string, value: unknown, table: SettingTable): readonly
     const known = settings.map(([, setting]) => setting.key.slice(key.length + 1));
     throw new ConfigError(`${where}: "${part}" is not a key of ${key}; it has ${enumeration(known, "and")}`);
   });
-}
-
-function suggestion(key: string, table: SettingTable): string {
-  const near = nearest(key, [...new Set(table.entries.map(([, setting]) => setting.key.split(".")[0]!))]);
-  return near === undefined ? "" : `; did you mean "${near}"?`;
 }
 
 /** Undefined if the flag is not given, or says nothing. */
@@ -142,10 +141,5 @@ async function readKeys({ encryptKey, keyringFile }: AgentConfig): Promise<reado
 }
 
 function systemWords(error: unknown): string {
-  const { code, message } = error as NodeJS.ErrnoException;
-  if (code === "ENOENT") return "no such file or directory";
-  if (code === "EACCES") return "permission denied";
-  if (code === "EISDIR") return "it is a directory";
-  if (code === "ENOTDIR") return "it is not a directory";
-  return message;
+  return (error as NodeJS.ErrnoException).code === "ENOTDIR" ? "it is not a directory" : fileProblem(error as Error);
 }

@@ -10,7 +10,7 @@
  */
 import { Pattern } from "@hearsay/serf";
 import { type AgentEvent, MEMBER_KINDS } from "../agent-event.ts";
-import { wireTags } from "../wire-tags.ts";
+import { tagOf, wireTags } from "../wire-tags.ts";
 
 interface TagFilter {
   readonly tag: string;
@@ -137,10 +137,6 @@ export function wantedPart({ filter }: HandlerSpec, event: AgentEvent): AgentEve
 function nameOf(event: AgentEvent): string {
   if (event.kind === "user") return event.event.name;
   return event.kind === "query" ? event.query.name : "";
-}
-
-function tagOf(tags: Readonly<Record<string, string>>, tag: string): string {
-  return Object.hasOwn(tags, tag) ? tags[tag]! : "";
 }
 
 /**

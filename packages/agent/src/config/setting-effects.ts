@@ -4,23 +4,19 @@ import { type AgentConfig, type ConfigLayer, configWarnings, valueIn } from "./c
 
 /** One log line for each setting of these sources that is accepted but has no effect or an unwanted effect. */
 export function settingWarnings(config: AgentConfig, layers: readonly ConfigLayer[]): readonly string[] {
-  return [...configWarnings(config, layers), ...unmetNeeds(config)];
-}
-
-/** One line for each setting that differs from its default and lacks the setting that it needs. */
-function unmetNeeds(config: AgentConfig): readonly string[] {
   const { entries, groups } = config.table;
   const given = entries.filter(([name, setting]) => !isDeepStrictEqual(valueIn(config, name), setting.default));
   const special = new Map(groups.flatMap((group) => Object.entries(group.needs?.(config) ?? {})));
   const isMet = (key: string) =>
     special.get(key)?.isMet ?? given.some(([name, setting]) => setting.key === key && valueIn(config, name) !== "");
-  return given.flatMap(([, { key, needs }]) => {
+  const unmet = given.flatMap(([, { key, needs }]) => {
     if (needs === undefined || needs.some(isMet)) return [];
     if (needs.length === 0) return `"${key}" has no effect in Hearsay: remove it`;
     const others = needs.map((other) => `"${other}"`).join(" or ");
     const { what = others, remedy = `set ${others}` } = special.get(needs[0]!) ?? {};
     return `"${key}" has no effect without ${what}: ${remedy}, or remove "${key}"`;
   });
+  return [...configWarnings(config, layers), ...unmet];
 }
 
 /** The configuration in force after a reload, and the keys whose changes need a restart. */

@@ -1,5 +1,6 @@
 /** Validates the values of settings. Files and flags use the same functions, so that a wrong value gives the same error in both. */
 import { keyBytes } from "@hearsay/node/encryption-key";
+import { enumeration } from "../cli/output.ts";
 import { parseDuration } from "../duration.ts";
 import { LOG_LEVELS, parseLogLevel } from "../log/level.ts";
 import { SERF_PROTOCOL, SERF_PROTOCOL_MIN } from "../version.ts";
@@ -51,11 +52,6 @@ const choice: Read<string> = (where, value, { key, choices = [] }) => {
   const what = key.replace("_", " ");
   throw new ConfigError(`${where}: Unknown ${what}: ${word}. It must be ${enumeration(choices, "or")}`);
 };
-
-/** `lan, wan or local` */
-export function enumeration(words: readonly string[], last: "and" | "or"): string {
-  return words.join(", ").replace(/, (\w+)$/, ` ${last} $1`);
-}
 
 const level: Read<SettingValues["level"]> = (where, value) => {
   const logLevel = parseLogLevel(text(where, value));

@@ -83,11 +83,12 @@ export function settingsFor<Options>() {
     fallback: W,
     uses: Uses<OptionFor<Options, W>>,
   ): AgentSetting<W> => ({ kind: "choice", key, choices, default: fallback, ...uses });
+  const pairs = (key: string, uses: Uses<OptionFor<Options, SettingValues["tags"]>>) => ofKind("tags")(key, {}, uses);
   const [text, onOff, duration] = [ofKind("text"), ofKind("switch"), ofKind("duration")];
-  return { ofKind, choice, text, onOff, duration, size: ofKind("size"), list: ofKind("list") };
+  return { ofKind, choice, pairs, text, onOff, duration, size: ofKind("size"), list: ofKind("list") };
 }
 
-const { ofKind, choice, text, onOff, duration, size, list } = settingsFor<BaseOptions>();
+const { ofKind, choice, pairs, text, onOff, duration, size, list } = settingsFor<BaseOptions>();
 
 /** The settings that belong to no feature, by name in `AgentConfig`. */
 export const agentSettings = {
@@ -110,16 +111,12 @@ export const agentSettings = {
     flag: ["iface", "NAME"],
     help: "Bind to this interface's address. With -bind, fail unless the interface has that address.",
   }),
-  tags: ofKind("tags")(
-    "tags",
-    {},
-    {
-      flag: ["tag", "KEY=VALUE"],
-      option: "tags",
-      reloads: true,
-      help: "A tag of this member. May be repeated.",
-    },
-  ),
+  tags: pairs("tags", {
+    flag: ["tag", "KEY=VALUE"],
+    option: "tags",
+    reloads: true,
+    help: "A tag of this member. May be repeated.",
+  }),
   /** Not in `AgentConfig`: merging converts it to a tag. */
   role: text("role", undefined, { flag: ["role", "ROLE"], reloads: true, help: "Old form of -tag role=ROLE." }),
   tagsFile: text("tags_file", undefined, {

@@ -2,24 +2,13 @@
 import { availableParallelism, freemem, loadavg, release, totalmem } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import type { BaseNode, Health, Member } from "@hearsay/node/api";
-import type { AgentConfig } from "../config/config.ts";
+import type { BaseNode, Member } from "@hearsay/node/api";
 import { REMOVED, shownConfig } from "../config/shown-config.ts";
-import type { LogRingBuffer } from "../log/log-ring-buffer.ts";
-import type { StatGroups } from "../operations/host.ts";
+import type { RpcHost } from "../operations/host.ts";
 import { VERSION } from "../version.ts";
 import { secretsOf, shownLine, shownMember } from "./without-secrets.ts";
 
-export interface DebugSource {
-  readonly node: BaseNode;
-  /** The configuration in force. */
-  readonly config: AgentConfig;
-  readonly logBuffer: LogRingBuffer;
-  stats(): StatGroups;
-  health(): Health;
-  /** In Prometheus' text format. */
-  metrics(): Promise<string>;
-}
+export type DebugSource = Pick<RpcHost, "node" | "config" | "logBuffer" | "stats" | "health" | "metrics">;
 
 /** Time for which the delay of the event loop is measured: ms. */
 const MEASURED_MS = 1000;
@@ -45,7 +34,7 @@ export async function debugFiles(source: DebugSource): Promise<Readonly<Record<s
     "config.json": () => json(shownConfig(config)),
     "health.json": () => json(source.health()),
     "stats.json": () => json(stats),
-    "metrics.txt": () => source.metrics(),
+    "metrics.txt": () => source.metrics({}),
     "members.json": () => memberList(members),
     "evidence.json": () => evidence(node, members),
     "log.txt": () =>

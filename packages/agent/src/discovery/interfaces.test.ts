@@ -1,6 +1,6 @@
 import type { NetworkInterfaceInfo } from "node:os";
 import { expect, test } from "vitest";
-import { checkInterface, type Interfaces, interfaceAddress, LinkScope } from "./interfaces.ts";
+import { checkInterface, type Interfaces, LinkScope } from "./interfaces.ts";
 
 const info = (cidr: string): NetworkInterfaceInfo => {
   const address = cidr.split("/")[0]!;
@@ -16,11 +16,11 @@ const all: Interfaces = {
 };
 
 test("-iface: the first address that is not link-local", () => {
-  expect(interfaceAddress("eth0", all)).toBe("10.1.2.3");
-  expect(interfaceAddress("lo", all)).toBe("127.0.0.1");
-  expect(() => interfaceAddress("wg0", all)).toThrow('iface: "wg0" has no address that is not link-local');
+  expect(checkInterface("", "eth0", all)).toBe("10.1.2.3");
+  expect(checkInterface("", "lo", all)).toBe("127.0.0.1");
+  expect(() => checkInterface("", "wg0", all)).toThrow('iface: "wg0" has no address that is not link-local');
   for (const name of ["eth9", "constructor"]) {
-    expect(() => interfaceAddress(name, all)).toThrow(
+    expect(() => checkInterface("", name, all)).toThrow(
       `iface: "${name}" is no interface with an address; this machine has eth0, lo, wg0`,
     );
   }

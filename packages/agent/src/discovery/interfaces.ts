@@ -9,14 +9,6 @@ import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
 export type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>;
 
 /**
- * The first address of the interface that is not link-local.
- * @throws Error with a one-line message if the interface or such an address does not exist
- */
-export function interfaceAddress(name: string, all: Interfaces = networkInterfaces()): string {
-  return firstAddress(name, undefined, all);
-}
-
-/**
  * The address to bind when both an address and an interface are given. A wildcard is replaced by the interface's address of the
  * same family. Any other address must belong to the interface.
  * @throws Error with a one-line message

@@ -4,7 +4,7 @@
  */
 import type { Member } from "@hearsay/node/api";
 import type { AgentEvent } from "../agent-event.ts";
-import { wireTags } from "../wire-tags.ts";
+import { tagOf, wireTags } from "../wire-tags.ts";
 
 /** This member as it is when the command starts. */
 export type Self = Pick<Member, "name" | "address" | "port" | "tags">;
@@ -70,8 +70,4 @@ function variableName(tag: string): string {
 
 function sortedTags(tags: Readonly<Record<string, string>>): [string, string][] {
   return Object.entries(tags).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
-}
-
-function tagOf(tags: Readonly<Record<string, string>>, tag: string): string {
-  return Object.hasOwn(tags, tag) ? tags[tag]! : "";
 }

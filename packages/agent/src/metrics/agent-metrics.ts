@@ -20,20 +20,20 @@ export function agentMetricsText(node: BaseNode, numbers: AgentNumbers, options:
   return metricsText([...node.metrics(options), ...readMetrics(specs, numbers)]);
 }
 
+const metric =
+  (type: "counter" | "gauge") =>
+  (name: string, field: keyof AgentNumbers, help: string): MetricSpec<AgentNumbers> => ({
+    name,
+    type,
+    help,
+    read: (agent) => agent[field],
+  });
+const [counter, gauge] = [metric("counter"), metric("gauge")];
+
 /** The same counts under the names of Serf's agent. */
 const serfSpecs: readonly MetricSpec<AgentNumbers>[] = [
-  {
-    name: "agent_ipc_accept",
-    type: "counter",
-    help: "RPC connections accepted.",
-    read: (agent) => agent.rpcConnections,
-  },
-  {
-    name: "agent_ipc_command",
-    type: "counter",
-    help: "RPC requests received.",
-    read: (agent) => agent.rpcRequests,
-  },
+  counter("agent_ipc_accept", "rpcConnections", "RPC connections accepted."),
+  counter("agent_ipc_command", "rpcRequests", "RPC requests received."),
 ];
 
 export const agentMetricSpecs: readonly MetricSpec<AgentNumbers>[] = [
@@ -44,42 +44,20 @@ export const agentMetricSpecs: readonly MetricSpec<AgentNumbers>[] = [
     help: "Always 1; the label has the version of Hearsay.",
     read: () => ({ [VERSION]: 1 }),
   },
-  {
-    name: "hearsay_handler_events_waiting",
-    type: "gauge",
-    help: "Events that wait for a running event handler.",
-    read: (agent) => agent.handlerEventsWaiting,
-  },
-  {
-    name: "hearsay_handler_events_lost_total",
-    type: "counter",
-    help: "Events dropped because the queue of an event handler was full.",
-    read: (agent) => agent.handlerEventsLost,
-  },
-  {
-    name: "hearsay_rpc_clients",
-    type: "gauge",
-    help: "RPC clients that are connected now.",
-    read: (agent) => agent.rpcClients,
-  },
-  {
-    name: "hearsay_rpc_connections_total",
-    type: "counter",
-    help: "RPC connections accepted.",
-    read: (agent) => agent.rpcConnections,
-  },
-  {
-    name: "hearsay_rpc_requests_total",
-    type: "counter",
-    help: "RPC requests received.",
-    read: (agent) => agent.rpcRequests,
-  },
-  {
-    name: "hearsay_log_lines_lost_total",
-    type: "counter",
-    help: "Log lines that could not be written, because the disk was full or the reader too slow.",
-    read: (agent) => agent.logLinesLost,
-  },
+  gauge("hearsay_handler_events_waiting", "handlerEventsWaiting", "Events that wait for a running event handler."),
+  counter(
+    "hearsay_handler_events_lost_total",
+    "handlerEventsLost",
+    "Events dropped because the queue of an event handler was full.",
+  ),
+  gauge("hearsay_rpc_clients", "rpcClients", "RPC clients that are connected now."),
+  counter("hearsay_rpc_connections_total", "rpcConnections", "RPC connections accepted."),
+  counter("hearsay_rpc_requests_total", "rpcRequests", "RPC requests received."),
+  counter(
+    "hearsay_log_lines_lost_total",
+    "logLinesLost",
+    "Log lines that could not be written, because the disk was full or the reader too slow.",
+  ),
   {
     name: "process_cpu_seconds_total",
     type: "counter",

@@ -1,16 +1,15 @@
 /** `hearsay sim`: lists the simulator's experiments and runs them. */
 
-import { nearest } from "@hearsay/agent/cli/argv";
+import { suggestion } from "@hearsay/agent/cli/argv";
 import { commandHelp } from "@hearsay/agent/cli/help";
+import { HELP } from "@hearsay/agent/cli/main";
 import { json, table } from "@hearsay/agent/cli/output";
 import { parseCommand } from "@hearsay/agent/cli/parse";
-import { type Call, CommandError, type CommandSpec, type FlagSpec, UsageError } from "@hearsay/agent/cli/spec";
+import { type Call, type FlagSpec, UsageError } from "@hearsay/agent/cli/spec";
 import { experiments } from "@hearsay/experiments/registry";
 import type { Experiment } from "@hearsay/sim";
-import { runCommand } from "./sim/run.ts";
+import { explained, runCommand, simSpec } from "./sim/run.ts";
 import { flagName } from "./sim/settings.ts";
-
-const HELP = new Set(["-h", "-help", "--help", "--h"]);
 
 /** @param known the available experiments. Tests pass their own. */
 export async function run(call: Call, known: readonly Experiment[] = experiments): Promise<number> {
@@ -22,26 +21,19 @@ export async function run(call: Call, known: readonly Experiment[] = experiments
   }
   if (verb === "list") return list(call, words, known);
   if (verb === "run") return runCommand(call, words, known);
-  const near = nearest(verb, ["list", "run"]);
-  throw new UsageError(`"${verb}" is neither list nor run${near === undefined ? "" : `; did you mean "${near}"?`}`);
+  throw new UsageError(`"${verb}" is neither list nor run${suggestion(verb, ["list", "run"])}`);
 }
 
 const JSON_FLAG: FlagSpec = { name: "json", help: "Print JSON, including the settings of each experiment." };
 
-const LIST_SPEC: CommandSpec = {
-  name: "sim list",
-  summary: "",
-  about: "Lists the experiments.",
-  flags: [JSON_FLAG],
-  load: () => Promise.reject(new Error("part of sim")),
-};
+const LIST_SPEC = simSpec("list", "", "Lists the experiments.", [JSON_FLAG]);
 
-function list({ io }: Call, words: readonly string[], known: readonly Experiment[]): number {
+async function list({ io }: Call, words: readonly string[], known: readonly Experiment[]): Promise<number> {
   if (words.some((word) => HELP.has(word))) {
     io.out(commandHelp(LIST_SPEC, io.columns));
     return 0;
   }
-  const { flags } = parseOrExplain(LIST_SPEC, words);
+  const { flags } = await explained("list", async () => parseCommand(LIST_SPEC, words));
   if (flags.on("json")) {
     io.out(json(known.map(({ name, summary, settings }) => ({ name, summary, settings: settings.map(jsonSetting) }))));
     return 0;
@@ -55,13 +47,4 @@ function list({ io }: Call, words: readonly string[], known: readonly Experiment
 
 function jsonSetting(setting: Experiment["settings"][number]): unknown {
   return { flag: flagName(setting), ...setting };
-}
-
-function parseOrExplain(spec: CommandSpec, words: readonly string[]) {
-  try {
-    return parseCommand(spec, words);
-  } catch (error) {
-    if (error instanceof UsageError) throw new CommandError(`${error.message} (see "hearsay ${spec.name} -h")`);
-    throw error;
-  }
 }

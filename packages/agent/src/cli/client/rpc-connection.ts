@@ -21,8 +21,14 @@ export const RPC_FLAGS: readonly FlagSpec[] = [
 /**
  * Connects, calls `use`, and closes the connection. Errors become CommandErrors with one line, which begins with `failing` if
  * the connection was established.
+ * @param unsupported replaces the answer of an agent that does not know a command
  */
-export async function withAgent<T>(call: Call, failing: string, use: (client: RpcClient) => Promise<T>): Promise<T> {
+export async function withAgent<T>(
+  call: Call,
+  failing: string,
+  use: (client: RpcClient) => Promise<T>,
+  unsupported?: string,
+): Promise<T> {
   const { env } = call.io;
   // As in Serf, an empty variable counts as not set.
   const text = call.flags.text("rpc-addr") ?? (env.HEARSAY_RPC_ADDR || env.SERF_RPC_ADDR || DEFAULT_RPC_ADDR);
@@ -42,6 +48,8 @@ export async function withAgent<T>(call: Call, failing: string, use: (client: Rp
     return await use(client);
   } catch (error) {
     if (error instanceof CommandError) throw error;
+    if (unsupported && (error as Error).message === "Unsupported command")
+      throw new CommandError(`${failing}: ${unsupported}`);
     // Keep the agent's message and add advice.
     const message = oneLine((error as Error).message);
     throw new CommandError(`${failing}: ${message}${tokenHint(message)}`, { cause: error });

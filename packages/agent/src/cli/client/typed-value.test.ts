@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { fileProblem, readBytes, typedValue } from "./typed-value.ts";
+import { fileProblem } from "../output.ts";
+import { readBytes, typedValue } from "./typed-value.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-typed-"));
 afterAll(() => rmSync(folder, { recursive: true }));

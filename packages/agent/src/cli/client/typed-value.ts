@@ -2,6 +2,7 @@
 
 import { roundedInteger } from "../../rounded-integer.ts";
 import { MAX_SENT_VALUE_BYTES } from "../../rpc/value-splitter.ts";
+import { fileProblem } from "../output.ts";
 import { CommandError, UsageError } from "../spec.ts";
 import { isText, wordBytes } from "../typed-words.ts";
 
@@ -44,10 +45,4 @@ export async function readBytes(file: string, limit: string): Promise<Uint8Array
     throw new CommandError(`cannot read ${source}: ${fileProblem(error as NodeJS.ErrnoException)}`);
   }
   return new Uint8Array(Buffer.concat(chunks));
-}
-
-export function fileProblem({ code, message }: NodeJS.ErrnoException): string {
-  if (code === "ENOENT") return "no such file or directory";
-  if (code === "EACCES") return "permission denied";
-  return code === "EISDIR" ? "it is a directory" : message;
 }

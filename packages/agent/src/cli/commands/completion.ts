@@ -1,5 +1,5 @@
 /** `hearsay completion`: prints a completion script for a shell, generated from the list of commands. */
-import { nearest } from "../argv.ts";
+import { suggestion } from "../argv.ts";
 import { bashScript } from "../completion/bash.ts";
 import { fishScript } from "../completion/fish.ts";
 import { completionModel } from "../completion/model.ts";
@@ -10,12 +10,8 @@ const SCRIPTS = { bash: bashScript, zsh: zshScript, fish: fishScript };
 
 export async function run({ commands, args, io }: Call): Promise<number> {
   const shell = args[0]!;
-  if (!isKnown(shell)) {
-    const near = nearest(shell, Object.keys(SCRIPTS));
-    throw new UsageError(
-      `"${shell}" is neither bash, zsh nor fish${near === undefined ? "" : `; did you mean ${near}?`}`,
-    );
-  }
+  if (!isKnown(shell))
+    throw new UsageError(`"${shell}" is neither bash, zsh nor fish${suggestion(shell, Object.keys(SCRIPTS), String)}`);
   io.out(SCRIPTS[shell](completionModel(await Promise.all(commands.map(withFlags)))));
   return 0;
 }

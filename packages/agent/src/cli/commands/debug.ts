@@ -2,13 +2,12 @@
 import { open, unlink } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import { tar } from "../../debug/tar.ts";
-import type { RpcClient } from "../../rpc/client/client.ts";
-import { RPC_ERRORS } from "../../rpc/errors.ts";
 import { withAgent } from "../client/rpc-connection.ts";
-import { fileProblem } from "../client/typed-value.ts";
+import { fileProblem } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";
 
 const FAILING = "Error making the report";
+const NO_REPORT = "this agent runs Serf or an earlier version of Hearsay; update it";
 
 const CONTENT = `It has the configuration, the log, the counters, and the names and addresses of all members. Keys, tokens, the values
 of tags, and the commands of event handlers with their output are removed. Look through it before you publish it.
@@ -19,7 +18,7 @@ export async function run(call: Call): Promise<number> {
   const time = new Date();
   const name = `hearsay-debug-${time.toISOString().replace(/\.\d+|[-:]/g, "")}`;
   const path = flags.text("out") ?? `${name}.tar.gz`;
-  const texts = await withAgent(call, FAILING, readFiles);
+  const texts = await withAgent(call, FAILING, (client) => client.debug(), NO_REPORT);
   const files = Object.entries(texts).map(([file, text]) => ({ name: `${name}/${file}`, text }));
   const archive = gzipSync(tar(files, time));
   if (path === "-") {
@@ -29,15 +28,6 @@ export async function run(call: Call): Promise<number> {
   await writeNew(path, archive);
   io.out(`Wrote ${path}. ${CONTENT}`);
   return 0;
-}
-
-async function readFiles(client: RpcClient): Promise<Readonly<Record<string, string>>> {
-  try {
-    return await client.debug();
-  } catch (error) {
-    if ((error as Error).message !== RPC_ERRORS.unsupportedCommand) throw error;
-    throw new CommandError(`${FAILING}: this agent runs Serf or an earlier version of Hearsay; update it`);
-  }
 }
 
 /** Only this user can read the file. An existing file is kept. A full disk leaves no part of the file behind. */

@@ -1,5 +1,5 @@
 /** `hearsay force-leave`: changes the status of a failed member to left. */
-import { nearest } from "../argv.ts";
+import { suggestion } from "../argv.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { printable } from "../output.ts";
 import type { Call } from "../spec.ts";
@@ -11,8 +11,7 @@ export async function run(call: Call): Promise<number> {
     const names = (await client.members()).map((member) => member.name);
     await client.forceLeave(name, { prune: flags.on("prune") });
     if (names.includes(name)) return;
-    const near = nearest(name, names);
-    const meant = near === undefined ? "." : `; did you mean "${printable(near)}"?`;
+    const meant = printable(suggestion(name, names)) || ".";
     io.err(`Warning: the agent knows no member "${printable(name)}"${meant} The message was sent anyway.\n`);
   });
   return 0;

@@ -1,14 +1,16 @@
-import { RPC_ERRORS } from "../../rpc/errors.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { json, parseFormat, printable, sorted } from "../output.ts";
-import { type Call, CommandError, UsageError } from "../spec.ts";
+import { type Call, UsageError } from "../spec.ts";
 
 const FAILING = "Error querying agent";
+const NO_METRICS =
+  "this agent has no metrics: it runs Serf or an earlier version of Hearsay; update it, or use -format=json";
 
 export async function run(call: Call): Promise<number> {
   const wanted = call.flags.text("format");
   if (wanted === "prometheus") {
-    call.io.out(withoutProcess(await metrics(call)));
+    const serfNames = call.flags.on("serf-names");
+    call.io.out(withoutProcess(await withAgent(call, FAILING, (client) => client.metrics({ serfNames }), NO_METRICS)));
     return 0;
   }
   if (call.flags.on("serf-names")) throw new UsageError("-serf-names needs -format=prometheus");
@@ -32,16 +34,4 @@ export async function run(call: Call): Promise<number> {
  */
 function withoutProcess(text: string): string {
   return text.replace(/^(# (HELP|TYPE) )?process_.*\n/gm, "");
-}
-
-function metrics(call: Call): Promise<string> {
-  return withAgent(call, FAILING, async (client) => {
-    try {
-      return await client.metrics({ serfNames: call.flags.on("serf-names") });
-    } catch (error) {
-      if ((error as Error).message !== RPC_ERRORS.unsupportedCommand) throw error;
-      const problem = "this agent has no metrics: it runs Serf or an earlier version of Hearsay";
-      throw new CommandError(`${FAILING}: ${problem}; update it, or use -format=json`);
-    }
-  });
 }

@@ -1,7 +1,7 @@
 /** Descriptions of the commands that send messages to the pool. */
 import { RPC_FLAGS } from "../client/rpc-connection.ts";
 import type { CommandSpec } from "../spec.ts";
-import { FORMAT } from "./shared.ts";
+import { FORMAT, scopeFlag } from "./shared.ts";
 
 export const MESSAGE_SPECS: readonly CommandSpec[] = [
   {
@@ -19,11 +19,9 @@ bytes. Flags must stand before the name: all text after it is payload, even if i
           "Deliver only the last one if several events with this name arrive at about the same time. On by default; " +
           "-coalesce=false turns it off.",
       },
-      {
-        name: "scope",
-        value: "SCOPE",
-        help: "zone (the default): the members of the agent's pool. region: those of all zones in its region. all: those of all zones. See -retry-join-wan and -region of the agent.",
-      },
+      scopeFlag(
+        "zone (the default): the members of the agent's pool. region: those of all zones in its region. all: those of all zones. See -retry-join-wan and -region of the agent.",
+      ),
       ...RPC_FLAGS,
     ],
     load: () => import("../commands/event.ts"),
@@ -40,11 +38,9 @@ code is 0 only if all live members have succeeded.`,
       { name: "use", value: "KEY", help: "Make an installed key the primary key." },
       { name: "remove", value: "KEY", help: "Remove a key. The primary key cannot be removed." },
       { name: "list", help: "List the keys and the number of members that have each." },
-      {
-        name: "scope",
-        value: "SCOPE",
-        help: "zone (the default): the members of the agent's pool. all: those of all zones, one zone after another. Nothing is changed unless all zones are ready.",
-      },
+      scopeFlag(
+        "zone (the default): the members of the agent's pool. all: those of all zones, one zone after another. Nothing is changed unless all zones are ready.",
+      ),
       {
         name: "format",
         value: "FORMAT",
@@ -87,11 +83,9 @@ a dash. Ctrl-C ends the query and keeps the answers received.`,
         value: "N",
         help: "Number of other members that relay a copy of each answer, 0 to 255. Default 0.",
       },
-      {
-        name: "scope",
-        value: "SCOPE",
-        help: "zone (the default): the members of the agent's pool. region: those of all zones in its region. all: those of all zones. Other zones answer as NAME.ZONE and send no acks.",
-      },
+      scopeFlag(
+        "zone (the default): the members of the agent's pool. region: those of all zones in its region. all: those of all zones. Other zones answer as NAME.ZONE and send no acks.",
+      ),
       FORMAT,
       ...RPC_FLAGS,
     ],

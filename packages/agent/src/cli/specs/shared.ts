@@ -3,6 +3,8 @@ import type { CommandSpec, FlagSpec } from "../spec.ts";
 
 export const FORMAT: FlagSpec = { name: "format", value: "FORMAT", help: "text (the default) or json." };
 
+export const scopeFlag = (help: string): FlagSpec => ({ name: "scope", value: "SCOPE", help });
+
 /** A command that only has subcommands. */
 export function family(
   name: string,

@@ -2,13 +2,11 @@
 import type { AgentFeature } from "@hearsay/agent/agent/feature";
 import { RPC_FLAGS } from "@hearsay/agent/cli/client/rpc-connection";
 import type { CommandSpec } from "@hearsay/agent/cli/spec";
-import { FORMAT, family } from "@hearsay/agent/cli/specs/shared";
+import { FORMAT, family, scopeFlag } from "@hearsay/agent/cli/specs/shared";
 
-const SCOPE = {
-  name: "scope",
-  value: "SCOPE",
-  help: "zone (the default): a channel of the agent's pool. region: one of all zones in its region. all: one of all zones. See -retry-join-wan and -region of the agent.",
-};
+const SCOPE = scopeFlag(
+  "zone (the default): a channel of the agent's pool. region: one of all zones in its region. all: one of all zones. See -retry-join-wan and -region of the agent.",
+);
 
 const CHANNEL_SPEC: CommandSpec = family(
   "channel",

@@ -1,6 +1,6 @@
 /** The file of `hearsay channel listen -position`: the position after the last printed message, as JSON. */
 import { readFile } from "node:fs/promises";
-import { fileProblem } from "@hearsay/agent/cli/client/typed-value";
+import { fileProblem } from "@hearsay/agent/cli/output";
 import { CommandError } from "@hearsay/agent/cli/spec";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import type { SavedPosition } from "../node/channel-api.ts";

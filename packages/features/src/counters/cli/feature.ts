@@ -1,14 +1,12 @@
 /** Descriptions of the commands for counters. Only Hearsay agents support them. */
 import type { AgentFeature } from "@hearsay/agent/agent/feature";
 import { RPC_FLAGS } from "@hearsay/agent/cli/client/rpc-connection";
-import type { CommandSpec, FlagSpec } from "@hearsay/agent/cli/spec";
-import { FORMAT, family } from "@hearsay/agent/cli/specs/shared";
+import type { CommandSpec } from "@hearsay/agent/cli/spec";
+import { FORMAT, family, scopeFlag } from "@hearsay/agent/cli/specs/shared";
 
-const COUNTER_SCOPE: FlagSpec = {
-  name: "scope",
-  value: "SCOPE",
-  help: "zone (the default): the counters of the agent's pool. region, all: those of all zones in its region, or of all zones.",
-};
+const COUNTER_SCOPE = scopeFlag(
+  "zone (the default): the counters of the agent's pool. region, all: those of all zones in its region, or of all zones.",
+);
 
 const COUNTER_VERBS: readonly CommandSpec[] = [
   {

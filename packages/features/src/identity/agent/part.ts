@@ -4,7 +4,7 @@ import type { AgentConfig, Values } from "@hearsay/agent/config/config";
 import { settingsFor } from "@hearsay/agent/config/settings";
 import type { IdentityOptions } from "../node/identity-api.ts";
 
-const { choice, list, ofKind, onOff, text } = settingsFor<IdentityOptions>();
+const { choice, list, pairs, onOff, text } = settingsFor<IdentityOptions>();
 const settings = {
   signedClaims: choice("signed_claims", ["off", "observe", "enforce"], "off", {
     flag: ["signed-claims", "MODE"],
@@ -17,16 +17,12 @@ const settings = {
     needs: ["signed_claims"],
     help: "Key pair with which this agent signs its claims. The agent creates the file if it is missing.",
   }),
-  memberKeys: ofKind("tags")(
-    "member_keys",
-    {},
-    {
-      option: "memberKeys",
-      reloads: true,
-      needs: ["signed_claims"],
-      help: "Public keys by member name. No other key may use these names.",
-    },
-  ),
+  memberKeys: pairs("member_keys", {
+    option: "memberKeys",
+    reloads: true,
+    needs: ["signed_claims"],
+    help: "Public keys by member name. No other key may use these names.",
+  }),
   authorityKey: text("authority_key", undefined, {
     option: "authorityKey",
     needs: ["signed_claims"],

@@ -5,18 +5,14 @@ import type { AgentConfig, Values } from "@hearsay/agent/config/config";
 import { settingsFor } from "@hearsay/agent/config/settings";
 import type { RolloutApi, RolloutNodeOptions } from "../node/rollout-api.ts";
 
-const { duration, list, ofKind } = settingsFor<RolloutNodeOptions>();
+const { duration, list, pairs } = settingsFor<RolloutNodeOptions>();
 const settings = {
-  rollouts: ofKind("tags")(
-    "rollouts",
-    {},
-    {
-      flag: ["rollout", "NAME=COMMAND"],
-      needs: ["state"],
-      quotedBy: [/^-rollout [\w.-]+: /, /^roll-out of [\w.-]+: applying .* has failed: /],
-      help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/rollouts.md. May be repeated.",
-    },
-  ),
+  rollouts: pairs("rollouts", {
+    flag: ["rollout", "NAME=COMMAND"],
+    needs: ["state"],
+    quotedBy: [/^-rollout [\w.-]+: /, /^roll-out of [\w.-]+: applying .* has failed: /],
+    help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/rollouts.md. May be repeated.",
+  }),
   rolloutOperators: list("rollout_operators", [], {
     flag: ["rollout-operator", "KEY"],
     option: "rolloutOperators",

@@ -2,14 +2,12 @@
 import type { AgentFeature } from "@hearsay/agent/agent/feature";
 import { RPC_FLAGS } from "@hearsay/agent/cli/client/rpc-connection";
 import type { CommandSpec, FlagSpec } from "@hearsay/agent/cli/spec";
-import { FORMAT, family } from "@hearsay/agent/cli/specs/shared";
+import { FORMAT, family, scopeFlag } from "@hearsay/agent/cli/specs/shared";
 
 const SHARED: FlagSpec = { name: "shared", help: "Use the keys that all members share, not those of one member." };
-const SCOPE: FlagSpec = {
-  name: "scope",
-  value: "SCOPE",
-  help: "zone (the default): the keys of the agent's pool. region, all: the shared keys of all zones in its region, or of all zones.",
-};
+const SCOPE = scopeFlag(
+  "zone (the default): the keys of the agent's pool. region, all: the shared keys of all zones in its region, or of all zones.",
+);
 const PREFIX: FlagSpec = { name: "prefix", value: "TEXT", help: "Only keys with this prefix." };
 
 const memberFlag = (byDefault: string): FlagSpec => ({

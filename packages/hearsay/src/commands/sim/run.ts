@@ -1,8 +1,9 @@
 /** `hearsay sim run`: runs an experiment by name or a scenario from a file, then prints and writes the results. */
 import { readFileSync, statSync } from "node:fs";
 import { basename, extname } from "node:path";
-import { nearest } from "@hearsay/agent/cli/argv";
+import { suggestion } from "@hearsay/agent/cli/argv";
 import { commandHelp } from "@hearsay/agent/cli/help";
+import { HELP } from "@hearsay/agent/cli/main";
 import { json } from "@hearsay/agent/cli/output";
 import { parseCommand } from "@hearsay/agent/cli/parse";
 import {
@@ -33,9 +34,8 @@ import { drive } from "./drive.ts";
 import { fileNames, type Output, prepare, reason, writeOutput } from "./files.ts";
 import { nodesIn, runWithMoreHeap } from "./heap.ts";
 import { ProgressLine, spanText } from "./progress.ts";
-import { acceptedFlags, readSettings, settingFlags } from "./settings.ts";
+import { acceptedFlags, kebab, readSettings, settingFlags } from "./settings.ts";
 
-const HELP = new Set(["-h", "-help", "--help", "--h"]);
 const now = () => performance.now();
 
 /** Ending of an experiment's text file. */
@@ -55,7 +55,10 @@ export async function runCommand(call: Call, words: readonly string[], known: re
   if (name === undefined) {
     if (wantsHelp) {
       call.io.out(
-        commandHelp(spec("NAME|FILE", "Runs an experiment, or a scenario from a file.", RUN_FLAGS), call.io.columns),
+        commandHelp(
+          simSpec("run", "NAME|FILE", "Runs an experiment, or a scenario from a file.", RUN_FLAGS),
+          call.io.columns,
+        ),
       );
       return 0;
     }
@@ -66,12 +69,14 @@ export async function runCommand(call: Call, words: readonly string[], known: re
   if (wantsHelp) {
     const about = experiment ? `${experiment.summary.replace(/\.?$/, ".")}` : "Runs a scenario, see docs/scenarios.md.";
     const shown = experiment ? settingFlags(experiment.settings) : [];
-    call.io.out(commandHelp(spec(experiment ? name : "FILE", about, [...shown, ...RUN_FLAGS]), call.io.columns));
+    call.io.out(
+      commandHelp(simSpec("run", experiment ? name : "FILE", about, [...shown, ...RUN_FLAGS]), call.io.columns),
+    );
     return 0;
   }
-  return explained(name, async () => {
+  return explained(`run ${name}`, async () => {
     if (experiment === undefined) checkIsFile(name, known);
-    const parsed = parseCommand(spec("NAME|FILE", "", [...flags, ...RUN_FLAGS]), words);
+    const parsed = parseCommand(simSpec("run", "NAME|FILE", "", [...flags, ...RUN_FLAGS]), words);
     return experiment ? runExperiment(call.io, experiment, parsed.flags) : runFile(call.io, name, parsed.flags);
   });
 }
@@ -95,19 +100,18 @@ function subject(words: readonly string[], known: readonly Experiment[]): string
 }
 
 const isSwitch = ({ kind }: Experiment["settings"][number]) => kind === "flag";
-const kebab = (name: string) => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
-function spec(args: string, about: string, flags: readonly FlagSpec[]): CommandSpec {
+export function simSpec(verb: string, args: string, about: string, flags: readonly FlagSpec[]): CommandSpec {
   const load = () => Promise.reject(new Error("part of sim"));
-  return { name: "sim run", args, summary: "", about, flags, load };
+  return { name: `sim ${verb}`, args, summary: "", about, flags, load };
 }
 
 /** Adds to a usage error the command that prints the help. */
-async function explained(name: string, act: () => Promise<number>): Promise<number> {
+export async function explained<T>(words: string, act: () => Promise<T>): Promise<T> {
   try {
     return await act();
   } catch (error) {
-    if (error instanceof UsageError) throw new CommandError(`${error.message} (see "hearsay sim run ${name} -h")`);
+    if (error instanceof UsageError) throw new CommandError(`${error.message} (see "hearsay sim ${words} -h")`);
     throw error;
   }
 }
@@ -229,12 +233,7 @@ function parseFile(file: string) {
 function checkIsFile(name: string, known: readonly Experiment[]): void {
   if (statSync(name, { throwIfNoEntry: false }) !== undefined) return;
   if (/[./\\]/.test(name)) throw new CommandError(`${name}: no such file`);
-  const near = nearest(
-    name,
-    known.map((one) => one.name),
-  );
-  const hint = near === undefined ? "" : `; did you mean "${near}"?`;
-  throw new CommandError(`"${name}" is no experiment and no file${hint} (see "hearsay sim list")`);
+  throw new CommandError(`"${name}" is no experiment and no file${suggestion(name, known)} (see "hearsay sim list")`);
 }
 
 function readSeed(flags: Flags): number | undefined {

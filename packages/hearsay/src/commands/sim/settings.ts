@@ -1,5 +1,6 @@
 /** Converts the settings of an experiment to flags: names, help texts, parsing and checks. */
 
+import { enumeration } from "@hearsay/agent/cli/output";
 import { type FlagSpec, type Flags, UsageError } from "@hearsay/agent/cli/spec";
 import { parseDuration } from "@hearsay/agent/duration";
 import type { Setting, Settings } from "@hearsay/sim";
@@ -9,7 +10,7 @@ export function flagName({ name, kind }: Pick<Setting, "name" | "kind">): string
   return kebab(kind === "duration" ? name.replace(/Ms$/, "") : name);
 }
 
-function kebab(name: string): string {
+export function kebab(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
@@ -59,7 +60,7 @@ function readSetting(setting: Setting, name: string, text: string): string | num
       return text === "true";
     case "text":
       if (setting.choices === undefined || setting.choices.includes(text)) return text;
-      throw new UsageError(`-${name}: ${list(setting.choices)}, not "${text}"`);
+      throw new UsageError(`-${name}: ${enumeration(setting.choices, "or")}, not "${text}"`);
     case "list":
       return text
         .split(",")
@@ -123,7 +124,7 @@ function shownNumber(kind: Setting["kind"], value: number): string {
 }
 
 function bounds({ kind, min, max, choices }: Setting): string {
-  if (choices !== undefined) return `; ${list(choices)}`;
+  if (choices !== undefined) return `; ${enumeration(choices, "or")}`;
   const isBounded = min !== undefined || max !== undefined;
   return isBounded ? `; ${range(kind, min ?? Number.NEGATIVE_INFINITY, max ?? Number.POSITIVE_INFINITY)}` : "";
 }
@@ -132,8 +133,4 @@ function range(kind: Setting["kind"], min: number, max: number): string {
   if (max === Number.POSITIVE_INFINITY) return `at least ${shownNumber(kind, min)}`;
   if (min === Number.NEGATIVE_INFINITY) return `at most ${shownNumber(kind, max)}`;
   return `${shownNumber(kind, min)} to ${shownNumber(kind, max)}`;
-}
-
-function list(words: readonly string[]): string {
-  return words.length < 2 ? words.join("") : `${words.slice(0, -1).join(", ")} or ${words.at(-1)}`;
 }
