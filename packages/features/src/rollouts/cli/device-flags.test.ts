@@ -6,9 +6,12 @@ import { main } from "../../../../agent/test/composed.ts";
 const KEY = Buffer.alloc(16, 1).toString("base64");
 const OTHER = Buffer.alloc(16, 2).toString("base64");
 
+/** Not an address: a real device would refuse it, and dial nothing. */
+const SEED = "no gateway";
+
 let options: object;
 beforeEach(async () => {
-  vi.spyOn(await import("@hearsay/node"), "createDevice").mockImplementation(async (given) => {
+  vi.spyOn(await import("../node/devices/create-device.ts"), "createDevice").mockImplementation(async (given) => {
     const { logger: _, signal: __, ...rest } = given;
     options = rest;
     throw new Error("only the options are wanted");
@@ -19,16 +22,16 @@ afterEach(() => vi.restoreAllMocks());
 async function optionsFor(words: readonly string[], env = {}): Promise<object> {
   let err = "";
   const io = { out: () => {}, err: (text: string) => void (err += text), env };
-  expect(await main(["device", "-join=10.0.0.1", ...words], io)).toBe(1);
+  expect(await main(["device", `-join=${SEED}`, ...words], io)).toBe(1);
   expect(err).toBe("Error running the device: only the options are wanted\n");
   return options;
 }
 
-const defaults = { seeds: ["10.0.0.1"], files: {}, awakeMs: 60_000, periodMs: 600_000, rollouts: {} };
+const defaults = { seeds: [SEED], files: {}, awakeMs: 60_000, periodMs: 600_000, rollouts: {} };
 
 test.each<[string[], object]>([
   [[], {}],
-  [["-join=b"], { seeds: ["10.0.0.1", "b"] }],
+  [["-join=b"], { seeds: [SEED, "b"] }],
   [[`-encrypt=${KEY}`], { keys: [KEY] }],
   [["-label=pool"], { label: "pool" }],
   [["-name=meter"], { name: "meter" }],
@@ -54,29 +57,29 @@ test.each([
   [["-log-level=err"], /^$/],
   [["-log-format=json"], /^\{[^\n]*"hello"[^\n]*\}\n$/],
 ])("the log with %j", async (flags, expected) => {
-  vi.spyOn(await import("@hearsay/node"), "createDevice").mockImplementation(async ({ logger }) => {
+  vi.spyOn(await import("../node/devices/create-device.ts"), "createDevice").mockImplementation(async ({ logger }) => {
     logger!.debug({}, "details");
     logger!.info({}, "hello");
     throw new Error("that is all");
   });
   let out = "";
   const io = { out: (text: string) => void (out += text), err: () => {}, env: {} };
-  await main(["device", "-join=10.0.0.1", ...flags], io);
+  await main(["device", `-join=${SEED}`, ...flags], io);
   expect(out).toMatch(expected);
   // Lines for a reader that does not read are dropped.
   out = "";
-  await main(["device", "-join=10.0.0.1", ...flags], { ...io, outUnread: () => 2 ** 30 });
+  await main(["device", `-join=${SEED}`, ...flags], { ...io, outUnread: () => 2 ** 30 });
   expect(out).toBe("");
 });
 
 test("a signal while it starts", async () => {
-  vi.spyOn(await import("@hearsay/node"), "createDevice").mockImplementation(async ({ signal }) => {
+  vi.spyOn(await import("../node/devices/create-device.ts"), "createDevice").mockImplementation(async ({ signal }) => {
     process.emit("SIGTERM");
     await new Promise(setImmediate);
     throw signal!.reason;
   });
   let err = "";
   const io = { out: () => {}, err: (text: string) => void (err += text), env: {} };
-  expect([await main(["device", "-join=10.0.0.1"], io), err]).toEqual([1, ""]);
+  expect([await main(["device", `-join=${SEED}`], io), err]).toEqual([1, ""]);
   expect(process.listenerCount("SIGTERM")).toBe(0);
 });
