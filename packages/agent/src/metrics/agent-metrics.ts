@@ -1,7 +1,7 @@
 /** The metrics of an agent: those of its node, and those of its event handlers, RPC clients, log and process. */
 import type { BaseNode } from "@hearsay/node/api";
 import type { MetricsOptions } from "@hearsay/node/metrics/metric-api";
-import { type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
+import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
 import { metricsText } from "@hearsay/node/metrics/text";
 import { VERSION } from "../version.ts";
 
@@ -17,26 +17,18 @@ export interface AgentNumbers {
 
 export function agentMetricsText(node: BaseNode, numbers: AgentNumbers, options: MetricsOptions): string {
   const specs = options.serfNames ? [...agentMetricSpecs, ...serfSpecs] : agentMetricSpecs;
-  return metricsText([...node.metrics(options), ...readMetrics(specs, numbers)]);
+  return metricsText([...node.metrics(options), ...readMetrics(specs, { stats: numbers, measures: {} })]);
 }
 
-const metric =
-  (type: "counter" | "gauge") =>
-  (name: string, field: keyof AgentNumbers, help: string): MetricSpec<AgentNumbers> => ({
-    name,
-    type,
-    help,
-    read: (agent) => agent[field],
-  });
-const [counter, gauge] = [metric("counter"), metric("gauge")];
+type Spec = MetricSpec<{ readonly stats: AgentNumbers; readonly measures: object }>;
 
 /** The same counts under the names of Serf's agent. */
-const serfSpecs: readonly MetricSpec<AgentNumbers>[] = [
+const serfSpecs: readonly Spec[] = [
   counter("agent_ipc_accept", "rpcConnections", "RPC connections accepted."),
   counter("agent_ipc_command", "rpcRequests", "RPC requests received."),
 ];
 
-export const agentMetricSpecs: readonly MetricSpec<AgentNumbers>[] = [
+export const agentMetricSpecs: readonly Spec[] = [
   {
     name: "hearsay_build_info",
     type: "gauge",

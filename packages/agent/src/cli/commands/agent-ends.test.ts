@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type HearsayNode, NodeError } from "@hearsay/node";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
-import { main } from "../../../test/composed.ts";
+import { main, program } from "../../../test/composed.ts";
 import { AgentPool } from "../../../test/pool.ts";
 import { type Run, signal } from "../../../test/running-agents.ts";
 import { noteTimers } from "../../../test/sleeps.ts";
@@ -28,7 +28,7 @@ beforeEach(async () => {
   await startPool();
   env = {};
   unread = 0;
-  vi.spyOn(await import("@hearsay/node"), "createNode").mockImplementation(async () => {
+  vi.spyOn(program, "createNode").mockImplementation(async () => {
     // A further agent of a test needs a new node.
     if (pool.calls.length > 0) await startPool();
     return node;
@@ -211,7 +211,7 @@ test.each([
   "exit code with a service manager, which starts the agent again unless it is 78: %s",
   async (code, exitCode) => {
     const problem = new NodeError(code as "BAD_ADDRESS", "text");
-    vi.spyOn(await import("@hearsay/node"), "createNode").mockRejectedValue(problem);
+    vi.spyOn(program, "createNode").mockRejectedValue(problem);
     const run = begin();
     expect([await run.code, run.err]).toEqual([1, "==> Failed to start the agent: text\n"]);
     env = { NOTIFY_SOCKET: "@/supervisor" };
