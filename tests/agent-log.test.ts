@@ -4,7 +4,9 @@ import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, test } from "vitest";
 import { nodeOptions } from "../packages/agent/src/config/node-options.ts";
 import { DEFAULT_CONFIG } from "../packages/agent/test/composed.ts";
+import { ConditionLog } from "../packages/node/src/condition-log.ts";
 import { logEvent } from "../packages/node/src/event-log.ts";
+import { features } from "../packages/node/src/testing/all-features.ts";
 
 test("the agent's log has the node's warnings about events, except those that the agent words itself", () => {
   const lines: string[] = [];
@@ -14,6 +16,8 @@ test("the agent's log has the node's warnings about events, except those that th
   const logged = (event: ExtendedEvent) => {
     lines.length = 0;
     logEvent(filtered, event as MeshEvent);
+    for (const feature of features)
+      feature.log?.(event, { logger: filtered, conditions: new ConditionLog(filtered), drop() {} });
     return lines.length;
   };
   expect(logged({ type: "claim-unproven", name: "a", reason: "no-key" })).toBe(1);

@@ -3,11 +3,10 @@
 import type { HealthReason, Logger } from "./api.ts";
 import type { ConditionLog } from "./condition-log.ts";
 import type { DropText } from "./drop-text.ts";
-import type { Measures } from "./metrics/measures.ts";
-import type { MetricSpec } from "./metrics/metric-table.ts";
+import type { FeatureMetrics } from "./metrics/node-metrics.ts";
 import type { NodeSettings } from "./settings.ts";
 
-export interface FeatureTables {
+export interface FeatureTables extends FeatureMetrics {
   /** Names of its options of `createNode`. */
   readonly options?: readonly string[];
   /**
@@ -26,12 +25,6 @@ export interface FeatureTables {
    * @returns time until the next call: ms
    */
   review?(settings: NodeSettings, wallMs: number, conditions: ConditionLog): number;
-  /** Its numbers for metrics and health, with the values that they have on a node that does not use the feature. */
-  readonly measures?: Measures;
-  /** Its metrics, which read `NodeNumbers`. `docs/metrics.md` has the same table. */
-  metrics?(): readonly MetricSpec<never>[];
-  /** Name of the metric that they follow. Default: the last one. */
-  readonly metricsAfter?: string;
   health?(measures: object): readonly HealthReason[];
   /** Texts for its drop reasons, by the whole reason, such as `name: malformed`. */
   readonly dropTexts?: Readonly<Record<string, DropText>>;

@@ -1,23 +1,32 @@
 /** The metrics of a node: their names, types and meaning. `docs/metrics.md` has the same table. */
 
-import type { FeatureTables } from "../feature-tables.ts";
 import { histogramLimits } from "./histogram.ts";
-import type { NodeNumbers, PoolNumbers } from "./measures.ts";
+import type { Measures, NodeNumbers, PoolNumbers } from "./measures.ts";
 import type { MetricFamily } from "./metric-api.ts";
 import { counter, gauge, type MetricSpec, readMetrics } from "./metric-table.ts";
 import { serfMetricSpecs } from "./serf-names.ts";
 import { zoneCounts } from "./zone-counts.ts";
 
+/** What a feature adds to the metrics of a node. */
+export interface FeatureMetrics {
+  /** Its numbers for metrics and health, with the values that they have on a node that does not use the feature. */
+  readonly measures?: Measures;
+  /** Its metrics, which read `NodeNumbers`. `docs/metrics.md` has the same table. */
+  metrics?(): readonly MetricSpec<never>[];
+  /** Name of the metric that they follow. Default: the last one. */
+  readonly metricsAfter?: string;
+}
+
 export function nodeMetrics(
   numbers: NodeNumbers,
   serfNames: boolean,
-  features: readonly FeatureTables[],
+  features: readonly FeatureMetrics[],
 ): MetricFamily[] {
   return readMetrics([...nodeMetricSpecs(features), ...(serfNames ? serfMetricSpecs() : [])], numbers);
 }
 
 /** Created at each use, because most nodes never need the table. */
-export function nodeMetricSpecs(features: readonly FeatureTables[]): readonly MetricSpec<NodeNumbers>[] {
+export function nodeMetricSpecs(features: readonly FeatureMetrics[]): readonly MetricSpec<NodeNumbers>[] {
   const specs: MetricSpec<NodeNumbers>[] = [...poolMetricSpecs(), ...serfLayerSpecs()];
   for (const { metrics, metricsAfter } of features) {
     const at = specs.findIndex(({ name }) => name === metricsAfter) + 1 || specs.length;
