@@ -75,5 +75,5 @@ test("the document is as recorded, one operation or schema to a line", async () 
   const lines = Object.entries({ ...paths, ...components }).flatMap(([group, parts]) =>
     Object.entries(parts).map(([name, part]) => `${group} ${name} ${JSON.stringify(part)}\n`),
   );
-  await expect(lines.join("")).toMatchFileSnapshot("openapi.txt");
+  await expect(lines.sort().join("")).toMatchFileSnapshot("openapi.txt");
 });
