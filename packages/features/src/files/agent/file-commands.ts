@@ -25,7 +25,7 @@ export const FILE_COMMANDS: readonly (readonly [string, Command])[] = [
   ["file-fetch", command(fetch)],
   ["file-read", command(read)],
   ["file-remove", command(remove)],
-  ["file-list", { hasBody: false, run: ({ host }) => attempt(() => list(host.node)) }],
+  ["file-list", { hasBody: false, run: ({ host, gone }) => attempt(() => list(host.node, gone)) }],
 ];
 
 function command(run: Run, words = stateWords): Command {
@@ -101,8 +101,8 @@ async function read({ host: { node } }: CommandContext, { name, version, offset 
   }
 }
 
-async function list(node: HearsayNode): Promise<Answer> {
-  return { body: { Files: (await node.files()).map(fileBody) } };
+async function list(node: HearsayNode, signal: AbortSignal): Promise<Answer> {
+  return { body: { Files: (await node.files({ signal })).map(fileBody) } };
 }
 
 async function remove({ host: { node } }: CommandContext, { name, version, everywhere }: FileRequest): Promise<Answer> {
