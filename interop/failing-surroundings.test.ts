@@ -4,13 +4,14 @@
  *
  * Both disks are small file systems in a private mount namespace.
  */
+
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
+import { connectClient, type FeatureClient } from "../packages/agent/test/feature-client.ts";
 import { canNetns, mendedMs, Pool, program, waitFor } from "./harness.ts";
 
 /** Unit in which the disk allocates space. On a full disk, a file can still grow within its last page. */
@@ -60,16 +61,16 @@ const agentLine = (output: string) => {
   return ["sh", "-c", `echo $$ > ${join(folder, "pid")}; exec ${command.join(" ")} agent ${flags.join(" ")} ${output}`];
 };
 
-async function connected(): Promise<RpcClient> {
-  let client: RpcClient | undefined;
+async function connected(): Promise<FeatureClient> {
+  let client: FeatureClient | undefined;
   await waitFor(async () => {
-    client = await RpcClient.connect({ host: address, port: 7373, timeoutMs: 10_000 }).catch(() => undefined);
+    client = await connectClient({ host: address, port: 7373, timeoutMs: 10_000 }).catch(() => undefined);
     return client !== undefined;
   });
   return client!;
 }
 
-async function killAgent(client: RpcClient): Promise<void> {
+async function killAgent(client: FeatureClient): Promise<void> {
   await client.close();
   const pid = Number(readFileSync(join(folder, "pid"), "utf8"));
   process.kill(pid, "SIGKILL");
@@ -77,7 +78,7 @@ async function killAgent(client: RpcClient): Promise<void> {
 }
 
 /** Causes lines of about 300 bytes in the agent's log. */
-const sendEvents = async (client: RpcClient, count: number) => {
+const sendEvents = async (client: FeatureClient, count: number) => {
   for (let i = 0; i < count; i++) await client.event(`${i}-${"x".repeat(250)}`, new Uint8Array(), { coalesce: false });
 };
 

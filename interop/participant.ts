@@ -2,8 +2,9 @@
  * A common interface for a member that is an agent (used through its RPC) and one that is a library node in this process. Tests
  * use it to run the same steps with members of every version.
  */
+
 import type { HearsayNode, StateValue } from "hearsay";
-import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
+import { connectClient } from "../packages/agent/test/feature-client.ts";
 import { type Agent, mendedMs } from "./harness.ts";
 
 export interface Participant {
@@ -34,7 +35,7 @@ export const answeringFlags = ["-event-handler=query:load=printf %s $SERF_SELF_N
 
 export async function agentParticipant(agent: Agent): Promise<Participant> {
   const [host, port] = agent.rpc.split(":") as [string, string];
-  const client = await RpcClient.connect({ host, port: Number(port) });
+  const client = await connectClient({ host, port: Number(port) });
   const keys = { install: "installKey", use: "useKey", remove: "removeKey" } as const;
   return {
     name: agent.name,

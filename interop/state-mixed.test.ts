@@ -2,9 +2,10 @@
  * Three Serf agents and three Hearsay agents that constantly change replicated state, counters and aggregates. The Serf agents
  * must not notice this traffic, and must keep working.
  */
+
 import { setTimeout as after } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
+import { connectClient, type FeatureClient } from "../packages/agent/test/feature-client.ts";
 import {
   type Agent,
   all,
@@ -120,19 +121,19 @@ async function members(of: Agent): Promise<number> {
   return load?.reading?.count ?? 0;
 }
 
-function dial({ rpc }: Agent): Promise<RpcClient> {
+function dial({ rpc }: Agent): Promise<FeatureClient> {
   const [host, port] = rpc.split(":") as [string, string];
-  return RpcClient.connect({ host, port: Number(port) });
+  return connectClient({ host, port: Number(port) });
 }
 
 /** Constantly changes own and shared keys, some of them large, deletes some, and changes counters and an aggregate. */
 class Traffic {
-  readonly #clients: readonly RpcClient[];
+  readonly #clients: readonly FeatureClient[];
   readonly #loops: Promise<void>[];
   readonly #stop = new AbortController();
   adds = 0;
 
-  private constructor(clients: readonly RpcClient[]) {
+  private constructor(clients: readonly FeatureClient[]) {
     this.#clients = clients;
     this.#loops = clients.map((client, i) => this.#run(client, i));
   }
@@ -145,7 +146,7 @@ class Traffic {
     return new Traffic(clients);
   }
 
-  async #run(client: RpcClient, who: number): Promise<void> {
+  async #run(client: FeatureClient, who: number): Promise<void> {
     for (let i = 0; !this.#stop.signal.aborted; i++) {
       await client.counters.add("adds", 1);
       this.adds++;

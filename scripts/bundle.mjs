@@ -9,6 +9,7 @@ import { rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
 import { build as buildPages } from "vite";
 import { root } from "./bootstrap.mjs";
+import { clientTypes } from "./client-types.mjs";
 
 const entries = join(root, "packages/hearsay/dist");
 const dist = join(root, "dist");
@@ -33,7 +34,11 @@ const groups = [
     test: /(core|wire|serf|mesh)\/dist\/\w+|features\/dist\/(?!files|devices|rollouts)[\w-]+\/protocol\//,
   },
   { name: "node", test: /node\/dist\/index\.js$/ },
-  { name: "client", test: /agent\/dist\/(rpc\/client\/client|cli\/client\/rpc-connection)\.js$/ },
+  // Short commands and the agent both need the tables of operations.
+  {
+    name: "client",
+    test: /agent\/dist\/(rpc\/client\/client|cli\/client\/rpc-connection)\.js$|features\/dist\/[\w-]+\/operations\.js$/,
+  },
   { name: "agent", test: /agent\/dist\/cli\/commands\/agent\.js$/ },
   { name: "content", test: /features\/dist\/(files|devices|rollouts)\/protocol\// },
   // The library needs these checks, too. Without a group they would be part of the HTTP server.
@@ -131,7 +136,13 @@ function commonJs(name, exports) {
  *  @param {string} name of an entry point */
 async function declarations(name) {
   const input = { [name]: join(entries, `${name}.d.ts`) };
-  const build = await rolldown({ input, platform: "node", plugins: [dts({ dtsInput: true, sourcemap: false })] });
+  /** @type {import("rolldown").Plugin} */
+  const routeTypes = {
+    name: "route-types",
+    load: (id) => (id.endsWith("client-routes.d.ts") ? clientTypes() : undefined),
+  };
+  const plugins = [routeTypes, dts({ dtsInput: true, sourcemap: false })];
+  const build = await rolldown({ input, platform: "node", plugins });
   const { output } = await build.generate({ codeSplitting: false });
   const types = output.find((file) => file.type === "chunk" && file.fileName.endsWith(".d.ts"));
   if (types?.type !== "chunk") throw new Error(`no declarations for ${name}`);

@@ -13,3 +13,5 @@ const members: Promise<readonly Member[]> = createClient("http://127.0.0.1:7374"
   .request("GET /v1/members")
   .then((answer) => answer.members);
 console.log(members);
+// @ts-expect-error: the key is missing
+void createClient("http://127.0.0.1:7374").request("GET /v1/state/{key}");

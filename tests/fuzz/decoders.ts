@@ -2,6 +2,7 @@
  * A target for each decoder of input from other members, RPC clients and the local network. What a decoder accepts has to be the
  * same value after it was encoded and decoded again.
  */
+
 import type { PacketMessage } from "@hearsay/core";
 import { encodeTags } from "@hearsay/serf";
 import { crc32, encodeUtf8, Reader, readUtf8, readUtf8Lossy, readValue, Scanner } from "@hearsay/wire";
@@ -12,16 +13,14 @@ import * as rpcDiagnosis from "../../packages/agent/src/rpc/diagnosis-messages.t
 import * as rpcEvents from "../../packages/agent/src/rpc/event-messages.ts";
 import * as rpcKeys from "../../packages/agent/src/rpc/key-messages.ts";
 import * as rpcMessages from "../../packages/agent/src/rpc/messages.ts";
+import { decodeShape } from "../../packages/agent/src/rpc/operation-messages.ts";
 import * as rpcExplanation from "../../packages/agent/src/rpc/why.ts";
-import * as rpcAggregates from "../../packages/features/src/aggregates/agent/aggregate-messages.ts";
 import {
   decodeAggregateMessage,
   encodeAggregateMessage,
 } from "../../packages/features/src/aggregates/protocol/aggregate-codec.ts";
 import { decodeTreeParts, TreeEncoder } from "../../packages/features/src/broadcast-tree/protocol/messages.ts";
-import * as rpcChannels from "../../packages/features/src/channels/agent/channel-messages.ts";
 import { decodeChannelMessage, encodeChannelMessage } from "../../packages/features/src/channels/protocol/messages.ts";
-import * as rpcCounters from "../../packages/features/src/counters/agent/counter-commands.ts";
 import {
   decodeCounterMessage,
   encodeCounterMessage,
@@ -39,17 +38,13 @@ import {
   encodeRecords,
 } from "../../packages/features/src/detectors/protocol/cut/messages.ts";
 import * as deviceRequests from "../../packages/features/src/devices/protocol/messages.ts";
-import * as rpcFiles from "../../packages/features/src/files/agent/file-messages.ts";
 import { decodeManifest, encodeManifest } from "../../packages/features/src/files/protocol/manifest.ts";
 import * as content from "../../packages/features/src/files/protocol/messages.ts";
-import * as rpcIdentity from "../../packages/features/src/identity/agent/identity-messages.ts";
 import { decodeClaimMessage, encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
-import * as rpcZones from "../../packages/features/src/levels/agent/zone-messages.ts";
 import * as zoneKeys from "../../packages/features/src/levels/protocol/key-messages.ts";
 import * as levels from "../../packages/features/src/levels/protocol/messages.ts";
 import * as levelsQueries from "../../packages/features/src/levels/protocol/query-messages.ts";
 import * as devices from "../../packages/features/src/rollouts/protocol/device-messages.ts";
-import * as rpcState from "../../packages/features/src/state/agent/state-messages.ts";
 import { decodeValue, encodeValue } from "../../packages/features/src/state/node/value-codec.ts";
 import { decodeClockNotice, encodeClockNotice } from "../../packages/features/src/state/protocol/clock-notice.ts";
 import { decodeStateMessage } from "../../packages/features/src/state/protocol/codec/decode.ts";
@@ -72,6 +67,7 @@ import { checkMessage } from "./check-message.ts";
 import { wordsNear } from "./coverage.ts";
 import { Digester } from "./digest.ts";
 import { type Target, Violation } from "./fuzzer.ts";
+import { messageShapes, wordsOf } from "./operations.ts";
 import type { Recorded } from "./scene.ts";
 
 export function decoderTargets(recorded: readonly Recorded[], vectors: Recorded): readonly Target[] {
@@ -620,21 +616,7 @@ function deviceTargets(): readonly Target[] {
 
 /** Every exported decoder of these modules that needs only the bytes. */
 function rpcTargets(): readonly Target[] {
-  const modules = [
-    rpcAggregates,
-    rpcChannels,
-    rpcCoordinates,
-    rpcCounters,
-    rpcDiagnosis,
-    rpcEvents,
-    rpcExplanation,
-    rpcFiles,
-    rpcIdentity,
-    rpcKeys,
-    rpcMessages,
-    rpcState,
-    rpcZones,
-  ];
+  const modules = [rpcCoordinates, rpcDiagnosis, rpcEvents, rpcExplanation, rpcKeys, rpcMessages];
   const decoders = modules.flatMap((module) =>
     Object.entries(module).filter(([name, value]) => name.startsWith("decode") && value.length === 1),
   ) as [string, (bytes: Uint8Array) => unknown][];
@@ -642,6 +624,18 @@ function rpcTargets(): readonly Target[] {
   const question = discovery.encodeQuestion(discovery.serviceName("test"));
   const answer = discovery.encodeAnswer(discovery.decodeMessage(question)!, discovery.serviceOf(service), true)!;
   return [
+    ...messageShapes().map(([name, shape]) => ({
+      ...decoder(
+        `RPC ${name}`,
+        [],
+        refusing(
+          "Refusal",
+          refusing("RefusedRequest", (bytes) => decodeShape(shape, bytes)),
+        ),
+      ),
+      words: wordsOf(shape),
+      weight: 0.3,
+    })),
     ...decoders.map(([name, decode]) => ({
       ...decoder(`RPC ${name}`, [Uint8Array.of(0x81, 0xa1, 0x61, 0x80)], refusing("RefusedRequest", decode)),
       words: wordsNear(name),

@@ -7,7 +7,7 @@ import type { LevelsConfig } from "../../features/src/levels/agent/part.ts";
 import type { RolloutsConfig } from "../../features/src/rollouts/agent/part.ts";
 import type { StateConfig } from "../../features/src/state/agent/part.ts";
 import { commands, program } from "../../hearsay/src/command-line.ts";
-import { loadParts } from "../src/agent/feature.ts";
+import { loadOperations, loadParts } from "../src/agent/feature.ts";
 import { validate as validateWith } from "../src/agent/validate.ts";
 import { type Flags, withFlags } from "../src/cli/spec.ts";
 import * as config from "../src/config/config.ts";
@@ -27,6 +27,7 @@ export type ConfigLayer = { readonly [K in keyof AgentConfig]?: AgentConfig[K] |
 };
 
 export const parts = await loadParts(program);
+export const operations = await loadOperations(program);
 export const table = config.settingTable(parts);
 export const settingEntries = table.entries;
 export const COMMAND_SPECS = await Promise.all(commands.map(withFlags));

@@ -16,7 +16,7 @@ import { HealthWatch } from "../src/health/health-watch.ts";
 import { RecentConditions } from "../src/health/recent-conditions.ts";
 import { LogRingBuffer } from "../src/log/log-ring-buffer.ts";
 import type { RpcHost, StatGroups } from "../src/operations/host.ts";
-import { type AgentConfig, DEFAULT_CONFIG, parts } from "./composed.ts";
+import { type AgentConfig, DEFAULT_CONFIG, operations, parts } from "./composed.ts";
 import { AgentPool, type MemberOptions } from "./pool.ts";
 
 const MEMBER_KINDS: readonly MemberEventKind[] = [
@@ -27,6 +27,7 @@ export class TestHost implements RpcHost {
   readonly pool: AgentPool;
   readonly node: HearsayNode;
   readonly aggregates: AgentAggregates;
+  operations = operations;
   readonly logBuffer = new LogRingBuffer();
   readonly log: Logger;
   readonly logged: string[] = [];

@@ -6,11 +6,11 @@ import { expect } from "vitest";
 import { problemSchema } from "../src/http/base/problem.ts";
 import type { Route } from "../src/http/base/route.ts";
 import { Router } from "../src/http/router.ts";
-import { ROUTES } from "../src/http/routes/index.ts";
 import { HttpServer } from "../src/http/server.ts";
 import { TestHost } from "./host.ts";
 import type { AgentPool, MemberOptions } from "./pool.ts";
 import { recording } from "./recording.ts";
+import { ROUTES } from "./routes.ts";
 
 export const TOKEN = "sesame";
 

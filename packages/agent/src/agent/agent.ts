@@ -31,7 +31,7 @@ import { RpcServer } from "../rpc/server.ts";
 import { exposureWarning } from "../rpc-exposure.ts";
 import { logEvents } from "./event-log.ts";
 import { EventPipeline } from "./event-pipeline.ts";
-import { type AgentPart, loadParts, type Program } from "./feature.ts";
+import { type AgentPart, loadOperations, loadParts, type Program } from "./feature.ts";
 import { checkNodeName, watchName } from "./name-watch.ts";
 import { statGroups } from "./stats.ts";
 
@@ -54,6 +54,7 @@ export class Agent implements RpcHost, AsyncDisposable {
   /** The configuration in force. */
   #config: AgentConfig;
   readonly #derived: Derived;
+  readonly operations: RpcHost["operations"];
   readonly #parts: readonly AgentPart[];
   readonly #services = new Map<unknown, unknown>();
   /** Ends the attempts of `-retry-join`. */
@@ -79,10 +80,12 @@ export class Agent implements RpcHost, AsyncDisposable {
     derived: Derived,
     log: AgentLog,
     parts: readonly AgentPart[],
+    operations: RpcHost["operations"],
   ) {
     this.node = node;
     this.#nodeLifetime = lifetime;
     this.#parts = parts;
+    this.operations = operations;
     this.bindAddress = derived.bind;
     this.#derived = derived;
     this.#config = config;
@@ -115,13 +118,13 @@ export class Agent implements RpcHost, AsyncDisposable {
     const rpcAddress = parseRpcAddress(config.rpcAddr);
     checkNodeName(config);
     const derived = { keys, tags: await tagsAtStart(config, log.child("agent")), bind: await bindAddress(config) };
-    const parts = await loadParts(program);
+    const [parts, operations] = await Promise.all([loadParts(program), loadOperations(program)]);
     const lifetime = new AbortController();
     const options = { ...nodeOptions(config, derived, log.child("node")), signal: lifetime.signal };
     const node = await program.createNode(options).catch((error: unknown) => {
       throw new ConfigError(inFlagWords(error, config), { cause: error });
     });
-    const agent = new Agent(node, lifetime, config, derived, log, parts);
+    const agent = new Agent(node, lifetime, config, derived, log, parts, operations);
     try {
       await agent.#discover(log.child("agent.mdns")).catch((cause: Error) => {
         throw new ConfigError(`-discover: ${cause.message}`, { cause });

@@ -1,15 +1,19 @@
 /** The contract between the agent with its command line and the features. The agent knows features only through it. */
+
 import type { BaseNode, Logger, NodeStats } from "@hearsay/node/api";
 import type { NodeError } from "@hearsay/node/errors";
 import type { BaseOptions } from "@hearsay/node/options-api";
 import type { CommandSpec } from "../cli/spec.ts";
 import type { AgentConfig, SettingGroup } from "../config/config.ts";
 import type { RpcHost } from "../operations/host.ts";
+import type { OperationTable } from "../operations/operation.ts";
 
 /** Every command line loads this object, so all code is behind its functions. */
 export interface AgentFeature {
   readonly commands?: readonly CommandSpec[];
   agent?(): Promise<{ readonly part: AgentPart }>;
+  /** What clients can ask over the RPC and HTTP. */
+  operations?(): Promise<OperationTable>;
 }
 
 /** What a feature adds to an agent. Help and completion load it for its flags, so it imports heavy code on demand. */
@@ -42,6 +46,10 @@ export interface Program {
 
 export async function loadParts({ features }: Program): Promise<readonly AgentPart[]> {
   return (await Promise.all(features.map((feature) => feature.agent?.()))).flatMap((loaded) => loaded?.part ?? []);
+}
+
+export function loadOperations({ features }: Program): Promise<readonly OperationTable[]> {
+  return Promise.all(features.flatMap((feature) => feature.operations?.() ?? []));
 }
 
 /** The sum of the drops with these reasons. The group `drops` of `stats` lists them one by one. */

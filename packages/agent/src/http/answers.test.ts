@@ -7,8 +7,8 @@ import { examples, show, showReading, showWriteTime } from "../../test/examples.
 import { HttpTest } from "../../test/http-server.ts";
 import { changeMembers, showCoordinates } from "../../test/members.ts";
 import { inZone } from "../../test/pool.ts";
+import { ROUTES } from "../../test/routes.ts";
 import { Router } from "./router.ts";
-import { ROUTES } from "./routes/index.ts";
 
 const since = new Date("2026-03-01T12:00:00Z");
 

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
+import { ROUTES } from "../../test/routes.ts";
 import { agent, cli, endAgents } from "../../test/running-agents.ts";
 import { createClient } from "./client/client.ts";
-import { ROUTES } from "./routes/index.ts";
 
 const folder = fileURLToPath(new URL(".", import.meta.url));
 const page = readFileSync(join(folder, "../../../../docs/http.md"), "utf8");
@@ -20,12 +20,16 @@ test("the page has each route with its summary, and no others", () => {
 });
 
 test("the page has each error code with its status", () => {
-  const sources = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) =>
-    /(?<!\.test)\.ts$/.test(name),
+  const sources = ["..", "../../../features/src"].flatMap((top) =>
+    readdirSync(join(folder, top), { recursive: true, encoding: "utf8" })
+      .filter((name) => /(?<!\.test)\.ts$/.test(name))
+      .map((name) => join(folder, top, name)),
   );
-  const text = sources.map((name) => readFileSync(join(folder, name), "utf8")).join("");
+  const text = sources.map((name) => readFileSync(name, "utf8")).join("");
   const thrown = new Set(
-    [...text.matchAll(/HttpProblem\(\s*(\d+),\s*"(\w+)"/g)].map(([, status, code]) => `${status} \`${code}\``),
+    [...text.matchAll(/(?:HttpProblem|Refusal)\(\s*(\d+),\s*"(\w+)"/g)].map(
+      ([, status, code]) => `${status} \`${code}\``,
+    ),
   );
   expect(thrown.size).toBeGreaterThan(10);
   const rows = [...page.matchAll(/^\| (\d+) \| (`\w+`) \|/gm)].map(([, status, code]) => `${status} ${code}`);

@@ -25,7 +25,8 @@ test("clients see the leave of another agent; their own agent ends although thei
   expect(await b.code).toBe(0);
   await atB.return?.();
   for (let next = await atA.next(); ; next = await atA.next()) {
-    if (next.value?.event === "member-leave" && next.value.data.member.name === "b") break;
+    if (next.value?.event === "member-leave" && (next.value.data as { member: { name: string } }).member.name === "b")
+      break;
   }
   stop.abort();
   expect(await atA.next()).toMatchObject({ done: true });

@@ -2,8 +2,8 @@
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { expect, test } from "vitest";
 import { HttpTest } from "../../test/http-server.ts";
+import { ROUTES } from "../../test/routes.ts";
 import { openApi } from "./openapi.ts";
-import { ROUTES } from "./routes/index.ts";
 
 test("the document is valid OpenAPI 3.1, and describes all routes", async () => {
   await using agent = await HttpTest.start();

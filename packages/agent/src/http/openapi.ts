@@ -3,30 +3,23 @@
  * for server-sent events: the schema of a stream describes one event as an object.
  */
 
-import { aggregateSchema } from "@hearsay/features/aggregates/agent/routes";
-import { counterSchema } from "@hearsay/features/counters/agent/routes";
-import { sharedEntrySchema, stateEntrySchema } from "@hearsay/features/state/agent/routes";
 import { type ConversionConfig, type JsonSchema, toJsonSchema, toJsonSchemaDefs } from "@valibot/to-json-schema";
 import { type GenericSchema, object } from "valibot";
 import { VERSION } from "../version.ts";
 import { explanationSchema, memberSchema } from "./base/json.ts";
-import { missedSchema } from "./base/parameters.ts";
 import { problemSchema } from "./base/problem.ts";
 import type { QuerySchema, Route } from "./base/route.ts";
+import { NAMED_SCHEMAS } from "./base/schemas.ts";
 import { keyChangeSchema } from "./routes/keys.ts";
 
 /** Schemas with a name: those that several routes have. */
-const DEFINITIONS = {
+const namedSchemas = () => ({
   Member: memberSchema,
   Explanation: explanationSchema,
-  StateEntry: stateEntrySchema,
-  SharedEntry: sharedEntrySchema,
-  Counter: counterSchema,
-  Aggregate: aggregateSchema,
   KeyChange: keyChangeSchema,
-  Missed: missedSchema,
   Problem: problemSchema,
-};
+  ...NAMED_SCHEMAS,
+});
 
 const config: ConversionConfig = {
   target: "draft-2020-12",
@@ -88,7 +81,7 @@ export function exactOpenApi(routes: readonly Route[]) {
     security: [{ token: [] }, {}],
     paths,
     components: {
-      schemas: toJsonSchemaDefs(DEFINITIONS, { ...config, typeMode: "output" }),
+      schemas: toJsonSchemaDefs(namedSchemas(), { ...config, typeMode: "output" }),
       securitySchemes: { token: { type: "http", scheme: "bearer" } },
     },
   };
@@ -159,10 +152,10 @@ function json(schema: GenericSchema): Content {
 }
 
 function schemaOf(schema: GenericSchema, typeMode: "input" | "output"): JsonSchema {
-  const [name] = Object.entries(DEFINITIONS).find(([, definition]) => definition === schema) ?? [];
+  const [name] = Object.entries(namedSchemas()).find(([, definition]) => definition === schema) ?? [];
   if (name !== undefined) return { $ref: refTo(name) };
   // Converts all definitions each time. Requests refer to none.
-  const definitions = typeMode === "input" ? {} : DEFINITIONS;
+  const definitions = typeMode === "input" ? {} : namedSchemas();
   const { $schema: _, $defs: __, ...rest } = toJsonSchema(schema, { ...config, typeMode, definitions });
   return rest;
 }

@@ -1,7 +1,7 @@
 /** The paths of the page and those of the API do not overlap. */
 import { expect, test } from "vitest";
+import { ROUTES } from "../../test/routes.ts";
 import { isPagePath } from "./page.ts";
-import { ROUTES } from "./routes/index.ts";
 
 test.each(["/", "/lab.html", "/assets/lab-B_x1.js", "/assets/icon-1.svg"])("%s is a file of the page", (path) => {
   expect(isPagePath(path)).toBe(true);

@@ -6,13 +6,17 @@ import type { IncomingMessage } from "node:http";
 import { isNotModified } from "./base/conditions.ts";
 import { HttpProblem, problemOf } from "./base/problem.ts";
 import type { Route, RouteRequest } from "./base/route.ts";
-import { ROUTES } from "./routes/index.ts";
 
 /** @throws HttpProblem 412, or 404 for the deletion of a resource that does not exist */
-export async function checkChange(request: IncomingMessage, { method, path }: Route, call: RouteRequest<never, never>) {
+export async function checkChange(
+  request: IncomingMessage,
+  { method, path }: Route,
+  call: RouteRequest<never, never>,
+  routes: readonly Route[],
+) {
   const { "if-match": match, "if-none-match": noneMatch } = request.headers;
   if (match === undefined && noneMatch === undefined) return;
-  const reading = ROUTES.find((route) => route.method === "GET" && route.path === path);
+  const reading = routes.find((route) => route.method === "GET" && route.path === path);
   const absence = reading && (await absenceOf(reading, call));
   if (reading !== undefined && absence === undefined) isNotModified(request, {});
   else if (match !== undefined) {

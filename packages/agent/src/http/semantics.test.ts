@@ -4,7 +4,7 @@ import { text } from "node:stream/consumers";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 import { HttpTest, TOKEN } from "../../test/http-server.ts";
 import { memberRecord } from "../../test/members.ts";
-import { ROUTES } from "./routes/index.ts";
+import { ROUTES } from "../../test/routes.ts";
 
 const agent = await HttpTest.start();
 afterAll(() => agent.server.close());

@@ -7,7 +7,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterAll, describe, expect, test, vi } from "vitest";
 import { HttpTest, TOKEN } from "../../test/http-server.ts";
 import { memberRecord, showMembers } from "../../test/members.ts";
-import { ROUTES } from "./routes/index.ts";
+import { ROUTES } from "../../test/routes.ts";
 
 const guarded = await HttpTest.start();
 const open = await HttpTest.start({ token: "" });

@@ -1,10 +1,12 @@
 /** The HTTP server of the agent. `agent.ts` loads this module only if `http_addr` is set. */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { isIPv6 } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import type { RpcHost } from "../operations/host.ts";
+import { allRoutes } from "./all-routes.ts";
 import { isNotModified } from "./base/conditions.ts";
 import { EventFeed } from "./base/event-feed.ts";
 import { EventStream } from "./base/event-stream.ts";
@@ -17,7 +19,6 @@ import { answerPage, isPagePath } from "./page.ts";
 import { checkChange } from "./preconditions.ts";
 import { readBody, readQuery } from "./request.ts";
 import { type FoundRoute, Router } from "./router.ts";
-import { ROUTES } from "./routes/index.ts";
 import { targetOf } from "./target.ts";
 
 export interface HttpServerOptions {
@@ -69,7 +70,10 @@ export class HttpServer implements AsyncDisposable {
   readonly #host: RpcHost;
   readonly #events: EventFeed;
   readonly #token: string;
-  readonly #router = new Router(ROUTES);
+  readonly #routes: readonly Route[];
+  readonly #router: Router;
+  /** Of the features, by the code of a NodeError. */
+  readonly #statuses: Readonly<Record<string, number>>;
   /** One for each request that is being answered. */
   readonly #requests = new Set<AbortController>();
   #closing: Promise<void> | undefined;
@@ -89,6 +93,9 @@ export class HttpServer implements AsyncDisposable {
     this.#host = host;
     this.#events = new EventFeed(host.node);
     this.#token = token;
+    this.#routes = allRoutes(host.operations);
+    this.#router = new Router(this.#routes);
+    this.#statuses = Object.assign({}, ...host.operations.map(({ statuses }) => statuses));
     this.#conditions = new ConditionLog(host.log);
   }
 
@@ -184,7 +191,7 @@ export class HttpServer implements AsyncDisposable {
     const { content } = route;
     if (content !== undefined) return answerFile(request, response, await inTime(() => content(call), gone));
     const isRead = route.method === "GET";
-    if (!isRead) await checkChange(request, route, call);
+    if (!isRead) await checkChange(request, route, call, this.#routes);
     // An error such as 404 takes precedence over the preconditions.
     const answer = await inTime(async () => route.run?.(call), gone);
     if (isRead && isNotModified(request, {})) response.writeHead(304, { "cache-control": "no-store" }).end();
@@ -214,7 +221,8 @@ export class HttpServer implements AsyncDisposable {
       stream.open();
     } catch (error) {
       if (!stream.started) throw error;
-      if (!call.signal.aborted) await stream.send("problem", bodyOf(problemOf(error) ?? this.#bug(error)));
+      if (!call.signal.aborted)
+        await stream.send("problem", bodyOf(problemOf(error, this.#statuses) ?? this.#bug(error)));
     } finally {
       this.#streams.set(route, this.#streams.get(route)! - 1);
       stream.close();
@@ -222,7 +230,8 @@ export class HttpServer implements AsyncDisposable {
   }
 
   #fail(error: unknown, request: IncomingMessage, response: ServerResponse): void {
-    const problem = problemOf(error) ?? (request.destroyed && !request.complete ? undefined : this.#bug(error));
+    const problem =
+      problemOf(error, this.#statuses) ?? (request.destroyed && !request.complete ? undefined : this.#bug(error));
     if (problem === undefined || response.headersSent) {
       response.destroy();
       return;

@@ -1,9 +1,10 @@
-/** The interface between the RPC server and its agent. */
+/** The interface between the servers of RPC and HTTP and their agent. */
 
 import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions } from "@hearsay/node";
 import type { AgentEvent } from "../agent-event.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { LogRingBuffer } from "../log/log-ring-buffer.ts";
+import type { Context, OperationTable } from "./operation.ts";
 
 /** The output of `stats` and `info`: groups of named values, all of them text. */
 export type StatGroups = Readonly<Record<string, Readonly<Record<string, string>>>>;
@@ -14,8 +15,9 @@ export interface RpcHost {
   readonly logBuffer: LogRingBuffer;
   /** The configuration in force. */
   readonly config: AgentConfig;
-  /** A feature's object that lasts as long as the agent. The first call creates it. */
-  service<T>(kind: new (node: never) => T): T;
+  /** The tables of the features. */
+  readonly operations: readonly OperationTable[];
+  readonly service: Context<never>["service"];
   join(targets: readonly string[], replay: boolean): Promise<JoinResult>;
   forceLeave(name: string, prune: boolean): Promise<void>;
   /** Leaves the pool gracefully, which takes seconds. */
@@ -32,4 +34,10 @@ export interface RpcHost {
   metrics(options: MetricsOptions): Promise<string>;
   /** Calls `listener` for each event, coalesced as in Serf's agent, until the returned function is called. */
   follow(listener: (event: AgentEvent) => void): () => void;
+}
+
+/** The agent has a feature's table only if its node has that feature. */
+export function contextOf(host: RpcHost, signal: AbortSignal): Context<never> {
+  const { node, config, log } = host;
+  return { node: node as never, config, log, signal, service: (kind) => host.service(kind) };
 }

@@ -1,12 +1,14 @@
 /** The client's streams, with Hearsay's server and with a fake server that sends any data. */
+
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { connectClient, type FeatureClient } from "../../test/feature-client.ts";
 import { TestHost } from "../../test/host.ts";
 import { memberRecord, showCoordinates } from "../../test/members.ts";
-import { RpcClient, type RpcQueryRecord, type StreamRecord } from "./client/client.ts";
+import type { RpcQueryRecord, StreamRecord } from "./client/client.ts";
 import { encode } from "./messages.ts";
 import { RpcServer } from "./server.ts";
 
@@ -33,7 +35,7 @@ describe("with Hearsay's server", () => {
     server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
   });
   afterEach(() => server.close());
-  const dial = () => RpcClient.connect({ host: "127.0.0.1", port: server.port });
+  const dial = () => connectClient({ host: "127.0.0.1", port: server.port });
 
   test("event and tags", async () => {
     await using client = await dial();
@@ -135,7 +137,7 @@ describe("with Hearsay's server", () => {
     const keys = ["AAECAwQFBgcICQoLDA0ODw=="];
     const encrypted = await TestHost.start({ name: "a", keys }, { name: "b", keys });
     await using other = await RpcServer.listen(encrypted, { host: "127.0.0.1", port: 0 });
-    await using client = await RpcClient.connect({ host: "127.0.0.1", port: other.port });
+    await using client = await connectClient({ host: "127.0.0.1", port: other.port });
     const second = Buffer.alloc(16, 7).toString("base64");
     expect(await client.installKey(second)).toMatchObject({ error: "", nodes: 2, errors: 0, responses: 2 });
     expect(await client.useKey(second)).toMatchObject({ error: "" });
@@ -222,7 +224,7 @@ describe("with Hearsay's server", () => {
 
 describe("with a fake server", () => {
   const servers: Server[] = [];
-  const clients: RpcClient[] = [];
+  const clients: FeatureClient[] = [];
   afterEach(async () => {
     for (const client of clients.splice(0)) await client.close();
     for (const server of servers.splice(0)) server.close();
@@ -232,14 +234,14 @@ describe("with a fake server", () => {
   /** A client whose requests are ignored, and the server's end of its connection. */
   async function connected(
     timeoutMs = 10_000,
-  ): Promise<{ client: RpcClient; socket: Socket; say: (...values: MsgpackInput[]) => void }> {
+  ): Promise<{ client: FeatureClient; socket: Socket; say: (...values: MsgpackInput[]) => void }> {
     const server = createServer();
     servers.push(server);
     server.listen(0, "127.0.0.1");
     await once(server, "listening");
     const accepted = once(server, "connection") as Promise<[Socket]>;
     const { port } = server.address() as { port: number };
-    const dialling = RpcClient.connect({ host: "127.0.0.1", port, timeoutMs });
+    const dialling = connectClient({ host: "127.0.0.1", port, timeoutMs });
     const [socket] = await accepted;
     socket.on("error", () => {}).resume();
     const say = (...values: MsgpackInput[]) => void socket.write(encode(...values));

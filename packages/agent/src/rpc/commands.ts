@@ -1,17 +1,8 @@
 /**
- * The RPC commands: Serf's (`ipc.go`), and Hearsay's own `debug`, `health`, `metrics`, `why`, `zones`, identity, state, counter, aggregate,
- * channel, file and roll-out commands, to which a Serf agent answers `Unsupported command`. Each entry says whether a body follows the
- * request header, and runs the command.
+ * The RPC commands of every agent: Serf's (`ipc.go`), and Hearsay's own `debug`, `health`, `metrics` and `why`, to which a Serf agent
+ * answers `Unsupported command`. Each entry says whether a body follows the request header, and runs the command.
  */
 
-import { AGGREGATE_COMMANDS } from "@hearsay/features/aggregates/agent/aggregate-commands";
-import { CHANNEL_COMMANDS } from "@hearsay/features/channels/agent/channel-commands";
-import { COUNTER_COMMANDS } from "@hearsay/features/counters/agent/counter-commands";
-import { FILE_COMMANDS } from "@hearsay/features/files/agent/file-commands";
-import { IDENTITY_COMMANDS } from "@hearsay/features/identity/agent/identity-commands";
-import { zonesBody } from "@hearsay/features/levels/agent/zone-messages";
-import { ROLLOUT_COMMANDS } from "@hearsay/features/rollouts/agent/rollout-commands";
-import { STATE_COMMANDS } from "@hearsay/features/state/agent/state-commands";
 import { parseLogLevel } from "../log/level.ts";
 import type { Answer } from "./answer.ts";
 import { MAX_STREAMS } from "./client-streams.ts";
@@ -127,19 +118,6 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
     },
   ],
   ["stats", { hasBody: false, run: ({ host }) => ({ body: host.stats() }) }],
-  [
-    "zones",
-    {
-      hasBody: false,
-      async run({ host, gone }) {
-        try {
-          return { body: zonesBody(await host.node.zones({ signal: gone })) };
-        } catch (error) {
-          return { error: serfText(error) };
-        }
-      },
-    },
-  ],
   ["debug", { hasBody: false, run: async ({ host }) => ({ body: filesBody(await host.debugFiles()) }) }],
   ["health", { hasBody: false, run: ({ host }) => ({ body: healthBody(host.health()) }) }],
   [
@@ -209,13 +187,6 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
   ],
   ...EVENT_COMMANDS,
   ...KEY_COMMANDS,
-  ...IDENTITY_COMMANDS,
-  ...STATE_COMMANDS,
-  ...COUNTER_COMMANDS,
-  ...AGGREGATE_COMMANDS,
-  ...CHANNEL_COMMANDS,
-  ...ROLLOUT_COMMANDS,
-  ...FILE_COMMANDS,
 ]);
 
 /** Runs a command. An error becomes the error of the answer, in Serf's words if Serf has the same error. */

@@ -24,23 +24,6 @@ export const RPC_ERRORS = {
   respondPrefix: "failed to respond to key query: ",
 } as const;
 
-/** Error messages of Hearsay's own commands for state, counters, aggregates and channels. They must not change either. */
-export const STATE_ERRORS = {
-  off: "Replicated state is off on this agent",
-  noSuchKey: "No such key",
-  noSuchMember: "No such member",
-  notOwn: "Only a member itself writes its keys",
-  sharedMember: "Shared keys belong to no member",
-  badValue: "The value is neither JSON nor bytes",
-  watchExists: "Watch with given sequence exists",
-  badAmount: "The amount is no whole number between -(2^53 - 1) and 2^53 - 1",
-  noSuchCounter: "No such counter",
-  badNumber: "The value is no finite number",
-  noSuchAggregate: "No such aggregate",
-  noResult: "No result yet",
-  badPosition: "The position is no JSON document",
-} as const;
-
 /** An invalid request. The connection is closed without an answer, as in Serf. */
 export class RefusedRequest extends Error {
   override readonly name = "RefusedRequest";

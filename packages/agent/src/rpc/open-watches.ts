@@ -1,11 +1,11 @@
 /**
- * Watches of replicated state, and subscriptions to channels, that one RPC client has open. Changes and messages are sent as fast
- * as the client reads them. Until then they wait in the node's buffer, which has a limit and drops the oldest. The next record
- * contains the number dropped.
+ * The watches of one RPC client: its open streams of the features' operations. Records are sent as fast as the client reads them. Until
+ * then they wait in the node, which limits their number.
  */
+
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { WATCH_DONE } from "@hearsay/features/state/agent/state-messages";
 import type { MsgpackInput } from "@hearsay/wire";
+import type { Shape } from "../operations/shape.ts";
 import type { Answer } from "./answer.ts";
 import type { BackpressureWriter } from "./backpressure-writer.ts";
 import { encode } from "./messages.ts";
@@ -20,6 +20,9 @@ const MAX_WATCHES_OF_ALL = 256;
 const STALL_CHECK_MS = 60_000;
 /** Longest time of work for one watch before other tasks get a turn: ms. A watch may begin with thousands of keys. */
 const SLICE_MS = 2;
+
+/** The last record of a watch. */
+const WATCH_DONE: MsgpackInput = { Done: true };
 
 /** Number of open watches of the whole server. */
 export interface WatchCount {
@@ -40,15 +43,12 @@ export class OpenWatches {
     return this.#watches.has(seq);
   }
 
-  /**
-   * @param open starts the watch, which must end when the signal aborts. Its exceptions are passed to the caller.
-   * @param bodyOf returns the record for a change or a message; undefined if the client should not receive it
-   */
-  open<T>(
+  /** @param open starts the watch, which must end when the signal aborts. Its errors are passed to the caller. */
+  async open<T>(
     seq: bigint,
-    open: (signal: AbortSignal) => AsyncIterable<T>,
-    bodyOf: (item: T) => MsgpackInput | undefined,
-  ): Answer {
+    open: (signal: AbortSignal) => Promise<AsyncIterable<T>> | AsyncIterable<T>,
+    record: Shape<unknown, T>,
+  ): Promise<Answer> {
     if (this.#watches.size >= MAX_WATCHES) {
       return { error: `too many watches at once: ${MAX_WATCHES} are open on this connection` };
     }
@@ -56,10 +56,15 @@ export class OpenWatches {
       return { error: `too many watches at once: ${MAX_WATCHES_OF_ALL} are open on this agent` };
     }
     const controller = new AbortController();
-    const items = open(controller.signal);
     this.#watches.set(seq, controller);
     this.#count.open++;
-    return { after: () => void this.#pump(seq, controller, items, bodyOf) };
+    try {
+      const items = await open(controller.signal);
+      return { after: () => void this.#pump(seq, controller, items, record) };
+    } catch (error) {
+      this.#end(seq, controller);
+      throw error;
+    }
   }
 
   /** Never rejects. */
@@ -67,22 +72,20 @@ export class OpenWatches {
     seq: bigint,
     controller: AbortController,
     items: AsyncIterable<T>,
-    bodyOf: (item: T) => MsgpackInput | undefined,
+    record: Shape<unknown, T>,
   ): Promise<void> {
     const { signal } = controller;
     let sliceBegan = performance.now();
     try {
       for await (const item of items) {
-        const body = bodyOf(item);
-        if (body === undefined) continue;
-        if (!(await this.#send(seq, signal, body))) return;
+        if (!(await this.#send(seq, signal, record.write(item)))) return;
         if (performance.now() - sliceBegan < SLICE_MS) continue;
         await nextTurn();
         sliceBegan = performance.now();
       }
       await this.#send(seq, signal, WATCH_DONE);
     } catch {
-      // The node has closed its state: send the last record.
+      // The node has ended the watch: send the last record.
       await this.#send(seq, signal, WATCH_DONE);
     } finally {
       this.#end(seq, controller);

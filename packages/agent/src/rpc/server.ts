@@ -1,11 +1,14 @@
 /** TCP server for Serf's RPC: accepts clients, creates a Session for each, and sends events to all of them. */
+
 import { createServer, type Server, type Socket } from "node:net";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import type { AgentEvent } from "../agent-event.ts";
 import type { RpcHost } from "../operations/host.ts";
+import type { Command } from "./command.ts";
 import { COMMANDS } from "./commands.ts";
 import { eventBody } from "./event-messages.ts";
 import type { EncodedBody } from "./messages.ts";
+import { operationCommands } from "./operation-commands.ts";
 import { type OpenCounts, Session } from "./session.ts";
 
 export interface RpcServerOptions {
@@ -34,9 +37,11 @@ export class RpcServer implements AsyncDisposable {
   #accepted = 0;
   readonly #conditions: ConditionLog;
   readonly #unfollow: () => void;
+  readonly #operations: ReadonlyMap<string, Command>;
 
   private constructor(server: Server, host: RpcHost) {
     this.#server = server;
+    this.#operations = operationCommands(host.operations);
     this.#conditions = new ConditionLog(host.log);
     const bound = server.address();
     if (bound === null || typeof bound === "string") throw new TypeError("the RPC server listens on TCP");
@@ -89,7 +94,7 @@ export class RpcServer implements AsyncDisposable {
       token,
       counts: this.#counts,
       conditions: this.#conditions,
-      commands: COMMANDS,
+      commandOf: (name) => COMMANDS.get(name) ?? this.#operations.get(name),
     });
     this.#sessions.set(socket, session);
     this.#accepted++;

@@ -46,7 +46,7 @@ export interface SessionOptions {
   readonly token: string;
   /** Shared by all sessions of the server. */
   readonly counts: OpenCounts;
-  readonly commands: ReadonlyMap<string, Command>;
+  readonly commandOf: (name: string) => Command | undefined;
   /** Shared by all sessions of the server. */
   readonly conditions: ConditionLog;
 }
@@ -66,18 +66,18 @@ export class Session implements CommandContext {
   readonly #writer: BackpressureWriter;
   readonly #token: string;
   readonly #counts: OpenCounts;
-  readonly #commands: ReadonlyMap<string, Command>;
+  readonly #commandOf: SessionOptions["commandOf"];
   readonly #conditions: ConditionLog;
   readonly #leaving = new AbortController();
   #authenticated = false;
   #authTimer: NodeJS.Timeout | undefined;
 
-  constructor(socket: Socket, host: RpcHost, { token, counts, commands, conditions }: SessionOptions) {
+  constructor(socket: Socket, host: RpcHost, { token, counts, commandOf, conditions }: SessionOptions) {
     this.#socket = socket;
     this.host = host;
     this.#token = token;
     this.#counts = counts;
-    this.#commands = commands;
+    this.#commandOf = commandOf;
     this.#conditions = conditions;
     this.peer = `${socket.remoteAddress}:${socket.remotePort}`;
     this.gone = this.#leaving.signal;
@@ -160,7 +160,7 @@ export class Session implements CommandContext {
       if (this.#open === undefined) {
         const header = decodeRequestHeader(value);
         this.#counts.requests++;
-        const command = this.#commands.get(header.command);
+        const command = this.#commandOf(header.command);
         const refusal = this.#refuseEarly(header, command);
         if (refusal !== undefined) {
           this.#answer(header.seq, refusal);

@@ -1,21 +1,22 @@
 /** Requests that take long let gossip and other clients have their turn every 2 ms. */
+
 import type { HearsayNode, SharedChange, StateEntry, Watched } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { connectClient, type FeatureClient } from "../../test/feature-client.ts";
 import { TestHost } from "../../test/host.ts";
 import { Peer, request } from "../../test/peer.ts";
 import { mostInOneTurn, work } from "../../test/turns.ts";
-import { RpcClient } from "./client/client.ts";
 import { RpcServer } from "./server.ts";
 
 const COUNT = 100;
 let node: HearsayNode;
 let server: RpcServer;
-let client: RpcClient;
+let client: FeatureClient;
 beforeEach(async () => {
   const host = await TestHost.start("a");
   node = host.node;
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
-  client = await RpcClient.connect({ host: "127.0.0.1", port: server.port });
+  client = await connectClient({ host: "127.0.0.1", port: server.port });
   vi.useFakeTimers({ toFake: ["performance"] });
 });
 afterEach(async () => {

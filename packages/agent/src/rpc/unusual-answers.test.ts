@@ -1,7 +1,7 @@
 /** Answers of newer, older and broken agents, as the client reads them. */
 
-import { decodeFiles } from "@hearsay/features/files/agent/file-messages";
-import { decodeIdentity } from "@hearsay/features/identity/agent/identity-messages";
+import { FILE_OPERATIONS } from "@hearsay/features/files/operations";
+import { IDENTITY_OPERATIONS } from "@hearsay/features/identity/operations";
 import type { MsgpackInput } from "@hearsay/wire";
 import { expect, test } from "vitest";
 import { memberRecord } from "../../test/members.ts";
@@ -9,7 +9,11 @@ import { decodeCoordinate } from "./coordinate-messages.ts";
 import { decodeHealth } from "./diagnosis-messages.ts";
 import { decodeQueryRecord, decodeStreamRecord } from "./event-messages.ts";
 import { decodeMembers, encode, memberBody } from "./messages.ts";
+import { answerOf, decodeShape } from "./operation-messages.ts";
 import { decodeExplanation } from "./why.ts";
+
+const decodeIdentity = (bytes: Uint8Array) => decodeShape(answerOf(IDENTITY_OPERATIONS.operations.show)!, bytes);
+const decodeFiles = (bytes: Uint8Array) => decodeShape(answerOf(FILE_OPERATIONS.operations.list)!, bytes);
 
 test.each<[string, (bytes: Uint8Array) => unknown, MsgpackInput, object]>([
   [
@@ -70,7 +74,7 @@ test("records of a query without a sender, or of an unknown type, are skipped", 
 
 test.each<[string, (bytes: Uint8Array) => unknown, MsgpackInput, string]>([
   ["a coordinate of 65 dimensions", decodeCoordinate, { Coord: { Vec: Array(65).fill(0.5) } }, "cannot be read"],
-  ["a file in an unknown state", decodeFiles, { Files: [{ Name: "f", State: "lost" }] }, "a file with the state lost"],
+  ["a file in an unknown state", decodeFiles, { Files: [{ Name: "f", State: "lost" }] }, '"lost" is none of'],
   ["an explanation that is a text", decodeExplanation, "because", "an explanation that cannot be read"],
 ])("refused: %s", (_, decode, body, message) => {
   expect(() => decode(encode(body))).toThrow(message);

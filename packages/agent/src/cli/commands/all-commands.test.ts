@@ -218,7 +218,7 @@ test("a Serf agent", async () => {
   const all = [...commands];
   for (const [name] of all) if (!SERF_COMMANDS.includes(name)) commands.delete(name);
   try {
-    await using stand = await CliStand.open(MEMBERS);
+    await using stand = await CliStand.open(MEMBERS, (host) => Object.assign(host, { operations: [] }));
     const errors = new Set<string>();
     for (const line of LINES) {
       const printed = await run(stand, line);

@@ -42,3 +42,9 @@ export const integer = (description: string) => described(description, whole);
 
 /** A number that can have a fraction, with a description. */
 export const number = (description: string) => described(description, v.number());
+
+/** `true` or `false` in a query string. */
+export const switchParameter = v.pipe(
+  v.picklist(["true", "false"], "want true or false"),
+  v.transform((word) => word === "true"),
+);

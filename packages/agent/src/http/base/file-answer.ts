@@ -1,19 +1,11 @@
 /** Answers with the content of a file: whole or ranges of it (RFC 9110, section 14), so that clients can resume a download. */
+
 import { randomUUID } from "node:crypto";
 import { createReadStream } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
+import type { FileContent } from "../../operations/operation.ts";
 import { isNotModified, isRangeCurrent } from "./conditions.ts";
-
-export interface FileContent {
-  readonly path: string;
-  readonly size: number;
-  /** Name under which a browser saves the file. */
-  readonly name: string;
-  /** Changes with the content: letters and digits. */
-  readonly tag: string;
-  readonly modified: Date;
-}
 
 /** First and last byte. */
 type Range = readonly [first: number, last: number];

@@ -1,7 +1,7 @@
-/** Bytes and values in JSON, as clients write them and as the agent returns them. */
+/** Payloads in JSON, as clients write them and as the agent returns them. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { payloadBytes, payloadJson, stateValue, valueJson } from "./json.ts";
+import { payloadBytes, payloadJson } from "./json.ts";
 
 const overJson = <T>(value: T): T => JSON.parse(JSON.stringify(value));
 
@@ -15,12 +15,4 @@ test("each payload is returned unchanged, as text if it is UTF-8", () => {
   );
   expect(payloadJson(new TextEncoder().encode("\ufeffé"))).toEqual({ payload: "\ufeffé" });
   expect(payloadJson(Uint8Array.of(255, 0))).toEqual({ payloadBase64: "/wA=" });
-});
-
-test("values are JSON or bytes, and exactly one of them", () => {
-  for (const value of [null, false, 0, "", [1, { a: null }], Uint8Array.of(0, 255)]) {
-    expect(stateValue(overJson(valueJson(value)))).toEqual(value);
-  }
-  expect(() => stateValue({})).toThrow("value and valueBase64: give one of them");
-  expect(() => stateValue({ value: null, valueBase64: "" })).toThrow("give one of them");
 });

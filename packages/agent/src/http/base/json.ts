@@ -1,5 +1,5 @@
-/** The JSON forms of members, evidence, payloads and values in the HTTP API, with their schemas. */
-import type { Explanation, Member, StateValue } from "@hearsay/node";
+/** The JSON forms of members, evidence and payloads in the HTTP API, with their schemas. */
+import type { Explanation, Member } from "@hearsay/node";
 import * as v from "valibot";
 import { evidenceText } from "../../rpc/evidence-text.ts";
 import { described, text, valuesByName, whole } from "./describe.ts";
@@ -90,27 +90,6 @@ export function payloadJson(bytes: Uint8Array): PayloadJson {
 export function payloadBytes({ payload, payloadBase64 }: PayloadJson): Uint8Array {
   if (payload !== undefined && payloadBase64 !== undefined) throw oneOf("payload", "payloadBase64");
   return payloadBase64 === undefined ? new TextEncoder().encode(payload ?? "") : Buffer.from(payloadBase64, "base64");
-}
-
-export const valueEntries = {
-  value: v.optional(described("The value: anything that JSON can hold.", v.unknown())),
-  valueBase64: base64("Instead of `value`: bytes, in base64."),
-};
-
-export interface ValueJson {
-  readonly value?: unknown;
-  readonly valueBase64?: string | undefined;
-}
-
-export function valueJson(value: StateValue): ValueJson {
-  return value instanceof Uint8Array ? { valueBase64: toBase64(value) } : { value };
-}
-
-/** @throws HttpProblem */
-export function stateValue({ value, valueBase64 }: ValueJson): StateValue {
-  if ((value === undefined) === (valueBase64 === undefined)) throw oneOf("value", "valueBase64");
-  // JSON.parse has made the value.
-  return valueBase64 === undefined ? (value as StateValue) : Uint8Array.from(Buffer.from(valueBase64, "base64"));
 }
 
 const toBase64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");

@@ -1,6 +1,9 @@
 import { NodeError, type NodeErrorCode } from "@hearsay/node";
 import { expect, test } from "vitest";
+import { operations } from "../../../test/composed.ts";
 import { problemOf } from "./problem.ts";
+
+const statuses = Object.assign({}, ...operations.map((table) => table.statuses));
 
 test.each<[number, ...NodeErrorCode[]]>([
   [400, "BAD_OPTION", "BAD_ADDRESS", "BAD_KEY_NAME"],
@@ -16,7 +19,7 @@ test.each<[number, ...NodeErrorCode[]]>([
   [504, "TIMED_OUT"],
   [507, "FILE_STORAGE", "TOO_MANY_KEYS", "TOO_MANY_COUNTERS", "TOO_MANY_AGGREGATES"],
 ])("status %d", (status, ...codes) => {
-  const problems = codes.map((code) => problemOf(new NodeError(code, "text")));
+  const problems = codes.map((code) => problemOf(new NodeError(code, "text"), statuses));
   expect(problems).toMatchObject(codes.map((code) => ({ status, code, message: "text" })));
 });
 

@@ -1,6 +1,8 @@
 /** Errors of the HTTP API: a status, and a body with a stable code and one sentence. */
+
 import type { NodeError } from "@hearsay/node";
 import * as v from "valibot";
+import { Refusal } from "../../operations/refusal.ts";
 import { described, text } from "./describe.ts";
 
 /** The body of every error. */
@@ -34,37 +36,24 @@ export class HttpProblem extends Error {
   }
 }
 
-/** Statuses by the code of a `NodeError`. Codes that are missing here are the caller's mistakes: 400. */
+/** Statuses by the code of a `NodeError`. Codes that are missing here and in the features' tables are the caller's mistakes: 400. */
 const STATUS_OF_CODE: Readonly<Record<string, number>> = {
   UNKNOWN_MEMBER: 404,
-  UNKNOWN_FILE: 404,
-  FILE_EXISTS: 409,
-  NOT_PUBLISHER: 403,
-  FILE_STORAGE: 507,
   ALREADY_ANSWERED: 409,
   TOO_LATE: 410,
   ALREADY_OPEN: 409,
   OLD_MEMBER: 409,
-  ROLLOUT: 409,
-  ZONES_NOT_READY: 409,
-  COUNTER_OVERFLOW: 409,
   TAGS_TOO_LARGE: 413,
   META_TOO_LARGE: 413,
   MESSAGE_TOO_LARGE: 413,
   EVENT_TOO_LARGE: 413,
   QUERY_TOO_LARGE: 413,
   RESPONSE_TOO_LARGE: 413,
-  VALUE_TOO_LARGE: 413,
   UNSUPPORTED: 501,
   EVENT_QUEUE_FULL: 503,
   TOO_MANY_QUERIES: 503,
-  TOO_MANY_KEYS: 507,
-  TOO_MANY_COUNTERS: 507,
-  TOO_MANY_AGGREGATES: 507,
-  CHANNEL_FULL: 503,
   KEYRING_FILE: 500,
   SNAPSHOT: 500,
-  STATE_FILE: 500,
   WORKER_FAILED: 500,
   INTERNAL: 500,
   LEFT: 503,
@@ -74,9 +63,10 @@ const STATUS_OF_CODE: Readonly<Record<string, number>> = {
 };
 
 /** Converts what a route has thrown. Undefined for an error that is a bug of the agent. */
-export function problemOf(error: unknown): HttpProblem | undefined {
+export function problemOf(error: unknown, statuses: typeof STATUS_OF_CODE = {}): HttpProblem | undefined {
   if (error instanceof HttpProblem) return error;
+  if (error instanceof Refusal) return new HttpProblem(error.status, error.code, error.message);
   if (!(error instanceof Error) || error.name !== "NodeError") return undefined;
   const { code, message } = error as NodeError;
-  return new HttpProblem(STATUS_OF_CODE[code] ?? 400, code, message);
+  return new HttpProblem(STATUS_OF_CODE[code] ?? statuses[code] ?? 400, code, message);
 }

@@ -5,9 +5,9 @@
 
 import type { GenericSchema, InferInput, InferOutput, ObjectEntries, ObjectSchema } from "valibot";
 import type { RpcHost } from "../../operations/host.ts";
+import type { FileContent } from "../../operations/operation.ts";
 import type { EventFeed } from "./event-feed.ts";
 import type { EventStream } from "./event-stream.ts";
-import type { FileContent } from "./file-answer.ts";
 
 export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
 
@@ -76,15 +76,6 @@ export function jsonRoute<
 /** Describes a route that answers with a text, such as a page or metrics. */
 export function textRoute<Q extends QuerySchema = QuerySchema>(
   route: Described<Q, never> & { readonly textType: string; readonly run: Run<Q, never, string> },
-): Route {
-  return route;
-}
-
-/** Describes a route that answers with the content of a file. */
-export function contentRoute<Q extends QuerySchema = QuerySchema>(
-  route: Described<Q, never> & {
-    readonly content: (request: RouteRequest<InferOutput<Q>, never>) => Promise<FileContent>;
-  },
 ): Route {
   return route;
 }

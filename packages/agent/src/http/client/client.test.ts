@@ -1,19 +1,17 @@
 /** The client, with the server of an agent. */
-import { expect, expectTypeOf, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { HttpTest, TOKEN } from "../../../test/http-server.ts";
 import { HttpServer } from "../server.ts";
-import { type ApiError, createClient, type Member } from "./client.ts";
+import { type ApiError, createClient } from "./client.ts";
 
-test("requests have the types of their routes", async () => {
+test("requests, their answers and their errors", async () => {
   await using agent = await HttpTest.start();
   const client = createClient(`${agent.server.url}/`, { token: TOKEN });
-  const { members } = await client.request("GET /v1/members", { query: { status: "alive", tag: [] } });
-  expectTypeOf(members).toEqualTypeOf<readonly Member[]>();
-  expect(members).toMatchObject([{ name: "a" }]);
+  const members = await client.request("GET /v1/members", { query: { status: "alive", tag: [] } });
+  expect(members).toMatchObject({ members: [{ name: "a" }] });
   const key = { params: { key: "load/cpu" } };
   expect(await client.request("PUT /v1/state/{key}", { ...key, body: { value: 0.3 } })).toBe(undefined);
   expect(await client.request("GET /v1/state/{key}", key)).toMatchObject({ value: 0.3 });
-  // @ts-expect-error: the key is missing
   await expect(client.request("GET /v1/state/{key}")).rejects.toThrow();
   const unknown = client.request("GET /v1/members/{name}", { params: { name: "b" } });
   await expect(unknown).rejects.toMatchObject({

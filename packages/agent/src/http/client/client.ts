@@ -1,44 +1,20 @@
-/** A client of the agent's HTTP API, for Node.js and browsers. Needs nothing but `fetch`. */
+/** A client of the agent's HTTP API, for Node.js and browsers. Needs nothing but `fetch`. `hearsay/client` adds the types of the routes. */
 import { eventBlocks } from "./event-blocks.ts";
-import type { Routes } from "./routes.ts";
-
-export type * from "./routes.ts";
 
 export interface ClientOptions {
   /** Token of the agent: its setting `http_token`. */
   readonly token?: string;
 }
 
-/** Names of routes, such as `GET /v1/members`. */
-export type StreamRoute = {
-  [R in keyof Routes]: Routes[R] extends { readonly events: unknown } ? R : never;
-}[keyof Routes];
-export type RequestRoute = Exclude<keyof Routes, StreamRoute>;
+export interface UntypedClient {
+  request(route: string, input?: AnyInput): Promise<unknown>;
+  stream(route: string, input?: AnyInput): AsyncIterable<AnyEvent>;
+}
 
-type Parts<R extends keyof Routes> = Omit<Routes[R], "answer" | "events">;
-/** The segments of the path in `params`, then `query` and `body`, if the route has them. */
-export type RouteInput<R extends keyof Routes> = Parts<R> & { readonly signal?: AbortSignal };
-/** The input may be missing if nothing in it is required. */
-type Input<R extends keyof Routes> =
-  Record<never, never> extends Parts<R> ? [input?: RouteInput<R>] : [input: RouteInput<R>];
-export type RouteAnswer<R extends keyof Routes> = Routes[R] extends { readonly answer: infer A } ? A : undefined;
-export type RouteEvent<R extends keyof Routes> = Routes[R] extends { readonly events: infer E }
-  ? Exclude<E, { readonly event: "problem" | "position" }>
-  : never;
-
-export interface Client {
-  /**
-   * Sends a request and returns the answer: `await client.request("GET /v1/alive", { query: { tag: ["role=web"] } })`.
-   * @throws ApiError if the agent refuses it, and the error of `fetch` if the agent cannot be reached
-   */
-  request<R extends RequestRoute>(route: R, ...input: Input<R>): Promise<RouteAnswer<R>>;
-  /**
-   * Yields the events of a stream: `for await (const { event, data } of client.stream("GET /v1/events"))`. If the connection is
-   * lost, a `GET` stream connects again and continues after the last event, until `signal` aborts. The event `missed` says that
-   * events are missing.
-   * @throws ApiError and the error of `fetch`, if the first connection fails or the agent ends the stream with an error
-   */
-  stream<R extends StreamRoute>(route: R, ...input: Input<R>): AsyncIterable<RouteEvent<R>>;
+interface AnyEvent {
+  readonly event: string;
+  readonly data: unknown;
+  readonly id?: string;
 }
 
 /** An answer of the agent with an error. */
@@ -68,19 +44,19 @@ interface AnyInput {
 }
 
 /** @param url of the agent, such as `http://127.0.0.1:7374` */
-export function createClient(url: string, options: ClientOptions = {}): Client {
+export function createClient(url: string, options: ClientOptions = {}): UntypedClient {
   const send = (route: string, input: AnyInput, headers: Record<string, string> = {}) =>
     sendRequest(url, options.token, route, input, headers);
   return {
-    async request(route: string, input: AnyInput = {}) {
+    async request(route, input = {}) {
       const response = await send(route, input);
       if (response.status === 204) return undefined;
       const type = response.headers.get("content-type") ?? "";
       if (type.includes("octet-stream")) return response.blob();
       return type.includes("json") ? response.json() : response.text();
     },
-    stream: (route: string, input: AnyInput = {}) => streamEvents(send, route, input),
-  } as Client;
+    stream: (route, input = {}) => streamEvents(send, route, input),
+  };
 }
 
 type Send = (route: string, input: AnyInput, headers?: Record<string, string>) => Promise<Response>;
@@ -121,7 +97,7 @@ async function sendRequest(
   throw new ApiError(response.status, problem);
 }
 
-async function* streamEvents(send: Send, route: string, input: AnyInput): AsyncGenerator<unknown, void> {
+async function* streamEvents(send: Send, route: string, input: AnyInput): AsyncGenerator<AnyEvent, void> {
   const { signal } = input;
   const isResumable = route.startsWith("GET ");
   let id: string | undefined;
@@ -135,7 +111,7 @@ async function* streamEvents(send: Send, route: string, input: AnyInput): AsyncG
       const headers = id === undefined ? {} : { "last-event-id": id };
       const { body } = await send(route, { ...input, signal: connection.signal }, headers);
       wasOpen = true;
-      for await (const { event, data, id: newId = id } of eventBlocks(body!, end)) {
+      for await (const { event, data, id: newId = id } of eventBlocks(body!)) {
         failures = 0;
         id = newId;
         if (event === "problem") throw new ApiError(0, JSON.parse(data));

@@ -20,11 +20,11 @@ test.each([1, 2, 3, 7, 1000])("events in pieces of %d bytes", async (size) => {
     },
   });
   const found = [];
-  for await (const block of eventBlocks(body, () => {})) found.push(block);
+  for await (const block of eventBlocks(body)) found.push(block);
   expect(found).toEqual(blocks);
 });
 
-test("each piece restarts the 40 s limit for silence; a reader that stops cancels the stream", async () => {
+test("each piece restarts the 40 s limit for silence, which cancels the stream", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   let stream!: ReadableStreamDefaultController<Uint8Array>;
   let isCancelled = false;
@@ -32,8 +32,7 @@ test("each piece restarts the 40 s limit for silence; a reader that stops cancel
     start: (controller) => void (stream = controller),
     cancel: () => void (isCancelled = true),
   });
-  const onSilence = vi.fn();
-  const found = eventBlocks(body, onSilence);
+  const found = eventBlocks(body);
   const next = found.next();
   for (const piece of ["event: a\n", "data: 1\n"]) {
     await new Promise(setImmediate);
@@ -41,11 +40,16 @@ test("each piece restarts the 40 s limit for silence; a reader that stops cancel
     stream.enqueue(new TextEncoder().encode(piece));
   }
   await new Promise(setImmediate);
-  expect(onSilence).not.toHaveBeenCalled();
-  vi.advanceTimersByTime(40_000);
-  expect(onSilence).toHaveBeenCalledOnce();
-  stream.enqueue(new TextEncoder().encode("\n"));
-  expect((await next).value).toEqual({ event: "a", data: "1" });
-  await found.return();
+  vi.advanceTimersByTime(39_999);
+  expect(isCancelled).toBe(false);
+  vi.advanceTimersByTime(1);
+  await expect(next).rejects.toThrow("the agent has sent nothing for 40 s");
   expect([isCancelled, vi.getTimerCount()]).toEqual([true, 0]);
+});
+
+test("a reader that stops cancels the stream", async () => {
+  const cancel = vi.fn();
+  const body = new ReadableStream({ start: (stream) => stream.enqueue(new TextEncoder().encode(text)), cancel });
+  for await (const _ of eventBlocks(body)) break;
+  expect(cancel).toHaveBeenCalledOnce();
 });

@@ -1,6 +1,12 @@
-/** Reads server-sent events as the agent writes them: `id`, `event` and `data` on a line each. */
+/**
+ * Reads server-sent events (HTML Living Standard, section 9.2) as the agent writes them: `id`, `event` and `data` on a line each. The client
+ * and the dashboard use it, because `EventSource` cannot send a token.
+ */
 
-/** The agent writes to a stream every 15 s at least. After this time without a byte, the connection is lost: ms. */
+/**
+ * Longest time without a byte: ms. The agent writes a line every 15 s. A machine that loses its power or its network closes no connection,
+ * so only the silence shows the loss.
+ */
 const SILENCE_MS = 40_000;
 
 export interface EventBlock {
@@ -10,18 +16,21 @@ export interface EventBlock {
   readonly data: string;
 }
 
-/** @param onSilence called when the connection is lost; must abort it */
-export async function* eventBlocks(
-  body: ReadableStream<Uint8Array>,
-  onSilence: () => void,
-): AsyncGenerator<EventBlock, void> {
+/** Throws when the connection is lost. */
+export async function* eventBlocks(body: ReadableStream<Uint8Array>): AsyncGenerator<EventBlock, void> {
   const reader = body.getReader();
   const decoder = new TextDecoder();
   let text = "";
+  let isSilent = false;
+  const cancel = () => void reader.cancel().catch(() => {});
   try {
     for (;;) {
-      const silence = setTimeout(onSilence, SILENCE_MS);
+      const silence = setTimeout(() => {
+        isSilent = true;
+        cancel();
+      }, SILENCE_MS);
       const { done, value } = await reader.read().finally(() => clearTimeout(silence));
+      if (isSilent) throw new Error(`the agent has sent nothing for ${SILENCE_MS / 1000} s`);
       if (done) return;
       text += decoder.decode(value, { stream: true });
       const blocks = text.split("\n\n");
@@ -29,7 +38,7 @@ export async function* eventBlocks(
       for (const block of blocks) yield parse(block);
     }
   } finally {
-    reader.cancel().catch(() => {});
+    cancel();
   }
 }
 

@@ -1,10 +1,12 @@
 /** Routes for events: the stream of all events, and sending a user event. */
+
 import * as v from "valibot";
+import { afterEvent, missedEvent } from "../../operations/operation.ts";
 import { described, integer, text } from "../base/describe.ts";
 import { type EventFeed, MEMBER_EVENTS } from "../base/event-feed.ts";
 import { memberSchema, payloadBytes, payloadEntries } from "../base/json.ts";
-import { afterParameter, missedSchema } from "../base/parameters.ts";
 import { emptyRoute, type Route, streamRoute } from "../base/route.ts";
+import { schemaOf } from "../base/schemas.ts";
 
 /** Length from which on events are sent without waiting for further ones. */
 const BATCH_LENGTH = 16 * 1024;
@@ -61,9 +63,9 @@ export const EVENT_ROUTES: readonly Route[] = [
         ),
         [],
       ),
-      after: afterParameter,
+      after: v.optional(text(afterEvent.description!)),
     }),
-    events: { ...EVENTS, missed: missedSchema },
+    events: { ...EVENTS, missed: schemaOf(missedEvent) },
     // An event stream needs little memory, because all of them read the same list.
     maxStreams: 768,
     async stream({ events, query: { type, after }, lastEventId, signal }, stream) {

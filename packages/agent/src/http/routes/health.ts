@@ -5,8 +5,7 @@
 import type { Health, HealthReason } from "@hearsay/node";
 import { requireMembers } from "@hearsay/node/health";
 import * as v from "valibot";
-import { described, text } from "../base/describe.ts";
-import { switchParameter } from "../base/parameters.ts";
+import { described, switchParameter, text } from "../base/describe.ts";
 import { HttpProblem } from "../base/problem.ts";
 import { jsonRoute, type Route } from "../base/route.ts";
 

@@ -1,8 +1,7 @@
 /** `GET /metrics`, which Prometheus scrapes. */
 import { METRICS_CONTENT_TYPE } from "@hearsay/node";
 import * as v from "valibot";
-import { described } from "../base/describe.ts";
-import { switchParameter } from "../base/parameters.ts";
+import { described, switchParameter } from "../base/describe.ts";
 import { type Route, textRoute } from "../base/route.ts";
 
 export const METRICS_ROUTES: readonly Route[] = [

@@ -1,9 +1,8 @@
 /** Routes that change the agent's membership: join, leave, force-leave and tags. */
 import * as v from "valibot";
 import { joinErrorText, oneLine } from "../../rpc/join-error.ts";
-import { described, integer, valuesByName } from "../base/describe.ts";
+import { described, integer, switchParameter, valuesByName } from "../base/describe.ts";
 import { memberJson, memberSchema } from "../base/json.ts";
-import { switchParameter } from "../base/parameters.ts";
 import { HttpProblem } from "../base/problem.ts";
 import { emptyRoute, jsonRoute, type Route } from "../base/route.ts";
 

@@ -4,24 +4,10 @@
  * RpcErrors. Aborting a call closes the connection; aborting a stream ends only that stream.
  */
 
-import { ChannelCalls } from "@hearsay/features/channels/agent/client-channels";
-import { FileCalls } from "@hearsay/features/files/agent/client-files";
-import { IdentityCalls } from "@hearsay/features/identity/agent/identity-commands";
-import { decodeZones } from "@hearsay/features/levels/agent/zone-messages";
-import { RolloutCalls } from "@hearsay/features/rollouts/agent/rollout-commands";
-import { AggregateCalls, CounterCalls, StateCalls } from "@hearsay/features/state/agent/client-state";
 import type { KeyResult } from "@hearsay/mesh/key-result";
-import type {
-  CallOptions,
-  Coordinate,
-  EventOptions,
-  Health,
-  KeyOptions,
-  MetricsOptions,
-  Scope,
-  ZoneOverview,
-} from "@hearsay/node";
+import type { CallOptions, Coordinate, EventOptions, Health, KeyOptions, MetricsOptions, Scope } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
+import type { OperationTable } from "../../operations/operation.ts";
 import { decodeCoordinate } from "../coordinate-messages.ts";
 import { decodeFiles, decodeHealth } from "../diagnosis-messages.ts";
 import { RPC_ERRORS } from "../errors.ts";
@@ -43,16 +29,14 @@ import {
   type MemberRecord,
   type ResponseHeader,
 } from "../messages.ts";
+import { commandFor } from "../operation-messages.ts";
 import { decodeExplanation, type ExplanationRecord } from "../why.ts";
 import { Calls, readBody } from "./calls.ts";
 import { RpcConnection } from "./connection.ts";
 import { dial } from "./dial.ts";
+import { type CallsOf, operationCalls } from "./operation-calls.ts";
 import { RpcError } from "./rpc-error.ts";
 
-export type { ChannelRecord } from "@hearsay/features/channels/agent/channel-messages";
-export type { CounterRecord } from "@hearsay/features/counters/agent/counter-commands";
-export type { StateChoice, StateSelector } from "@hearsay/features/state/agent/client-state";
-export type { StateChangeRecord, StateRecord } from "@hearsay/features/state/agent/state-messages";
 export type { RpcQueryRecord, StreamRecord } from "../event-messages.ts";
 export { RpcError, type RpcErrorCode } from "./rpc-error.ts";
 
@@ -98,30 +82,12 @@ const KEY_ROUND_MS = 2 * NETWORK_ROUND_MS;
 const WIDE_KEY_ROUND_MS = 12 * NETWORK_ROUND_MS;
 
 export class RpcClient implements AsyncDisposable {
-  /** Replicated state, counters, aggregates and channels. Only Hearsay agents support them. */
-  readonly state: StateCalls;
-  readonly counters: CounterCalls;
-  readonly aggregates: AggregateCalls;
-  readonly channels: ChannelCalls;
-  /** The files of the pool. Only Hearsay agents support them. */
-  readonly files: FileCalls;
-  /** The keys of signed claims. Only Hearsay agents support them. */
-  readonly identity: IdentityCalls;
-  /** Staged roll-outs. Only Hearsay agents support them. */
-  readonly rollouts: RolloutCalls;
   readonly #connection: RpcConnection;
   readonly #calls: Calls;
 
   private constructor(connection: RpcConnection) {
     this.#connection = connection;
     this.#calls = new Calls(connection);
-    this.state = new StateCalls(this.#calls);
-    this.counters = new CounterCalls(this.#calls);
-    this.aggregates = new AggregateCalls(this.#calls);
-    this.channels = new ChannelCalls(this.#calls);
-    this.files = new FileCalls(this.#calls);
-    this.identity = new IdentityCalls(this.#calls);
-    this.rollouts = new RolloutCalls(this.#calls);
   }
 
   /** Connects, does the handshake, and authenticates if there is a token. Rejects with RpcError. */
@@ -136,6 +102,11 @@ export class RpcClient implements AsyncDisposable {
       throw error;
     }
     return client;
+  }
+
+  /** The calls of a feature. Serf agents, and agents without the feature, answer `Unsupported command`. */
+  of<T extends OperationTable>(table: T): CallsOf<T> {
+    return operationCalls(this.#calls, table);
   }
 
   async members(options?: CallOptions): Promise<readonly MemberRecord[]> {
@@ -200,11 +171,6 @@ export class RpcClient implements AsyncDisposable {
   /** The evidence for a member's status. Only Hearsay agents support it; a Serf agent answers `Unsupported command`. */
   async why(name: string, options?: CallOptions): Promise<ExplanationRecord> {
     return this.#calls.read({ command: "why", body: { Node: name } }, decodeExplanation, options);
-  }
-
-  /** The zones that bridges connect with the agent's. Older agents and Serf agents answer `Unsupported command`. */
-  async zones(options?: CallOptions): Promise<ZoneOverview> {
-    return this.#calls.read({ command: "zones" }, decodeZones, options);
   }
 
   /** The network coordinate of a member; undefined if the agent does not know it. */
@@ -310,8 +276,4 @@ const unlessRefused = ({ error }: ResponseHeader): boolean =>
 
 function bytesOf(payload: Uint8Array | string): Uint8Array {
   return typeof payload === "string" ? new TextEncoder().encode(payload) : payload;
-}
-
-function commandFor(command: string, scope: Scope = "zone"): string {
-  return scope === "zone" ? command : `${command}-${scope}`;
 }

@@ -1,5 +1,5 @@
 /** Requests to the HTTP API of the agent that serves this page. */
-import { type ServerEvent, serverEvents } from "./server-events.ts";
+import { eventBlocks } from "@hearsay/agent/http/client/event-blocks";
 
 /** An answer with an error status, or no answer at all (status 0). */
 export class ApiError extends Error {
@@ -21,6 +21,13 @@ export interface ApiRequest {
   readonly signal?: AbortSignal;
   /** For streams: the id of the last event that the page has seen. */
   readonly lastEventId?: string | undefined;
+}
+
+interface ServerEvent {
+  readonly id: string | undefined;
+  /** Empty for an id without an event. */
+  readonly type: string;
+  readonly data: unknown;
 }
 
 const TOKEN_ITEM = "hearsay-token";
@@ -75,6 +82,17 @@ export class Api {
     if (response.ok) return response;
     const problem = (await response.json().catch(() => ({}))) as { code?: string; message?: string };
     throw new ApiError(response.status, problem.code ?? "", problem.message ?? `the agent answered ${response.status}`);
+  }
+}
+
+async function* serverEvents(body: ReadableStream<Uint8Array>): AsyncGenerator<ServerEvent> {
+  try {
+    for await (const { id, event, data } of eventBlocks(body)) {
+      if (id !== undefined || event !== undefined) yield { id, type: event ?? "", data: JSON.parse(data || "null") };
+    }
+  } catch (error) {
+    // A broken connection and a long silence only end the stream.
+    if (error instanceof SyntaxError) throw error;
   }
 }
 

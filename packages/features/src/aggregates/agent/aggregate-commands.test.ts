@@ -1,27 +1,26 @@
 /** Aggregates over RPC. */
 
-import { RpcClient } from "@hearsay/agent/rpc/client/client";
-import { encode } from "@hearsay/agent/rpc/messages";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { connectClient, decodeAnswer, type FeatureClient } from "../../../../agent/test/feature-client.ts";
 import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
-import { decodeAggregates } from "./aggregate-messages.ts";
+import { AGGREGATE_OPERATIONS } from "../operations.ts";
 
 let node: HearsayNode;
 let other: HearsayNode;
 let host: TestHost;
 let server: RpcServer;
-let client: RpcClient;
+let client: FeatureClient;
 
 beforeEach(async () => {
   host = await TestHost.start("a", "b");
   node = host.node;
   other = host.pool.of("b");
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
-  client = await RpcClient.connect({ host: "127.0.0.1", port: server.port });
+  client = await connectClient({ host: "127.0.0.1", port: server.port });
 });
 afterEach(async () => {
   await client.close();
@@ -86,7 +85,9 @@ describe("aggregates", () => {
   });
 
   test("missing fields of a reading are NaN", () => {
-    const [view] = decodeAggregates(encode({ Aggregate: { Name: "x", Value: 1, Reading: { Count: 2, New: 5 } } }));
-    expect(view!.reading).toMatchObject({ count: 2, sum: Number.NaN, quantiles: { p50: Number.NaN } });
+    const view = decodeAnswer(AGGREGATE_OPERATIONS.operations.get, {
+      Aggregate: { Name: "x", Value: 1, Reading: { Count: 2, New: 5 } },
+    });
+    expect(view).toMatchObject({ reading: { count: 2, sum: Number.NaN, quantiles: { p50: Number.NaN } } });
   });
 });

@@ -5,9 +5,8 @@ import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import { type Call, CommandError, type Flags, UsageError } from "@hearsay/agent/cli/spec";
 import { named } from "@hearsay/agent/cli/value-text";
 import { formatDuration, parseDuration } from "@hearsay/agent/duration";
-import { STATE_ERRORS } from "@hearsay/agent/rpc/errors";
-import type { AggregateView } from "../agent/agent-aggregates.ts";
 import type { AggregateReading } from "../node/aggregate-api.ts";
+import { AGGREGATE_OPERATIONS, type AggregateRecord, NO_RESULT, NO_SUCH_AGGREGATE } from "../operations.ts";
 
 const NO_AGGREGATES = "has no statistics";
 
@@ -15,30 +14,30 @@ export async function set(call: Call): Promise<number> {
   const [name, text] = call.args as [string, string];
   const value = text.trim() === "" ? Number.NaN : Number(text);
   if (!Number.isFinite(value)) throw new UsageError(`${text} is no number`);
-  const request = { ...readRound(call.flags), ...readEpoch(call.flags) };
+  const request = { name, value, ...readRound(call.flags), ...readEpoch(call.flags) };
   const failing = `Error taking part in ${named(name)}`;
-  await withHearsayAgent(call, failing, NO_AGGREGATES, (client) => client.aggregates.set(name, value, request));
+  await withHearsayAgent(call, failing, NO_AGGREGATES, (client) => client.of(AGGREGATE_OPERATIONS).set(request));
   return 0;
 }
 
 export async function unset(call: Call): Promise<number> {
   const name = call.args[0]!;
-  await explained(call, name, (client) => client.aggregates.unset(name));
+  await explained(call, name, (client) => client.of(AGGREGATE_OPERATIONS).unset({ name }));
   return 0;
 }
 
 export async function get(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
   const name = call.args[0]!;
-  const view = await explained(call, name, (client) => client.aggregates.get(name));
+  const view = await explained(call, name, (client) => client.of(AGGREGATE_OPERATIONS).get({ name }));
   call.io.out(format === "json" ? json(jsonView(view)) : readingText(view.reading!));
   return 0;
 }
 
 export async function list(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
-  const views = await withHearsayAgent(call, "Error listing statistics", NO_AGGREGATES, (client) =>
-    client.aggregates.list(),
+  const { aggregates: views } = await withHearsayAgent(call, "Error listing statistics", NO_AGGREGATES, (client) =>
+    client.of(AGGREGATE_OPERATIONS).list(),
   );
   call.io.out(format === "json" ? json({ aggregates: views.map(jsonView) }) : table(views.map(row)));
   return 0;
@@ -60,8 +59,8 @@ async function explained<T>(call: Call, name: string, ask: Parameters<typeof wit
 }
 
 const HINTS: Readonly<Record<string, string>> = {
-  [STATE_ERRORS.noSuchAggregate]: 'this agent takes no part in it: "hearsay aggregate set NAME VALUE"',
-  [STATE_ERRORS.noResult]: "the first comes at the end of an epoch; try again later",
+  [NO_SUCH_AGGREGATE]: 'this agent takes no part in it: "hearsay aggregate set NAME VALUE"',
+  [NO_RESULT]: "the first comes at the end of an epoch; try again later",
 };
 
 // ---- flags
@@ -104,7 +103,7 @@ function readingText(reading: AggregateReading): string {
     .join("\n");
 }
 
-function row({ name, value, reading }: AggregateView): string[] {
+function row({ name, value, reading }: AggregateRecord): string[] {
   const own = `own ${short(value)}`;
   return reading === undefined
     ? [name, own, "no result yet"]
@@ -122,7 +121,8 @@ const short = (value: number): string => String(Number(value.toPrecision(6)));
 
 const off = (share: number): string => (share > 0 ? `± ${Number((share * 100).toPrecision(2))} %` : "");
 
-function jsonView({ name, value, reading }: AggregateView): unknown {
+function jsonView({ name, value, reading }: AggregateRecord): unknown {
   if (reading === undefined) return { name, value, reading: null };
-  return { name, value, reading: { ...reading, stddev: Math.sqrt(Math.max(reading.variance, 0)) } };
+  const { quantiles, ...figures } = reading;
+  return { name, value, reading: { ...figures, quantiles, stddev: Math.sqrt(Math.max(reading.variance, 0)) } };
 }

@@ -60,4 +60,8 @@ const AGGREGATE_SPEC = family("aggregate", AGGREGATE_VERBS, {
 by gossip: each of them knows the result, and no member collects the values.`,
 });
 
-export const aggregates: AgentFeature = { commands: [AGGREGATE_SPEC], agent: () => import("../agent/part.ts") };
+export const aggregates: AgentFeature = {
+  commands: [AGGREGATE_SPEC],
+  agent: () => import("../agent/part.ts"),
+  operations: async () => (await import("../operations.ts")).AGGREGATE_OPERATIONS,
+};

@@ -1,14 +1,15 @@
 /** Channels over RPC: requests, records and slow clients. */
 
-import { type ChannelRecord, RpcClient } from "@hearsay/agent/rpc/client/client";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { changeMessages } from "../../../../agent/test/examples.ts";
+import { connectClient } from "../../../../agent/test/feature-client.ts";
 import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
 import { AgentPool, inZone } from "../../../../agent/test/pool.ts";
+import type { ChannelRecord } from "../operations.ts";
 
 let pool: AgentPool;
 let node: HearsayNode;
@@ -25,7 +26,7 @@ afterEach(async () => {
   await server.close();
 });
 
-const dial = () => RpcClient.connect({ host: "127.0.0.1", port: server.port });
+const dial = () => connectClient({ host: "127.0.0.1", port: server.port });
 
 async function connected(): Promise<Peer> {
   const peer = await Peer.greeted(server.port);
@@ -56,7 +57,8 @@ test("values arrive unchanged, at all subscriptions of the channel and no other"
           value,
           missed: 0,
           restarted: false,
-          position: [expect.any(Number), i + 1, i + 1],
+          index: i + 1,
+          generation: expect.any(Number),
         };
       }),
     );
@@ -75,14 +77,12 @@ test("a subscription gets the saved position, and reports missed messages and re
   await using client = await dial();
   const keeper = (await client.channels.listen("x"))[Symbol.asyncIterator]();
   for (const value of ["1", "2", "3"]) await client.channels.publish("x", value);
-  const { position } = (await keeper.next()).value as ChannelRecord;
+  const { generation, index, seq } = (await keeper.next()).value as ChannelRecord;
   changeMessages(node, "b", { missed: 7, restarted: true });
-  const rest = await client.channels.listen("x", { a: position });
+  const rest = await client.channels.listen("x", { a: [generation, index, seq] });
   expect((await read(rest, 2)).map(({ value }) => value)).toEqual(["2", "3"]);
   await pool.of("b").channel("x").publish(1);
-  expect(await read(rest, 1)).toMatchObject([
-    { from: "b", seq: 1, missed: 7, restarted: true, position: [expect.any(Number), 1, 1] },
-  ]);
+  expect(await read(rest, 1)).toMatchObject([{ from: "b", seq: 1, missed: 7, restarted: true, index: 1 }]);
 });
 
 test.each<[string, Record<string, MsgpackInput>, string | RegExp]>([
@@ -168,7 +168,7 @@ describe("the end of a subscription", () => {
 test("an agent without replicated state", async () => {
   const host = await TestHost.start({ name: "a", state: false });
   await using plain = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
-  await using client = await RpcClient.connect({ host: "127.0.0.1", port: plain.port });
+  await using client = await connectClient({ host: "127.0.0.1", port: plain.port });
   const off = { message: "Replicated state is off on this agent" };
   await expect(client.channels.publish("x", 1)).rejects.toMatchObject(off);
   await expect(client.channels.listen("x")).rejects.toMatchObject(off);

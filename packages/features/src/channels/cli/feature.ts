@@ -49,4 +49,7 @@ sender, also after a network failure.`,
   },
 );
 
-export const channels: AgentFeature = { commands: [CHANNEL_SPEC] };
+export const channels: AgentFeature = {
+  commands: [CHANNEL_SPEC],
+  operations: async () => (await import("../operations.ts")).CHANNEL_OPERATIONS,
+};

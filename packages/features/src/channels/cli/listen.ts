@@ -6,7 +6,8 @@ import { jsonLine, parseFormat, printable } from "@hearsay/agent/cli/output";
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
 import { cut, jsonValue, named, valueText } from "@hearsay/agent/cli/value-text";
-import type { ChannelRecord, RpcError } from "@hearsay/agent/rpc/client/client";
+import type { RpcError } from "@hearsay/agent/rpc/client/rpc-error";
+import { CHANNEL_OPERATIONS, type ChannelRecord } from "../operations.ts";
 import { PositionFile } from "./position-file.ts";
 import { noChannels } from "./publish.ts";
 
@@ -23,12 +24,13 @@ export async function run(call: Call): Promise<number> {
     let started = false;
     await file?.begin();
     try {
-      const messages = await client.channels.listen(name, file?.position, { scope, signal });
+      const position = file?.position && JSON.stringify(file.position);
+      const messages = await client.of(CHANNEL_OPERATIONS).listen({ name, position, scope }, { signal });
       started = true;
       for await (const message of messages) {
         if (format === "json") io.out(jsonLine(jsonMessage(message)));
         else show(io, message);
-        await file?.save(message.from, message.position);
+        await file?.save(message.from, [message.generation, message.index, message.seq]);
       }
     } catch (error) {
       // Ctrl-C is the normal end.

@@ -1,4 +1,5 @@
 /** `hearsay channel publish`: sends a message to all subscribers of a channel. */
+
 import { isUtf8 } from "node:buffer";
 import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { readBytes, typedValue } from "@hearsay/agent/cli/client/typed-value";
@@ -7,6 +8,7 @@ import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { named } from "@hearsay/agent/cli/value-text";
 import type { Scope } from "@hearsay/node/serf-api";
 import type { StateValue } from "../../state/node/state-api.ts";
+import { CHANNEL_OPERATIONS } from "../operations.ts";
 
 /** What an agent lacks that refuses the commands for channels. */
 export function noChannels(scope: Scope): string {
@@ -19,7 +21,9 @@ export async function run(call: Call): Promise<number> {
   const value = text === "-" ? await readInput(isJson) : typedValue(text, isJson);
   const failing = `Error publishing to ${named(name)}`;
   const scope = scopeOf(call.flags.text("scope"));
-  await withHearsayAgent(call, failing, noChannels(scope), (client) => client.channels.publish(name, value, { scope }));
+  await withHearsayAgent(call, failing, noChannels(scope), (client) =>
+    client.of(CHANNEL_OPERATIONS).publish({ name, value, scope }),
+  );
   return 0;
 }
 

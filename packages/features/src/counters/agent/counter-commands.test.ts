@@ -1,27 +1,26 @@
 /** Counters over RPC. */
 
-import { RpcClient } from "@hearsay/agent/rpc/client/client";
-import { encode } from "@hearsay/agent/rpc/messages";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { connectClient, decodeAnswer, type FeatureClient } from "../../../../agent/test/feature-client.ts";
 import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
-import { decodeCounters } from "./counter-commands.ts";
+import { COUNTER_OPERATIONS } from "../operations.ts";
 
 let node: HearsayNode;
 let other: HearsayNode;
 let host: TestHost;
 let server: RpcServer;
-let client: RpcClient;
+let client: FeatureClient;
 
 beforeEach(async () => {
   host = await TestHost.start("a", "b");
   node = host.node;
   other = host.pool.of("b");
   server = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
-  client = await RpcClient.connect({ host: "127.0.0.1", port: server.port });
+  client = await connectClient({ host: "127.0.0.1", port: server.port });
 });
 afterEach(async () => {
   await client.close();
@@ -64,7 +63,7 @@ describe("counters", () => {
     };
     const list = client.counters.list();
     await expect.poll(() => looked, { interval: 1 }).toBeGreaterThan(0);
-    await using second = await RpcClient.connect({ host: "127.0.0.1", port: server.port });
+    await using second = await connectClient({ host: "127.0.0.1", port: server.port });
     await second.stats();
     expect(looked).toBeLessThan(150);
     expect(await list).toHaveLength(200);
@@ -72,8 +71,9 @@ describe("counters", () => {
 
   test("a sum over 64 bits", () => {
     const body = { Counter: { Name: "n", Value: "-184467440737095516160", Own: "0" } };
-    expect(decodeCounters(encode(body))).toEqual([{ name: "n", value: -184467440737095516160n, own: 0n }]);
-    expect(() => decodeCounters(encode({ Counter: { Name: "n", Value: "1e9" } }))).toThrow("cannot be read");
+    const { get } = COUNTER_OPERATIONS.operations;
+    expect(decodeAnswer(get, body)).toEqual({ name: "n", value: -184467440737095516160n, own: 0n });
+    expect(() => decodeAnswer(get, { Counter: { Name: "n", Value: "1e9" } })).toThrow("cannot be read");
   });
 
   test.each<[Record<string, MsgpackInput>, string]>([

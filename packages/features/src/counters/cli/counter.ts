@@ -6,7 +6,8 @@ import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { readTtl } from "@hearsay/agent/cli/ttl";
 import { named } from "@hearsay/agent/cli/value-text";
-import type { CounterRecord, RpcClient } from "@hearsay/agent/rpc/client/client";
+import type { RpcClient } from "@hearsay/agent/rpc/client/client";
+import { COUNTER_OPERATIONS, type CounterRecord } from "../operations.ts";
 
 const NO_COUNTERS = "has no counters";
 
@@ -21,7 +22,7 @@ export async function add(call: Call): Promise<number> {
   const ttl = readTtl(call.flags.text("ttl"));
   const scope = scopeOf(call.flags.text("scope"));
   return one(call, `Error counting ${named(name)}`, (client) =>
-    client.counters.add(name, n, { scope, ...(ttl === undefined ? {} : { ttl }) }),
+    client.of(COUNTER_OPERATIONS).add({ name, amount: n, ttlMs: ttl, scope }),
   );
 }
 
@@ -29,7 +30,7 @@ export async function remove(call: Call): Promise<number> {
   const name = call.args[0]!;
   const scope = scopeOf(call.flags.text("scope"));
   await withHearsayAgent(call, `Error deleting ${named(name)}`, NO_COUNTERS, (client) =>
-    client.counters.delete(name, { scope }),
+    client.of(COUNTER_OPERATIONS).delete({ name, scope }),
   );
   return 0;
 }
@@ -37,14 +38,14 @@ export async function remove(call: Call): Promise<number> {
 export async function get(call: Call): Promise<number> {
   const name = call.args[0]!;
   const scope = scopeOf(call.flags.text("scope"));
-  return one(call, `Error reading ${named(name)}`, (client) => client.counters.get(name, { scope }));
+  return one(call, `Error reading ${named(name)}`, (client) => client.of(COUNTER_OPERATIONS).get({ name, scope }));
 }
 
 export async function list(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
   const scope = scopeOf(call.flags.text("scope"));
-  const counters = await withHearsayAgent(call, "Error listing counters", NO_COUNTERS, (client) =>
-    client.counters.list({ scope }),
+  const { counters } = await withHearsayAgent(call, "Error listing counters", NO_COUNTERS, (client) =>
+    client.of(COUNTER_OPERATIONS).list({ scope }),
   );
   if (format === "json") call.io.out(json({ counters: counters.map(jsonCounter) }));
   else call.io.out(table(counters.map(({ name, value, own }) => [name, String(value), `own ${own}`])));

@@ -60,4 +60,8 @@ const COUNTER_SPEC = family("counter", COUNTER_VERBS, {
 member has received all changes.`,
 });
 
-export const counters: AgentFeature = { commands: [COUNTER_SPEC], agent: () => import("../agent/part.ts") };
+export const counters: AgentFeature = {
+  commands: [COUNTER_SPEC],
+  agent: () => import("../agent/part.ts"),
+  operations: async () => (await import("../operations.ts")).COUNTER_OPERATIONS,
+};

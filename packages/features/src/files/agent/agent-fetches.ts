@@ -1,12 +1,13 @@
 /** The downloads that clients of an agent have begun. A download continues when its client has gone. */
+
 import { setTimeout as sleep } from "node:timers/promises";
-import type { HearsayNode, PoolFile } from "@hearsay/node";
+import type { FileApi, PoolFile } from "../node/file-api.ts";
 
 interface Fetch {
   readonly done: Promise<PoolFile>;
 }
 
-const ofNodes = new WeakMap<HearsayNode, Map<string, Fetch>>();
+const ofNodes = new WeakMap<FileApi, Map<string, Fetch>>();
 
 export interface FetchRequest {
   readonly name: string;
@@ -19,11 +20,7 @@ export interface FetchRequest {
  * Begins or continues a download. Resolves when the file is complete, or after `waitMs` with the progress. Rejects with the error of
  * the download; the next call begins again.
  */
-export async function fetchFor(
-  node: HearsayNode,
-  request: FetchRequest,
-  waitMs: number,
-): Promise<PoolFile | undefined> {
+export async function fetchFor(node: FileApi, request: FetchRequest, waitMs: number): Promise<PoolFile | undefined> {
   const { name, version, pin } = request;
   let fetches = ofNodes.get(node);
   if (fetches === undefined) ofNodes.set(node, (fetches = new Map()));

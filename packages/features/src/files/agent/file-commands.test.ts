@@ -1,14 +1,15 @@
 /** Files that clients send to an agent or get from it. */
+
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import timers, { setImmediate as nextTurn } from "node:timers/promises";
-import { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import type { HearsayNode, PoolFile } from "@hearsay/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { examples } from "../../../../agent/test/examples.ts";
+import { connectClient } from "../../../../agent/test/feature-client.ts";
 import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
 import { AgentPool } from "../../../../agent/test/pool.ts";
@@ -32,7 +33,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-const connect = () => RpcClient.connect({ host: "127.0.0.1", port: server.port });
+const connect = () => connectClient({ host: "127.0.0.1", port: server.port });
 const file = (fields: Partial<PoolFile>): PoolFile => ({ ...examples(new Date(0), "").files.at(-1)!, ...fields });
 
 /** Descriptors of this process for files in the folder, removed ones included. Only Linux shows them. */

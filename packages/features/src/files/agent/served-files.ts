@@ -1,13 +1,21 @@
-/** What the agent remembers of the files that it serves over HTTP: whether a copy was checked, and when the content of a URL changed. */
+/**
+ * The content of files for clients of the agent. For HTTP, the agent remembers whether a copy was checked, and when the content of a URL
+ * changed.
+ */
 
 import { createReadStream } from "node:fs";
-import { stat } from "node:fs/promises";
+import { open, stat } from "node:fs/promises";
+import type { FileContent } from "@hearsay/agent/operations/operation";
+import { Refusal } from "@hearsay/agent/operations/refusal";
 import { setNewest } from "@hearsay/core";
-import type { PoolFile } from "@hearsay/node";
+import type { FileApi, PoolFile } from "../node/file-api.ts";
 import { checkedContent } from "../node/true-content.ts";
+import { fetchFor, latest } from "./agent-fetches.ts";
 
 /** Time after which a copy is read again although the file system reports no change: ms. */
 const CHECK_MS = 3_600_000;
+/** Largest part of a file in an RPC answer: bytes. */
+const PART_BYTES = 1024 * 1024;
 /** Number of URLs that are remembered. */
 const MAX_URLS = 4096;
 
@@ -51,11 +59,52 @@ async function read(file: PoolFile, path: string): Promise<boolean> {
 const ofNodes = new WeakMap<object, Map<string, ServedFile>>();
 
 /** @param version undefined: the URL of the latest version */
-export function servedFile(node: object, name: string, version: string | undefined): ServedFile {
+function servedFile(node: object, name: string, version: string | undefined): ServedFile {
   const urls = ofNodes.get(node) ?? new Map<string, ServedFile>();
   const key = JSON.stringify([name, version]);
   const served = urls.get(key) ?? new ServedFile();
   setNewest(urls, key, served, MAX_URLS);
   ofNodes.set(node, urls);
   return served;
+}
+
+/** @throws Refusal unless the agent has a sound copy */
+export async function contentOf(
+  node: FileApi,
+  name: string,
+  version: string | undefined,
+  signal: AbortSignal,
+): Promise<FileContent> {
+  const file = latest(await node.files({ signal }), name, version);
+  if (file === undefined) throw new Refusal(404, "UNKNOWN_FILE", `no file "${name}" is published`);
+  const { path, size, root, state } = file;
+  if (path !== undefined) {
+    const served = servedFile(node, name, version);
+    const modified = served.modified(file);
+    if (await served.isSound(file, path)) return { path, size, name, tag: root, modified };
+    fetchFor(node, { name, version: file.version, pin: false }, 0).catch(() => {});
+    const problem = `this agent's copy of "${name}" is damaged, and is fetched again; try again later`;
+    throw new Refusal(409, "INCOMPLETE_FILE", problem);
+  }
+  const remedy = state === "fetching" ? "try again later" : `run: hearsay fetch ${name}`;
+  throw new Refusal(409, "INCOMPLETE_FILE", `this agent does not have all of "${name}"; ${remedy}`);
+}
+
+/** The client checks the content. */
+export async function partOf(
+  node: FileApi,
+  name: string,
+  version: string | undefined,
+  offset: number,
+): Promise<Uint8Array> {
+  const file = latest(await node.files(), name, version);
+  if (file?.path === undefined) throw new Refusal(409, "INCOMPLETE_FILE", "This agent does not have the whole file");
+  const content = await open(file.path, "r");
+  try {
+    const part = Buffer.alloc(Math.max(0, Math.min(PART_BYTES, file.size - offset)));
+    const { bytesRead } = await content.read(part, 0, part.length, offset);
+    return part.subarray(0, bytesRead);
+  } finally {
+    await content.close();
+  }
 }

@@ -50,4 +50,8 @@ of it this agent has. Pinned files are kept until they are removed.`,
   },
 ];
 
-export const files: AgentFeature = { commands: FILE_SPECS, agent: () => import("../agent/part.ts") };
+export const files: AgentFeature = {
+  commands: FILE_SPECS,
+  agent: () => import("../agent/part.ts"),
+  operations: async () => (await import("../operations.ts")).FILE_OPERATIONS,
+};

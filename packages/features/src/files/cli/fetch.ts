@@ -1,4 +1,5 @@
 /** `hearsay fetch`: lets the agent fetch a file, and copies it from the agent. */
+
 import { randomBytes } from "node:crypto";
 import { createWriteStream } from "node:fs";
 import { stat } from "node:fs/promises";
@@ -15,7 +16,9 @@ import type { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { replaceFileFrom } from "@hearsay/node/disk/replace-file";
 import type { PoolFile } from "../node/file-api.ts";
 import { checkedContent } from "../node/true-content.ts";
+import { FILE_OPERATIONS } from "../operations.ts";
 import { NO_FILES } from "./publish.ts";
+import { readContent } from "./transfer.ts";
 
 export async function run(call: Call): Promise<number> {
   const { flags, args, io } = call;
@@ -58,7 +61,7 @@ async function complete(
   using progress = new ProgressLine(io);
   let last = { bytes: 0, at: performance.now() };
   for (;;) {
-    const file = await client.files.fetch(choice, pin, { signal });
+    const [file] = (await client.of(FILE_OPERATIONS).fetch({ ...choice, pin }, { signal })).files;
     if (file?.state === "complete") return file;
     if (file === undefined) continue;
     const now = performance.now();
@@ -77,7 +80,7 @@ async function complete(
  * or a pipe is written to.
  */
 async function copy(client: RpcClient, file: PoolFile, target: string, io: Io, signal: AbortSignal): Promise<void> {
-  const content = checkedContent(client.files.read(file, file.size, { signal }), file);
+  const content = checkedContent(readContent(client, file, { signal }), file);
   if (target === "-") {
     const write = io.outBytes?.bind(io);
     for await (const part of content) write?.(part);

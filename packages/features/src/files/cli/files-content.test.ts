@@ -1,11 +1,12 @@
 /** What `hearsay publish`, `hearsay fetch` and HTTP hand on is what was published, with real agents. */
+
 import * as fs from "node:fs";
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { agent, endAgents, failure, ok } from "../../../../agent/test/running-agents.ts";
-import { FileCalls } from "../agent/client-files.ts";
+import { FILE_OPERATIONS } from "../operations.ts";
 
 let folder = "";
 beforeEach(() => {
@@ -35,11 +36,11 @@ async function start(...flags: string[]) {
 test("a file that changes while it is sent is not published, and leaves no upload", async () => {
   const { at } = await start(`-files-dir=${path("files")}`);
   fs.writeFileSync(path("app"), "old");
-  const publish = FileCalls.prototype.publish;
-  vi.spyOn(FileCalls.prototype, "publish").mockImplementation(function (this: FileCalls, choice, content) {
-    return publish.call(this, choice, content, () =>
-      fs.appendFileSync(path("app"), fs.statSync(path("app")).size > 3 ? "" : "new"),
-    );
+  const { uploadPart } = FILE_OPERATIONS.operations;
+  const { run } = uploadPart;
+  vi.spyOn(uploadPart, "run").mockImplementationOnce((...call) => {
+    fs.appendFileSync(path("app"), "new");
+    return run(...call);
   });
   expect(await failure("publish", at, path("app"))).toContain("app was changed while it was read; publish it again");
   expect(await ok("files", at)).toBe("No files\n");
@@ -85,10 +86,11 @@ test.each(["nex", "n"])(
     const { at, publish } = await start();
     await publish("new");
     const stored = (await ok("fetch", at, "app")).trimEnd();
-    const read = FileCalls.prototype.read;
-    vi.spyOn(FileCalls.prototype, "read").mockImplementation(function (this: FileCalls, ...call) {
+    const { read } = FILE_OPERATIONS.operations;
+    const { run } = read;
+    vi.spyOn(read, "run").mockImplementationOnce((...call) => {
       fs.writeFileSync(stored, damaged);
-      return read.apply(this, call);
+      return run(...call);
     });
     fs.writeFileSync(path("copy"), "old");
     expect(await failure("fetch", at, `-o=${path("copy")}`, "app")).toContain("is not what was published");

@@ -60,10 +60,10 @@ test("a file goes from one agent to another, and over HTTP", async () => {
 
   const url = await httpOf(b);
   const client = createClient(url);
-  expect((await client.request("GET /v1/files")).files).toMatchObject([
-    { name: "image.bin", state: "complete", peers: 1 },
-  ]);
-  const blob = await client.request("GET /v1/files/{name}", { params: { name: "image.bin" } });
+  expect(await client.request("GET /v1/files")).toMatchObject({
+    files: [{ name: "image.bin", state: "complete", peers: 1 }],
+  });
+  const blob = (await client.request("GET /v1/files/{name}", { params: { name: "image.bin" } })) as Blob;
   expect(Buffer.from(await blob.arrayBuffer()).equals(content)).toBe(true);
   const part = await fetch(`${url}/v1/files/image.bin`, { headers: { range: "bytes=699990-" } });
   expect([part.status, part.headers.get("content-range")]).toEqual([206, "bytes 699990-699999/700000"]);

@@ -6,6 +6,7 @@ import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { clockText, dateText } from "@hearsay/agent/cli/time-text";
 import type { PoolFile } from "../node/file-api.ts";
+import { FILE_OPERATIONS } from "../operations.ts";
 import { NO_FILES } from "./publish.ts";
 
 const HEAD = ["NAME", "VERSION", "SIZE", "PUBLISHED", "BY", "ON THIS AGENT"] as const;
@@ -21,12 +22,14 @@ export async function run(call: Call): Promise<number> {
   if (name !== undefined) {
     const failing = `Error removing ${printable(name)}`;
     await withHearsayAgent(call, failing, NO_FILES, (client) =>
-      client.files.remove({ name, version }, withdrawn !== undefined),
+      client.of(FILE_OPERATIONS).remove({ name, version, everywhere: withdrawn !== undefined }),
     );
     return 0;
   }
   if (version !== undefined) throw new UsageError("-version needs -remove or -withdraw");
-  const files = await withHearsayAgent(call, "Error listing files", NO_FILES, (client) => client.files.list());
+  const { files } = await withHearsayAgent(call, "Error listing files", NO_FILES, (client) =>
+    client.of(FILE_OPERATIONS).list(),
+  );
   if (format === "json") {
     io.out(json({ files }));
     return 0;

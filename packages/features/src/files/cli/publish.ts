@@ -1,4 +1,5 @@
 /** `hearsay publish`: sends a file to the agent, which publishes it. */
+
 import { fstatSync } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { basename } from "node:path";
@@ -9,6 +10,7 @@ import { ProgressLine } from "@hearsay/agent/cli/progress-line";
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { requireUnchanged } from "../node/true-content.ts";
+import { sendFile } from "./transfer.ts";
 
 export const NO_FILES = "does not distribute files";
 
@@ -25,7 +27,7 @@ export async function run(call: Call): Promise<number> {
     const content = contentOf(path);
     const total = size === undefined ? "" : ` of ${byteText(size)}`;
     const choice = { name, version: flags.text("version"), scope };
-    return await client.files.publish(choice, content, (sent) => progress.show(() => `${byteText(sent)}${total}`));
+    return await sendFile(client, choice, content, (sent) => progress.show(() => `${byteText(sent)}${total}`));
   });
   io.out(`Published ${printable(file.name)}, version ${printable(file.version)} (${byteText(file.size)})\n`);
   return 0;

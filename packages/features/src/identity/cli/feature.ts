@@ -72,4 +72,8 @@ members at once.`,
   },
 );
 
-export const identity: AgentFeature = { commands: [IDENTITY_SPEC], agent: () => import("../agent/part.ts") };
+export const identity: AgentFeature = {
+  commands: [IDENTITY_SPEC],
+  agent: () => import("../agent/part.ts"),
+  operations: async () => (await import("../operations.ts")).IDENTITY_OPERATIONS,
+};

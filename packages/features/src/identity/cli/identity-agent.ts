@@ -7,6 +7,7 @@ import { dateText } from "@hearsay/agent/cli/time-text";
 import type { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { issueRevocationText, readExisting } from "../node/authority.ts";
 import type { IdentityInfo, KnownMemberKey } from "../node/identity-api.ts";
+import { IDENTITY_OPERATIONS } from "../operations.ts";
 import { isPublicKey, withFile } from "./identity.ts";
 
 const NO_KEYS = "has no signed claims";
@@ -19,7 +20,7 @@ export async function show(call: Call): Promise<number> {
     call.io.out(format === "json" ? json({ publicKey, start }) : `${publicKey}\n`);
     return 0;
   }
-  const info = await ask(call, "Error", (client) => client.identity.show());
+  const info = await ask(call, "Error", (client) => client.of(IDENTITY_OPERATIONS).show());
   call.io.out(format === "json" ? json(info) : text(info));
   return 0;
 }
@@ -43,12 +44,13 @@ export async function forget(call: Call): Promise<number> {
   const name = call.args[0]!;
   const authority = call.flags.text("authority");
   await ask(call, "Error", async (client) => {
-    if (authority === undefined) return client.identity.forget(name);
-    const { members } = await client.identity.show();
+    const identity = client.of(IDENTITY_OPERATIONS);
+    if (authority === undefined) return void (await identity.forget({ name }));
+    const { members } = await identity.show();
     const key = members.find((member) => member.name === name)?.publicKey;
     const revocation = key && (await withFile(() => issueRevocationText(authority, key)));
     // Refused if no key is known, or if the member is alive: then its key is not lost.
-    await client.identity.forget(name);
+    await identity.forget({ name });
     if (revocation) await spread(call, client, revocation);
   });
   return 0;
@@ -56,7 +58,7 @@ export async function forget(call: Call): Promise<number> {
 
 /** Revokes a key, and names the living members that sign their claims but take no revocations. */
 async function spread({ io }: Call, client: RpcClient, revocation: string): Promise<void> {
-  await client.identity.revoke(revocation);
+  await client.of(IDENTITY_OPERATIONS).revoke({ revocation });
   const others = (await client.members()).filter(({ status, tags: { hs = "" } }) => {
     return status === "alive" && hs.includes("i") && !hs.includes("r");
   });

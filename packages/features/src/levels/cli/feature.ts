@@ -13,4 +13,8 @@ that is a bridge also lists all bridges. Needs an agent with -retry-join-wan.`,
   load: () => import("./zones.ts"),
 };
 
-export const levels: AgentFeature = { commands: [ZONES_SPEC], agent: () => import("../agent/part.ts") };
+export const levels: AgentFeature = {
+  commands: [ZONES_SPEC],
+  agent: () => import("../agent/part.ts"),
+  operations: async () => (await import("../operations.ts")).LEVELS_OPERATIONS,
+};

@@ -5,11 +5,15 @@ import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import type { Call } from "@hearsay/agent/cli/spec";
 import { formatEndpoint } from "@hearsay/core";
 import type { ZoneOverview } from "../node/levels-api.ts";
+import { LEVELS_OPERATIONS } from "../operations.ts";
 
 export async function run(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
-  const overview = await withHearsayAgent(call, "Error", "has no other zones", (client) => client.zones());
-  call.io.out(format === "json" ? json(overview) : text(overview));
+  const overview = await withHearsayAgent(call, "Error", "has no other zones", (client) =>
+    client.of(LEVELS_OPERATIONS).zones(),
+  );
+  const { zone, isBridge, zoneCount, memberCount, ...lists } = overview;
+  call.io.out(format === "json" ? json({ zone, isBridge, zoneCount, memberCount, ...lists }) : text(overview));
   return 0;
 }
 

@@ -184,7 +184,17 @@ exit code is then 1 if no gateway has answered.`,
   load: () => import("./device.ts"),
 };
 
+const DEVICES_SPEC: CommandSpec = {
+  name: "devices",
+  summary: "Counts the devices of the pool",
+  about: `Shows how many devices report to the gateways of the pool, with which versions, and some of those with
+problems. A device counts until it has missed three wake-ups.`,
+  flags: [FORMAT, ...RPC_FLAGS],
+  load: () => import("./devices.ts"),
+};
+
 export const rollouts: AgentFeature = {
-  commands: [ROLLOUT_SPEC, DEVICE_SPEC],
+  commands: [DEVICES_SPEC, ROLLOUT_SPEC, DEVICE_SPEC],
   agent: () => import("../agent/part.ts"),
+  operations: async () => (await import("../operations.ts")).ROLLOUT_OPERATIONS,
 };

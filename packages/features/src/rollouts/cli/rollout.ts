@@ -1,27 +1,31 @@
 /** `hearsay rollout start`, `status`, `wait`, `pause`, `resume`, `stop`, `back` and `key`. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
 import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { clockText, dateText } from "@hearsay/agent/cli/time-text";
 import { formatDuration, parseDuration } from "@hearsay/agent/duration";
-import type { RpcClient } from "@hearsay/agent/rpc/client/client";
-import type { RolloutChange } from "../agent/rollout-commands.ts";
+import type { CallsOf } from "@hearsay/agent/rpc/client/operation-calls";
 import type { RolloutDevices, RolloutFindings, RolloutStartOptions, RolloutStatus } from "../node/rollout-api.ts";
+import { ROLLOUT_OPERATIONS, type RolloutChange } from "../operations.ts";
 
 /** Time between two looks of `wait`: ms. */
 const LOOK_MS = 1000;
 const EXIT_CODES = { complete: 0, back: 3, stopped: 4 } as const;
 
-const ask = <T>(call: Call, failing: string, use: (client: RpcClient) => Promise<T>): Promise<T> =>
-  withHearsayAgent(call, failing, "has no roll-outs", use);
+const ask = <T>(
+  call: Call,
+  failing: string,
+  use: (rollouts: CallsOf<typeof ROLLOUT_OPERATIONS>) => Promise<T>,
+): Promise<T> => withHearsayAgent(call, failing, "has no roll-outs", (client) => use(client.of(ROLLOUT_OPERATIONS)));
 
 export async function start(call: Call): Promise<number> {
   const [name, version] = call.args as [string, string];
   const options = startOptions(call);
-  const started = await ask(call, "Error starting the roll-out", async ({ rollouts }) => {
-    await rollouts.start(name, version, options);
-    return rollouts.status(name);
+  const started = await ask(call, "Error starting the roll-out", async (rollouts) => {
+    await rollouts.start({ name, version, options });
+    return rollouts.status({ name });
   });
   if (started?.version !== version) throw new CommandError(`Another roll-out of ${name} has replaced this one`);
   const { from = "none: no member or device has another version that is known to work", stages } = started;
@@ -37,11 +41,11 @@ export async function start(call: Call): Promise<number> {
 
 export function wait(call: Call): Promise<number> {
   const name = call.args[0]!;
-  return ask(call, "Error following the roll-out", async ({ rollouts }) => {
-    const first = await rollouts.status(name);
+  return ask(call, "Error following the roll-out", async (rollouts) => {
+    const first = await rollouts.status({ name });
     if (!first) throw new CommandError(`There is no roll-out of ${name}`);
     let [line, backAt] = ["", Number.POSITIVE_INFINITY];
-    for (let now: RolloutStatus | undefined = first; ; now = await rollouts.status(name)) {
+    for (let now: RolloutStatus | undefined = first; ; now = await rollouts.status({ name })) {
       if (now?.version !== first.version || now.from !== first.from) {
         call.io.err(`Another roll-out of ${name} has replaced this one\n`);
         return EXIT_CODES.stopped;
@@ -64,7 +68,7 @@ export function wait(call: Call): Promise<number> {
 
 export async function key(call: Call): Promise<number> {
   const { publicKey, isKept } = await withHearsayAgent(call, "Error reading the key", "signs no roll-outs", (client) =>
-    client.rollouts.key(),
+    client.of(ROLLOUT_OPERATIONS).key(),
   );
   call.io.out(`${publicKey}\n`);
   if (!isKept)
@@ -76,16 +80,16 @@ export async function key(call: Call): Promise<number> {
 
 export async function change(call: Call): Promise<number> {
   const verb = call.command.name.split(" ")[1]!.replace("rollback", "back") as RolloutChange;
-  await ask(call, "Error", (client) => client.rollouts.change(call.args[0]!, verb));
+  await ask(call, "Error", (rollouts) => rollouts.change({ name: call.args[0]!, change: verb }));
   return 0;
 }
 
 export async function status(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
   const [name] = call.args;
-  const found = await ask(call, "Error reading roll-outs", async ({ rollouts }) => {
-    const names = name === undefined ? await rollouts.list() : [name];
-    return (await Promise.all(names.map((one) => rollouts.status(one)))).filter((one) => one !== undefined);
+  const found = await ask(call, "Error reading roll-outs", async (rollouts) => {
+    const names = name === undefined ? await rollouts.names() : [name];
+    return (await Promise.all(names.map((one) => rollouts.status({ name: one })))).filter((one) => one !== undefined);
   });
   if (name === undefined) {
     const list = found.length === 0 ? "No roll-outs\n" : table([["NAME", "VERSION", "STATE"], ...found.map(summary)]);

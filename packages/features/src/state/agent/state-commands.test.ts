@@ -1,18 +1,21 @@
 /** Replicated state over RPC: requests, answers and limits. */
 
 import type { BackpressureWriter } from "@hearsay/agent/rpc/backpressure-writer";
-import { RpcClient, type StateChangeRecord, type StateRecord } from "@hearsay/agent/rpc/client/client";
 import { encode } from "@hearsay/agent/rpc/messages";
 import { OpenWatches } from "@hearsay/agent/rpc/open-watches";
+import { decodeShape } from "@hearsay/agent/rpc/operation-messages";
 import type { QueuedRecord } from "@hearsay/agent/rpc/record-queue";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import type { HearsayNode } from "@hearsay/node";
 import { type MsgpackInput, Reader, readValue } from "@hearsay/wire";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { connectClient, decodeAnswer } from "../../../../agent/test/feature-client.ts";
 import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
 import type { AgentPool, MemberOptions } from "../../../../agent/test/pool.ts";
-import { decodeStateChange, decodeStateRecord, stateChangeBody } from "./state-messages.ts";
+import type { StateChangeRecord } from "../operations.ts";
+import { STATE_OPERATIONS } from "../operations.ts";
+import type { StateRecord } from "./state-records.ts";
 
 /** The limits of docs/limits.md. */
 const MAX_WATCHES = 16;
@@ -36,7 +39,7 @@ afterEach(async () => {
   await server.close();
 });
 
-const dial = () => RpcClient.connect({ host: "127.0.0.1", port: server.port });
+const dial = () => connectClient({ host: "127.0.0.1", port: server.port });
 
 async function connected(): Promise<Peer> {
   const peer = await Peer.greeted(server.port);
@@ -147,9 +150,10 @@ describe("keys", () => {
 
   test("an entry or a change with an invalid time is refused", () => {
     const broken = { Member: "a", Key: "k", Json: "1", Time: 1e300 };
-    expect(() => decodeStateRecord(encode({ Entry: broken }))).toThrow("a time that is none");
-    expect(() => decodeStateChange(encode(broken))).toThrow("a time that is none");
-    expect(() => decodeStateRecord(encode({ Entry: { ...broken, Time: "x" } }))).toThrow("cannot be read");
+    const { get, watch } = STATE_OPERATIONS.operations;
+    expect(() => decodeAnswer(get, { Entry: broken })).toThrow("field-range");
+    expect(() => decodeShape(watch.record, encode(broken))).toThrow("field-range");
+    expect(() => decodeAnswer(get, { Entry: { ...broken, Time: "x" } })).toThrow("cannot be read");
   });
 
   test("the client refuses a value that is too large for a request, and stays usable", async () => {
@@ -336,7 +340,7 @@ describe("watches", () => {
     } as unknown as BackpressureWriter;
     const watches = new OpenWatches(shared, { open: 0 });
     const begin = (signal: AbortSignal) => node.state.watch("", { signal });
-    watches.open(1n, begin, (change) => stateChangeBody(change, 0)).after!();
+    (await watches.open(1n, begin, STATE_OPERATIONS.operations.watch.record)).after!();
     await expect.poll(() => pool.watchers).toBe(1);
     for (const key of ["a", "b", "c"]) await pool.write("b", key, 1);
     await expect.poll(() => said).toEqual(["a", "b", "c"]);

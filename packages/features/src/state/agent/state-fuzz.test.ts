@@ -3,12 +3,12 @@
  * continues.
  */
 
-import { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { encode } from "@hearsay/agent/rpc/messages";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import { Rng } from "@hearsay/core";
 import type { MsgpackInput } from "@hearsay/wire";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { connectClient } from "../../../../agent/test/feature-client.ts";
 import { TestHost } from "../../../../agent/test/host.ts";
 import { Peer, request } from "../../../../agent/test/peer.ts";
 import { AgentPool } from "../../../../agent/test/pool.ts";
@@ -55,7 +55,7 @@ test("three thousand random bodies", async () => {
   expect(outcomes.answered).toBeGreaterThan(500);
   expect(outcomes.closed).toBeGreaterThan(500);
   await expect.poll(() => [server.connections, pool.watchers]).toEqual([0, 0]);
-  await using client = await RpcClient.connect({ host: "127.0.0.1", port: server.port });
+  await using client = await connectClient({ host: "127.0.0.1", port: server.port });
   expect((await client.state.get("load", { member: "b" })).value).toBe(1);
 });
 

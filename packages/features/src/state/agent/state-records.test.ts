@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { showMembers } from "../../../../agent/test/members.ts";
 import { AgentPool } from "../../../../agent/test/pool.ts";
-import { isUnknownMember, readPage, recordsAfter } from "./state-records.ts";
+import { readPage, recordsAfter } from "./state-records.ts";
 
 const records = (count: number) =>
   Array.from({ length: count }, (_, i) => ({ member: "a", key: `k${i}`, value: i, time: undefined }));
@@ -25,9 +25,11 @@ test("the keys of a member that has gone can still be read", async () => {
   await pool.write("a", "k", 2);
   await pool.write("c", "k", 3);
   showMembers(node, [node.local()]);
-  const unknown = (member: string, shared = false) => isUnknownMember(node, { shared, member });
-  expect(["a", "b", "", "d"].map((name) => unknown(name))).toEqual([false, false, false, true]);
-  expect(unknown("d", true)).toBe(false);
+  const keysOf = (member: string) => [
+    ...recordsAfter(node, { shared: false, member, prefix: "", afterMember: "", afterKey: "" }),
+  ];
+  expect(["a", "b", ""].map((name) => keysOf(name).length)).toEqual([1, 1, 3]);
+  expect(() => keysOf("d")).toThrow('no member is called "d"');
   const after = (afterMember: string, afterKey: string) => {
     const request = { shared: false, member: "", prefix: "", afterMember, afterKey };
     return [...recordsAfter(node, request)].map(({ member, value }) => [member, value]);

@@ -1,7 +1,10 @@
 /** Reads entries of replicated state for clients of the agent: single ones, and long lists in pages. */
+
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { HearsayNode, Scope } from "@hearsay/node";
-import type { StateRecord } from "./state-messages.ts";
+import { Refusal } from "@hearsay/agent/operations/refusal";
+import type { BaseNode } from "@hearsay/node/api";
+import type { Scope } from "@hearsay/node/serf-api";
+import type { KeysApi, StateValue } from "../node/state-api.ts";
 
 /**
  * A page ends when its entries have more bytes than this. A single value may be longer. A page of this size takes about 20 ms to
@@ -13,7 +16,19 @@ const PAGE_ENTRIES = 4096;
 /** Longest time of work on a page before other tasks get a turn: ms. */
 const SLICE_MS = 2;
 
-interface Owner {
+export type StateNode = Pick<BaseNode, "name" | "member"> & KeysApi;
+
+/** An entry of replicated state. */
+export interface StateRecord {
+  /** Owner of the key. For a shared key: the member that wrote the value. */
+  readonly member: string;
+  readonly key: string;
+  readonly value: StateValue;
+  /** Time of the write of a shared key. */
+  readonly time?: Date | undefined;
+}
+
+export interface Owner {
   /** Shared keys instead of a member's own. */
   readonly shared: boolean;
   /** Of shared keys. Default "zone". */
@@ -22,23 +37,27 @@ interface Owner {
   readonly member: string;
 }
 
-/** True if the name is not a member and has no keys left from an earlier membership. */
-export function isUnknownMember(node: HearsayNode, { shared, member }: Owner): boolean {
-  return !shared && member !== "" && node.member(member) === undefined && !node.state.members().includes(member);
+export const unknownKey = (key: string) => new Refusal(404, "UNKNOWN_KEY", `no key is called "${key}"`, "No such key");
+
+/** Refuses a name that is not a member and has no keys left from an earlier membership. */
+function requireMember(node: StateNode, { shared, member }: Owner): void {
+  if (shared || member === "" || node.member(member) !== undefined || node.state.members().includes(member)) return;
+  throw new Refusal(404, "UNKNOWN_MEMBER", `no member is called "${member}"`, "No such member");
 }
 
-export function recordOf(
-  node: HearsayNode,
-  { shared, scope = "zone", member, key }: Owner & { readonly key: string },
-): StateRecord | undefined {
-  if (shared) {
+/** @throws Refusal */
+export function findRecord(node: StateNode, owner: Owner, key: string): StateRecord {
+  requireMember(node, owner);
+  if (owner.shared) {
     // Uses `scan`, since `get` does not return the writer. The key itself comes first among the keys that begin with it.
-    const { value: first } = node.shared.scan(key, undefined, { scope }).next();
-    return first?.key === key ? { ...first, member: first.writer } : undefined;
+    const { value: first } = node.shared.scan(key, undefined, { scope: owner.scope ?? "zone" }).next();
+    if (first?.key !== key) throw unknownKey(key);
+    return { ...first, member: first.writer };
   }
-  const owner = member === "" ? node.name : member;
-  const value = node.state.of(owner).get(key);
-  return value === undefined ? undefined : { member: owner, key, value, time: undefined };
+  const member = owner.member || node.name;
+  const value = node.state.of(member).get(key);
+  if (value === undefined) throw unknownKey(key);
+  return { member, key, value };
 }
 
 export interface ListRequest extends Owner {
@@ -49,8 +68,9 @@ export interface ListRequest extends Owner {
 }
 
 /** Records after the last one of the previous page. The order is fixed, so paging works even if keys change in between. */
-export function* recordsAfter(node: HearsayNode, request: ListRequest): Generator<StateRecord> {
+export function* recordsAfter(node: StateNode, request: ListRequest): Generator<StateRecord> {
   const { shared, scope = "zone", member, prefix, afterMember, afterKey } = request;
+  requireMember(node, request);
   if (shared) {
     // Values are read one by one until the page is full. Reading them all could take a second.
     for (const entry of node.shared.scan(prefix, afterKey, { scope })) yield { ...entry, member: entry.writer };
@@ -60,7 +80,7 @@ export function* recordsAfter(node: HearsayNode, request: ListRequest): Generato
     if (owner < afterMember) continue;
     const behind = owner === afterMember ? afterKey : "";
     for (const { key, value } of node.state.of(owner).scan(prefix, behind)) {
-      yield { member: owner, key, value, time: undefined };
+      yield { member: owner, key, value };
     }
   }
 }

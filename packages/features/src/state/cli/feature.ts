@@ -90,4 +90,8 @@ this member writes them, all members can read them, and they are deleted when it
 (-shared) can be written by all members; the last write wins.`,
 });
 
-export const state: AgentFeature = { commands: [STATE_SPEC], agent: () => import("../agent/part.ts") };
+export const state: AgentFeature = {
+  commands: [STATE_SPEC],
+  agent: () => import("../agent/part.ts"),
+  operations: async () => (await import("../operations.ts")).STATE_OPERATIONS,
+};

@@ -7,6 +7,7 @@ import { type Call, type Flags, UsageError } from "@hearsay/agent/cli/spec";
 import { readTtl } from "@hearsay/agent/cli/ttl";
 import { jsonValue, named, writeValue } from "@hearsay/agent/cli/value-text";
 import type { StateValue } from "../node/state-api.ts";
+import { STATE_OPERATIONS } from "../operations.ts";
 import { readPlace } from "./place.ts";
 
 export const NO_STATE = "has no replicated state";
@@ -18,7 +19,7 @@ export async function get(call: Call): Promise<number> {
   const key = call.args[0]!;
   const failing = `Error reading ${named(key)}`;
   const { member, value, time } = await withHearsayAgent(call, failing, NO_STATE, (client) =>
-    client.state.get(key, place),
+    client.of(STATE_OPERATIONS).get({ ...place, key }),
   );
   if (format === "text") writeValue(io, value);
   else if (place.shared) io.out(json({ key, ...jsonValue(value), writer: member, time: time?.toISOString() }));
@@ -31,9 +32,9 @@ export async function set(call: Call): Promise<number> {
   const [key, text] = args as [string, string?];
   const ttl = readTtl(flags.text("ttl"));
   const value = await readValue(flags, text);
-  const request = { ...readPlace(flags), ...(ttl === undefined ? {} : { ttl }) };
+  const request = { ...readPlace(flags), key, value, ttlMs: ttl };
   const failing = `Error writing ${named(key)}`;
-  await withHearsayAgent(call, failing, NO_STATE, (client) => client.state.set(key, value, request));
+  await withHearsayAgent(call, failing, NO_STATE, (client) => client.of(STATE_OPERATIONS).set(request));
   return 0;
 }
 
@@ -41,7 +42,7 @@ export async function remove(call: Call): Promise<number> {
   const key = call.args[0]!;
   const failing = `Error deleting ${named(key)}`;
   const place = readPlace(call.flags);
-  await withHearsayAgent(call, failing, NO_STATE, (client) => client.state.delete(key, place));
+  await withHearsayAgent(call, failing, NO_STATE, (client) => client.of(STATE_OPERATIONS).delete({ ...place, key }));
   return 0;
 }
 

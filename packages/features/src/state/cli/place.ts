@@ -2,7 +2,15 @@
 
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Flags, UsageError } from "@hearsay/agent/cli/spec";
-import type { StateChoice } from "@hearsay/agent/rpc/client/client";
+import type { Scope } from "@hearsay/node/serf-api";
+
+export interface StateChoice {
+  readonly shared: boolean;
+  readonly scope: Scope;
+  /** Default: the agent itself for single keys, all members for `list` and `watch`. */
+  readonly member?: string;
+  readonly prefix?: string;
+}
 
 /** Throws UsageError. */
 export function readPlace(flags: Flags): StateChoice {

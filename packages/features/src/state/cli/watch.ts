@@ -6,9 +6,10 @@ import { jsonLine, parseFormat, printable } from "@hearsay/agent/cli/output";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
 import { clockText } from "@hearsay/agent/cli/time-text";
 import { cut, jsonValue, valueText } from "@hearsay/agent/cli/value-text";
-import type { RpcError, StateChangeRecord, StateChoice } from "@hearsay/agent/rpc/client/client";
+import type { RpcError } from "@hearsay/agent/rpc/client/rpc-error";
+import { STATE_OPERATIONS, type StateChangeRecord } from "../operations.ts";
 import { NO_STATE } from "./keys.ts";
-import { readPlace } from "./place.ts";
+import { readPlace, type StateChoice } from "./place.ts";
 
 export async function run(call: Call): Promise<number> {
   const { flags, io } = call;
@@ -19,7 +20,7 @@ export async function run(call: Call): Promise<number> {
     const { signal } = interruption;
     let started = false;
     try {
-      const changes = await client.state.watch({ ...choice, initial: flags.on("initial") }, { signal });
+      const changes = await client.of(STATE_OPERATIONS).watch({ ...choice, initial: flags.on("initial") }, { signal });
       started = true;
       for await (const change of changes) {
         if (format === "json") io.out(jsonLine(jsonChange(change, choice)));

@@ -4,11 +4,12 @@ import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import type { Call } from "@hearsay/agent/cli/spec";
 import type { DeviceOverview } from "../../rollouts/node/rollout-api.ts";
+import { ROLLOUT_OPERATIONS } from "../operations.ts";
 
 export async function run(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
   const overview = await withHearsayAgent(call, "Error counting devices", "has no devices", (client) =>
-    client.rollouts.devices(),
+    client.of(ROLLOUT_OPERATIONS).devices(),
   );
   call.io.out(format === "json" ? json(overview) : text(overview));
   return 0;

@@ -1,0 +1,316 @@
+/**
+ * The operations of replicated state: the keys of each member, and the keys that all members share. An RPC command serves both kinds, while
+ * HTTP has routes for each.
+ */
+
+import {
+  type Context,
+  type Events,
+  eventStream,
+  missedEvent,
+  type OperationTable,
+  operation,
+  recordStream,
+} from "@hearsay/agent/operations/operation";
+import { Refusal } from "@hearsay/agent/operations/refusal";
+import * as s from "@hearsay/agent/operations/shape";
+import { optionalValue, sentValue, value } from "@hearsay/agent/operations/values";
+import type { Scope } from "@hearsay/node/serf-api";
+import type { MsgpackInput } from "@hearsay/wire";
+import type { StateNode, StateRecord } from "./agent/state-records.ts";
+import { findRecord, type Owner, readPage, recordsAfter, unknownKey } from "./agent/state-records.ts";
+import type { SharedChange, StateChange, Watched } from "./node/state-api.ts";
+
+type Call = Context<StateNode>;
+type Change = Watched<StateChange> | Watched<SharedChange>;
+
+/** Of shared keys, and of other data that is made of replicated state. */
+export const scope = s.scope(
+  ["zone", "region", "all"],
+  "`zone`: those of the agent's pool. `region`: those of all zones in its region. `all`: those of all zones.",
+);
+
+/** In a wider scope, the error can also mean that the agent knows no other zones. */
+export const stateErrors = (of: Scope): Record<string, string> =>
+  of === "zone" ? { UNSUPPORTED: "Replicated state is off on this agent" } : {};
+
+const key = s.text();
+const prefix = s.withDefault(s.text("Only keys that begin with this text."), "");
+const initial = s.withDefault(s.flag("First send the existing keys."), false);
+const ttlMs = s.optional(s.positive("Time until the key is deleted on all members."), 0);
+
+const ttlOption = (ms: number | undefined) => (ms === undefined ? {} : { ttl: ms });
+const ownerOf = (change: Change) => ("writer" in change ? change.writer : change.member);
+
+/** The entries of a page are encoded while the page is read, in slices of time. */
+function encoded<R, W>(shape: s.Shape<R, W>): s.Shape<R, unknown> {
+  return { ...shape, write: (body) => body as MsgpackInput, json: (json) => json };
+}
+
+// ---- RPC
+
+const shared = s.withDefault(s.flag(), false);
+const place = { shared, member: s.withDefault(s.text(), ""), scope };
+
+/** A scope other than the zone has only shared keys. */
+function keysOf({ scope, member = "", ...input }: Omit<Owner, "member"> & { member?: string; scope: Scope }) {
+  const shared = input.shared || scope !== "zone";
+  if (shared && member !== "") throw new Refusal(400, "BAD_REQUEST", "Shared keys belong to no member");
+  return { shared, member, scope };
+}
+
+/** Whether a write is for the shared keys. */
+function writesShared(node: StateNode, input: Parameters<typeof keysOf>[0]): boolean {
+  const { shared, member } = keysOf(input);
+  if (member === "" || member === node.name) return shared;
+  throw new Refusal(400, "BAD_REQUEST", "Only a member itself writes its keys");
+}
+
+const entry = s.struct({ member: s.text(), key, value, time: s.optional(s.time()) });
+
+const change = s.struct({
+  ...{ member: s.text(), key, before: optionalValue("Before"), after: optionalValue() },
+  isLocal: { ...s.flag(), rpcName: "Local" },
+  time: s.time(),
+  /** Changes dropped before this one because the client read too slowly. */
+  dropped: s.whole(),
+});
+export type StateChangeRecord = s.ReadOf<typeof change>;
+
+const commands = {
+  get: operation({
+    input: { ...place, key },
+    output: entry,
+    rpc: { command: "state-get", field: "Entry" },
+    run: ({ node }: Call, input) => findRecord(node, keysOf(input), input.key),
+  }),
+  set: operation({
+    input: { shared, member: s.optional(s.text()), key, value: sentValue, ttlMs, scope },
+    rpc: { command: "state-set" },
+    async run({ node, signal }: Call, { key, value, ttlMs, ...input }) {
+      const options = { signal, ...ttlOption(ttlMs) };
+      if (writesShared(node, input)) await node.shared.set(key, value, { ...options, scope: input.scope });
+      else await node.state.set(key, value, options);
+    },
+  }),
+  delete: operation({
+    input: { ...place, key },
+    rpc: { command: "state-delete" },
+    async run({ node, signal }: Call, { key, ...input }) {
+      const deleted = writesShared(node, input)
+        ? node.shared.delete(key, { signal, scope: input.scope })
+        : node.state.delete(key, { signal });
+      if (!(await deleted)) throw unknownKey(key);
+    },
+  }),
+  /** One page, ordered by member, then by key. */
+  list: operation({
+    input: { ...place, prefix, afterMember: s.optional(s.text()), afterKey: s.optional(s.text()) },
+    output: s.struct({ entries: s.list(encoded(entry)), more: s.flag() }),
+    rpc: { command: "state-list" },
+    async run({ node }: Call, { prefix, afterMember = "", afterKey = "", ...input }) {
+      const records = recordsAfter(node, { ...keysOf(input), prefix, afterMember, afterKey });
+      const { items, more } = await readPage(records, (record) => {
+        const item = entry.write(record) as { readonly Json?: string; readonly Bytes?: Uint8Array };
+        return { item, size: (item.Json ?? item.Bytes)?.length ?? 0 };
+      });
+      return { entries: items, more };
+    },
+  }),
+  /** The member need not exist yet: a watch reports future changes. */
+  watch: recordStream({
+    input: { ...place, prefix, initial },
+    record: change,
+    rpc: { command: "state-watch" },
+    open({ node, signal }: Call, { prefix, initial, ...input }) {
+      const { shared, member, scope } = keysOf(input);
+      const changes = shared
+        ? node.shared.watch(prefix, { initial, signal, scope })
+        : node.state.watch(prefix, { initial, signal });
+      return (async function* () {
+        let dropped = 0;
+        for await (const one of changes) {
+          dropped += one.dropped;
+          if (member !== "" && ownerOf(one) !== member) continue;
+          yield { ...one, member: ownerOf(one), dropped };
+          dropped = 0;
+        }
+      })();
+    },
+  }),
+};
+
+// ---- HTTP
+
+const ownEntry = {
+  ...s.struct({ member: s.text("The member whose key it is. No other member writes it."), key, value }),
+  name: "StateEntry",
+};
+const sharedEntry = {
+  ...s.struct({
+    ...{ key, value, writer: s.text("The member that wrote the value.") },
+    time: s.time("Time of the write by the clock of its writer, in ISO 8601."),
+  }),
+  name: "SharedEntry",
+};
+const asShared = ({ member, key, value, time }: StateRecord) => ({ key, value, writer: member, time: time! });
+
+const ofMember = (member = ""): Owner => ({ shared: false, member });
+const sharedIn = (scope: Scope): Owner => ({ shared: true, member: "", scope });
+const member = s.optional(s.text("Only the keys of this member."));
+const after = s.withDefault(s.text("`next` of the previous page."), "");
+const next = s.optional(s.text("Value of the parameter `after` for the next page. Missing on the last page."));
+const time = s.time("When this agent received the change, in ISO 8601.");
+
+async function page(
+  node: StateNode,
+  owner: Owner,
+  prefix: string,
+  after: string,
+  json: (record: StateRecord) => unknown,
+) {
+  const [afterMember, afterKey] = pageStart(after);
+  let last: StateRecord | undefined;
+  const { items, more } = await readPage(recordsAfter(node, { ...owner, prefix, afterMember, afterKey }), (record) => {
+    const item = json(record);
+    last = record;
+    return { item, size: JSON.stringify(item).length };
+  });
+  if (!more || last === undefined) return { entries: items };
+  return { entries: items, next: Buffer.from(JSON.stringify([last.member, last.key])).toString("base64url") };
+}
+
+function pageStart(after: string): readonly [member: string, key: string] {
+  try {
+    const start: unknown = after === "" ? ["", ""] : JSON.parse(Buffer.from(after, "base64url").toString());
+    if (Array.isArray(start) && typeof start[0] === "string" && typeof start[1] === "string")
+      return [start[0], start[1]];
+  } catch {
+    // Refused below.
+  }
+  throw new Refusal(400, "BAD_REQUEST", `after: "${after}" is not the \`next\` of a page`);
+}
+
+/**
+ * Streams changes. Where some are missing, because the client read too slowly or has connected again, the client gets the event
+ * `missed` and then all keys.
+ * @param open starts a watch, with all keys if `again`
+ */
+async function streamChanges(
+  signal: AbortSignal,
+  events: Events,
+  lastEventId: string | undefined,
+  open: (again: boolean) => AsyncIterable<Change>,
+  member?: string,
+): Promise<void> {
+  // Any id makes clients send it when they connect again.
+  events.position = () => "0";
+  let missed = lastEventId === undefined ? "" : "the connection was interrupted";
+  while (!signal.aborted) {
+    const changes = open(missed !== "");
+    events.open();
+    if (missed !== "") await events.send("missed", { reason: `${missed}; all keys follow` });
+    missed = "";
+    for await (const one of changes) {
+      if (one.dropped > 0) {
+        missed = `${one.dropped} changes: the client reads too slowly`;
+        break;
+      }
+      if (member !== undefined && member !== ownerOf(one)) continue;
+      const owner = "writer" in one ? { writer: one.writer } : { member: one.member };
+      const data = {
+        ...owner,
+        key: one.key,
+        ...(one.after !== undefined && value.http.split(one.after)),
+        time: one.time,
+      };
+      await events.send(one.after === undefined ? "delete" : "set", data);
+    }
+    if (missed === "") return;
+  }
+}
+
+const routes = {
+  listOwn: operation({
+    input: { member, prefix, after },
+    output: s.struct({ entries: s.list(encoded(ownEntry)), next }),
+    http: { route: "GET /v1/state", summary: "The keys of all members, or of one, in pages of up to 1 MiB." },
+    run: ({ node }: Call, { member, prefix, after }) => page(node, ofMember(member), prefix, after, ownEntry.json),
+  }),
+  getOwn: operation({
+    input: { key, member: s.optional(s.text("The member whose key it is. Default: the agent.")) },
+    output: ownEntry,
+    http: { route: "GET /v1/state/{key}", summary: "One of the agent's own keys, or a key of another member." },
+    run: ({ node }: Call, { key, member }) => findRecord(node, ofMember(member), key),
+  }),
+  setOwn: operation({
+    input: { key, value: sentValue, ttlMs },
+    http: { route: "PUT /v1/state/{key}", summary: "Writes one of the agent's own keys." },
+    run: ({ node, signal }: Call, { key, value, ttlMs }) => node.state.set(key, value, { signal, ...ttlOption(ttlMs) }),
+  }),
+  deleteOwn: operation({
+    input: { key },
+    http: { route: "DELETE /v1/state/{key}", summary: "Deletes one of the agent's own keys." },
+    async run({ node, signal }: Call, { key }) {
+      if (!(await node.state.delete(key, { signal }))) throw unknownKey(key);
+    },
+  }),
+  watchOwn: eventStream({
+    input: { member, prefix, initial },
+    events: {
+      set: s.struct({ member: s.text(), key, value, time }),
+      delete: s.struct({ member: s.text(), key, time }),
+      missed: missedEvent,
+    },
+    http: { route: "GET /v1/state-changes", summary: "Changes of the keys of all members, or of one, as they arrive." },
+    stream({ node, signal }: Call, { member, prefix, initial }, events, id) {
+      const open = (again: boolean) => node.state.watch(prefix, { initial: initial || again, signal });
+      return streamChanges(signal, events, id, open, member);
+    },
+  }),
+  listShared: operation({
+    input: { prefix, after, scope },
+    output: s.struct({ entries: s.list(encoded(sharedEntry)), next }),
+    http: { route: "GET /v1/shared", summary: "The keys that all members share, in pages of up to 1 MiB." },
+    run: ({ node }: Call, { prefix, after, scope }) =>
+      page(node, sharedIn(scope), prefix, after, (record) => sharedEntry.json(asShared(record))),
+  }),
+  getShared: operation({
+    input: { key, scope },
+    output: sharedEntry,
+    http: { route: "GET /v1/shared/{key}", summary: "One of the shared keys." },
+    run: ({ node }: Call, { key, scope }) => asShared(findRecord(node, sharedIn(scope), key)),
+  }),
+  setShared: operation({
+    input: { key, value: sentValue, ttlMs, scope },
+    http: { route: "PUT /v1/shared/{key}", summary: "Writes one of the shared keys." },
+    run: ({ node, signal }: Call, { key, value, ttlMs, scope }) =>
+      node.shared.set(key, value, { scope, signal, ...ttlOption(ttlMs) }),
+  }),
+  deleteShared: operation({
+    input: { key, scope },
+    http: { route: "DELETE /v1/shared/{key}", summary: "Deletes one of the shared keys." },
+    async run({ node, signal }: Call, { key, scope }) {
+      if (!(await node.shared.delete(key, { scope, signal }))) throw unknownKey(key);
+    },
+  }),
+  watchShared: eventStream({
+    input: { prefix, initial, scope },
+    events: {
+      set: s.struct({ key, value, writer: s.text(), time }),
+      delete: s.struct({ key, writer: s.text(), time }),
+      missed: missedEvent,
+    },
+    http: { route: "GET /v1/shared-changes", summary: "Changes of the shared keys, as they arrive." },
+    stream({ node, signal }: Call, { prefix, initial, scope }, events, id) {
+      const open = (again: boolean) => node.shared.watch(prefix, { initial: initial || again, signal, scope });
+      return streamChanges(signal, events, id, open);
+    },
+  }),
+};
+
+export const STATE_OPERATIONS = {
+  statuses: { VALUE_TOO_LARGE: 413, STATE_FILE: 500, TOO_MANY_KEYS: 507 },
+  rpcErrors: stateErrors,
+  operations: { ...commands, ...routes },
+} satisfies OperationTable;
