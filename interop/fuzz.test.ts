@@ -27,7 +27,8 @@ it("no input throws, costs much, or changes a node that refuses it; and every de
 
 /** Names of the functions that read input from members, from RPC clients, and from the local network. */
 function exportedDecoders(): readonly string[] {
-  const pure = ["wire/src", "serf/src", "state/src", "extended/src", "content/src"];
+  const protocols = readdirSync(join(root, "packages/features/src")).map((name) => `features/src/${name}/protocol`);
+  const pure = ["wire/src", "serf/src", "mesh/src", ...protocols];
   const folders = [...pure, "agent/src/rpc", "agent/src/discovery"];
   return folders.flatMap((folder) => {
     const path = join(root, "packages", folder);

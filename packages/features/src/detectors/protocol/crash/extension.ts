@@ -18,7 +18,7 @@ export class CrashExtension extends CrashDetector implements Extension {
   readonly strangers = "streams";
   readonly #scope: ZoneScope;
   /** The scope's numbers of the open streams, by those of the detector. */
-  readonly #streams = new Map<number, number>();
+  readonly #opened = new Map<number, number>();
 
   constructor(scope: ZoneScope, graceMs: number) {
     const { name, peers, zone, maxBytes } = scope;
@@ -51,8 +51,8 @@ export class CrashExtension extends CrashDetector implements Extension {
   review(): void {
     for (let dial = this.pollDial(); dial; dial = this.pollDial()) this.#dial(dial);
     for (let id = this.pollClose(); id !== undefined; id = this.pollClose()) {
-      this.#scope.close(this.#streams.get(id)!);
-      this.#streams.delete(id);
+      this.#scope.close(this.#opened.get(id)!);
+      this.#opened.delete(id);
     }
   }
 
@@ -62,12 +62,12 @@ export class CrashExtension extends CrashDetector implements Extension {
       kind: "watch",
       payload: (now) => this.onConnected(id, now),
       onEnd: (notice, now, failure) => {
-        this.#streams.delete(id);
+        this.#opened.delete(id);
         if (notice) this.onStreamMessage(id, notice, now);
         else this.onStreamEnd(id, failure, now);
       },
     });
-    this.#streams.set(id, stream);
+    this.#opened.set(id, stream);
   }
 }
 
