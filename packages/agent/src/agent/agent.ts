@@ -2,10 +2,11 @@
  * The agent: runs a node, its log, its event handlers and its RPC server. It does not handle terminals and signals: its caller
  * awaits `ended` and then calls `close`.
  */
+
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
-import type { Health, JoinResult, Logger, Replay } from "@hearsay/node/api";
+import type { BaseNode, Health, JoinResult, Logger, Replay } from "@hearsay/node/api";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import type { MetricsOptions } from "@hearsay/node/metrics/metric-api";
 import { reconfigure } from "@hearsay/node/reconfigure";
@@ -42,7 +43,7 @@ import { statGroups } from "./stats.ts";
 export type Ending = { readonly type: "left" } | { readonly type: "failed" | "name-taken"; readonly message: string };
 
 export class Agent implements RpcHost, AsyncDisposable {
-  readonly node: RpcHost["node"];
+  readonly node: BaseNode;
   readonly log: Logger;
   readonly logBuffer: LogRingBuffer;
   readonly #log: AgentLog;
@@ -74,7 +75,7 @@ export class Agent implements RpcHost, AsyncDisposable {
   #leaving: Promise<void> | undefined;
 
   private constructor(
-    node: RpcHost["node"],
+    node: BaseNode,
     lifetime: AbortController,
     config: AgentConfig,
     derived: Derived,

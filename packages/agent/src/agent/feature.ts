@@ -5,7 +5,6 @@ import type { NodeError } from "@hearsay/node/errors";
 import type { BaseOptions } from "@hearsay/node/options-api";
 import type { CommandSpec } from "../cli/spec.ts";
 import type { AgentConfig, SettingGroup } from "../config/config.ts";
-import type { RpcHost } from "../operations/host.ts";
 import type { OperationTable } from "../operations/operation.ts";
 
 /** Every command line loads this object, so all code is behind its functions. */
@@ -39,7 +38,7 @@ export interface PartHost<Config, Node> {
 /** The features, and the node that has the same ones. */
 export interface Program {
   readonly features: readonly AgentFeature[];
-  createNode(options: BaseOptions): Promise<RpcHost["node"]>;
+  createNode(options: BaseOptions): Promise<BaseNode>;
   /** The errors with which `createNode` would reject, except those of the network. */
   checkStart(options: BaseOptions): Promise<readonly NodeError[]>;
 }

@@ -111,7 +111,7 @@ const effects: Readonly<Record<string, () => Promise<void>>> = {
     const b = await member({ seeds: [address], signedClaims: "observe" });
     writeFileSync(join(folder, "app"), "content");
     await b.publishFile(join(folder, "app"));
-    const names = async () => (await agent.node.files()).map(({ name }) => name);
+    const names = async () => (await (agent.node as HearsayNode).files()).map(({ name }) => name);
     await expect.poll(names).toEqual(["app"]);
     await reload({ filesPublishers: [SOME_KEY] });
     expect(await names()).toEqual([]);
@@ -123,11 +123,11 @@ const effects: Readonly<Record<string, () => Promise<void>>> = {
     const b = await member({ seeds: [address], signedClaims: "observe" });
     await b.rollout("app", { version: "1", apply() {} });
     await b.rollouts.start("app", "2");
-    await expect.poll(() => agent.node.rollouts.names()).toEqual(["app"]);
+    await expect.poll(() => (agent.node as HearsayNode).rollouts.names()).toEqual(["app"]);
     await reload({ rolloutOperators: [SOME_KEY] });
-    expect(await agent.node.rollouts.names()).toEqual([]);
+    expect(await (agent.node as HearsayNode).rollouts.names()).toEqual([]);
     await reload({ rolloutOperators: [SOME_KEY, await keyOf(b)] });
-    expect(await agent.node.rollouts.names()).toEqual(["app"]);
+    expect(await (agent.node as HearsayNode).rollouts.names()).toEqual(["app"]);
   },
   async member_keys() {
     const { reload, statusOf, address } = await start({ signedClaims: "enforce", listedMembersOnly: true });

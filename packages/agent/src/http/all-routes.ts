@@ -5,7 +5,7 @@ import { jsonRoute, type Route } from "./base/route.ts";
 import { operationRoutes } from "./operation-routes.ts";
 import { CONFIG_ROUTE } from "./routes/config.ts";
 import { COORDINATE_ROUTES } from "./routes/coordinates.ts";
-import { EVENT_ROUTES } from "./routes/events.ts";
+import { eventRoutes } from "./routes/events.ts";
 import { HEALTH_ROUTES } from "./routes/health.ts";
 import { KEY_ROUTES } from "./routes/keys.ts";
 import { MEMBER_ROUTES } from "./routes/members.ts";
@@ -19,7 +19,7 @@ export function allRoutes(tables: readonly OperationTable[]): readonly Route[] {
   const routes: readonly Route[] = [
     ...MEMBER_ROUTES,
     ...POOL_ROUTES,
-    ...EVENT_ROUTES,
+    ...eventRoutes(tables),
     ...QUERY_ROUTES,
     ...METRICS_ROUTES,
     ...HEALTH_ROUTES,

@@ -91,7 +91,10 @@ export class HttpServer implements AsyncDisposable {
     this.port = bound.port;
     this.#server = server;
     this.#host = host;
-    this.#events = new EventFeed(host.node);
+    this.#events = new EventFeed(
+      host.node,
+      host.operations.flatMap(({ events = {} }) => Object.keys(events)),
+    );
     this.#token = token;
     this.#routes = allRoutes(host.operations);
     this.#router = new Router(this.#routes);

@@ -1,6 +1,7 @@
 /** The interface between the servers of RPC and HTTP and their agent. */
 
-import type { Health, HearsayNode, JoinResult, Logger, MetricsOptions } from "@hearsay/node";
+import type { Health, JoinResult, Logger, MetricsOptions } from "@hearsay/node";
+import type { BaseNode } from "@hearsay/node/api";
 import type { AgentEvent } from "../agent-event.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { LogRingBuffer } from "../log/log-ring-buffer.ts";
@@ -10,7 +11,7 @@ import type { Context, OperationTable } from "./operation.ts";
 export type StatGroups = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 export interface RpcHost {
-  readonly node: HearsayNode;
+  readonly node: BaseNode;
   readonly log: Logger;
   readonly logBuffer: LogRingBuffer;
   /** The configuration in force. */

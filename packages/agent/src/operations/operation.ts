@@ -12,6 +12,8 @@ import { type Fields, optional, type Read, type Shape, struct, text, type Writte
 
 export interface OperationTable {
   readonly operations: Readonly<Record<string, Operation | RecordStream | EventStream | Download>>;
+  /** Events of the node that `GET /v1/events` passes on: the data by the name of the event. The server adds the time. */
+  readonly events?: Readonly<Record<string, { readonly description: string; readonly fields: Fields }>>;
   /** HTTP statuses by the code of a NodeError. Other codes of the feature have the status 400. */
   readonly statuses?: Readonly<Record<string, number>>;
   /** RPC errors by the code of a NodeError. Default: its message. */

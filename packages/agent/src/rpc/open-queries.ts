@@ -2,7 +2,9 @@
  * Running queries of one RPC client. The responses of each are sent as fast as the client reads them, followed by `done`. When
  * the client stops a query or disconnects, the query ends in the node as well.
  */
-import type { QueryCall, Scope, SerfNode } from "@hearsay/node";
+
+import type { QueryCall, Scope } from "@hearsay/node";
+import type { BaseNode } from "@hearsay/node/api";
 import type { Answer } from "./answer.ts";
 import type { BackpressureWriter } from "./backpressure-writer.ts";
 import { RPC_ERRORS, serfText } from "./errors.ts";
@@ -48,7 +50,7 @@ export class OpenQueries {
   }
 
   /** Resolves when the query has been sent, or with an error. */
-  async open(node: SerfNode, seq: bigint, body: QueryBody, scope: Scope = "zone"): Promise<Answer> {
+  async open(node: BaseNode, seq: bigint, body: QueryBody, scope: Scope = "zone"): Promise<Answer> {
     if (this.#queries.size >= MAX_QUERIES) {
       return { error: `too many queries at once: ${MAX_QUERIES} are open on this connection` };
     }
@@ -115,7 +117,7 @@ export class OpenQueries {
   }
 }
 
-function ask(node: SerfNode, body: QueryBody, scope: Scope): QueryCall {
+function ask(node: BaseNode, body: QueryBody, scope: Scope): QueryCall {
   const { payload, filterNodes, filterTags, timeout } = body;
   return node.query(body.name, payload.length === 0 ? undefined : payload, {
     // An empty filter means no filter.

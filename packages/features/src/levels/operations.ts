@@ -7,6 +7,12 @@ const member = { zone: s.text(), name: s.text() };
 
 export const LEVELS_OPERATIONS = {
   statuses: { ZONES_NOT_READY: 409 },
+  events: {
+    "remote-failed": { description: "A member of another zone has failed.", fields: member },
+    "remote-returned": { description: "A member of another zone that had failed is alive again.", fields: member },
+    "zone-lost": { description: "All bridges of a zone have failed.", fields: { zone: s.text() } },
+    "zone-returned": { description: "A lost zone can be reached again.", fields: { zone: s.text() } },
+  },
   operations: {
     zones: operation({
       output: s.struct({

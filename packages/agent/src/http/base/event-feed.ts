@@ -2,8 +2,10 @@
  * The latest events of the node, for clients of `GET /v1/events`. All clients read the same list at their own speed. A client
  * that returns with the id of its last event receives what it has missed, as long as the list still has it.
  */
+
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { HearsayNode, IncomingQuery, Member, RemoteMember, UserEvent } from "@hearsay/node";
+import type { IncomingQuery, Member, UserEvent } from "@hearsay/node";
+import type { BaseNode } from "@hearsay/node/api";
 import { PendingQueries } from "../../rpc/pending-queries.ts";
 import { eventText } from "./event-stream.ts";
 import { memberJson, payloadJson } from "./json.ts";
@@ -40,7 +42,8 @@ export class EventFeed {
   #timer: NodeJS.Timeout | undefined;
   readonly #stops: (() => void)[] = [];
 
-  constructor(node: HearsayNode) {
+  /** @param featureEvents names of further events of the node, whose argument is plain data */
+  constructor(node: BaseNode, featureEvents: readonly string[] = []) {
     for (const type of MEMBER_EVENTS) {
       const listener = (member: Member) => {
         const from = type === "member-suspect" ? suspectorOf(node, member) : undefined;
@@ -51,8 +54,8 @@ export class EventFeed {
     }
     const onUser = ({ name, payload, lTime, zone }: UserEvent) =>
       this.#add("user-event", { name, ...payloadJson(payload), lTime, ...(zone !== undefined && { zone }) });
-    for (const type of ["remote-failed", "remote-returned", "zone-lost", "zone-returned"] as const) {
-      const listener = (about: RemoteMember | { readonly zone: string }) => this.#add(type, { ...about });
+    for (const type of featureEvents as readonly "user-event"[]) {
+      const listener = (about: object) => this.#add(type, { ...about });
       node.on(type, listener);
       this.#stops.push(() => node.off(type, listener));
     }
@@ -152,7 +155,7 @@ export class EventFeed {
 }
 
 /** The member that reported the latest suspicion. */
-function suspectorOf(node: HearsayNode, { name }: Member): string | undefined {
+function suspectorOf(node: BaseNode, { name }: Member): string | undefined {
   const suspicion = node.why(name)?.evidence.findLast(({ type }) => type === "suspected" || type === "confirmed");
   return suspicion && "from" in suspicion ? suspicion.from : undefined;
 }

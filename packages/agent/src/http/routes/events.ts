@@ -1,12 +1,13 @@
 /** Routes for events: the stream of all events, and sending a user event. */
 
 import * as v from "valibot";
-import { afterEvent, missedEvent } from "../../operations/operation.ts";
+import { afterEvent, missedEvent, type OperationTable } from "../../operations/operation.ts";
+import { partsOf } from "../../operations/shape.ts";
 import { described, integer, text } from "../base/describe.ts";
 import { type EventFeed, MEMBER_EVENTS } from "../base/event-feed.ts";
 import { memberSchema, payloadBytes, payloadEntries } from "../base/json.ts";
 import { emptyRoute, type Route, streamRoute } from "../base/route.ts";
-import { schemaOf } from "../base/schemas.ts";
+import { entriesOf, schemaOf } from "../base/schemas.ts";
 
 /** Length from which on events are sent without waiting for further ones. */
 const BATCH_LENGTH = 16 * 1024;
@@ -18,7 +19,7 @@ const memberEvent = v.object({
   from: v.optional(text("Only in `member-suspect`: the member that reported the suspicion.")),
 });
 
-const EVENTS = {
+const eventsOf = (tables: readonly OperationTable[]) => ({
   ...(Object.fromEntries(MEMBER_EVENTS.map((type) => [type, memberEvent])) as Record<
     (typeof MEMBER_EVENTS)[number],
     typeof memberEvent
@@ -30,16 +31,14 @@ const EVENTS = {
     lTime: integer("Lamport time of the event."),
     zone: v.optional(text("Zone of the sender. Only in events that were also sent to other zones.")),
   }),
-  "remote-failed": described(
-    "A member of another zone has failed.",
-    v.object({ time, zone: v.string(), name: v.string() }),
+  ...Object.fromEntries(
+    tables
+      .flatMap(({ events = {} }) => Object.entries(events))
+      .map(([type, { description, fields }]) => [
+        type,
+        described(description, v.object({ time, ...entriesOf(partsOf(fields, "http")) })),
+      ]),
   ),
-  "remote-returned": described(
-    "A member of another zone that had failed is alive again.",
-    v.object({ time, zone: v.string(), name: v.string() }),
-  ),
-  "zone-lost": described("All bridges of a zone have failed.", v.object({ time, zone: v.string() })),
-  "zone-returned": described("A lost zone can be reached again.", v.object({ time, zone: v.string() })),
   query: v.object({
     time,
     id: text("Names the query in `POST /v1/queries/{id}/answer`."),
@@ -48,9 +47,11 @@ const EVENTS = {
     from: text("The member that has sent the query."),
     deadline: text("Answers after this time are ignored."),
   }),
-};
+});
 
-export const EVENT_ROUTES: readonly Route[] = [
+export const eventRoutes = (tables: readonly OperationTable[]): readonly Route[] => routesFor(eventsOf(tables));
+
+const routesFor = (types: Readonly<Record<string, v.GenericSchema>>): readonly Route[] => [
   streamRoute({
     method: "GET",
     path: "/v1/events",
@@ -59,13 +60,13 @@ export const EVENT_ROUTES: readonly Route[] = [
       type: v.optional(
         described(
           "Only events of this type. May be repeated.",
-          v.array(v.picklist(Object.keys(EVENTS), `want one of ${Object.keys(EVENTS).join(", ")}`)),
+          v.array(v.picklist(Object.keys(types), `want one of ${Object.keys(types).join(", ")}`)),
         ),
         [],
       ),
       after: v.optional(text(afterEvent.description!)),
     }),
-    events: { ...EVENTS, missed: schemaOf(missedEvent) },
+    events: { ...types, missed: schemaOf(missedEvent) },
     // An event stream needs little memory, because all of them read the same list.
     maxStreams: 768,
     async stream({ events, query: { type, after }, lastEventId, signal }, stream) {

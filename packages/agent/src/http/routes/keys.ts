@@ -2,8 +2,10 @@
  * Routes for the encryption keys of all members. No answer contains a key: keys are named by a fingerprint, the first eight hex
  * digits of the SHA-256 of their bytes.
  */
+
 import { createHash } from "node:crypto";
-import type { HearsayNode, KeyResult } from "@hearsay/node";
+import type { KeyResult } from "@hearsay/node";
+import type { BaseNode } from "@hearsay/node/api";
 import { checkKey } from "@hearsay/node/encryption-key";
 import * as v from "valibot";
 import { described, integer, text } from "../base/describe.ts";
@@ -56,7 +58,7 @@ function fingerprintOf(key: Uint8Array): string {
 const bytesOf = (key: string): Uint8Array => Buffer.from(key, "base64");
 
 /** Asks the members for the key with this fingerprint. */
-async function findKey(node: HearsayNode, wanted: string, scope: Scope, signal: AbortSignal): Promise<string> {
+async function findKey(node: BaseNode, wanted: string, scope: Scope, signal: AbortSignal): Promise<string> {
   const { keys, error } = await node.keys.list({ scope, signal });
   const found = Object.keys(keys).find((key) => fingerprintOf(bytesOf(key)) === wanted);
   if (found !== undefined) return found;

@@ -1,5 +1,5 @@
 /** The route of the agent's counters. The dashboard draws them as charts. */
-import type { HearsayNode } from "@hearsay/node";
+import type { BaseNode } from "@hearsay/node/api";
 import * as v from "valibot";
 import { described, integer, whole } from "../base/describe.ts";
 import { jsonRoute, type Route } from "../base/route.ts";
@@ -47,7 +47,7 @@ export const STATS_ROUTES: readonly Route[] = [
 ];
 
 /** The histogram of the metrics, whose buckets include all smaller ones. */
-function probeTimes(node: HearsayNode): { limitsMs: number[]; counts: number[] } {
+function probeTimes(node: BaseNode): { limitsMs: number[]; counts: number[] } {
   const family = node.metrics().find(({ name }) => name === "hearsay_probe_rtt_seconds");
   const buckets = family?.samples.filter(({ labels }) => labels.le !== undefined) ?? [];
   const limits = buckets.map(({ labels }) => 1000 * Number(labels.le)).filter(Number.isFinite);
