@@ -47,6 +47,8 @@ export interface Operation {
 /** By media type. */
 type Content = Readonly<Record<string, { readonly schema: JsonSchema }>>;
 
+const BYTES: Content = { "application/octet-stream": { schema: {} } };
+
 type Document = ReturnType<typeof exactOpenApi>;
 
 /** The document that the agent serves. */
@@ -87,7 +89,7 @@ export function exactOpenApi(routes: readonly Route[]) {
   };
 }
 
-function operation({ path, summary, query, body, isPublic, ...answers }: Route): Operation {
+function operation({ path, summary, query, body, bytesField, isPublic, ...answers }: Route): Operation {
   const parameters = [...pathParameters(path), ...(query === undefined ? [] : queryParameters(query))];
   return {
     summary,
@@ -98,6 +100,7 @@ function operation({ path, summary, query, body, isPublic, ...answers }: Route):
         content: { "application/json": { schema: schemaOf(body, "input") } },
       },
     }),
+    ...(bytesField !== undefined && { requestBody: { required: true, content: BYTES } }),
     responses: { ...answer(answers), default: { description: "An error", content: json(problemSchema) } },
     ...(isPublic && { security: [] }),
   };
@@ -129,10 +132,9 @@ function answer({ method, answer: schema, textType, events, content }: Partial<R
     return { 200: { description: "A text", content: { [textType]: { schema: { type: "string" } } } } };
   }
   if (content !== undefined) {
-    const bytes = { "application/octet-stream": { schema: {} } };
     return {
-      200: { description: "The whole content", content: bytes },
-      206: { description: "A range", content: bytes },
+      200: { description: "The whole content", content: BYTES },
+      206: { description: "A range", content: BYTES },
     };
   }
   if (events === undefined) return { 204: { description: "Done" } };

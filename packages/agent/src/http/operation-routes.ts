@@ -43,8 +43,10 @@ function routeOf(entry: Operation | EventStream | Download, http: HttpRoute): Ro
 /** Divides the fields of an input among the path, the query string and the body. */
 function requestOf(input: Fields, { route, summary, asksMembers, hasScopeInBody }: HttpRoute): Route {
   const [method, path] = route.split(" ") as [Method, string];
-  const parts = partsOf(input, "http").filter(([key]) => !path.includes(`{${key}}`));
-  const hasJson = method !== "GET" && method !== "DELETE";
+  const all = partsOf(input, "http");
+  const [bytesField] = all.find(([, { type }]) => type.kind === "octets") ?? [];
+  const parts = all.filter(([key]) => !path.includes(`{${key}}`) && key !== bytesField);
+  const hasJson = method !== "GET" && method !== "DELETE" && bytesField === undefined;
   const body = parts.filter(([key]) => hasJson && (key !== "scope" || hasScopeInBody));
   const query = parts.filter((part) => !body.includes(part));
   const schema = v.strictObject(entriesOf(body));
@@ -53,6 +55,7 @@ function requestOf(input: Fields, { route, summary, asksMembers, hasScopeInBody 
   return {
     ...{ method, path, summary },
     ...(asksMembers && { asksMembers }),
+    ...(bytesField && { bytesField }),
     ...(query.length > 0 && { query: v.object(entriesOf(query, "query")) }),
     ...(body.length > 0 && { body: isOptional ? v.optional(schema, {}) : schema }),
   };

@@ -27,14 +27,19 @@ export async function checkChange(
 }
 
 /** The error 404 of a route that reads the resource. Undefined if the resource exists. */
-async function absenceOf({ path, run }: Route, call: RouteRequest<never, never>): Promise<HttpProblem | undefined> {
+async function absenceOf(
+  { path, run, content }: Route,
+  call: RouteRequest<never, never>,
+): Promise<HttpProblem | undefined> {
   try {
     // A path without a name in it always exists.
-    if (path.includes("{")) await run?.(call);
+    if (path.includes("{")) await (run ?? content)?.(call);
     return undefined;
   } catch (error) {
     const problem = problemOf(error);
     if (problem?.status === 404) return problem;
+    // The resource exists, but this agent does not have all of its content.
+    if (problem?.status === 409) return undefined;
     throw error;
   }
 }

@@ -39,6 +39,14 @@ export async function readBody(request: IncomingMessage, schema: v.GenericSchema
   return checked(schema, bytes.length === 0 ? undefined : parsed(bytes));
 }
 
+/** The body as it arrives. It ends with an error if the client has not sent all of it. @throws HttpProblem */
+export function bodyBytes(request: IncomingMessage): AsyncIterable<Uint8Array> {
+  if (!hasBody(request)) throw new HttpProblem(400, "BAD_REQUEST", "this route needs a body: the content");
+  return request.iterator({ destroyOnReturn: false });
+}
+
+const hasBody = ({ headers }: IncomingMessage) => "content-length" in headers || "transfer-encoding" in headers;
+
 function parsed(bytes: Buffer): unknown {
   let text: string;
   let value: unknown;
@@ -57,10 +65,9 @@ function parsed(bytes: Buffer): unknown {
 
 /** The rest of a body that is too large is left to the server, which reads and discards it, so that the client gets the answer. */
 async function readBytes(request: IncomingMessage, limit: number, tooLarge: HttpProblem): Promise<Buffer> {
-  const { "content-length": announced, "transfer-encoding": encoding } = request.headers;
-  if (announced === undefined && encoding === undefined) return Buffer.alloc(0);
+  if (!hasBody(request)) return Buffer.alloc(0);
   const parts: Buffer[] = [];
-  let length = Number(announced ?? 0) > limit ? Number.POSITIVE_INFINITY : 0;
+  let length = Number(request.headers["content-length"] ?? 0) > limit ? Number.POSITIVE_INFINITY : 0;
   for await (const part of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
     length += part.length;
     if (length > limit) throw tooLarge;

@@ -17,7 +17,7 @@ import { checkAccess } from "./guard.ts";
 import { closeIdleConnections } from "./idle-connections.ts";
 import { answerPage, isPagePath } from "./page.ts";
 import { checkChange } from "./preconditions.ts";
-import { readBody, readQuery } from "./request.ts";
+import { bodyBytes, readBody, readQuery } from "./request.ts";
 import { type FoundRoute, Router } from "./router.ts";
 import { targetOf } from "./target.ts";
 
@@ -184,7 +184,7 @@ export class HttpServer implements AsyncDisposable {
     gone: AbortController,
   ): Promise<void> {
     const query = readQuery(search, route.query);
-    const body = await readBody(request, route.body);
+    const body = route.bytesField ? { [route.bytesField]: bodyBytes(request) } : await readBody(request, route.body);
     const lastEventId = request.headers["last-event-id"];
     const call = {
       ...{ host: this.#host, events: this.#events, params, query, body, signal: gone.signal },

@@ -12,7 +12,7 @@ interface Typed<R, W> {
 }
 
 export type JsonType =
-  | { readonly kind: "text" | "base64" | "flag" | "true" | "number" | "whole" | "positive" | "safe" | "any" }
+  | { readonly kind: "text" | "base64" | "flag" | "true" | "number" | "whole" | "positive" | "safe" | "any" | "octets" }
   | { readonly kind: "choice"; readonly words: readonly string[] }
   | { readonly kind: "list" | "nullable"; readonly of: Shape }
   | { readonly kind: "struct"; readonly fields: Fields };
@@ -90,6 +90,9 @@ export const signed = simple<number>({ kind: "safe" }, (reader) => Number(reader
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** Only for the RPC. */
 export const bytes = simple({ kind: "any" }, (reader) => reader.blobCopy() ?? NO_BYTES, NO_BYTES);
+
+/** The whole body of an HTTP request, as it arrives. The operation limits its length. Other fields are then in the query string. */
+export const octets = () => ({ ...bytes(), type: { kind: "octets" } }) as Shape as Shape<AsyncIterable<Uint8Array>>;
 
 /** A whole number of any size, as decimal text. */
 export function decimal(description?: string): Shape<bigint> {

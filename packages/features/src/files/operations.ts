@@ -50,6 +50,20 @@ export const FILE_OPERATIONS = {
       content: async ({ node, signal }: Context<FileApi>, { name, version }) =>
         (await import("./agent/served-files.ts")).contentOf(node, name, version, signal),
     }),
+    upload: operation({
+      input: {
+        name,
+        version: s.optional(s.text("Default: the first 12 digits of `root`.")),
+        scope,
+        content: s.octets(),
+      },
+      output: file,
+      http: {
+        route: "PUT /v1/files/{name}",
+        summary: "Publishes the body as a file. Answers when other members can fetch it.",
+      },
+      run: async (context: Context<FileApi>, whole) => (await import("./agent/upload.ts")).receiveWhole(context, whole),
+    }),
     /** Up to 1 MiB of a file that the agent has. */
     read: operation({
       input: { name, version, offset: s.whole() },

@@ -1,5 +1,7 @@
 /** The operations for the keys of signed claims. */
+
 import { type Context, type OperationTable, operation } from "@hearsay/agent/operations/operation";
+import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
 import type { IdentityApi } from "./node/identity-api.ts";
 
@@ -31,16 +33,33 @@ export const IDENTITY_OPERATIONS = {
         members: s.list(memberKey, "The keys of the other members, in name order."),
       }),
       rpc: { command: "identity-show" },
+      http: { route: "GET /v1/identity", summary: "The public keys of signed claims that the agent knows." },
       run: ({ node, signal }: Context<IdentityApi>) => node.identity.show({ signal }),
     }),
     revoke: operation({
       input: { revocation: s.text("The text that `hearsay identity revoke -print` prints.") },
       rpc: { command: "identity-revoke" },
-      run: ({ node }: Context<IdentityApi>, { revocation }) => node.identity.revoke(revocation),
+      http: { route: "POST /v1/identity/revocations", summary: "Revokes a key at all members, for good." },
+      run: ({ node, log }: Context<IdentityApi>, { revocation }) =>
+        node.identity.revoke(revocation).catch((error: NodeJS.ErrnoException) => {
+          if (error.code !== "IDENTITY_FILE") throw error;
+          // The message has a path of the agent's disk, which HTTP does not show.
+          log.warn({}, `a revocation is not saved: ${error.message}`);
+          throw new Refusal(
+            500,
+            "IDENTITY_FILE",
+            "the agent has not saved the revocation; its log says why",
+            error.message,
+          );
+        }),
     }),
     forget: operation({
       input: { name: s.text() },
       rpc: { command: "identity-forget" },
+      http: {
+        route: "DELETE /v1/identity/members/{name}",
+        summary: "Releases the name of a member that is gone, at this agent alone.",
+      },
       run: ({ node }: Context<IdentityApi>, { name }) => node.identity.forget(name),
     }),
   },

@@ -173,6 +173,7 @@ export const ROLLOUT_OPERATIONS = {
         }),
       ),
       rpc: { command: "device-overview", field: "Json" },
+      http: { route: "GET /v1/devices", summary: "How many devices report to the gateways, with which versions." },
       run: ({ node }: Call) => node.devices(),
     }),
   },

@@ -46,6 +46,8 @@ interface Described<Query extends QuerySchema, Body extends GenericSchema> {
 export interface Route extends Described<QuerySchema, GenericSchema> {
   /** Schema of a JSON answer. Missing: the answer is a text or a stream, or has no body (204). */
   readonly answer?: GenericSchema;
+  /** The body of the request is bytes, which the route gets in this field of `body` as they arrive. */
+  readonly bytesField?: string;
   /** Media type of an answer that is a text. */
   readonly textType?: string;
   /** Schemas of the data of a stream of server-sent events, by event name. */

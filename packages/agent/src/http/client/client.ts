@@ -76,14 +76,16 @@ async function sendRequest(
       if (each !== undefined) search.append(name, String(each));
   }
   const target = path.replace(/\{(\w+)\}/g, (_, name: string) => encodeURIComponent(params[name] ?? ""));
+  const isJson = body !== undefined && !isContent(body);
   const response = await fetch(`${url.replace(/\/$/, "")}${target}${search.size > 0 ? `?${search}` : ""}`, {
     method,
     headers: {
       ...headers,
       ...(token && { authorization: `Bearer ${token}` }),
-      ...(body !== undefined && { "content-type": "application/json" }),
+      ...(isJson && { "content-type": "application/json" }),
     },
-    ...(body !== undefined && { body: JSON.stringify(body) }),
+    ...(isJson && { body: JSON.stringify(body) }),
+    ...(isContent(body) && { body: body as Blob, duplex: "half" as const }),
     ...(signal && { signal }),
   });
   if (response.ok) return response;
@@ -95,6 +97,14 @@ async function sendRequest(
     // A proxy or another server has answered.
   }
   throw new ApiError(response.status, problem);
+}
+
+/** The body of every other route is a JSON object. */
+function isContent(body: unknown): boolean {
+  if (typeof body !== "object" || body === null) return typeof body === "string";
+  return (
+    body instanceof Blob || body instanceof ArrayBuffer || ArrayBuffer.isView(body) || Symbol.asyncIterator in body
+  );
 }
 
 async function* streamEvents(send: Send, route: string, input: AnyInput): AsyncGenerator<AnyEvent, void> {

@@ -1,4 +1,4 @@
-/** A file that a client sends to the agent in parts, to be published. */
+/** A file that a client sends to the agent, to be published. */
 
 import { type FileHandle, open } from "node:fs/promises";
 import type { Context } from "@hearsay/agent/operations/operation";
@@ -85,5 +85,41 @@ export async function receivePart(
   } catch (error) {
     await end();
     throw error;
+  }
+}
+
+/** Bodies that one agent receives at once. Each takes space on the disk that `files_max_bytes` does not count. */
+const MAX_BODIES = 4;
+/** The default of `files_max_bytes`. */
+const MAX_BYTES = 10 * 1024 ** 3;
+const bodies = new WeakMap<FileApi, number>();
+
+/** Publishes the body of an HTTP request. No error names a path of the agent's disk. */
+export async function receiveWhole(
+  { node, config, log, signal }: Context<FileApi>,
+  { content, ...target }: Target & { readonly content: AsyncIterable<Uint8Array> },
+): Promise<PoolFile> {
+  const { filesDir, filesMaxBytes = MAX_BYTES } = config as FilesConfig;
+  const open = bodies.get(node) ?? 0;
+  if (open >= MAX_BODIES) throw new Refusal(503, "BUSY", `${MAX_BODIES} files are being uploaded; try again later`);
+  bodies.set(node, open + 1);
+  let upload: Upload | undefined;
+  try {
+    upload = await Upload.begin(node, filesDir);
+    for await (const part of content) {
+      if (upload.bytes + part.length > filesMaxBytes) {
+        throw new Refusal(413, "BODY_TOO_LARGE", `the file is larger than files_max_bytes, ${filesMaxBytes} bytes`);
+      }
+      await upload.append(part);
+    }
+    return await node.publishFile(upload.path, { ...target, signal });
+  } catch (error) {
+    const { code, path, syscall, message } = error as NodeJS.ErrnoException;
+    if (code !== "FILE_STORAGE" && code !== "IDENTITY_FILE" && (path ?? syscall) === undefined) throw error;
+    log.warn({}, `the upload of "${target.name}" has failed: ${message}`);
+    throw new Refusal(507, "FILE_STORAGE", "the agent cannot store the file; its log says why");
+  } finally {
+    bodies.set(node, bodies.get(node)! - 1);
+    await upload?.remove();
   }
 }
