@@ -634,7 +634,6 @@ function rpcTargets(): readonly Target[] {
         ),
       ),
       words: wordsOf(shape),
-      weight: 0.3,
     })),
     ...decoders.map(([name, decode]) => ({
       ...decoder(`RPC ${name}`, [Uint8Array.of(0x81, 0xa1, 0x61, 0x80)], refusing("RefusedRequest", decode)),
