@@ -1,6 +1,6 @@
 /**
- * A staged roll-out to a fleet of devices, with the decisions of `packages/content/src/rollout`. Devices learn of the stages from each
- * other. Those in a stage that has begun install the image when they have it, and report to the publisher at their next wake-up.
+ * A staged roll-out to a fleet of devices, with the decisions of `features/rollouts`. A device learns of its version when it checks in
+ * at the gateway. It then fetches the image, installs it, and reports at once.
  */
 
 import type { Rng } from "@hearsay/core";
@@ -25,7 +25,7 @@ const healthy = 1;
 const unhealthy = 2;
 
 /** The publisher looks at the reports this often: ms. */
-const lookMs = 60_000;
+const lookMs = 5000;
 /** Share of a stage that must be healthy. Devices that have been replaced lately do not have the image yet. */
 const healthyShare = 0.95;
 const reports: readonly Report[] = [
@@ -39,17 +39,13 @@ export class DeviceRollout {
   readonly #options: DeviceRolloutOptions;
   readonly #plan: Plan;
   readonly #rng: Rng;
-  /** The marks of each notice that the publisher has sent. */
-  readonly #marks: Marks[] = [];
+  marks: Marks | undefined;
   #watch: GateWatch;
   /** By device: position in the roll-out, and the id that it belongs to. */
   readonly #positions: Float64Array;
   readonly #positionOf: Int32Array;
   readonly #running: Uint8Array;
-  /** By device: what the publisher knows. */
-  readonly #reported: Uint8Array;
   readonly #counts = [0, 0, 0];
-  readonly #reportedCounts = [0, 0, 0];
   /** Devices that have ever installed the image. */
   installed = 0;
 
@@ -63,9 +59,7 @@ export class DeviceRollout {
     this.#positionOf = new Int32Array(devices).fill(-1);
     this.#positions = new Float64Array(devices);
     this.#running = new Uint8Array(devices);
-    this.#reported = new Uint8Array(devices);
     this.#counts[old] = devices;
-    this.#reportedCounts[old] = devices;
     this.fleet = new Fleet(options, rng, (device) => this.#act(device));
     for (let device = 0; device < devices; device++) this.#identify(device);
   }
@@ -75,47 +69,45 @@ export class DeviceRollout {
     return this.#counts[healthy]! + this.#counts[unhealthy]!;
   }
 
-  get marks(): Marks | undefined {
-    return this.#marks.at(-1);
-  }
-
   start(): void {
     this.#begin(0);
   }
 
-  /** Simulates a minute. The publisher decides at its end. */
+  /** Simulates a minute. */
   step(): void {
-    this.fleet.run(lookMs);
+    for (let ms = 0; ms < 60_000; ms += lookMs) {
+      this.fleet.run(lookMs);
+      this.#look();
+    }
+  }
+
+  #look(): void {
     const { marks } = this;
     if (marks === undefined || marks.isComplete || marks.takenBack !== undefined) return;
     const verdict = this.#watch.observe(this.#count(marks), this.fleet.now);
-    if (verdict === "fail") this.#publish({ ...marks, takenBack: "the stage is unhealthy" });
+    if (verdict === "fail") this.marks = { ...marks, takenBack: "the stage is unhealthy" };
+    if (verdict === "widen") this.#begin(marks.stage);
     if (verdict !== "pass") return;
     if (marks.stage + 1 < this.#plan.stages.length) this.#begin(marks.stage + 1);
-    else this.#publish({ ...marks, isComplete: true });
+    else this.marks = { ...marks, isComplete: true };
   }
 
   #begin(stage: number): void {
     const { stages, gate } = this.#plan;
     const cutoff = cutoffOf([...this.#positions], stages[stage]!, gate, this.marks?.cutoff ?? 0);
     this.#watch = this.#newWatch();
-    this.#publish({ stage, cutoff, isComplete: false, isPaused: false });
+    this.marks = { stage, cutoff, isComplete: false, isPaused: false };
   }
 
   #newWatch(): GateWatch {
     return new GateWatch(this.#plan.gate, 2 * lookMs);
   }
 
-  #publish(marks: Marks): void {
-    this.#marks.push(marks);
-    this.fleet.announce();
-  }
-
   /** The stage as the publisher knows it. A sleeping device is not a failed one. */
   #count({ cutoff }: Marks): StageCount {
     const { devices } = this.#options;
     const size = this.#positions.reduce((sum, position) => sum + (position < cutoff ? 1 : 0), 0);
-    const [, good = 0, bad = 0] = this.#reportedCounts;
+    const [, good = 0, bad = 0] = this.#counts;
     return {
       ...{ healthy: good, unhealthy: bad, pending: size - good - bad },
       ...{ lost: 0, away: 0, others: devices - size, othersAway: 0 },
@@ -128,27 +120,21 @@ export class DeviceRollout {
     this.#positionOf[device] = id;
     this.#positions[device] = shareOf(this.#plan.id, `device-${id}`);
     this.#set(device, old);
-    this.#note(device);
   }
 
   /** Returns whether the device wants the image. */
   #act(device: number): boolean {
     this.#identify(device);
-    const marks = this.#marks[this.fleet.noticeOf(device) - 1];
+    const { fleet, marks } = this;
     if (marks === undefined) return false;
-    if (this.#reported[device] !== this.#running[device] && this.fleet.report(device)) this.#note(device);
     const running = this.#running[device]!;
     const wanted = wantedVersion(this.#plan, marks, this.#positions[device]!, reports[running]!);
-    if (running !== old) {
-      if (wanted === "old") this.#set(device, old);
-      return false;
-    }
-    if (marks.takenBack !== undefined) return false;
-    if (!this.fleet.isComplete(device)) return wanted === "new" || this.fleet.isPowered(device);
-    if (wanted === "new") {
-      this.installed++;
-      this.#set(device, this.#rng.float() < this.#options.failing ? unhealthy : healthy);
-    }
+    if (wanted !== (running === old ? "new" : "old")) return false;
+    if (running === old && !fleet.isComplete(device)) return true;
+    if (running === old) this.installed++;
+    this.#set(device, running !== old ? old : this.#rng.float() < this.#options.failing ? unhealthy : healthy);
+    // The device announces the installation, and reports the version and then its health.
+    for (let i = 0; i < 3; i++) fleet.checkIn(device);
     return false;
   }
 
@@ -156,12 +142,5 @@ export class DeviceRollout {
     this.#counts[this.#running[device]!]!--;
     this.#counts[running]!++;
     this.#running[device] = running;
-  }
-
-  /** The publisher learns what a device runs. */
-  #note(device: number): void {
-    this.#reportedCounts[this.#reported[device]!]!--;
-    this.#reportedCounts[this.#running[device]!]!++;
-    this.#reported[device] = this.#running[device]!;
   }
 }

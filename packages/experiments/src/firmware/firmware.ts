@@ -95,7 +95,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   const { devices, periodMs, awakeMs, powered } = options;
   const output = new Output(report, options);
   report.notes.push(
-    "Devices on mains power and those of the first stage fetch the image at once, the others when their stage begins. Copies: bytes of chunks that the publisher has sent, divided by the size of the image.",
+    "A device fetches the image when its stage has begun. Copies: bytes of chunks that the publisher has sent, divided by the size of the image.",
   );
   for (const [i, failing] of [0, read.number("failing")].entries()) {
     const image = failing === 0 ? "good" : "bad";
@@ -110,14 +110,14 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
       const leastMs = (fleet.fileMs * periodMs) / (awakeMs * powered);
       report.notes.push(`With these links, all devices need at least ${Math.round(leastMs / minute)} minutes.`);
     }
-    // Devices exchange peers for one period.
+    // Each device checks in once before the start.
     fleet.run(periodMs);
     const course = output.start(image, rollout);
     rollout.start();
     while (!isDone(rollout, devices) && fleet.now - course.startedAt < longestMs) {
       rollout.step();
       output.look(course);
-      const part = Math.min(1, fleet.arrived / fleet.chunks / devices / (i === 0 ? 1 : powered));
+      const part = Math.min(1, fleet.arrived / fleet.chunks / devices / (i === 0 ? 1 : options.stages[0]!));
       yield { share: 0.8 * i + (i === 0 ? 0.8 : 0.2) * part, doing: `${image} image, minute ${minutesOf(course)}` };
     }
     output.end(course);
@@ -222,7 +222,7 @@ class Output {
       runMin: isBack(marks) ? null : doneMin,
       installed: rollout.installed,
       backMin: isBack(marks) ? doneMin : null,
-      copies: fleet.publisher.sentBytes / this.#size,
+      copies: fleet.publisher.chunkBytes / this.#size,
       reportsMb: fleet.publisher.receivedBytes / megabyte,
     });
     const received = [...fleet.received].map((bytes) => bytes / megabyte);

@@ -8,7 +8,6 @@ test("a device that replaces another one is new: it has no chunks, and has sent 
   // A tenth of the devices is replaced in an hour.
   const network = { churn: 0.1, loss: 0.001, linkBytes: 1_000_000, publisherBytes: 10_000_000 };
   const fleet = new Fleet({ ...devices, ...network }, new Rng(1), () => true);
-  fleet.announce();
   fleet.run(300 * minute);
   const before = Array.from({ length: 50 }, (_, device) => fleet.idOf(device));
   const { complete, replaced } = fleet;

@@ -1,30 +1,40 @@
-/** The publisher of a file in a large fleet: a source that sends each chunk at most once in a period, over one link. */
+/** The gateway of a fleet as the source of a file, with the rules of `DeviceUploads` and the default of `files.maxUploads`. */
 
 import type { Rng } from "@hearsay/core";
 import { ChunkSource } from "@hearsay/features/devices/protocol/chunk-source";
 
+/** Time until a chunk is offered again to devices that can get it from others: ms. */
+const pauseMs = 60_000;
+/** Chunks that a gateway or a device sends at the same time. */
+export const maxUploads = 8;
+
 export class Publisher {
-  readonly #periodMs: number;
-  readonly #source: ChunkSource;
-  /** Bytes of chunks. */
+  readonly source: ChunkSource;
+  /** Bytes on the network: all that were sent, those of chunks among them, and all that were received. */
   sentBytes = 0;
-  /** Bytes of the devices' reports. */
+  chunkBytes = 0;
   receivedBytes = 0;
+  /** The time until which its link is in use. */
   busyUntil = 0;
+  /** The end of the last upload in each place. */
+  readonly #uploads = new Float64Array(maxUploads);
 
-  constructor(chunks: number, periodMs: number) {
-    this.#periodMs = periodMs;
-    this.#source = new ChunkSource(chunks);
+  constructor(chunks: number) {
+    this.source = new ChunkSource(chunks);
   }
 
-  /** The chunk for a device with these chunks, or -1. */
+  /** The one chunk that a device on mains power gets although other devices send chunks to it, or -1. */
   offer(own: Uint8Array, now: number, rng: Rng): number {
-    return this.#source.offer(own, this.#periodMs, now, rng);
+    return this.source.offer(own, pauseMs, now, rng);
   }
 
-  give(chunk: number, bytes: number, now: number, busyUntil: number): void {
-    this.#source.onSent(chunk, now);
+  isFree(now: number): boolean {
+    return this.#uploads.some((end) => end <= now);
+  }
+
+  give(bytes: number, now: number, arrivesAt: number): void {
+    this.#uploads[this.#uploads.findIndex((end) => end <= now)] = arrivesAt;
     this.sentBytes += bytes;
-    this.busyUntil = busyUntil;
+    this.chunkBytes += bytes;
   }
 }

@@ -17,7 +17,7 @@ const flagBits: Readonly<Record<string, number>> = {
 
 const failure = (code: string, path: string) => Object.assign(new Error(`${code}: ${path}`), { code });
 
-class Inode {
+export class Inode {
   readonly number: number;
   mode: number;
   changedMs = 0;
