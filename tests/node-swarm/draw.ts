@@ -3,7 +3,7 @@
  * "Swarm Testing", ISSTA 2012). A change of this file changes the meaning of the seeds in `known-failures.ts`.
  */
 import { createHash } from "node:crypto";
-import type { DeviceSpec, Ending, History, NodeSpec, Scope, Step } from "./history.ts";
+import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type Scope, type Step } from "./history.ts";
 
 /** Every seed that this number divides has guests, and measures memory. */
 const GUEST_SEEDS = 40;
@@ -40,8 +40,8 @@ class Dice {
   }
 }
 
-/** Draws steps, and the step that ends them if they are a fault. */
-type Kind = () => { readonly now: readonly Step[]; readonly later?: Step };
+/** Draws steps, and the steps that end them if they are a fault. */
+type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Step[] };
 
 export function drawHistory(seed: number): History {
   const dice = new Dice(seed);
@@ -87,7 +87,7 @@ function mix(dice: Dice, count: number, calls: readonly Kind[], faults: readonly
   const endings: Step[][] = Array.from({ length: count }, () => []);
   for (let i = 0; i < count; i++) {
     const { now, later } = dice.pick(dice.chance(30) ? faults : calls)();
-    if (later) endings[i + dice.pick([0, 1, 2, 4, 8])]?.push(later);
+    if (later) endings[i + dice.pick([0, 1, 2, 4, 8])]?.push(...later);
     steps.push(...now);
     const ms = dice.pick([0, 0, 1, 30, 300, 1000, longestMs / 3, longestMs]);
     if (ms > 0) steps.push({ do: "wait", ms });
@@ -143,7 +143,10 @@ function callsOf(dice: Dice, nodes: readonly NodeSpec[], devices: readonly Devic
     },
     counters: () => {
       if (dice.chance(10)) return one({ do: "save", on: node() });
-      return one({ do: "add", on: node(), counter: dice.pick(["a", "b"]), scope: scope() });
+      const where = { on: node(), scope: scope() };
+      return one(
+        dice.chance(12) ? { do: "reset", ...where } : { do: "add", ...where, counter: dice.pick(["a", "a", RESET]) },
+      );
     },
     messages: () => one({ do: "publish", on: node(), scope: scope(), count: dice.pick([1, 1, 3, 12]), bytes: bytes() }),
     files: () => {
@@ -166,19 +169,25 @@ function faultsOf(dice: Dice, nodes: readonly NodeSpec[], devices: readonly Devi
   const any = () => dice.pick([...nodes, ...devices]).name;
   const stop = (endings: readonly Ending[]): ReturnType<Kind> => {
     const on = any();
-    return { now: [{ do: "stop", on, by: dice.pick(endings) }], later: { do: "start", on } };
+    return { now: [{ do: "stop", on, by: dice.pick(endings) }], later: [{ do: "start", on }] };
   };
   const link = (trouble: { loss?: number; mtu?: number; blocksUdp?: boolean }): ReturnType<Kind> => {
     const on = dice.pick(nodes).name;
-    return { now: [{ do: "link", on, ...trouble }], later: { do: "link", on } };
+    return { now: [{ do: "link", on, ...trouble }], later: [{ do: "link", on }] };
   };
   return {
     restart: () => stop(["crash", "crash", "power-cut", "close"]),
     leave: () => stop(["leave"]),
+    // Most machines end at the same moment.
+    outage: () => {
+      const names = dice.some([...nodes, ...devices], 75).map(({ name }) => name);
+      const by = dice.pick(["crash", "power-cut", "leave"]);
+      return { now: names.map((on) => ({ do: "stop", on, by })), later: names.map((on) => ({ do: "start", on })) };
+    },
     pause: () => ({ now: [{ do: "pause", on: any(), ms: dice.pick([300, 2000, 12_000]) }] }),
     partition: () => {
       const side = dice.some(nodes, 40).map(({ name }) => name);
-      return { now: [{ do: "partition", side }], later: { do: "heal" } };
+      return { now: [{ do: "partition", side }], later: [{ do: "heal" }] };
     },
     loss: () => link({ loss: dice.pick([0.1, 0.3, 0.6]) }),
     mtu: () => link({ mtu: dice.pick([576, 1280]) }),
@@ -187,11 +196,11 @@ function faultsOf(dice: Dice, nodes: readonly NodeSpec[], devices: readonly Devi
       const on = any();
       // The largest offset exceeds `maxDriftMs`.
       const offsetMs = dice.pick([1, -1]) * dice.pick([2000, 100_000, 330_000]);
-      return { now: [{ do: "clock", on, offsetMs }], later: { do: "clock", on, offsetMs: 0 } };
+      return { now: [{ do: "clock", on, offsetMs }], later: [{ do: "clock", on, offsetMs: 0 }] };
     },
     disk: () => {
       const on = any();
-      return { now: [{ do: "disk", on, isFull: true }], later: { do: "disk", on, isFull: false } };
+      return { now: [{ do: "disk", on, isFull: true }], later: [{ do: "disk", on, isFull: false }] };
     },
   } satisfies Record<string, Kind>;
 }

@@ -21,6 +21,9 @@ export interface DeviceSpec {
   readonly power: "mains" | "battery";
 }
 
+/** The counter that the call `reset` deletes. */
+export const RESET = "r";
+
 /** A call of the program on a node. A node that does not run, or is paused, skips it. */
 export type Call = { readonly on: string } & (
   | { readonly do: "set-own"; readonly key: string; readonly bytes: number; readonly ttl?: number }
@@ -28,6 +31,7 @@ export type Call = { readonly on: string } & (
   | { readonly do: "set"; readonly key: string; readonly scope: Scope; readonly bytes: number }
   | { readonly do: "delete"; readonly key: string; readonly scope: Scope }
   | { readonly do: "add"; readonly counter: string; readonly scope: Scope }
+  | { readonly do: "reset"; readonly scope: Scope }
   | { readonly do: "save" }
   | { readonly do: "publish"; readonly scope: Scope; readonly count: number; readonly bytes: number }
   | { readonly do: "publish-file"; readonly file: string; readonly scope: Scope; readonly bytes: number }

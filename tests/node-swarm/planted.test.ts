@@ -2,7 +2,7 @@
 import type { ChannelMessage, HearsayNode } from "hearsay";
 import { expect, test } from "vitest";
 import { drawHistory } from "./draw.ts";
-import type { History, Step } from "./history.ts";
+import { type History, RESET, type Step } from "./history.ts";
 import { runHistory } from "./run.ts";
 import { shrink, testOf } from "./shrink.ts";
 
@@ -77,6 +77,19 @@ const cases: [kind: string, plant: Plant, history: History][] = [
         value: () => real(name).value(),
       })),
     historyOf([{ do: "add", on: "n0", counter: "a", scope: "zone" }]),
+  ],
+  [
+    "shared data: deleted counter",
+    (node) =>
+      patch(node, "counter", (real) => (name: string) => ({
+        add: (amount: number) => real(name).add(amount),
+        value: () => real(name).value(),
+        delete: async () => true,
+      })),
+    historyOf([
+      { do: "add", on: "n0", counter: RESET, scope: "zone" },
+      { do: "reset", on: "n0", scope: "zone" },
+    ]),
   ],
   [
     "shared data: state file",

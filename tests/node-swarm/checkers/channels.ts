@@ -104,7 +104,7 @@ export class ChannelChecker implements Checker {
     });
   }
 
-  #onMessage(reader: Reader, { from, seq, value, missed }: ChannelMessage): void {
+  #onMessage(reader: Reader, { from, seq, value, missed, restarted }: ChannelMessage): void {
     const message = this.#messages[idOf(value)!]!;
     const { name, spec } = message.sender.machine;
     const text = `${reader.process.name} receives ${nameOf(message)} with missed ${missed}`;
@@ -121,6 +121,8 @@ export class ChannelChecker implements Checker {
       report(reader.received.has(message) ? "twice" : "order", `after ${nameOf(last)}`);
       return;
     }
+    if (last && restarted !== (last.sender !== message.sender))
+      report("restarted", `${restarted} after ${nameOf(last)}`);
     const between = this.#messages
       .slice(last ? last.id + 1 : 0, message.id)
       .filter((one) => one.sender.machine.name === name && one.scope === reader.scope);

@@ -1,9 +1,11 @@
 /** The writes to shared keys and the additions to counters of a history, and which of them a node has. */
 import { idOf, type Process } from "../checker.ts";
-import type { Scope } from "../history.ts";
+import { type History, RESET, type Scope } from "../history.ts";
 
 /** Additions to one counter. Addition i adds 4^i, so a value shows which additions it includes, and how often. */
 const MAX_ADDITIONS = 26;
+/** The default of `state.maxDriftMs`. */
+const MAX_DRIFT_MS = 300_000;
 
 export interface Write {
   /** Undefined: a deletion. */
@@ -30,19 +32,26 @@ export class Ledger {
   readonly #keys = new Map<string, Item>();
   readonly #counters = new Map<string, Item>();
   readonly #values: Write[] = [];
-  readonly #areClocksRight: boolean;
+  /** The largest error of a clock: ms. */
+  readonly #clockErrorMs: number;
 
-  constructor(areClocksRight: boolean) {
-    this.#areClocksRight = areClocksRight;
+  constructor({ steps }: History) {
+    this.#clockErrorMs = Math.max(0, ...steps.map((step) => (step.do === "clock" ? Math.abs(step.offsetMs) : 0)));
+  }
+
+  /** Records that a write has replaced another one. A clock beyond `MAX_DRIFT_MS` can reverse their order later. */
+  beat(winner: Write, loser: Write): Write {
+    if (this.#clockErrorMs <= MAX_DRIFT_MS) for (const write of [loser, ...loser.beats]) winner.beats.add(write);
+    return winner;
   }
 
   /** Records a write. It beats the write that its process holds, and with right clocks all earlier ones. */
   write(process: Process, key: string, scope: Scope, held: Holding, now: number, isDeletion: boolean): [Item, Write] {
     const item = itemOf(this.#keys, process, key, scope);
-    const earlier = this.#areClocksRight ? item.writes.filter(({ at }) => at + 1 < now) : [];
+    const earlier = this.#clockErrorMs === 0 ? item.writes.filter(({ at }) => at + 1 < now) : [];
     const write = { id: isDeletion ? undefined : this.#values.length, at: now, beats: new Set(earlier) };
     const before = held.get(item);
-    if (typeof before === "object") beat(write, before);
+    if (typeof before === "object") this.beat(write, before);
     if (!isDeletion) this.#values.push(write);
     item.writes.push(write);
     return [item, write];
@@ -70,7 +79,7 @@ export class Ledger {
       if (id !== undefined) holding.set(item, this.#values[id]!);
       else if (last?.id !== undefined && isDeletable(item, last)) {
         const deletion = { id, at: 0, beats: new Set<Write>() };
-        holding.set(item, beat(deletion, last));
+        holding.set(item, this.beat(deletion, last));
       } else if (last && last.id === undefined) holding.set(item, last);
     }
     for (const item of [...this.#counters.values()].filter(isNear))
@@ -90,12 +99,6 @@ function itemOf(items: Map<string, Item>, { machine }: Process, name: string, sc
 const isDeletable = (item: Item, write: Write) =>
   item.writes.some((one) => one.id === undefined && !write.beats.has(one));
 
-/** Records that a write has replaced another one. */
-export function beat(winner: Write, loser: Write): Write {
-  for (const write of [loser, ...loser.beats]) winner.beats.add(write);
-  return winner;
-}
-
 export function describe({ name, scope }: Item, held: Write | bigint | undefined): string {
   if (typeof held === "bigint") return `counter ${name} (${scope}) = ${held.toString(4)} in base 4`;
   return `key ${name} (${scope}) = ${held?.id}`;
@@ -104,7 +107,8 @@ export function describe({ name, scope }: Item, held: Write | bigint | undefined
 /** The first datum of `wanted` that is neither in `holding` nor replaced there. */
 export function lacking(holding: Holding, wanted: Holding, scope?: Scope): string | undefined {
   for (const [item, want] of wanted) {
-    if (scope && item.scope !== scope) continue;
+    // A deletion also removes the additions that its caller does not know.
+    if ((scope && item.scope !== scope) || item.name === RESET) continue;
     const held = holding.get(item);
     let isLost: boolean;
     if (typeof want === "bigint") isLost = (want & ~((held as bigint | undefined) ?? 0n)) !== 0n;

@@ -2,6 +2,7 @@
  * Shared keys and counters (docs/state.md, docs/counters.md): an awaited change is there, or its loss was reported. A process never loses
  * a change; the state file and `leave()` keep what they promise; a ready node has the data (docs/health.md); all members agree in the end.
  */
+import type { Counter } from "hearsay";
 import {
   type Checker,
   type Context,
@@ -12,8 +13,8 @@ import {
   valueFor,
   zoneOf,
 } from "../checker.ts";
-import { type Call, has } from "../history.ts";
-import { beat, describe, type Holding, type Item, Ledger, lacking } from "./ledger.ts";
+import { type Call, RESET } from "../history.ts";
+import { describe, type Holding, type Item, Ledger, lacking } from "./ledger.ts";
 
 /** The data that a machine's state file has to bring back. */
 interface Saved {
@@ -32,11 +33,13 @@ export class SharedDataChecker implements Checker {
   readonly #atReady = new Map<Process, { readonly at: number; readonly holding: Holding }>();
   /** By the time of a check: the data of the processes that were ready. */
   readonly #past: { readonly at: number; readonly holdings: Map<Process, Holding> }[] = [];
+  /** The counters that a process has deleted, with the additions that it knew. */
+  readonly #deleted: { readonly process: Process; readonly counter: Counter; readonly value: bigint }[] = [];
   #endings = 0;
 
   constructor(run: Context) {
     this.#run = run;
-    this.#ledger = new Ledger(!has(run.history, "clock"));
+    this.#ledger = new Ledger(run.history);
   }
 
   onStart(process: Process): void {
@@ -73,6 +76,12 @@ export class SharedDataChecker implements Checker {
         if (!process.ending) this.#held.set(process, include(new Map(this.#held.get(process)), item, amount));
         if (result && machine.spec.hasStateFile) include(this.#savedOn(machine).logged, item, amount);
       });
+    } else if (call.do === "reset") {
+      const counter = api.counter(RESET, { scope: call.scope });
+      const value = counter.value();
+      void run.call(process, `counter.delete ${call.scope}`, counter.delete()).then((result) => {
+        if (result) this.#deleted.push({ process, counter, value });
+      });
     } else if (call.do === "save" && machine.spec.hasStateFile) {
       const holding = this.#look(process);
       void run.call(process, "saveState", api.saveState()).then((result) => {
@@ -107,6 +116,9 @@ export class SharedDataChecker implements Checker {
 
   check(): void {
     const { nodes, pool } = this.#run;
+    for (const { process, counter, value } of this.#deleted)
+      if (!process.ending && (counter.value() & value) !== 0n)
+        this.#run.report("shared data: deleted counter", `${process.name} has additions that it has deleted`);
     const holdings = new Map(nodes.map((process) => [process, this.#look(process)]));
     for (const process of nodes) if (!this.#atReady.has(process)) holdings.delete(process);
     this.#past.push({ at: pool.now(), holdings });
@@ -136,7 +148,7 @@ export class SharedDataChecker implements Checker {
       const last = before.get(item);
       if (typeof held === "bigint" && (held & ~item.sum) !== 0n)
         this.#run.report("shared data: counted twice", `${process.name} has ${describe(item, held)}`);
-      if (typeof held === "object" && typeof last === "object" && held !== last && !lost) beat(held, last);
+      if (typeof held === "object" && typeof last === "object" && held !== last && !lost) this.#ledger.beat(held, last);
     }
     this.#held.set(process, holding);
     return holding;
