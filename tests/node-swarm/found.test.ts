@@ -53,3 +53,18 @@ test("a full disk at the first use of files or roll-outs is a FILE_STORAGE, and 
       { do: "publish-file", on: "n0", file: "f0", scope: "zone", bytes: 1 },
     ],
   }));
+
+test("the first bridge corrects its own view after another bridge has sent notices", () =>
+  expectNoViolation({
+    seed: 523,
+    nodes: [
+      { name: "n0", zone: "eu" },
+      { name: "n2", zone: "eu" },
+      { name: "n3", zone: "us" },
+    ],
+    devices: [],
+    steps: [
+      { do: "partition", side: ["n2"] },
+      { do: "wait", ms: 3000 },
+    ],
+  }));

@@ -220,14 +220,15 @@ export class Bridge {
       this.#urgent = urgent;
       const message = encodeNotice({ ...content, eventTime }, lower.scope.maxBytes);
       this.#send(receivers, message);
+      // As the others get it: without what did not fit.
+      const sent = decodeNotice(message)!;
       if (isChanged) {
-        // As the others get it: without what did not fit.
-        const sent = decodeNotice(message)!;
         const unsent =
           content.aggregates.length + content.regional.length - sent.aggregates.length - sent.regional.length;
         if (unsent > 0) this.#options.onUnsentAggregates(unsent);
-        this.#options.onNotice(sent);
       }
+      // Also a repetition: the notice of another bridge may have replaced this one meanwhile.
+      this.#options.onNotice(sent);
     } else if (this.#newcomers.size > 0) {
       const alive = new Set(receivers);
       const newcomers = [...this.#newcomers].filter((name) => alive.has(name));
