@@ -5,7 +5,7 @@ import { knownFailures } from "./known-failures.ts";
 import { runHistory } from "./run.ts";
 import { shrink, testOf } from "./shrink.ts";
 
-const SEEDS = 200;
+const SEEDS = 250;
 
 test.each(Array.from({ length: SEEDS }, (_, i) => i + 1))("seed %i", async (seed) => {
   const history = drawHistory(seed);
