@@ -63,7 +63,7 @@ async function subscribers(/** @type {string} */ kind, /** @type {number} */ cou
   for (let i = 0; i < count; i++) {
     if (kind === "redis" || kind === "nats") await listen(kind, port, onMessage);
     else {
-      const { createNode } = await import("../packages/node/dist/index.js");
+      const { createNode } = await import("../packages/hearsay/dist/index.js");
       const node = await createNode({
         name: `${process.pid}-${i}`,
         bind: "127.0.0.1:0",
@@ -108,7 +108,7 @@ async function publisher(kind) {
     };
     return { port, publish, close };
   }
-  const { createNode } = await import("../packages/node/dist/index.js");
+  const { createNode } = await import("../packages/hearsay/dist/index.js");
   const node = await createNode({ name: "publisher", bind: "127.0.0.1:0" });
   const publish = (/** @type {number} */ at) =>
     kind === "userEvent" ? node.userEvent("bench", String(at)) : node.channel("bench").publish(String(at));

@@ -9,7 +9,7 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { createMemberlist } from "../packages/node/dist/index.js";
+import { createMemberlist } from "../packages/hearsay/dist/index.js";
 
 /** @typedef {import("@hearsay/node").Memberlist} Memberlist */
 

@@ -6,7 +6,7 @@
  *   node bench/crash-members.mjs --n=33 --net=44 --first=0 --seed=127.44.0.0:7946
  */
 import { parseArgs } from "node:util";
-import { createNode } from "../packages/node/dist/index.js";
+import { createNode } from "../packages/hearsay/dist/index.js";
 
 const { values: flags } = parseArgs({
   options: {

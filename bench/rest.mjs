@@ -19,7 +19,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 
-/** @typedef {import("../packages/node/dist/index.js").HearsayNode} HearsayNode */
+/** @typedef {import("../packages/hearsay/dist/index.js").HearsayNode} HearsayNode */
 /** @typedef {{ cpuMs: number, timer: number, woken: number, packets: number, bytes: number }} Cost a node and second */
 /** @typedef {Cost & { alive: number }} Totals */
 
@@ -109,14 +109,14 @@ async function turn(count, state) {
 
 /** Nodes in this process. @param {number} count @param {string} state @param {string} [seed] @param {number} [first] */
 async function open(count, state, seed, first = 0) {
-  const { createNode } = await load("packages/node/dist/index.js");
+  const { createNode } = await load("packages/hearsay/dist/index.js");
   const counts = countWakes((await load("packages/node/dist/scheduler.js")).sharedScheduler());
   /** @type {HearsayNode[]} */
   const nodes = [];
   for (let i = first; i < first + count; i++) {
     const from = nodes[0] ? `${nodes[0].address}:${nodes[0].port}` : seed;
     const bind = `127.${flags.net}.${i >> 8}.${(i & 255) + 1}:0`;
-    /** @type {import("../packages/node/dist/index.js").NodeOptions} */
+    /** @type {import("../packages/hearsay/dist/index.js").NodeOptions} */
     const options = { name: `node-${i}`, bind, seeds: from ? [from] : [], state: state !== "off" };
     // Older checkouts do not have the option.
     nodes.push(await createNode(state === "signed" ? { ...options, signedClaims: "enforce" } : options));

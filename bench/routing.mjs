@@ -27,7 +27,7 @@ const crashGraceMs = Number(values.grace);
 
 /** One server: answers requests, and announces its port as a tag. */
 async function serve(/** @type {string} */ name, /** @type {string} */ seed) {
-  const { createNode } = await import("../packages/node/dist/index.js");
+  const { createNode } = await import("../packages/hearsay/dist/index.js");
   const server = createServer((_, response) => response.end("ok")).listen(0, "127.0.0.1");
   await once(server, "listening");
   const address = /** @type {import("node:net").AddressInfo} */ (server.address());
@@ -49,7 +49,7 @@ function ask(/** @type {string | undefined} */ port) {
 
 /** Failed requests in the 30 s after the end of one server, with this grace time. */
 async function measure(/** @type {number} */ grace) {
-  const { createNode } = await import("../packages/node/dist/index.js");
+  const { createNode } = await import("../packages/hearsay/dist/index.js");
   const node = await createNode({ name: "client", bind: "127.0.0.1:0", crashGraceMs: grace });
   const servers = [];
   for (const name of ["a", "b", "c"]) {

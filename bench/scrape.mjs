@@ -14,7 +14,7 @@ import { cpus } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { createNode } from "../packages/node/dist/index.js";
+import { createNode } from "../packages/hearsay/dist/index.js";
 
 const { values: flags } = parseArgs({
   options: {

@@ -33,7 +33,7 @@ const groups = [
     name: "protocol",
     test: /(core|wire|serf|mesh)\/dist\/\w+|features\/dist\/(?!files|devices|rollouts)[\w-]+\/protocol\//,
   },
-  { name: "node", test: /node\/dist\/index\.js$/ },
+  { name: "node", test: /hearsay\/dist\/node\.js$/ },
   // Short commands and the agent both need the tables of operations.
   {
     name: "client",
@@ -83,7 +83,7 @@ async function webPages() {
 
 /** The program of the worker thread as a single CommonJS file, the only form in which a thread can run a text. */
 async function workerText() {
-  const build = await rolldown({ input: join(root, "packages/node/dist/isolate/worker.js"), platform: "node" });
+  const build = await rolldown({ input: join(entries, "worker.js"), platform: "node" });
   const minify = { compress: false, mangle: false, codegen: { removeWhitespace: true } };
   const { output } = await build.generate({ format: "cjs", codeSplitting: false, comments, minify });
   return output[0].code;

@@ -6,7 +6,7 @@ import { copyFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { createNode, type Logger } from "@hearsay/node";
+import { createNode, type Logger } from "hearsay";
 import { afterAll, expect, test } from "vitest";
 import { readTagsFile, writeTagsFile } from "../packages/agent/src/config/tags-file.ts";
 import { openSnapshot } from "../packages/node/src/snapshot/snapshot.ts";

@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { createNode } from "@hearsay/node";
+import { createNode } from "hearsay";
 import { expect, onTestFinished, test } from "vitest";
 
 test("the folder keeps its files, their pins, an unfinished download and the publisher's key", async () => {

@@ -12,9 +12,9 @@
  *   failed member must have been suspected, and a member that was wrongly suspected must not fail.
  */
 import { localConfig, type SwimConfig } from "@hearsay/core";
-import { createNode, type HearsayNode, type MemberEventType } from "@hearsay/node";
 import type { Tags } from "@hearsay/serf";
 import { type SerfNode, SerfPool } from "@hearsay/sim";
+import { createNode, type HearsayNode, type MemberEventType } from "hearsay";
 import { expect, it } from "vitest";
 import { until } from "../packages/node/src/testing/fake-machine.ts";
 

@@ -5,10 +5,10 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { SeenPeers } from "@hearsay/mesh/capable-peers";
-import { createNode } from "@hearsay/node";
 import { NameTable, type SerfOptions } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import type { ExtendedSerf } from "@hearsay/sim/facade";
+import { createNode } from "hearsay";
 import { afterEach, describe, expect, it } from "vitest";
 import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { RpcServer } from "../packages/agent/src/rpc/server.ts";

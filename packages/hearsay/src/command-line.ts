@@ -18,12 +18,9 @@ import { SIMULATION_SPECS } from "./commands/specs.ts";
 
 export const program: Program = {
   features: [state, counters, aggregates, channels, files, devices, rollouts, identity, detectors, levels],
-  createNode: async (options) => (await import("@hearsay/node")).createNode(options),
+  createNode: async (options) => (await import("./node.ts")).createNode(options),
   checkStart: async (options) =>
-    (await import("@hearsay/node/check-start")).checkStart(
-      options,
-      (await import("@hearsay/node/all-tables")).allTables,
-    ),
+    (await import("@hearsay/node/check-start")).checkStart(options, (await import("./features.ts")).features),
 };
 
 /** What the commands are for, in the order of the overview. */

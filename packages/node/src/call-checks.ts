@@ -3,9 +3,10 @@
 import { types } from "node:util";
 import { requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/capabilities";
 import { identityTag } from "@hearsay/mesh/key-tag";
+import type { WideScope } from "@hearsay/mesh/scope-names";
 import { encodeTags, type QueryRequest, SerfError } from "@hearsay/serf";
 import { callOptions, checkSignal } from "./call-options.ts";
-import { NodeError, optionError } from "./errors.ts";
+import { levelsError, NodeError, optionError } from "./errors.ts";
 import type { QueryOptions, Scope } from "./serf-api.ts";
 
 /** Longest timeout of a query: ms. */
@@ -190,4 +191,20 @@ function checkNumber(
 ): number {
   if (typeof value === "number" && isKind(value) && value >= 0 && value <= greatest) return value;
   throw optionError(option, value, `is out of range; want ${want}`);
+}
+
+/**
+ * Checks that a node can reach the receivers of a scope.
+ * @param place of the node. Undefined: it knows no other zones
+ * @throws NodeError UNSUPPORTED
+ */
+export function requireScope(scope: Scope = "zone", place: { readonly region: string | undefined } | undefined): void {
+  if (scope === "zone") return;
+  if (place === undefined) throw levelsError();
+  if (scope === "region" && place.region === undefined)
+    throw new NodeError("UNSUPPORTED", "this node has no region: set the option levels.region, or -region of an agent");
+}
+
+export function isWide(scope: Scope | undefined): scope is WideScope {
+  return scope === "region" || scope === "all";
 }

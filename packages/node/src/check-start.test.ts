@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { NodeOptions } from "hearsay/api";
+import { createNode } from "hearsay/node";
 import { afterAll, expect, test } from "vitest";
 import { checkStart } from "./check-start.ts";
-import { createNode } from "./node.ts";
 import { features } from "./testing/all-features.ts";
 import { errorText } from "./testing/plain-text.ts";
 import { recordingLogger } from "./testing/recording-logger.ts";

@@ -118,7 +118,7 @@ describe.each(variants)("$where", (variant) => {
   test.skipIf(variants.some(({ missing }) => missing))(
     "after unref a process ends by itself, but not in the middle of leave",
     async () => {
-      const built = new URL("../dist/index.js", import.meta.url).href;
+      const built = new URL("../../hearsay/dist/index.js", import.meta.url).href;
       const run = async (lines: string) => {
         const program = `
         const { createNode } = await import(${JSON.stringify(built)});

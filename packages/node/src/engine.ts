@@ -268,7 +268,7 @@ export class Engine<E extends { readonly type: string }> {
    * the same leave.
    * @param recorded the leave is announced when this promise has resolved
    */
-  async leave(recorded?: Promise<void>): Promise<void> {
+  async leave(recorded?: Promise<unknown>): Promise<void> {
     if (this.#left) return;
     if (this.closed) throw closedError();
     if (!this.#leaving) {

@@ -24,7 +24,6 @@ export type * from "./memberlist-api.ts";
 export type * from "./metrics/metric-api.ts";
 export { type MetricRegistry, registerMetrics } from "./metrics/register.ts";
 export { METRICS_CONTENT_TYPE, metricsText } from "./metrics/text.ts";
-export { createNode } from "./node.ts";
 export { DEFAULT_PORT } from "./options.ts";
 export type * from "./options-api.ts";
 export { rendezvous } from "./rendezvous.ts";

@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { Swim } from "@hearsay/core";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { createNode } from "hearsay/node";
 import { afterEach, expect, test, vi } from "vitest";
 import { closedAddress } from "../../../tests/loopback.ts";
 import { createMemberlist } from "./memberlist.ts";
-import { createNode } from "./node.ts";
 import { sharedScheduler } from "./scheduler.ts";
 import { recordingLogger } from "./testing/recording-logger.ts";
 

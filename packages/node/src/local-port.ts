@@ -1,142 +1,97 @@
 /** The port of a node whose protocol machine and sockets run in this thread: also the node in the worker of an isolated one. */
 
 import { formatEndpoint } from "@hearsay/core";
-import type { SavedPosition } from "@hearsay/features/channels/node/channel-api";
-import type { ReceivedMessage } from "@hearsay/features/channels/node/channel-port";
-import { ScopedChannelCalls } from "@hearsay/features/channels/node/scoped-calls";
-import { channelDefaults } from "@hearsay/features/channels/protocol/channels";
-import { DeviceCalls } from "@hearsay/features/devices/node/device-calls";
-import type { PoolFile } from "@hearsay/features/files/node/file-api";
-import { FileCalls } from "@hearsay/features/files/node/file-calls";
-import type { FileSignature } from "@hearsay/features/files/node/file-port";
-import { refusalTexts } from "@hearsay/features/identity/node/admission-texts";
-import type { IdentityInfo } from "@hearsay/features/identity/node/identity-api";
-import { IdentityCalls } from "@hearsay/features/identity/node/identity-calls";
-import { ticketLeftMs } from "@hearsay/features/identity/node/identity-options";
-import { KeyringLog } from "@hearsay/features/identity/node/keyring-log";
-import { Identity } from "@hearsay/features/identity/protocol/extension";
-import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
-import type { NodeLevels } from "@hearsay/features/levels/node/node-levels";
-import { StateCalls } from "@hearsay/features/state/node/state-calls";
-import { StateMeasures } from "@hearsay/features/state/node/state-tables";
-import { Acceptance } from "@hearsay/mesh/acceptance";
 import { FirstSync } from "@hearsay/mesh/first-sync";
 import type { DampableEvent, MeshEvent } from "@hearsay/mesh/types";
 import type { KeyOperation, QueryRequest, SerfMember } from "@hearsay/serf";
-import type { Facade } from "@hearsay/sim/facade";
-import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
-import type { NodeEventMap } from "hearsay/api";
-import type { AllSettings } from "./all-tables.ts";
-import { allTables } from "./all-tables.ts";
-import type { JoinResult, Logger, Member, MemberEventType, NodeStats, Replay, WallEvidence } from "./api.ts";
-import { Conditions } from "./conditions.ts";
+import type { BaseEventMap, JoinResult, Member, MemberEventType, NodeStats, Replay, WallEvidence } from "./api.ts";
 import type { Disk } from "./disk/disk.ts";
-import { Engine } from "./engine.ts";
-import { closedError, leftError, levelsError, NodeError } from "./errors.ts";
-import { addressConflict, logEvent } from "./event-log.ts";
+import type { Engine } from "./engine.ts";
+import { closedError, leftError, NodeError } from "./errors.ts";
+import { addressConflict } from "./event-log.ts";
 import { hasCrashed } from "./explain.ts";
+import type { Feature, Service } from "./feature.ts";
 import { HeldEvents } from "./held-events.ts";
 import { readKeyringFile } from "./keyring-file.ts";
 import { memberFor } from "./member.ts";
 import { Beacons } from "./metrics/beacons.ts";
 import { EventCounts } from "./metrics/event-counts.ts";
 import { initialMeasures, measuresOf, type NodeMeasures } from "./metrics/measures.ts";
-import type { NodeListener, NodePort, PlainEvent, PortContext } from "./node-port.ts";
+import type { NodeListener, NodePort, PortContext } from "./node-port.ts";
 import { type Platform, systemPlatform } from "./platform.ts";
 import type { Scheduler } from "./scheduler.ts";
-import type { Coordinate, KeyResult, QueryCall } from "./serf-api.ts";
+import type { Coordinate, KeyResult, QueryCall, Scope } from "./serf-api.ts";
 import { SerfCalls, userEventFor } from "./serf-calls.ts";
-import { makeMachine, openSavedFiles, type Parts, type SavedFiles } from "./serf-machine.ts";
-import { isEncrypted, keyringOf } from "./shared-parts.ts";
+import { makeEngine, makeMachine, type Parts, type PoolMachine } from "./serf-machine.ts";
+import { type CommonHost, Services } from "./services.ts";
+import type { NodeSettings } from "./settings.ts";
+import { keyringOf } from "./shared-parts.ts";
+import { SnapshotRecorder } from "./snapshot-recorder.ts";
 import type { EventToSend } from "./waiting-events.ts";
 import { WallClock } from "./wall-clock.ts";
 
-const initial = initialMeasures(allTables);
-
 export class LocalPort implements NodePort {
   readonly port: number;
-  readonly state: StateCalls | undefined;
-  readonly #machine: Facade;
-  readonly #engine: Engine<ExtendedEvent>;
-  readonly #settings: AllSettings;
+  readonly #machine: PoolMachine;
+  readonly #engine: Engine<MeshEvent>;
+  readonly #settings: NodeSettings;
   readonly #parts: Parts;
   readonly #listener: NodeListener;
-  readonly #logger: Logger | undefined;
   readonly #clock: WallClock;
   readonly #calls: SerfCalls;
-  readonly #channels: ScopedChannelCalls;
-  readonly #files: FileCalls;
-  readonly #devices: DeviceCalls | undefined;
-  readonly #identity: IdentityCalls;
+  readonly #services = new Services();
   readonly #held: HeldEvents;
-  readonly #conditions: Conditions;
-  readonly #keyringLog: KeyringLog;
-  readonly #levels: NodeLevels | undefined;
-  readonly #eventCounts: EventCounts;
-  readonly #stateMeasures: StateMeasures;
+  readonly #eventCounts = new EventCounts();
   readonly #beacons: Beacons;
+  /** Number of changes of members that give no new `membersVersion` of the machine: see `Service.traits`. */
+  #traitChanges = 0;
 
   /**
    * Binds the sockets and opens the files. Returns a function that creates the port.
    * @throws NodeError as `createNode`; nothing is left open then
    */
   static async open(
-    settings: AllSettings,
+    features: readonly Feature[],
+    settings: NodeSettings,
     { logger, signal }: PortContext,
     platform: Platform = systemPlatform(),
   ): Promise<(listener: NodeListener) => LocalPort> {
-    const levels = settings.levels && (await import("@hearsay/features/levels/node/node-levels")).NodeLevels;
-    const keyring = keyringOf(
-      settings.keyringFile ? await readKeyringFile(settings.keyringFile, platform.disk) : settings.keys,
-    );
+    const { keyringFile, keys } = settings;
+    const keyring = keyringOf(keyringFile ? await readKeyringFile(keyringFile, platform.disk) : keys);
     const binding = await platform.bind(settings, signal);
-    let files: SavedFiles | undefined;
+    const saved = new Map<string, unknown>();
+    let recorder: SnapshotRecorder | undefined;
     try {
       // The sockets are bound before the files are opened: if two processes have the same address and snapshot, the second one
       // fails here and does not touch the file.
-      files = await openSavedFiles(settings, logger, platform);
-      const parts = { binding, platform, keyring, ...files };
-      const machine = makeMachine(settings, parts);
-      return (listener) => new LocalPort(settings, parts, machine, listener, logger, levels);
+      for (const feature of features)
+        if (feature.load) saved.set(feature.name, await feature.load(settings, platform, logger));
+      recorder = await SnapshotRecorder.open(settings, logger, platform);
+      const parts = { settings, features, binding, platform, logger, keyring, recorder, saved };
+      const machine = makeMachine(parts);
+      return (listener) => new LocalPort(parts, machine, listener);
     } catch (error) {
-      await Promise.all([binding.close(), files?.recorder?.close(), files?.store?.close()]);
+      await Promise.all([binding.close(), recorder?.close()]);
       throw error;
     }
   }
 
-  /** Number of announced stops and ended dampings, which change members without a new `membersVersion` of the machine. */
-  #traitChanges = 0;
-
-  private constructor(
-    settings: AllSettings,
-    parts: Parts,
-    machine: Facade,
-    listener: NodeListener,
-    logger: Logger | undefined,
-    Levels: typeof NodeLevels | undefined,
-  ) {
-    const { binding, platform, keyring, recorder, store } = parts;
+  private constructor(parts: Parts, machine: PoolMachine, listener: NodeListener) {
+    const { settings, binding, platform, recorder } = parts;
     const { time } = platform.scheduler;
     this.#clock = new WallClock(time);
     this.#held = new HeldEvents(time);
-    this.#eventCounts = new EventCounts();
-    this.#stateMeasures = new StateMeasures(() => time.wallNow());
     this.#settings = settings;
     this.#parts = parts;
     this.#machine = machine;
     this.#listener = listener;
-    this.#logger = logger;
-    this.#keyringLog = new KeyringLog(machine, settings.signedClaims, (keyring?.size ?? 0) > 0, logger);
     this.port = binding.port;
-    this.#engine = new Engine<ExtendedEvent>({
-      settings,
-      binding,
-      machine,
-      swim: machine.swim,
-      join: (to, now, replay) => machine.join(to, now, { ignoreOldEvents: !replay }),
-      joined: (now) => machine.joined(now),
-      leave: (now) => machine.leave(now),
-      setAddress: (addr, now) => machine.setAddress(addr, now),
+    this.#engine = makeEngine(parts, machine, {
+      address: this,
+      ignoreOldEvents: true,
+      reviewed: { settings, wallNow: () => time.wallNow() },
+      drops: () => this.#drops(),
+      emit: (report) => this.#emit("dropped", report),
       onEvent: this.#onEvent,
       onSeedsTried: () => {
         // A node that has found only itself has no data to wait for.
@@ -148,60 +103,12 @@ export class LocalPort implements NodePort {
         // a listener has received them.
         if (!this.#held.holding) recorder?.drained(machine.serf);
         this.#calls.drained();
-        this.#channels.drained();
-        this.state?.drained();
-        this.#conditions.onDrained(() => ({ ...this.state?.drops(), ...this.#levels?.drops() }));
-        listener.onDrained?.();
+        this.#drained("zone");
       },
       onFailure: this.#onFailure,
-      ...(recorder ? { remembered: recorder.poolFor(machine.serf) } : {}),
-      platform,
-      logger,
     });
-    this.#conditions = new Conditions({
-      address: this,
-      probeTimeoutMs: settings.config.probeTimeoutMs,
-      logger,
-      isEncrypted: () => (keyring?.size ?? 0) > 0,
-      members: () => machine.serf.members(),
-      now: () => this.#engine.driver.now(),
-      isAddressOutdated: () => this.#engine.isAddressOutdated,
-      features: allTables,
-      reviewed: { settings, wallNow: () => time.wallNow() },
-      emit: (report) => this.#emit("dropped", report),
-    });
-    this.#levels =
-      Levels &&
-      new Levels({
-        ...{ settings, levels: settings.levels!, platform, keyring, machine, logger, signer: parts.signer },
-        run: (command) => this.#engine.run(command),
-        requireOpen: () => this.#engine.requireOpen(),
-        isEncrypted: isEncrypted(settings, keyring),
-        changeKeys: (operation, key, signal) => this.#calls.changeKeys(operation, key, signal),
-        listeners: {
-          ...listener.wide,
-          all: {
-            lost: (count) => listener.wide.all.lost(count),
-            sharedChanged: (change) => {
-              this.#files.onSharedChange(change.key, change.before, true);
-              this.#files.reviewBridge();
-              listener.wide.all.sharedChanged(change);
-            },
-          },
-        },
-        onBridge: () => this.#files.reviewBridge(),
-        onFileEvent: (event, pool) => this.#files.onBridgeEvent(event, pool),
-        emit: (name, ...args) => this.#emit(name, ...args),
-        onCounters: () => listener.onDrained?.(),
-        onResponse: (response) => this.#calls.onEvent({ ...response, type: "query-response" }),
-        onChannelEvents: (events) => this.#channels.onWideEvents(events),
-        onFailure: (error) => {
-          void this.#engine.close();
-          this.#onFailure(error);
-        },
-      });
-    this.#calls = new SerfCalls(machine, this.#engine, this.#clock, this.#levels);
-    this.#identity = new IdentityCalls(machine, this.#engine, parts.revocations);
+    this.#services.open(this.#host(), listener);
+    this.#calls = new SerfCalls(machine, this.#engine, this.#clock, this.#services.otherZones);
     this.#beacons = new Beacons({
       intervalMs: settings.beaconIntervalMs,
       scheduler: platform.scheduler,
@@ -209,35 +116,33 @@ export class LocalPort implements NodePort {
       others: () => this.#livingOthers(),
       query: (request) => this.#calls.query(request, undefined),
     });
-    const onMessage = (message: ReceivedMessage) => listener.onEvent({ kind: "channel", message });
-    this.#channels = new ScopedChannelCalls(machine, this.#engine, time, onMessage, this.#levels, logger);
-    this.state = machine.isExtended
-      ? new StateCalls({ machine, commands: this.#engine, time, listener: listener.state, store, levels: this.#levels })
-      : undefined;
-    this.#files = new FileCalls({
-      ...{ machine, commands: this.#engine, platform, settings: settings.files, state: this.state, logger },
-      signer: parts.signer,
-      isIdentityKept: settings.signedClaims?.file !== undefined,
-      bridges: () => this.#levels?.bridges,
-      onProgress: (file) => this.#emit("file-progress", file),
-    });
-    this.#devices =
-      settings.devices && this.state
-        ? new DeviceCalls({
-            ...{ machine, commands: this.#engine, platform, files: this.#files, state: this.state, logger },
-            hasJoined: () => this.joinProblem === undefined,
-            operators: settings.rolloutOperators,
-            stateFile: settings.state?.file,
-          })
-        : undefined;
+  }
+
+  #host(): CommonHost {
+    const { settings, features, platform, logger, keyring, saved } = this.#parts;
+    return {
+      ...{ settings, features, platform, logger, keyring, machine: this.#machine, commands: this.#engine },
+      saved: ({ name }) => saved.get(name) as never,
+      hasJoined: () => this.joinProblem === undefined,
+      changeKeys: (operation, key, signal) => this.#calls.changeKeys(operation, key, signal),
+      emit: (name, ...args) => this.#listener.onEvent({ kind: "plain", event: { name, args } }),
+      deliver: (scope, events) => {
+        for (const event of events) {
+          for (const service of this.#services.inScope[scope]) service.onEvent?.(event);
+          this.#calls.onEvent(event as MeshEvent);
+        }
+        this.#drained(scope);
+      },
+      onChanged: (name) => this.#onTraitChange(name),
+      fail: (error) => {
+        void this.#engine.close();
+        this.#onFailure(error);
+      },
+    };
   }
 
   get address(): string {
     return this.#machine.swim.endpoint.address;
-  }
-
-  get maxMessageBytes(): number {
-    return this.#settings.channels.maxBytes ?? channelDefaults.maxBytes;
   }
 
   date(): Date {
@@ -261,12 +166,7 @@ export class LocalPort implements NodePort {
   }
 
   get refusal(): NodePort["refusal"] {
-    const { cause } = this.#machine.scope.get(Acceptance);
-    return cause && refusalTexts[cause];
-  }
-
-  get #ticketLeftMs(): number {
-    return ticketLeftMs(this.#settings.signedClaims, this.#clock.time.wallNow());
+    return this.#services.all.find(({ refusal }) => refusal)?.refusal;
   }
 
   get membersVersion(): number {
@@ -294,7 +194,7 @@ export class LocalPort implements NodePort {
   stats(): NodeStats {
     const { flaps: _, ...stats } = this.#machine.serf.stats();
     const { counters, watchers } = this.#engine.driver;
-    const { traffic } = this.#machine;
+    const { traffic } = this.#machine.scope;
     return {
       ...stats,
       encrypted: (this.#parts.keyring?.size ?? 0) > 0,
@@ -305,23 +205,27 @@ export class LocalPort implements NodePort {
       streamsSent: counters.streamsSent,
       streamsReceived: counters.streamsReceived,
       watchers,
-      statePacketsSent: traffic?.packetsSent ?? 0,
-      statePacketsReceived: traffic?.packetsReceived ?? 0,
-      stateBytesSent: traffic?.bytesSent ?? 0,
-      stateBytesReceived: traffic?.bytesReceived ?? 0,
-      drops: { ...this.#machine.swim.counters.drops, ...this.state?.drops(), ...this.#levels?.drops() },
+      statePacketsSent: traffic.packetsSent,
+      statePacketsReceived: traffic.packetsReceived,
+      stateBytesSent: traffic.bytesSent,
+      stateBytesReceived: traffic.bytesReceived,
+      drops: { ...this.#machine.swim.counters.drops, ...this.#drops() },
     };
+  }
+
+  #drops(): Record<string, number> {
+    return { ...this.#machine.scope.drops(), ...this.#services.merged((service) => service.drops?.()) };
   }
 
   measures(): NodeMeasures {
     const { loopDelay } = this.#parts.platform.scheduler;
     const parts = { machine: this.#machine, events: this.#eventCounts, beacons: this.#beacons, loopDelay };
-    const ofFeatures = {
-      ...this.#stateMeasures.measures(),
-      ...this.#levels?.measures(),
-      ticketLeftMs: this.#ticketLeftMs,
-    };
-    return { ...initial, ...measuresOf(parts, this.#engine.driver.now()), ...ofFeatures };
+    const ofServices = this.#services.merged((service) => service.measures?.());
+    return { ...initialMeasures(this.#parts.features), ...measuresOf(parts, this.#engine.driver.now()), ...ofServices };
+  }
+
+  portOf(feature: string, scope: Scope): Service | undefined {
+    return this.#services.get(feature, scope);
   }
 
   coordinate(name: string): Coordinate | undefined {
@@ -336,9 +240,8 @@ export class LocalPort implements NodePort {
   }
 
   #awaitData(): void {
-    this.#engine.run((now) =>
-      this.#machine.run(now, () => this.#machine.scope.find(FirstSync)?.begin(() => this.#engine.joinProgress, now)),
-    );
+    const sync = this.#machine.scope.find(FirstSync);
+    this.#engine.run((now) => this.#machine.run(now, () => sync?.begin(() => this.#engine.joinProgress, now)));
     this.#listener.onChanged?.(this.#settings.name);
   }
 
@@ -362,90 +265,25 @@ export class LocalPort implements NodePort {
     scope: "zone" | "all",
     signal: AbortSignal | undefined,
   ): Promise<KeyResult> {
-    if (scope === "all") return this.#levels!.keys.change(operation, key, signal);
+    if (scope === "all") return this.#services.otherZones!.changeKeys(operation, key, signal);
     return this.#calls.changeKeys(operation, key, signal);
   }
 
-  async showZones(): Promise<ZoneOverview> {
+  async reconfigure(settings: NodeSettings): Promise<void> {
     this.#engine.requireOpen();
-    if (!this.#levels) throw levelsError();
-    return this.#levels.overview();
-  }
-
-  async showIdentity(): Promise<IdentityInfo> {
-    return this.#identity.show();
-  }
-
-  revokeKey(revocation: Uint8Array): Promise<void> {
-    return this.#identity.revoke(revocation);
-  }
-
-  async forgetKey(name: string): Promise<void> {
-    this.#identity.forget(name);
-  }
-
-  async reconfigure({ seeds, signedClaims, files, rolloutOperators }: AllSettings): Promise<void> {
-    this.#engine.requireOpen();
-    this.#engine.setSeeds(seeds);
+    this.#engine.setSeeds(settings.seeds);
     // A node without seeds has no data to wait for.
     if (this.isSyncing) this.#awaitData();
-    this.#files.setPublishers(files.publishers);
-    this.#devices?.setOperators(rolloutOperators);
-    if (signedClaims) {
-      this.#engine.run((now) =>
-        this.#machine.run(now, () => this.#machine.scope.find(Identity)?.setTrust(signedClaims.trust)),
-      );
-      this.#levels?.setTrust(signedClaims);
-    }
-    this.#traitChanges++;
-    this.#listener.onChanged?.(this.#settings.name);
+    for (const service of this.#services.all) service.reconfigure?.(settings);
+    this.#onTraitChange(settings.name);
   }
 
   async respond(lTime: number, id: number, payload: Uint8Array): Promise<void> {
     this.#calls.respond(lTime, id, payload);
   }
 
-  publish(channel: string, value: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-    return this.#channels.publish(channel, value, signal);
-  }
-
-  subscribe(channel: string, start: SavedPosition, signal: AbortSignal | undefined): Promise<void> {
-    return this.#channels.subscribe(channel, start, signal);
-  }
-
-  unsubscribe(channel: string): Promise<void> {
-    return this.#channels.unsubscribe(channel);
-  }
-
-  publishFile(
-    path: string,
-    name: string,
-    version: string | undefined,
-    isWide: boolean,
-    signal: AbortSignal | undefined,
-  ): Promise<PoolFile> {
-    return this.#files.publishFile(path, name, version, isWide, signal);
-  }
-
-  fetchFile(
-    name: string,
-    version: string | undefined,
-    pin: boolean,
-    signal: AbortSignal | undefined,
-  ): Promise<PoolFile> {
-    return this.#files.fetchFile(name, version, pin, signal);
-  }
-
-  listFiles(): Promise<PoolFile[]> {
-    return this.#files.listFiles();
-  }
-
-  signAsPublisher(bytes: Uint8Array, isNeeded: boolean): Promise<FileSignature | undefined> {
-    return this.#files.signAsPublisher(bytes, isNeeded);
-  }
-
-  removeFile(name: string, version: string | undefined, everywhere: boolean): Promise<void> {
-    return this.#files.removeFile(name, version, everywhere);
+  requireOpen(): void {
+    this.#engine.requireOpen();
   }
 
   query(request: () => QueryRequest, signal: AbortSignal | undefined): QueryCall {
@@ -459,24 +297,24 @@ export class LocalPort implements NodePort {
 
   keepProcess(keeps: boolean): void {
     this.#parts.binding.keepProcess(keeps);
-    this.#levels?.keepProcess(keeps);
+    for (const service of this.#services.all) service.keepProcess?.(keeps);
   }
 
   async start(signal: AbortSignal | undefined): Promise<void> {
-    const { recorder, store } = this.#parts;
-    await store?.begin(this.#machine, this.#engine.driver.now());
-    await this.#levels?.restore();
+    const { recorder, logger } = this.#parts;
+    const services = this.#services.all;
+    for (const service of services) if (service.restore) await service.restore();
     const started = this.#engine.start(signal);
     if (this.#engine.expectsPool && !this.#engine.closed) this.#awaitData();
-    this.#levels?.start();
+    for (const service of services) service.begin?.();
     await started;
     // An internal error may have closed the node meanwhile. The parts that follow would remain open.
     this.#engine.requireOpen();
     this.#beacons.start();
-    void this.#files.start();
+    for (const service of services) service.start?.();
     this.#held.release(() => {
       const { lost } = this.#held;
-      if (lost > 0) this.#logger?.warn({ lost }, `${lost} events of the past were lost: too many came at the start`);
+      if (lost > 0) logger?.warn({ lost }, `${lost} events of the past were lost: too many came at the start`);
       recorder?.drained(this.#machine.serf);
     });
   }
@@ -485,44 +323,49 @@ export class LocalPort implements NodePort {
     // Recorded before the leave is announced, as in Serf: if the process is killed during the leave, the snapshot still says
     // that it has left.
     const left = this.#engine.leave(this.#engine.closed ? undefined : this.#prepareLeave());
-    await Promise.all([left, this.#levels?.leave()]);
+    await Promise.all([left, ...this.#services.all.map((service) => service.leave?.())]);
   }
 
-  #prepareLeave(): Promise<void> | undefined {
+  #prepareLeave(): Promise<unknown> | undefined {
     const recorded = this.#parts.recorder?.leave();
-    const levels = this.#levels;
-    return levels ? Promise.resolve(recorded).then(() => levels.handOver()) : recorded;
+    const services = this.#services.all.filter((service) => service.handOver);
+    if (services.length === 0) return recorded;
+    return Promise.resolve(recorded).then(() => Promise.all(services.map((service) => service.handOver!())));
   }
 
   async close(): Promise<void> {
-    const { recorder, store, revocations } = this.#parts;
     this.#beacons.close();
-    this.#devices?.close();
-    const filesClosed = this.#files.close();
     const closed = this.#engine.close();
+    const error = this.#engine.left ? leftError() : closedError();
     this.#held.drop();
-    this.#calls.close(this.#engine.left ? leftError() : closedError());
-    this.#channels.close(this.#engine.left ? leftError() : closedError());
+    this.#calls.close(error);
+    const services = this.#services.all;
+    const stopped = services.map((service) => service.stop?.(error));
     // The events that are being delivered are recorded at the end of this turn. After that nothing changes, and the data is saved
     // even if a connection cannot be closed.
     await undefined;
-    const saved = [recorder?.close(), store?.close(), revocations?.close()];
-    await Promise.all([closed, this.#levels?.close(), filesClosed, ...saved]);
+    await Promise.all([closed, ...stopped, this.#parts.recorder?.close(), ...services.map((one) => one.close?.())]);
+  }
+
+  #drained(scope: Scope): void {
+    for (const service of this.#services.inScope[scope]) service.drained?.();
+    this.#listener.onDrained?.();
+  }
+
+  #onTraitChange(name: string): void {
+    this.#traitChanges++;
+    this.#listener.onChanged?.(name);
   }
 
   readonly #onFailure = (cause: unknown): void => {
     const text = `the node has stopped on an internal error: ${cause instanceof Error ? cause.message : String(cause)}`;
-    this.#logger?.error({ err: cause }, text);
+    this.#parts.logger?.error({ err: cause }, text);
     this.#listener.onFailure(new NodeError("INTERNAL", text, { cause }));
   };
 
-  readonly #onEvent = (event: ExtendedEvent): void => {
-    logEvent(this.#logger, event as MeshEvent);
-    this.#eventCounts.onEvent(event as MeshEvent);
-    this.#stateMeasures.onEvent(event as MeshEvent);
-    this.#conditions.onEvent(event as MeshEvent);
-    this.#keyringLog.onEvent(event as MeshEvent);
-    this.#levels?.onLowerEvent(event);
+  readonly #onEvent = (event: MeshEvent): void => {
+    this.#eventCounts.onEvent(event);
+    for (const service of this.#services.inScope.zone) service.onEvent?.(event);
     switch (event.type) {
       case "member-join":
       case "member-leave":
@@ -534,8 +377,7 @@ export class LocalPort implements NodePort {
         this.#onMember(event);
         break;
       case "member-released":
-        this.#traitChanges++;
-        this.#listener.onChanged?.(event.member.name);
+        this.#onTraitChange(event.member.name);
         if (event.member.status !== "failed") this.#report("member-join", this.#memberFor(event.member));
         break;
       case "evidence":
@@ -577,53 +419,6 @@ export class LocalPort implements NodePort {
       case "coordinate":
         this.#listener.onCoordinate?.(event.name);
         break;
-      case "shared-change":
-        this.#files.onSharedChange(event.key, event.before, false);
-        this.state?.onEvent(event);
-        break;
-      case "node-change":
-      case "state-overflow":
-        this.state?.onEvent(event);
-        break;
-      case "channel-message":
-      case "channel-published":
-      case "channel-ready":
-      case "channel-refused":
-        this.#channels.onEvent(event);
-        break;
-      case "member-stopping":
-      case "claim-proven":
-        this.#traitChanges++;
-        this.#listener.onChanged?.(event.name);
-        break;
-      case "key-revoked":
-        this.#traitChanges++;
-        for (const name of event.names) this.#listener.onChanged?.(name);
-        void this.#identity.saved();
-        break;
-      case "file-request":
-      case "file-reply":
-        this.#files.onEvent(event);
-        break;
-      case "device-request":
-        this.#devices?.onRequest(event);
-        break;
-      case "phi-suspect":
-      case "not-handed-off":
-      case "events-unsent":
-      case "flow":
-      case "dropped":
-      case "stream-only":
-      case "accused":
-      case "levels-message":
-      case "levels-request":
-      case "levels-reply":
-      case "clock-ahead":
-      case "clock-refused":
-      case "clock-behind":
-      case "clock-slow":
-      case "claim-unproven":
-        break;
       default:
         this.#calls.onEvent(event);
     }
@@ -637,12 +432,8 @@ export class LocalPort implements NodePort {
   #memberFor(member: SerfMember): Member {
     const { name, status } = member;
     const isCrash = status === "failed" && hasCrashed(this.#machine.serf.why(name));
-    return memberFor(member, this.#clock, {
-      ...(status === "alive" && this.#machine.isStopping(name) ? { stopping: true } : {}),
-      ...(this.#machine.isDamped(name) ? { damped: true } : {}),
-      ...(isCrash ? { cause: "connection refused" } : {}),
-      ...(this.#machine.hasProven(member) ? { proven: true } : {}),
-    });
+    const traits = this.#services.merged((service) => service.traits?.(member));
+    return memberFor(member, this.#clock, isCrash ? { ...traits, cause: "connection refused" } : traits);
   }
 
   #onMember({ type, member: subject, damping }: DampableEvent): void {
@@ -656,7 +447,7 @@ export class LocalPort implements NodePort {
     this.#listener.onEvent({ kind: "member", event: { type, member, time: this.date() } });
   }
 
-  #emit<K extends PlainEvent["name"]>(name: K, ...args: NodeEventMap[K]): void {
-    this.#listener.onEvent({ kind: "plain", event: { name, args } as PlainEvent });
+  #emit<K extends keyof BaseEventMap>(name: K, ...args: BaseEventMap[K]): void {
+    this.#listener.onEvent({ kind: "plain", event: { name, args } });
   }
 }

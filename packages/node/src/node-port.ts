@@ -4,22 +4,14 @@
  * results and events can be cloned.
  */
 
-import type { ChannelPort, ReceivedMessage } from "@hearsay/features/channels/node/channel-port";
-import type { FilePort } from "@hearsay/features/files/node/file-port";
-import type { IdentityInfo } from "@hearsay/features/identity/node/identity-api";
-import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
-import type { StateListener } from "@hearsay/features/state/node/state-calls";
-import type { SharedListener, StatePort } from "@hearsay/features/state/node/state-port";
-import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { KeyOperation, QueryRequest } from "@hearsay/serf";
-import type { NodeEventMap } from "hearsay/api";
-import type { AllSettings } from "./all-tables.ts";
 import type { JoinResult, Logger, Member, MemberEvent, NodeStats, Replay, WallEvidence } from "./api.ts";
 import type { Disk } from "./disk/disk.ts";
 import type { NodeError } from "./errors.ts";
 import type { NodeMeasures } from "./metrics/measures.ts";
 import type { Scheduler } from "./scheduler.ts";
-import type { Coordinate, IncomingQuery, KeyResult, QueryCall } from "./serf-api.ts";
+import type { Coordinate, IncomingQuery, KeyResult, QueryCall, Scope } from "./serf-api.ts";
+import type { NodeSettings } from "./settings.ts";
 import type { EventToSend } from "./waiting-events.ts";
 
 type Signal = AbortSignal | undefined;
@@ -36,27 +28,20 @@ export interface NodeCalls {
     scope: "zone" | "all",
     signal: Signal,
   ): Promise<KeyResult>;
-  showZones(signal: Signal): Promise<ZoneOverview>;
-  /** These three as the methods of `NodeIdentity`. */
-  showIdentity(signal: Signal): Promise<IdentityInfo>;
-  revokeKey(revocation: Uint8Array, signal: Signal): Promise<void>;
-  forgetKey(name: string, signal: Signal): Promise<void>;
   /** Applies those settings that can change while the node runs; see `reconfigure.ts`. */
-  reconfigure(settings: AllSettings, signal: Signal): Promise<void>;
+  reconfigure(settings: NodeSettings): Promise<void>;
   /** Answers the incoming query with this Lamport time and id. */
-  respond(lTime: number, id: number, payload: Uint8Array, signal: Signal): Promise<void>;
+  respond(lTime: number, id: number, payload: Uint8Array): Promise<void>;
 }
 
-export interface NodePort extends NodeCalls, ChannelPort, FilePort {
+export interface NodePort extends NodeCalls {
   readonly address: string;
   readonly port: number;
-  /** Undefined if the node has no replicated state. */
-  readonly state: StatePort | undefined;
   /** A number that changes with the result of `members`. */
   readonly membersVersion: number;
   /** Why no seed has let this node into its pool yet. Undefined: it has joined, is the first member, or has no seeds. */
   readonly joinProblem: string | undefined;
-  /** Whether this node waits for the shared keys and counters of its pool. */
+  /** Whether this node waits for the replicated data of its pool. */
   readonly isSyncing: boolean;
   /** Why no member accepts this node. */
   readonly refusal?: string | undefined;
@@ -65,7 +50,7 @@ export interface NodePort extends NodeCalls, ChannelPort, FilePort {
   readonly disk: Disk;
   /** The present time. */
   date(): Date;
-  /** All known members in any order, as new objects without `phi`. */
+  /** All known members in any order, as new objects. */
   members(): Member[];
   member(name: string): Member | undefined;
   /** The evidence about a member, oldest first. */
@@ -73,8 +58,12 @@ export interface NodePort extends NodeCalls, ChannelPort, FilePort {
   coordinate(name: string): Coordinate | undefined;
   stats(): NodeStats;
   measures(): NodeMeasures;
+  /** The port of the feature with this name in a scope: its service, or with `isolate` a copy or a proxy of the service. */
+  portOf(feature: string, scope: Scope): unknown;
   /** Starts a query. An exception of `request` becomes the error of the returned call. */
   query(request: () => QueryRequest, signal: Signal): QueryCall;
+  /** @throws NodeError LEFT, CLOSED */
+  requireOpen(): void;
   /** @throws NodeError LEFT, CLOSED */
   setHealthy(healthy: boolean): void;
   /** Whether the node keeps the process alive. */
@@ -89,10 +78,6 @@ export interface NodePort extends NodeCalls, ChannelPort, FilePort {
 
 /** Receives the events of a port, those during the start included. */
 export interface NodeListener {
-  /** Receives the changes of replicated state. */
-  readonly state: StateListener;
-  /** Receive the changes of the shared data of several zones. */
-  readonly wide: Readonly<Record<WideScope, SharedListener>>;
   onEvent(event: PortEvent): void;
   /** Called when the node has stopped by itself. Its calls reject already. */
   onFailure(error: NodeError): void;
@@ -102,7 +87,7 @@ export interface NodeListener {
   onChanged?(name: string): void;
   /** Called when the coordinate of a member has changed. */
   onCoordinate?(name: string): void;
-  /** Called after the protocol machine was drained. */
+  /** Called after a protocol machine was drained. */
   onDrained?(): void;
 }
 
@@ -114,18 +99,16 @@ export interface PortContext {
 /** Creates a port. It does nothing until it is started. */
 export type MakePort = (listener: NodeListener) => NodePort;
 
-/** The events whose arguments can be cloned. Changes of replicated state go to `NodeListener.state`. */
-type PlainName = Exclude<
-  keyof NodeEventMap,
-  MemberEvent["type"] | "state-change" | "shared-change" | "query" | "error"
->;
-
-export type PlainEvent = {
-  [K in PlainName]: { readonly name: K; readonly args: NodeEventMap[K] };
-}[PlainName];
-
 export type PortEvent =
   | { readonly kind: "member"; readonly event: MemberEvent }
   | { readonly kind: "query"; readonly query: Omit<IncomingQuery, "respond"> }
-  | { readonly kind: "channel"; readonly message: ReceivedMessage }
-  | { readonly kind: "plain"; readonly event: PlainEvent };
+  /** See `Host.post`. */
+  | {
+      readonly kind: "message";
+      readonly feature: string;
+      readonly scope: Scope;
+      readonly message: unknown;
+      readonly bytes: number;
+    }
+  /** Any other public event, with the arguments of its listeners. */
+  | { readonly kind: "plain"; readonly event: { readonly name: string; readonly args: readonly unknown[] } };

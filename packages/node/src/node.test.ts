@@ -2,10 +2,10 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
+import { createNode } from "hearsay/node";
 import { afterEach, describe, expect, test } from "vitest";
 import { closedAddress, loopback } from "../../../tests/loopback.ts";
 import type { Member, MemberEvent } from "./api.ts";
-import { createNode } from "./node.ts";
 import { until } from "./testing/fake-machine.ts";
 
 /** The local profile, five times as fast: the tests wait for real failures. */

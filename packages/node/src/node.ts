@@ -1,39 +1,14 @@
 /**
- * `createNode`, and the node that it returns, with or without `isolate`. The node checks the arguments of its methods and emits
- * its events. Its port runs the protocol machine, in this thread or in a worker.
+ * The node that `createNode` returns, with or without `isolate`. It checks the arguments of its methods and emits its events; its
+ * features add further ones. Its port runs the protocol machine, in this thread or in a worker.
  */
 
-import type { Aggregate, AggregateOptions } from "@hearsay/features/aggregates/node/aggregate-api";
-import type { Channel, ChannelOptions } from "@hearsay/features/channels/node/channel-api";
-import { ChannelsImplementation } from "@hearsay/features/channels/node/index";
-import type { Counter } from "@hearsay/features/counters/node/counter-api";
-import type { FetchOptions, PoolFile, PublishOptions, RemoveOptions } from "@hearsay/features/files/node/file-api";
-import { checkFetch, checkPublish, checkRemove } from "@hearsay/features/files/node/file-checks";
-import type { NodeIdentity } from "@hearsay/features/identity/node/identity-api";
-import { nodeIdentity } from "@hearsay/features/identity/node/node-identity";
-import type { ZoneOverview } from "@hearsay/features/levels/node/levels-api";
-import { requireScope } from "@hearsay/features/levels/node/scope";
-import { clockQuery } from "@hearsay/features/rollouts/node/clock-check";
-import { RolloutsImplementation } from "@hearsay/features/rollouts/node/index";
-import type {
-  DeviceOverview,
-  RolloutOptions,
-  RolloutPart,
-  Rollouts,
-} from "@hearsay/features/rollouts/node/rollout-api";
-import type { NodeState, ScopeOptions, SharedState, StateValue } from "@hearsay/features/state/node/state-api";
-import {
-  changeFor,
-  isReserved,
-  StateApiImplementation,
-  sharedChangeFor,
-} from "@hearsay/features/state/node/state-api-implementation";
-import { identityTag } from "@hearsay/mesh/key-tag";
 import { distanceMs } from "@hearsay/serf";
-import type { HearsayNode, NodeEventMap, NodeOptions } from "hearsay/api";
-import { type AllSettings, allTables } from "./all-tables.ts";
 import type {
+  BaseEventMap,
+  BaseNode,
   CallOptions,
+  Conflict,
   EventOptions,
   Explanation,
   Health,
@@ -57,85 +32,64 @@ import {
   checkTargets,
   checkWantedTags,
   querySignal,
+  requireScope,
 } from "./call-checks.ts";
 import { callOptions, lenient } from "./call-options.ts";
 import { debugLogger } from "./debug-logger.ts";
 import { publishEvent, traced } from "./diagnostics.ts";
-import {
-  abortable,
-  closedError,
-  leftError,
-  type NodeError,
-  optionError,
-  throwIfAborted,
-  unlessAborted,
-} from "./errors.ts";
+import { abortable, closedError, leftError, type NodeError, optionError, throwIfAborted } from "./errors.ts";
 import { summarize } from "./explain.ts";
+import type { ApiHost, ApiPart, Feature } from "./feature.ts";
 import { countedFacts, judge } from "./health.ts";
-import { LocalPort } from "./local-port.ts";
-import { withPhi } from "./member.ts";
 import { MemberSelector } from "./member-selector.ts";
 import type { MetricFamily, MetricsOptions } from "./metrics/metric-api.ts";
 import { nodeMetrics } from "./metrics/node-metrics.ts";
-import type { MakePort, NodeListener, NodePort, PlainEvent, PortContext, PortEvent } from "./node-port.ts";
+import type { MakePort, NodeListener, NodePort, PortContext, PortEvent } from "./node-port.ts";
 import { requireSupportedNode } from "./node-version.ts";
 import { Observable } from "./observable.ts";
 import { checkTags, nodeSettings } from "./options.ts";
+import type { BaseOptions } from "./options-api.ts";
 import { pause } from "./pause.ts";
-import type { Platform } from "./platform.ts";
 import { poolKeys } from "./pool-keys.ts";
 import { warnOfTakenName } from "./process-warning.ts";
 import { quietLogger } from "./quiet-logger.ts";
 import { type Reconfigurable, reconfigureMethod } from "./reconfigure.ts";
 import type { Coordinate, PoolKeys, QueryCall, QueryOptions } from "./serf-api.ts";
+import type { NodeSettings } from "./settings.ts";
 
 /**
- * Starts a node and joins its pool. Resolves when a seed has answered, when all seeds have failed, or after three seconds. A
- * start without an answer from any seed is no error: the node runs alone and continues to try. Its sockets keep the process
- * alive until `leave`, `close` or `unref`.
- * @throws NodeError BAD_OPTION, BAD_KEY, TAGS_TOO_LARGE, ADDRESS_IN_USE, ADDRESS_NOT_AVAILABLE, BIND_FAILED, KEYRING_FILE,
- * SNAPSHOT, STATE_FILE, UNSUPPORTED (Node.js is too old), ABORTED
+ * Starts a node with these features, as `createNode`.
+ * @typeParam Node `BaseNode` with the members that the features add
+ * @param open opens its port
  */
-export async function createNode(options: NodeOptions = {}): Promise<HearsayNode> {
-  return startNode(options, async (settings, context) => {
-    const kind = options.isolate ? (await import("./isolate/worker-port.ts")).WorkerPort : LocalPort;
-    return kind.open(settings, context);
-  });
-}
-
-/** As `createNode`, for a node in this thread on another platform, such as a simulated network. */
-export function createNodeOn(platform: Platform, options: NodeOptions): Promise<HearsayNode> {
-  return startNode(options, (settings, context) => LocalPort.open(settings, context, platform));
-}
-
-type OpenPort = (settings: AllSettings, context: PortContext) => Promise<MakePort>;
-
-async function startNode(options: NodeOptions, open: OpenPort): Promise<HearsayNode> {
+export async function startNode<Node>(
+  features: readonly Feature[],
+  options: BaseOptions,
+  open: (settings: NodeSettings, context: PortContext) => Promise<MakePort>,
+): Promise<Node> {
   requireSupportedNode();
-  const settings = nodeSettings(options, allTables) as AllSettings;
+  const settings = nodeSettings(options, features);
   checkTagLength(settings.tags, settings.isExtended, settings.isSigning);
   const context = { logger: quietLogger(options.logger ?? debugLogger(settings.name)), signal: options.signal };
   throwIfAborted(context.signal, "starting");
-  for (const feature of allTables) feature.warn?.(options, context.logger);
-  return PublicNode.start(settings, await open(settings, context), context);
+  for (const feature of features) feature.warn?.(options, context.logger);
+  return (await PublicNode.start(features, settings, await open(settings, context), context)) as Node;
 }
 
 /** Interval at which `ready` reads the health, which has many sources and no event: ms. */
 const READY_POLL_MS = 20;
 
-class PublicNode extends Observable<NodeEventMap, MemberEvent> implements HearsayNode, Reconfigurable {
+class PublicNode extends Observable<BaseEventMap, MemberEvent> implements BaseNode, Reconfigurable {
   readonly name: string;
   readonly keys: PoolKeys;
-  readonly identity: NodeIdentity;
   protected readonly kind = "HearsayNode";
   readonly #port: NodePort;
-  /** The zone and region of this node. Undefined: this node knows no other zones. */
-  readonly #place: { readonly zone: string; readonly region: string | undefined } | undefined;
+  readonly #settings: NodeSettings;
+  readonly #features: readonly Feature[];
+  /** By feature. */
+  readonly #parts = new Map<string, ApiPart>();
   readonly #logger: Logger | undefined;
   readonly #signal: AbortSignal | undefined;
-  readonly #stateApi: StateApiImplementation;
-  readonly #channels: ChannelsImplementation;
-  readonly #rollouts: RolloutsImplementation;
   #selector: MemberSelector<Member> | undefined;
   #leaving: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
@@ -146,12 +100,17 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   /** The internal error with which the node has stopped. */
   #failure: NodeError | undefined;
 
-  static async start(settings: AllSettings, makePort: MakePort, context: PortContext): Promise<PublicNode> {
+  static async start(
+    features: readonly Feature[],
+    settings: NodeSettings,
+    makePort: MakePort,
+    context: PortContext,
+  ): Promise<PublicNode> {
     const { signal } = context;
-    const node = new PublicNode(settings, makePort, context);
+    const node = new PublicNode(features, settings, makePort, context);
     try {
       await node.#port.start(signal);
-      await node.#rollouts.start();
+      for (const part of node.#parts.values()) if (part.start) await part.start();
       throwIfAborted(signal, "starting");
     } catch (error) {
       await node.#end();
@@ -162,22 +121,39 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     return node;
   }
 
-  private constructor(settings: AllSettings, makePort: MakePort, { logger, signal }: PortContext) {
+  private constructor(
+    features: readonly Feature[],
+    settings: NodeSettings,
+    makePort: MakePort,
+    { logger, signal }: PortContext,
+  ) {
     super();
-    const { name, levels } = settings;
-    this.name = name;
-    this.#place = levels && { zone: levels.zone, region: levels.region };
+    this.name = settings.name;
+    this.#settings = settings;
+    this.#features = features;
     this.#logger = logger;
     this.#signal = signal;
     this.#port = makePort(this.#listener);
-    this.#stateApi = new StateApiImplementation(this.#port.state);
-    this.#channels = new ChannelsImplementation(this.#port.state && this.#port);
-    this.#rollouts = new RolloutsImplementation(this.#port, logger, settings);
-    this.identity = nodeIdentity(this.#port);
     this.keys = poolKeys(async (operation, key, scope, keySignal) => {
-      requireScope(scope, this.#place);
+      requireScope(scope, this.#settings.place);
       return this.#port.changeKeys(operation, key, scope, keySignal);
     });
+    const host: ApiHost = {
+      ...{ settings, logger, node: this.#port },
+      port: ({ name }, scope = "zone") => this.#port.portOf(name, scope) as never,
+      emit: (name, make) => this.listenerCount(name as never) > 0 && this.#emit(name, [make()]),
+    };
+    for (const feature of features) {
+      const part = feature.api?.(host, host.port(feature));
+      if (part) this.#add(feature.name, part);
+    }
+  }
+
+  /** As with a class, methods and getters are not enumerable, and can be replaced. */
+  #add(feature: string, part: ApiPart): void {
+    this.#parts.set(feature, part);
+    for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(part.members)))
+      Object.defineProperty(this, name, { ...member, enumerable: typeof member.value === "object" });
   }
 
   get address(): string {
@@ -195,12 +171,12 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   }
 
   members(): Member[] {
-    return this.#membersByName().map((member) => withPhi(member, this.#port.state));
+    return this.#membersByName().map((member) => this.#completed(member));
   }
 
   member(name: string): Member | undefined {
     const member = this.#port.member(name);
-    return member && withPhi(member, this.#port.state);
+    return member && this.#completed(member);
   }
 
   alive(tags: Readonly<Record<string, string>> = {}, options?: SelectOptions): Member[] {
@@ -246,7 +222,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
       ...countedFacts(this.stats()),
       isLeaving: this.#leaving !== undefined || this.#closing !== undefined,
       refusal: this.#port.refusal,
-      reasons: allTables.flatMap((feature) => feature.health?.(measures) ?? []),
+      reasons: this.#features.flatMap((feature) => feature.health?.(measures) ?? []),
       isUnhealthy: this.#isUnhealthy,
       failure: this.#failure?.message,
       joinProblem: this.#port.joinProblem,
@@ -271,7 +247,8 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     checkFlag("serfNames", serfNames);
     const port = this.#port;
     const numbers = { stats: port.stats(), measures: port.measures(), members: () => port.members() };
-    return [...nodeMetrics(numbers, serfNames, allTables), ...this.#rollouts.metrics()];
+    const ofParts = [...this.#parts.values()].flatMap((part) => part.metrics?.() ?? []);
+    return [...nodeMetrics(numbers, serfNames, this.#features), ...ofParts];
   }
 
   // Calls
@@ -290,14 +267,14 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
 
   async setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void> {
     const { signal } = callOptions("setTags", lenient(options));
-    const isSigning = identityTag in this.local().reservedTags;
+    const { isExtended, isSigning, place } = this.#settings;
     const checked = checkTags("tags", tags, isSigning);
-    checkTagLength(checked, this.#port.state !== undefined, isSigning);
-    if (this.#place && checked.zone !== this.#place.zone)
+    checkTagLength(checked, isExtended, isSigning);
+    if (place && checked.zone !== place.zone)
       throw optionError(
         "tags.zone",
         checked.zone,
-        `cannot replace ${this.#place.zone} while the node runs; start it in the other zone`,
+        `cannot replace ${place.zone} while the node runs; start it in the other zone`,
       );
     await traced(this.name, "setTags", () => this.#port.setTags(checked, signal));
   }
@@ -310,7 +287,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     } = callOptions("userEvent", lenient(options), ["coalesce", "scope", "signal"]);
     checkFlag("coalesce", coalesce);
     const checked = checkScope(scope);
-    requireScope(checked, this.#place);
+    requireScope(checked, this.#settings.place);
     const event = { name: checkEventName(name), payload: checkPayload(payload), coalesce, scope: checked };
     await traced(this.name, "userEvent", () => this.#port.userEvent(event, signal));
   }
@@ -318,107 +295,21 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
   query(name: string, payload?: Uint8Array | string, options: QueryOptions = {}): QueryCall {
     const request = () => {
       const query = checkQuery(name, payload, options);
-      requireScope(query.scope, this.#place);
+      requireScope(query.scope, this.#settings.place);
       return query;
     };
     return this.#port.query(request, querySignal(options));
   }
 
-  async zones(options?: CallOptions): Promise<ZoneOverview> {
-    const { signal } = callOptions("zones", options);
-    return unlessAborted(signal, "zones", () => this.#port.showZones(signal));
-  }
-
-  [reconfigureMethod](options: NodeOptions): Promise<void> {
-    const settings = nodeSettings(options, allTables) as AllSettings;
-    this.#rollouts.reconfigure(settings);
-    return this.#port.reconfigure(settings, undefined);
+  [reconfigureMethod](options: BaseOptions): Promise<void> {
+    const settings = nodeSettings(options, this.#features);
+    for (const part of this.#parts.values()) part.reconfigure?.(settings);
+    return this.#port.reconfigure(settings);
   }
 
   setHealthy(healthy: boolean): void {
     this.#port.setHealthy(healthy);
     this.#isUnhealthy = !healthy;
-  }
-
-  channel<T = StateValue>(name: string, options?: ChannelOptions): Channel<T> {
-    const scope = checkScope(callOptions("channel", lenient(options), ["scope"]).scope);
-    requireScope(scope, this.#place);
-    return this.#channels.channel(name, scope, this.#place?.region) as Channel<T>;
-  }
-
-  // Files
-
-  async publishFile(path: string, options?: PublishOptions): Promise<PoolFile> {
-    const { path: from, name, version, scope, signal } = checkPublish(path, options);
-    requireScope(scope, this.#place);
-    const isWide = scope === "all";
-    throwIfAborted(signal, "publishing");
-    return traced(this.name, "publishFile", () => this.#port.publishFile(from, name, version, isWide, signal));
-  }
-
-  async fetchFile(name: string, options?: FetchOptions): Promise<PoolFile> {
-    const { version, pin, signal } = checkFetch(name, options);
-    throwIfAborted(signal, "fetching");
-    return traced(this.name, "fetchFile", () => this.#port.fetchFile(name, version, pin, signal));
-  }
-
-  async files(options?: CallOptions): Promise<PoolFile[]> {
-    const { signal } = callOptions("files", options);
-    return unlessAborted(signal, "listing files", () => this.#port.listFiles(signal));
-  }
-
-  async removeFile(name: string, options?: RemoveOptions): Promise<void> {
-    const { version, everywhere, signal } = checkRemove(name, options);
-    await unlessAborted(signal, "removing the file", () => this.#port.removeFile(name, version, everywhere, signal));
-  }
-
-  // Replicated state
-
-  get state(): NodeState {
-    return this.#stateApi.state;
-  }
-
-  get shared(): SharedState {
-    return this.#stateApi.shared;
-  }
-
-  counter(name: string, options?: ScopeOptions): Counter {
-    return this.#stateApi.counter(name, options);
-  }
-
-  counters(options?: ScopeOptions): string[] {
-    return this.#stateApi.counters(options);
-  }
-
-  aggregate(name: string, source: () => number | undefined, options?: AggregateOptions): Aggregate {
-    requireScope(checkScope(options?.scope), this.#place);
-    return this.#stateApi.aggregate(name, source, options);
-  }
-
-  aggregates(): string[] {
-    return this.#stateApi.aggregates();
-  }
-
-  phi(member: string): number | undefined {
-    return this.#stateApi.phi(member);
-  }
-
-  saveState(options?: CallOptions): Promise<void> {
-    return this.#stateApi.saveState(options);
-  }
-
-  // Roll-outs
-
-  get rollouts(): Rollouts {
-    return this.#rollouts.rollouts;
-  }
-
-  rollout(name: string, options: RolloutOptions): Promise<RolloutPart> {
-    return this.#rollouts.rollout(name, options);
-  }
-
-  devices(options?: CallOptions): Promise<DeviceOverview> {
-    return this.#rollouts.devices(options);
   }
 
   // The end
@@ -465,9 +356,7 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
     this.#signal?.removeEventListener("abort", this.#onAbort);
     this.#ended.abort();
     const closed = this.#port.close();
-    this.#stateApi.end();
-    this.#channels.end();
-    await Promise.all([this.#rollouts.end(), closed]);
+    await Promise.all([...Array.from(this.#parts.values(), (part) => part.end?.()), closed]);
     this.endEvents();
   }
 
@@ -484,37 +373,13 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
       if (this.#isStarted) this.emit("error", error);
       void this.#end();
     },
-    // Values are only decoded if there is a listener.
-    state: {
-      changed: (change) => {
-        this.#stateApi.changed(change);
-        if (this.listenerCount("state-change") > 0) this.emit("state-change", changeFor(change));
-      },
-      sharedChanged: (change) => {
-        this.#stateApi.sharedChanged(change);
-        this.#rollouts.sharedChanged(change);
-        if (!isReserved(change) && this.listenerCount("shared-change") > 0)
-          this.emit("shared-change", sharedChangeFor(change));
-      },
-      lost: (count) => this.#stateApi.lost(count),
-    },
-    wide: {
-      region: {
-        sharedChanged: (change) => this.#stateApi.wideChanged("region", change),
-        lost: (count) => this.#stateApi.wideLost("region", count),
-      },
-      all: {
-        sharedChanged: (change) => this.#stateApi.wideChanged("all", change),
-        lost: (count) => this.#stateApi.wideLost("all", count),
-      },
-    },
   };
 
   #onEvent(event: PortEvent): void {
     switch (event.kind) {
       case "member": {
         const { type, member } = event.event;
-        withPhi(member, this.#port.state);
+        this.#completed(member);
         this.stream(event.event);
         publishEvent(this.name, type, [member]);
         this.emit(type, member);
@@ -523,25 +388,33 @@ class PublicNode extends Observable<NodeEventMap, MemberEvent> implements Hearsa
       case "query": {
         const { lTime, id } = event.query;
         const respond = async (payload: Uint8Array | string) =>
-          this.#port.respond(lTime, id, checkPayload(payload) ?? new Uint8Array(0), undefined);
-        if (event.query.name === clockQuery) {
-          respond(String(this.#port.date().getTime())).catch(() => {});
-          break;
-        }
+          this.#port.respond(lTime, id, checkPayload(payload) ?? new Uint8Array(0));
+        const query = { ...event.query, respond };
+        if ([...this.#parts.values()].some((part) => part.onQuery?.(query))) break;
         publishEvent(this.name, "query", [event.query]);
-        this.emit("query", { ...event.query, respond });
+        this.emit("query", query);
         break;
       }
-      case "channel":
-        this.#channels.onMessage(event.message);
+      case "message":
+        this.#parts.get(event.feature)?.onMessage?.(event.message, event.scope);
         break;
       case "plain": {
         const { name, args } = event.event;
         publishEvent(this.name, name, args);
-        if (name === "conflict") warnOfTakenName(this, this.#logger, args[0]);
-        this.emit(name as PlainEvent["name"], ...(args as never));
+        if (name === "conflict") warnOfTakenName(this, this.#logger, args[0] as Conflict);
+        this.#emit(name, args);
       }
     }
+  }
+
+  /** Emits an event of this class or of a feature. */
+  #emit(name: string, args: readonly unknown[]): void {
+    this.emit(name as never, ...(args as never));
+  }
+
+  #completed(member: Member): Member {
+    for (const part of this.#parts.values()) part.complete?.(member);
+    return member;
   }
 
   #membersByName(): Member[] {

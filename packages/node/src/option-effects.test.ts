@@ -187,10 +187,13 @@ function grouped(options: NodeOptions): object {
     detector,
     crashGraceMs,
     channels,
+    signedClaims,
+    levels,
     ...rest
   } = settingsOf(options);
   const { state } = rest;
-  return { ...rest, state: state && { ...{ config: {}, phi, detector, crashGraceMs, channels }, ...state } };
+  const group = state && { ...{ config: {}, phi, detector, crashGraceMs, channels }, ...state };
+  return { ...rest, state: group, signedClaims, levels };
 }
 
 /** The values of settings, and of the settings in them. */

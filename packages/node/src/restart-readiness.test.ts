@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
+import { createNode } from "hearsay/node";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import { createNode } from "./node.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-restart-"));
 const nodes: HearsayNode[] = [];

@@ -10,10 +10,10 @@ import type { Device } from "@hearsay/features/devices/node/device-api";
 import { createDevice } from "@hearsay/features/rollouts/node/devices/create-device";
 import type { DeviceOptions } from "@hearsay/features/rollouts/node/rollout-api";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
+import { createNode } from "hearsay/node";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { freePort } from "../../../tests/loopback.ts";
 import { NodeError } from "./errors.ts";
-import { createNode } from "./node.ts";
 
 const folder = mkdtempSync(join(os.tmpdir(), "hearsay-samples-"));
 const open: HearsayNode[] = [];

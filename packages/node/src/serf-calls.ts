@@ -3,18 +3,18 @@
  * to the protocol machine, and the machine's events to the callers that wait for them.
  */
 
-import { isWide } from "@hearsay/features/levels/node/scope";
 import type { WideScope } from "@hearsay/mesh/scope-names";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import {
   type KeyOperation,
   type QueryRequest,
   type QueryTicket,
   SerfError,
-  type SerfEvent,
   type SerfQueryEvent,
   type SerfUserEvent,
 } from "@hearsay/serf";
 import type { QueryToSend } from "./call-checks.ts";
+import { isWide } from "./call-checks.ts";
 import { abortable } from "./errors.ts";
 import { KeyQueue } from "./key-queue.ts";
 import { keyResult } from "./pool-keys.ts";
@@ -34,11 +34,13 @@ export interface SerfVerbs {
   keys(operation: KeyOperation, key: Uint8Array | undefined, now: number): number;
 }
 
-/** The connection with other zones: `NodeLevels`. Its methods drain the machine. */
+/** The connection with other zones. Its methods drain the machine. */
 export interface OtherZones {
   userEvent(event: EventToSend, scope: WideScope): void;
   /** Sends a query of this node to other zones, too. */
   query(request: QueryRequest, ticket: QueryTicket, scope: WideScope): void;
+  /** Runs a key operation in all zones. */
+  changeKeys(operation: KeyOperation, key: Uint8Array | undefined, signal?: AbortSignal): Promise<KeyResult>;
 }
 
 /** Runs commands in the protocol machine. Implemented by `Engine`, and by tests. */
@@ -154,7 +156,7 @@ export class SerfCalls {
   }
 
   /** Passes the protocol machine's events to the queries and key operations that wait for them. */
-  onEvent(event: SerfEvent): void {
+  onEvent(event: MeshEvent): void {
     switch (event.type) {
       case "query-ack":
         this.#queries.get(event.handle)?.push({ type: "ack", from: event.from });

@@ -1,83 +1,46 @@
-/** Creates the protocol machine of a node from its settings and the files and sockets opened for it. */
+/** Creates the protocol machine of a pool from the node's settings and features, and the engine that runs it. */
 
-import type { Rng } from "@hearsay/core";
-import { openIdentity } from "@hearsay/features/identity/node/identity-file";
-import { RevocationFile } from "@hearsay/features/identity/node/revocation-file";
-import type { Signer } from "@hearsay/features/identity/protocol/signer";
-import { StateStore } from "@hearsay/features/state/node/state-store";
+import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { MeshEvent } from "@hearsay/mesh/types";
 import type { SerfConfig } from "@hearsay/serf";
-import { Facade } from "@hearsay/sim/facade";
-import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import type { Keyring } from "@hearsay/wire";
 import { allowedBy } from "./address-ranges.ts";
-import type { AllSettings } from "./all-tables.ts";
 import type { Logger } from "./api.ts";
 import type { Binding } from "./binding.ts";
+import { Conditions, type ConditionsOptions } from "./conditions.ts";
+import { Engine, type EngineOptions } from "./engine.ts";
+import { logEvent } from "./event-log.ts";
+import type { Feature } from "./feature.ts";
 import { writeKeyringFile } from "./keyring-file.ts";
 import { LiveKeyring } from "./live-keyring.ts";
 import type { Platform } from "./platform.ts";
-import type { TimeSource } from "./scheduler.ts";
+import type { NodeSettings } from "./settings.ts";
 import { codecFor, isEncrypted } from "./shared-parts.ts";
-import { SnapshotRecorder } from "./snapshot-recorder.ts";
+import type { SnapshotRecorder } from "./snapshot-recorder.ts";
 
-/** Counter generations that can begin in the same millisecond and still differ. */
-const GENERATIONS_PER_MS = 4096;
-/** Period after which generation numbers repeat, so that they remain exact in a double: ms, about 70 years. */
-const GENERATIONS_REPEAT_MS = 2 ** 41;
+/** The events of features are in it too, but have no type here. */
+export type PoolMachine = ExtendedSerf<never>;
 
-/** The open sockets and files of a node. */
+/** The settings, sockets and files with which a node is a member of a pool. */
 export interface Parts {
+  readonly settings: NodeSettings;
+  readonly features: readonly Feature[];
   readonly binding: Binding;
   readonly platform: Platform;
+  readonly logger: Logger | undefined;
   /** The keyring that the codec uses. Undefined: the node never encrypts. */
   readonly keyring: Keyring | undefined;
-  readonly recorder: SnapshotRecorder | undefined;
-  readonly store: StateStore | undefined;
-  /** Undefined: claims are not signed. */
-  readonly signer: Signer | undefined;
-  /** Undefined: revoked keys are kept in memory only. */
-  readonly revocations: RevocationFile | undefined;
+  readonly recorder?: SnapshotRecorder | undefined;
+  /** The results of `Feature.load`, by feature. */
+  readonly saved: ReadonlyMap<string, unknown>;
 }
 
-type MachineParts = Omit<Parts, "revocations"> & { readonly revocations: Pick<RevocationFile, "saved"> | undefined };
-
-/** The files of earlier runs. */
-export type SavedFiles = Pick<Parts, "recorder" | "store" | "signer" | "revocations">;
-
-/**
- * Opens and reads the files of earlier runs.
- * @throws NodeError SNAPSHOT, STATE_FILE, IDENTITY_FILE; nothing is left open then
- */
-export async function openSavedFiles(
-  settings: AllSettings,
-  logger: Logger | undefined,
-  platform: Platform,
-): Promise<SavedFiles> {
-  const { disk, scheduler } = platform;
-  const { signedClaims, snapshotPath = signedClaims?.file } = settings;
-  const signer = signedClaims && (await openIdentity(signedClaims.file, scheduler.time.wallNow(), logger, platform));
-  const hasRevocations = signedClaims?.trust.authority !== undefined && snapshotPath !== undefined;
-  const revocations = hasRevocations ? await RevocationFile.open(`${snapshotPath}.revoked`, logger, disk) : undefined;
-  const recorder = await SnapshotRecorder.open(settings, logger, platform);
-  try {
-    return {
-      signer,
-      revocations,
-      recorder,
-      store: await StateStore.open(settings.state, logger, disk, scheduler.time),
-    };
-  } catch (error) {
-    await recorder?.close();
-    throw error;
-  }
-}
-
-export function makeMachine(
-  settings: AllSettings,
-  { binding, platform, keyring, recorder, store, signer, revocations }: MachineParts,
-): Facade {
+export function makeMachine({ settings, features, binding, platform, keyring, recorder, saved }: Parts): PoolMachine {
   const rng = platform.newRng();
-  return new Facade({
+  const { time } = platform.scheduler;
+  const context = { features, platform, rng, isEncrypted: isEncrypted(settings, keyring) };
+  const write = (path: string, keys: readonly Uint8Array[]) => writeKeyringFile(path, keys, platform.disk);
+  const options = {
     name: settings.name,
     addr: binding.addr,
     port: binding.port,
@@ -88,66 +51,62 @@ export function makeMachine(
     rng,
     names: platform.names(),
     seen: platform.seen,
-    wallNow: () => platform.scheduler.time.wallNow(),
+    wallNow: () => time.wallNow(),
+    wallOffsetMs: time.wallNow() - time.now(),
     tags: settings.tags,
     protocol: settings.protocol,
     serfConfig: serfConfigFor(settings),
     coordinates: settings.coordinates,
-    flapDamping: settings.flapDamping,
-    ...(keyring
-      ? {
-          keyring: new LiveKeyring(keyring, settings.keyringFile, (path, keys) =>
-            writeKeyringFile(path, keys, platform.disk),
-          ),
-        }
-      : {}),
+    ...(keyring ? { keyring: new LiveKeyring(keyring, settings.keyringFile, write) } : {}),
     ...(recorder?.restored ? { restored: recorder.restored } : {}),
-    ...(settings.state
-      ? {
-          extensions: {
-            ...extensionsFor(settings, store?.lastGeneration ?? 0, platform.scheduler.time, rng),
-            hasLevels: settings.levels !== undefined,
-            isEncrypted: isEncrypted(settings, keyring),
-            servesDevices: settings.devices,
-            ...(settings.signedClaims && signer
-              ? {
-                  identity: {
-                    ...settings.signedClaims,
-                    signer,
-                    label: settings.label,
-                    revocations: revocations?.saved ?? [],
-                  },
-                }
-              : {}),
-          },
-        }
-      : {}),
-  });
+  };
+  const extensions = features.flatMap((one) => one.extensions?.(settings, context, saved.get(one.name)) ?? []);
+  return new ExtendedSerf(options, extensions);
 }
 
-/** Each run has a new generation. It is higher than all earlier ones, even if the system's clock was set back since. */
-function extensionsFor(
-  { state, phi, detector, crashGraceMs, channels }: AllSettings,
-  lastGeneration: number,
-  time: TimeSource,
-  rng: Rng,
-): ExtensionSettings {
-  const wallMs = time.wallNow();
-  return {
-    wallOffsetMs: wallMs - time.now(),
-    generation: Math.max(wallMs, lastGeneration + 1),
-    counterGeneration:
-      (wallMs % GENERATIONS_REPEAT_MS) * GENERATIONS_PER_MS + rng.fork("counter generation").below(GENERATIONS_PER_MS),
-    state: state!.config,
-    phi,
-    detector,
-    crashGraceMs,
-    channels,
-  };
+export interface PoolHooks
+  extends Pick<EngineOptions<MeshEvent>, "onEvent" | "onDrained" | "onSeedsTried" | "onFailure">,
+    Pick<ConditionsOptions, "address" | "emit" | "reviewed"> {
+  /** Whether a join without replay leaves out the user events from before it. */
+  readonly ignoreOldEvents: boolean;
+  /** Number of dropped messages of the layers that emit no event for each. */
+  drops(): Readonly<Record<string, number>>;
+}
+
+/** Makes the engine of a machine. It logs the machine's events and the conditions of the pool. */
+export function makeEngine(parts: Parts, machine: PoolMachine, hooks: PoolHooks): Engine<MeshEvent> {
+  const { settings, features, binding, platform, logger, keyring, recorder } = parts;
+  const engine: Engine<MeshEvent> = new Engine<MeshEvent>({
+    ...{ ...hooks, settings, binding, machine, platform, logger },
+    swim: machine.swim,
+    join: (to, now, replay) => machine.join(to, now, { ignoreOldEvents: hooks.ignoreOldEvents && !replay }),
+    joined: (now) => machine.joined(now),
+    leave: (now) => machine.leave(now),
+    setAddress: (addr, now) => machine.setAddress(addr, now),
+    onEvent: (event) => {
+      logEvent(logger, event);
+      conditions.onEvent(event);
+      hooks.onEvent(event);
+    },
+    onDrained: () => {
+      hooks.onDrained?.();
+      conditions.onDrained(hooks.drops);
+    },
+    ...(recorder ? { remembered: recorder.poolFor(machine.serf) } : {}),
+  });
+  const conditions = new Conditions({
+    ...{ ...hooks, features, logger },
+    probeTimeoutMs: settings.config.probeTimeoutMs,
+    isEncrypted: () => (keyring?.size ?? 0) > 0,
+    members: () => machine.serf.members(),
+    now: () => engine.driver.now(),
+    isAddressOutdated: () => engine.isAddressOutdated,
+  });
+  return engine;
 }
 
 /** `reconnectTimeoutMs` is one public setting, but the layers of memberlist and Serf both need it. */
-function serfConfigFor(settings: AllSettings): Partial<SerfConfig> {
+function serfConfigFor(settings: NodeSettings): Partial<SerfConfig> {
   const { broadcastTimeoutMs, tombstoneTimeoutMs, userEventSizeLimit, querySizeLimit, queryResponseSizeLimit } =
     settings;
   return {

@@ -1,9 +1,9 @@
 /** Tests small parts of a node: members as programs see them, shared codecs and names, key operations, printing. */
 import { inspect } from "node:util";
 import { nodeIdentity } from "@hearsay/features/identity/node/node-identity";
-import { Capability, capabilitiesOf, withCapabilities } from "@hearsay/mesh/capabilities";
+import { capabilitiesOf, withCapabilities } from "@hearsay/mesh/capabilities";
 import { expect, test } from "vitest";
-import { memberFor, withPhi } from "./member.ts";
+import { memberFor } from "./member.ts";
 import { Observable } from "./observable.ts";
 import { poolSettings } from "./options.ts";
 import { seededPlatform } from "./platform.ts";
@@ -31,24 +31,6 @@ test("a member as programs see it", () => {
   expect([own!.tags, Object.keys(own!.reservedTags).length]).toEqual([{ role: "web", hk: "mine" }, 1]);
   expect([signed!.tags, signed!.reservedTags]).toEqual([{ role: "web" }, expect.objectContaining({ hk: "KEY" })]);
   expect(signed!.capabilities).toEqual(capabilitiesOf(signing));
-});
-
-test("reading `phi` for the first time starts heartbeats, copying a member does not", () => {
-  const port = {
-    usesPhi: false,
-    phi: () => (port.usesPhi ? 1.5 : undefined),
-    usePhi() {
-      port.usesPhi = true;
-    },
-  };
-  const member = () => ({ name: "a", capabilities: Capability.state }) as never;
-  const first = withPhi(member(), port as never);
-  expect([{ ...first }, port.usesPhi]).toEqual([{ name: "a", capabilities: Capability.state }, false]);
-  expect([first.phi, port.usesPhi]).toEqual([1.5, true]);
-  expect({ ...withPhi(member(), port as never) }).toMatchObject({ phi: 1.5 });
-  port.usesPhi = false;
-  expect(withPhi({ name: "b", capabilities: "" } as never, port as never).phi).toBeUndefined();
-  expect([port.usesPhi, "phi" in withPhi(member(), undefined)]).toEqual([false, false]);
 });
 
 test("nodes with the same settings and without keys share a codec", () => {
@@ -120,13 +102,13 @@ test("key operations", async () => {
 test("arguments of the calls about identities", async () => {
   const asked: unknown[] = [];
   const note = async (...args: unknown[]) => void asked.push(args);
-  const identity = nodeIdentity({ showIdentity: note, revokeKey: note, forgetKey: note } as never);
+  const identity = nodeIdentity({ show: note, revoke: note, forget: note } as never);
   await identity.forget("web-1");
   await identity.show();
   for (const call of [() => identity.forget(""), () => identity.forget(5 as never), () => identity.revoke("AAAA")]) {
     await expect(call()).rejects.toMatchObject({ code: "BAD_OPTION" });
   }
-  expect(asked).toEqual([["web-1", undefined], [undefined]]);
+  expect(asked).toEqual([["web-1"], []]);
 });
 
 test("a node prints and serializes as a few fields", () => {

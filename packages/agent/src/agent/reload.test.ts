@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createNode, type HearsayNode, type NodeOptions } from "@hearsay/node";
+import { createNode, type HearsayNode, type NodeOptions } from "hearsay";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
 import { freePort } from "../../../../tests/loopback.ts";
 import {

@@ -1,4 +1,4 @@
-import { createNode } from "@hearsay/node";
+import { createNode } from "hearsay";
 import { expect, test } from "vitest";
 import { type AgentConfig, DEFAULT_CONFIG, table } from "../../test/composed.ts";
 import { inFlagWords, inKeyWords, settingIn } from "./flag-words.ts";

@@ -1,6 +1,6 @@
 /** Metrics of agents and nodes in one process, by `hearsay info -format=prometheus`. */
 import { createServer } from "node:net";
-import { createNode, metricsText } from "@hearsay/node";
+import { createNode, metricsText } from "hearsay";
 import { afterEach, expect, test, vi } from "vitest";
 import { startNode } from "../../test/pool.ts";
 import { agent, endAgents, failure, ok } from "../../test/running-agents.ts";

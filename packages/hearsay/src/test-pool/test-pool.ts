@@ -5,12 +5,12 @@ import { createDeviceOn } from "@hearsay/features/rollouts/node/devices/create-d
 import type { Device, HearsayNode, NodeOptions } from "@hearsay/node";
 import type { Binding } from "@hearsay/node/binding";
 import { NodeError, optionError } from "@hearsay/node/errors";
-import { createNodeOn } from "@hearsay/node/node";
 import { checkNames, checkSetting } from "@hearsay/node/option-checks";
 import { type Platform, seededPlatform } from "@hearsay/node/platform";
 import { reconfigure } from "@hearsay/node/reconfigure";
 import { addressOf, endpointOf, World } from "@hearsay/sim";
 import { parseDuration } from "@hearsay/sim/scenario/syntax";
+import { createNodeOn } from "../node.ts";
 import type {
   TestDeviceOptions,
   TestDisk,
@@ -102,9 +102,10 @@ export class MemoryPool implements TestPool {
     await Promise.all([
       import("@hearsay/features/devices/node/gateway"),
       import("@hearsay/features/devices/node/running-device"),
-      import("@hearsay/features/files/node/parts"),
+      import("@hearsay/features/files/node/file-service"),
       import("@hearsay/features/levels/node/node-levels"),
       import("@hearsay/features/rollouts/node/devices/device-rollouts"),
+      import("@hearsay/features/rollouts/node/devices/gateway-duty"),
       import("@hearsay/features/rollouts/node/parts"),
     ]);
     for (const options of nodes) this.#enter(options);

@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { describe, expect, test } from "vitest";
 import { closedAddress } from "../../../../tests/loopback.ts";
 
-const built = fileURLToPath(new URL("../../dist/index.js", import.meta.url));
+const built = fileURLToPath(new URL("../../../hearsay/dist/index.js", import.meta.url));
 const run = promisify(execFile);
 
 /** Runs a program that can use `createNode` and some helpers. Returns its result. */

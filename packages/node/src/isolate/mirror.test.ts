@@ -90,10 +90,10 @@ test("errors between the threads keep code, message, option and cause", () => {
   expect(plain(new TypeError("a bug"))).toEqual(["INTERNAL", "TypeError: a bug", undefined, ["a bug", false]]);
 });
 
-test("channel messages may wait up to 32 MiB, and their loss is not reported here", () => {
+test("messages of features may wait up to 32 MiB, and their loss is not reported here", () => {
   const mirror = new Mirror();
   const message = (number: number, bytes: number) =>
-    ({ kind: "channel", message: { number, value: { length: bytes } } }) as unknown as PortEvent;
+    ({ kind: "message", feature: "x", scope: "zone", message: number, bytes }) as const;
   const MiB = 1024 * 1024;
   mirror.event(event(0));
   for (const [number, bytes] of [10, 10, 12, 1, 32].entries()) {

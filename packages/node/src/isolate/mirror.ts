@@ -1,15 +1,14 @@
 /**
  * Collects the changes that the worker has not sent to the main thread yet. Its size is bounded: of members and evidence only
- * the latest version is kept, and of events and log lines the oldest are dropped. Member events, channel messages and other
- * events have separate limits, so that many of one group do not displace those of another. If the main thread is blocked for an hour, it then receives a
- * single batch.
+ * the latest version is kept, and of events and log lines the oldest are dropped. Member events, messages of features and other
+ * events have separate limits, so that many of one group do not displace those of another. If the main thread is blocked for an
+ * hour, it then receives a single batch.
  */
 
-import type { StateBatch } from "@hearsay/features/state/node/state-protocol";
 import type { Member, WallEvidence } from "../api.ts";
 import { EVENT_BUFFER } from "../event-stream.ts";
 import type { NodePort, PortEvent } from "../node-port.ts";
-import type { Batch, LogLine, WideBatches } from "./protocol.ts";
+import type { Batch, LogLine } from "./protocol.ts";
 
 /** The source of the present data when a batch is created. */
 export type MirrorSource = Pick<
@@ -19,19 +18,19 @@ export type MirrorSource = Pick<
 
 const MAX_LINES = 256;
 
-const groups = ["member", "channel", "other"] as const;
+const groups = ["member", "message", "other"] as const;
 type Group = (typeof groups)[number];
-/** Largest size of the channel messages that wait, together: bytes. */
-const MAX_CHANNEL_BYTES = 32 * 1024 * 1024;
+/** Largest size of the messages that wait, together: bytes. */
+const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
 /** Most events of each group that wait. */
-const limits: Readonly<Record<Group, number>> = { member: EVENT_BUFFER, channel: 16_384, other: EVENT_BUFFER };
+const limits: Readonly<Record<Group, number>> = { member: EVENT_BUFFER, message: 16_384, other: EVENT_BUFFER };
 
 function groupOf({ kind }: PortEvent): Group {
-  return kind === "member" || kind === "channel" ? kind : "other";
+  return kind === "member" || kind === "message" ? kind : "other";
 }
 
 function bytesOf(event: PortEvent): number {
-  return event.kind === "channel" ? event.message.value.length : 0;
+  return event.kind === "message" ? event.bytes : 0;
 }
 
 export class Mirror {
@@ -41,7 +40,7 @@ export class Mirror {
   #events: PortEvent[] = [];
   /** Number of events in `#events`, by group. */
   readonly #counts = new Map<Group, number>(groups.map((group) => [group, 0]));
-  #channelBytes = 0;
+  #messageBytes = 0;
   #droppedEvents = 0;
   #droppedOthers = 0;
   #lines: LogLine[] = [];
@@ -65,10 +64,10 @@ export class Mirror {
     const group = groupOf(event);
     this.#events.push(event);
     this.#counts.set(group, this.#counts.get(group)! + 1);
-    this.#channelBytes += bytesOf(event);
+    this.#messageBytes += bytesOf(event);
     while (
       this.#counts.get(group)! > limits[group] ||
-      (group === "channel" && this.#channelBytes > MAX_CHANNEL_BYTES)
+      (group === "message" && this.#messageBytes > MAX_MESSAGE_BYTES)
     ) {
       this.#dropOldest(group);
     }
@@ -80,8 +79,7 @@ export class Mirror {
       1,
     );
     this.#counts.set(group, this.#counts.get(group)! - 1);
-    this.#channelBytes -= bytesOf(dropped!);
-    // Subscriptions find lost channel messages by their numbers.
+    this.#messageBytes -= bytesOf(dropped!);
     if (group === "member") this.#droppedEvents++;
     else if (group === "other") this.#droppedOthers++;
   }
@@ -91,12 +89,8 @@ export class Mirror {
     if (this.#lines.length > MAX_LINES) this.#lines.shift();
   }
 
-  /**
-   * Returns all changes since the last call.
-   * @param state the changes of replicated state
-   * @param wide those of the shared data of several zones
-   */
-  take(source: MirrorSource, state?: StateBatch, wide: WideBatches = {}): Batch {
+  /** Returns all changes since the last call. */
+  take(source: MirrorSource, mirrors: Batch["mirrors"] = {}): Batch {
     const members: Member[] = [];
     const forgotten: string[] = [];
     const evidence: [string, readonly WallEvidence[]][] = [];
@@ -115,8 +109,7 @@ export class Mirror {
       droppedEvents: this.#droppedEvents,
       droppedOthers: this.#droppedOthers,
       lines: this.#lines,
-      state,
-      wide,
+      mirrors,
       drops: source.stats().drops,
       joinProblem: source.joinProblem,
       isSyncing: source.isSyncing,
@@ -126,7 +119,7 @@ export class Mirror {
     this.#coordinates.clear();
     this.#events = [];
     for (const group of groups) this.#counts.set(group, 0);
-    this.#channelBytes = 0;
+    this.#messageBytes = 0;
     this.#droppedEvents = 0;
     this.#droppedOthers = 0;
     this.#lines = [];

@@ -1,36 +1,29 @@
 /** The messages between the main thread and the worker. All data can be cloned. */
 
-import type { ChannelPort } from "@hearsay/features/channels/node/channel-port";
-import type { FilePort } from "@hearsay/features/files/node/file-port";
-import type { SharedCommands, StateCommands } from "@hearsay/features/state/node/state-port";
-import type { StateBatch, StateCallArgs } from "@hearsay/features/state/node/state-protocol";
-import type { WideScope } from "@hearsay/mesh/scope-names";
-import type { AllSettings } from "../all-tables.ts";
 import type { Member, NodeStats, WallEvidence } from "../api.ts";
 import { NodeError, type NodeErrorCode } from "../errors.ts";
 import type { NodeCalls, PortEvent } from "../node-port.ts";
-import type { Coordinate, QueryRecord } from "../serf-api.ts";
+import type { Coordinate, QueryRecord, Scope } from "../serf-api.ts";
+import type { NodeSettings } from "../settings.ts";
 
 export interface WorkerStart {
-  readonly settings: AllSettings;
+  readonly settings: NodeSettings;
   /** Whether the main thread has a logger. */
   readonly logging: boolean;
   /** The numbers of `statNames`, ENCRYPTED and MEASURES. The worker writes them; the main thread reads them at any time. */
   readonly counters: SharedArrayBuffer;
 }
 
-/**
- * The calls to the worker: the methods of `NodePort` and `StatePort` with these names, and calls about aggregates and queries
- * of this node. An `AbortSignal` becomes an `abort` message.
- */
+/** A feature and one of its scopes. */
+export type PortName = `${string} ${Scope}`;
+
+/** The calls to the worker: the methods of `NodePort` with these names, and those of services. */
 export type Method =
   | keyof NodeCalls
-  | keyof ChannelPort
-  | keyof FilePort
-  | `state.${keyof StateCommands}`
-  /** The same for the shared data of several zones. */
-  | `${WideScope}.${keyof SharedCommands}`
-  | keyof StateCallArgs
+  /** A method of a service. */
+  | `${PortName} ${string}`
+  /** Arguments: a `PortName`, and a message to its `Collector`. */
+  | "tell"
   | "start"
   | "leave"
   | "close"
@@ -41,7 +34,14 @@ export type Method =
   | "endQuery";
 
 export type ToWorker =
-  | { readonly type: "call"; readonly id: number; readonly method: Method; readonly args: readonly unknown[] }
+  | {
+      readonly type: "call";
+      readonly id: number;
+      readonly method: Method;
+      readonly args: readonly unknown[];
+      /** The last argument was an `AbortSignal`. The worker adds its own, which follows the message `abort`. */
+      readonly hasSignal?: boolean;
+    }
   | { readonly type: "abort"; readonly id: number }
   /** The main thread has read the last batch and accepts the next one. */
   | { readonly type: "taken" };
@@ -51,9 +51,6 @@ export interface LogLine {
   readonly fields: object;
   readonly message: string;
 }
-
-/** A scope is missing if its data have not changed. */
-export type WideBatches = Readonly<Partial<Record<WideScope, StateBatch>>>;
 
 /** The changes since the last batch. */
 export interface Batch {
@@ -69,10 +66,8 @@ export interface Batch {
   /** Number of other events dropped before `events`. */
   readonly droppedOthers: number;
   readonly lines: readonly LogLine[];
-  /** Undefined if nothing has changed or the node has no replicated state. */
-  readonly state: StateBatch | undefined;
-  /** The same for the shared data of several zones. */
-  readonly wide: WideBatches;
+  /** The changes that the features' collectors have taken, by `PortName`. */
+  readonly mirrors: Readonly<Record<string, unknown>>;
   readonly drops: Readonly<Record<string, number>>;
   readonly joinProblem: string | undefined;
   readonly isSyncing: boolean;

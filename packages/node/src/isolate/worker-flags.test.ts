@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
 
-const built = new URL("../../dist/index.js", import.meta.url);
+const built = new URL("../../../hearsay/dist/index.js", import.meta.url);
 const program = `
 import { createNode } from ${JSON.stringify(built.href)};
 const node = await createNode({ name: "a", bind: "127.63.0.1:0", isolate: true });

@@ -4,11 +4,11 @@ import { EventEmitter } from "node:events";
 import type { MessagePort } from "node:worker_threads";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { NodeOptions } from "hearsay/api";
+import { createNode } from "hearsay/node";
 import { afterEach, expect, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
 import { checkQuery } from "../call-checks.ts";
 import { initialMeasures, packMeasures } from "../metrics/measures.ts";
-import { createNode } from "../node.ts";
 import { features, settingsOf } from "../testing/all-features.ts";
 import { turns, until } from "../testing/fake-machine.ts";
 import { type Batch, MEASURES, type Method, type ToMain, type ToWorker } from "./protocol.ts";
@@ -49,7 +49,7 @@ function begin(options: NodeOptions = {}) {
   const { received } = port;
   const counters = new SharedArrayBuffer(8 * (MEASURES + packMeasures({}, initialMeasures(features)).length));
   const settings = settingsOf({ name: "me", bind: `${loopback}:0`, profile: "local", ...options });
-  const host = new WorkerHost(port as unknown as MessagePort, { settings, logging: true, counters });
+  const host = new WorkerHost(port as unknown as MessagePort, { settings, logging: true, counters }, features);
   let calls = 0;
   const send = (message: ToWorker) => void port.emit("message", message);
   const call = async (method: Method, ...args: unknown[]) => {

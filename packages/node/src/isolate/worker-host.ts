@@ -1,19 +1,14 @@
 /** Runs an isolated node in its worker thread, and sends its changes and events to the main thread. */
 
 import type { MessagePort } from "node:worker_threads";
-import { carryOutState, isStateCall, type SourceValues } from "@hearsay/features/state/node/state-host";
-import { StateMirror, type StateSource } from "@hearsay/features/state/node/state-mirror";
-import type { StateBatch } from "@hearsay/features/state/node/state-protocol";
-import { WideMirror } from "@hearsay/features/state/node/wide-mirror";
-import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { QueryRequest } from "@hearsay/serf";
-import { allTables } from "../all-tables.ts";
 import type { Logger } from "../api.ts";
 import type { NodeError } from "../errors.ts";
+import { type Collector, type Feature, scopesOf } from "../feature.ts";
 import { LocalPort } from "../local-port.ts";
 import { initialMeasures, packMeasures } from "../metrics/measures.ts";
 import type { NodeListener, PortEvent } from "../node-port.ts";
-import type { QueryCall } from "../serf-api.ts";
+import type { QueryCall, Scope } from "../serf-api.ts";
 import { Mirror } from "./mirror.ts";
 import {
   ENCRYPTED,
@@ -25,7 +20,6 @@ import {
   statNames,
   type ToMain,
   type ToWorker,
-  type WideBatches,
   type WorkerStart,
 } from "./protocol.ts";
 
@@ -41,19 +35,13 @@ const COMPARE_EVERY_MS = 30_000;
  */
 const COORDINATES_EVERY_MS = 1000;
 
-const initial = initialMeasures(allTables);
-
 export class WorkerHost implements NodeListener {
-  readonly state = new StateMirror(() => this.#flushSoon());
-  readonly wide = {
-    region: new WideMirror(() => this.#flushSoon()),
-    all: new WideMirror(() => this.#flushSoon()),
-  };
   readonly #port: MessagePort;
   readonly #start: WorkerStart;
+  readonly #features: readonly Feature[];
   readonly #mirror = new Mirror();
-  readonly #sourceValues: SourceValues = new Map();
-  #stateSource: StateSource | undefined;
+  /** By `PortName`. */
+  readonly #collectors = new Map<string, Collector>();
   readonly #counters: Float64Array;
   readonly #calls = new Map<number, AbortController>();
   /** Open queries, by the main thread's number. */
@@ -69,7 +57,8 @@ export class WorkerHost implements NodeListener {
   #measuredAt = -Infinity;
   #comparedAt = -Infinity;
 
-  constructor(port: MessagePort, start: WorkerStart) {
+  constructor(port: MessagePort, start: WorkerStart, features: readonly Feature[]) {
+    this.#features = features;
     this.#port = port;
     this.#start = start;
     this.#counters = new Float64Array(start.counters);
@@ -100,9 +89,7 @@ export class WorkerHost implements NodeListener {
 
   onDrained(): void {
     const now = performance.now();
-    if (this.#stateSource) this.state.drained(now, this.#stateSource);
-    this.wide.region.drained(now);
-    this.wide.all.drained(now);
+    if (this.#due(now).length > 0) this.#flushSoon();
     if (now - this.#countedAt >= COUNTERS_EVERY_MS) {
       this.#countedAt = now;
       this.#count();
@@ -116,7 +103,7 @@ export class WorkerHost implements NodeListener {
   readonly #onMessage = (message: ToWorker): void => {
     switch (message.type) {
       case "call":
-        void this.#call(message.id, message.method, message.args);
+        void this.#call(message);
         break;
       case "abort":
         this.#calls.get(message.id)?.abort();
@@ -128,17 +115,17 @@ export class WorkerHost implements NodeListener {
     }
   };
 
-  async #call(id: number, method: Method, args: readonly unknown[]): Promise<void> {
-    const controller = new AbortController();
-    this.#calls.set(id, controller);
+  async #call({ id, method, args, hasSignal }: Extract<ToWorker, { readonly type: "call" }>): Promise<void> {
+    const controller = hasSignal ? new AbortController() : undefined;
+    if (controller) this.#calls.set(id, controller);
     try {
-      const value = await this.#carryOut(method, args, controller.signal);
+      const value = await this.#carryOut(method, controller ? [...args, controller.signal] : args);
       // The main thread must see the changes of the call before its answer.
       this.#flush(true);
       this.#post({ type: "answer", id, value });
       if (method === "leave") this.#closePort();
     } catch (error) {
-      // A call can change something and then fail: an addition to a counter counts even if it could not be written to the disk.
+      // A call can change something and then fail, such as a change that could not be written to the disk.
       this.#flush(true);
       this.#post({ type: "refusal", id, error: plainError(error) });
     }
@@ -146,13 +133,10 @@ export class WorkerHost implements NodeListener {
     if (method === "close") this.#closePort();
   }
 
-  async #carryOut(method: Method, args: readonly unknown[], signal: AbortSignal): Promise<unknown> {
-    if (method === "start") return this.#startNode(signal);
+  async #carryOut(method: Method, args: readonly unknown[]): Promise<unknown> {
+    if (method === "start") return this.#startNode(args[0] as AbortSignal | undefined);
     const node = this.#node;
     if (!node) return undefined;
-    const { state: calls } = node;
-    if (calls && isStateCall(method))
-      return carryOutState({ calls, mirror: this.state, values: this.#sourceValues }, method, args);
     switch (method) {
       case "query":
         return this.#query(node, args[0] as number, args[1] as QueryRequest);
@@ -161,19 +145,22 @@ export class WorkerHost implements NodeListener {
       case "leave":
         await node.leave();
         return node.close();
+      case "tell":
+        return this.#collectors.get(args[0] as string)?.onMessage?.(args[1]);
       default: {
-        const [, place, name = method] = /^(state|region|all)\.(.*)$/.exec(method) ?? [];
-        const target = place === undefined ? node : place === "state" ? calls : calls?.wide?.[place as WideScope];
-        return (target as unknown as Record<string, (...args: readonly unknown[]) => unknown>)[name]!(...args, signal);
+        const [name, scope, feature] = method.split(" ").reverse();
+        const target = feature ? node.portOf(feature, scope as Scope) : node;
+        return (target as Record<string, (...args: readonly unknown[]) => unknown>)[name!]!(...args);
       }
     }
   }
 
   /** Returns the advertised port. */
-  async #startNode(signal: AbortSignal): Promise<number> {
+  async #startNode(signal: AbortSignal | undefined): Promise<number> {
     const { settings, logging } = this.#start;
     const context = { logger: logging ? this.#logger() : undefined, signal };
-    const node = (await LocalPort.open(settings, context))(this);
+    const mirrors = await Promise.all(this.#features.map((feature) => feature.mirror?.()));
+    const node = (await LocalPort.open(this.#features, settings, context))(this);
     try {
       await node.start(signal);
     } catch (error) {
@@ -181,11 +168,11 @@ export class WorkerHost implements NodeListener {
       throw error;
     }
     this.#node = node;
-    const { state: calls } = node;
-    if (calls) {
-      this.#stateSource = { calls, members: () => node.names().filter((name) => name !== settings.name) };
-      this.state.attach(calls.counters.table);
-      for (const scope of ["region", "all"] as const) this.wide[scope].connect(calls.wide?.[scope]);
+    for (const [i, feature] of this.#features.entries()) {
+      for (const scope of scopesOf(feature, settings)) {
+        const service = node.portOf(feature.name, scope);
+        if (service && mirrors[i]) this.#collectors.set(`${feature.name} ${scope}`, mirrors[i].collect(service));
+      }
     }
     for (const name of node.names().sort()) this.#mirror.change(name);
     this.#mirror.coordinate(settings.name);
@@ -219,7 +206,7 @@ export class WorkerHost implements NodeListener {
     const now = performance.now();
     if (now - this.#measuredAt < MEASURE_EVERY_MS) return;
     this.#measuredAt = now;
-    this.#counters.set(packMeasures(this.#node!.measures(), initial), MEASURES);
+    this.#counters.set(packMeasures(this.#node!.measures(), initialMeasures(this.#features)), MEASURES);
   }
 
   #compare(): void {
@@ -246,23 +233,20 @@ export class WorkerHost implements NodeListener {
    * there are few.
    */
   #flush(anyway = false): void {
-    const { region, all } = this.wide;
-    const isEmpty = this.#mirror.empty && (this.state.empty || !this.#stateSource) && region.empty && all.empty;
-    if (!this.#node || isEmpty || !(this.#mayNotify || anyway)) return;
+    if (!this.#node || !(this.#mayNotify || anyway)) return;
+    const now = performance.now();
+    const due = this.#due(now);
+    if (this.#mirror.empty && due.length === 0) return;
     this.#mayNotify = false;
-    this.#notifiedAt = performance.now();
+    this.#notifiedAt = now;
     this.#count();
-    this.#post({ type: "batch", batch: this.#mirror.take(this.#node, this.#stateBatch(), this.#wideBatches()) });
+    const mirrors = Object.fromEntries(due.map(([name, collector]) => [name, collector.take(now)]));
+    this.#post({ type: "batch", batch: this.#mirror.take(this.#node, mirrors) });
   }
 
-  #wideBatches(): WideBatches {
-    const [region, all] = [this.wide.region.take(), this.wide.all.take()];
-    return { ...(region ? { region } : {}), ...(all ? { all } : {}) };
-  }
-
-  #stateBatch(): StateBatch | undefined {
-    if (!this.#stateSource || this.state.empty) return undefined;
-    return this.state.take(this.#stateSource);
+  /** The collectors that have changes. */
+  #due(now: number): [port: string, collector: Collector][] {
+    return [...this.#collectors].filter(([, collector]) => collector.isDue(now));
   }
 
   #logger(): Logger {

@@ -2,13 +2,15 @@
 
 import { EventEmitter, getEventListeners } from "node:events";
 import type { Worker } from "node:worker_threads";
+import type { CounterPort } from "@hearsay/features/counters/node/counter-calls";
+import type { StatePort } from "@hearsay/features/state/node/state-port";
 import type { NodeOptions } from "hearsay/api";
 import { afterEach, expect, test, vi } from "vitest";
 import type { Member, WallEvidence } from "../api.ts";
 import { NodeError } from "../errors.ts";
 import { initialMeasures, type NodeMeasures, packMeasures, unpackMeasures } from "../metrics/measures.ts";
 import type { PortEvent } from "../node-port.ts";
-import type { QueryRecord } from "../serf-api.ts";
+import type { QueryRecord, Scope } from "../serf-api.ts";
 import { features, settingsOf } from "../testing/all-features.ts";
 import { recordingLogger } from "../testing/recording-logger.ts";
 import {
@@ -54,14 +56,14 @@ async function setUp(options: NodeOptions = {}) {
     data = given;
     return worker as unknown as Worker;
   };
-  const shared = (scope: string) => ({
-    sharedChanged: ({ key }: { key: string }) => void seen.push(`${scope} ${key}`),
-    lost: () => {},
-  });
-  const make = await WorkerPort.open(settingsOf({ name: "me", ...options }), { logger }, start);
+  const make = await WorkerPort.open(
+    features,
+    { source: "", isText: true },
+    settingsOf({ name: "me", ...options }),
+    { logger },
+    start,
+  );
   const port = make({
-    state: { changed: ({ key }) => void seen.push(`own ${key}`), ...shared("shared") },
-    wide: { region: shared("region"), all: shared("all") },
     onEvent: (event) => void seen.push(describe(event)),
     onFailure: (error) => void failures.push(error),
     onLost: (count) => void seen.push(`${count} lost`),
@@ -83,7 +85,7 @@ async function setUp(options: NodeOptions = {}) {
           droppedEvents: 0,
           droppedOthers: 0,
         },
-        ...{ lines: [], state: undefined, wide: {}, drops: {}, joinProblem: undefined, isSyncing: false, ...parts },
+        ...{ lines: [], mirrors: {}, drops: {}, joinProblem: undefined, isSyncing: false, ...parts },
       },
     });
   const calls = () => worker.sent.filter((message) => message.type === "call");
@@ -147,8 +149,8 @@ test("a batch is applied before its events are reported, and the next one is req
   batch({ coordinates: [["a", coordinate]] });
   const counts = { id: "00000000000000aa", writer: "a", from: 0, to: 1 };
   const generations = [{ ...counts, tallies: [{ counter: "n", plus: 5, minus: 0, version: 1 }] }];
-  batch({ state: { isWhole: true, keys: [], shared: [], generations, phis: undefined, readings: [] } });
-  const { counters } = port.state!;
+  batch({ mirrors: { "counters zone": generations } });
+  const { counters } = port.portOf("counters", "zone") as CounterPort;
   expect([counters.value("n"), counters.contribution("a", "n")]).toEqual([5n, 5n]);
   batch({ forgotten: ["a"], evidence: [["a", []]] });
   // The counts of a forgotten member remain, without its name.
@@ -181,8 +183,8 @@ test("a call is sent without its signal, and settled by the answer with its numb
   const joins = [port.join(["x"], "missed", signal), port.join(["y"], false, undefined)];
   const [first, second] = calls();
   expect([first, second]).toEqual([
-    { type: "call", id: expect.any(Number), method: "join", args: [["x"], "missed"] },
-    { type: "call", id: first!.id + 1, method: "join", args: [["y"], false] },
+    { type: "call", id: expect.any(Number), method: "join", args: [["x"], "missed"], hasSignal: true },
+    { type: "call", id: first!.id + 1, method: "join", args: [["y"], false, undefined] },
   ]);
   receive({
     type: "refusal",
@@ -224,7 +226,7 @@ test("a node that leaves still answers queries, and is open again if the leave f
   const leaving = port.leave();
   expect(await codeOf(port.setTags({}, undefined))).toBe("LEFT");
   expect(() => port.setHealthy(false)).toThrow(expect.objectContaining({ code: "LEFT" }));
-  const responded = port.respond(1, 2, new Uint8Array(1), undefined);
+  const responded = port.respond(1, 2, new Uint8Array(1));
   answer();
   await responded;
   const [leave] = calls();
@@ -345,32 +347,34 @@ test("a query ends in the worker when its caller needs no more answers, and only
   expect(calls()).toHaveLength(sent);
 });
 
-test("the limits are those of the options, and the data of several zones have their own copies", async () => {
+test("each scope of a feature has its own copy, and a call names the feature and the scope", async () => {
+  const stateOf = (port: WorkerPort, scope: Scope) => port.portOf("state", scope) as StatePort | undefined;
   const plain = await setUp();
-  expect([plain.port.maxMessageBytes, plain.port.state?.maxValueBytes, plain.port.state?.wide]).toEqual([
-    4 * 1024 * 1024,
-    64 * 1024,
-    undefined,
-  ]);
-  expect((await setUp({ state: false })).port.state).toBeUndefined();
-  const limits = { channels: { maxBytes: 5000 }, state: { maxValueBytes: 700 }, tags: { zone: "eu-1" } };
-  const zoned = await setUp({ ...limits, levels: {} });
-  expect([zoned.port.maxMessageBytes, zoned.port.state?.wide?.region]).toEqual([5000, undefined]);
+  expect([stateOf(plain.port, "zone")?.maxValueBytes, stateOf(plain.port, "all")]).toEqual([64 * 1024, undefined]);
+  expect(stateOf((await setUp({ state: false })).port, "zone")).toBeUndefined();
+  const limits = { state: { maxValueBytes: 700 }, tags: { zone: "eu-1" } };
+  expect(stateOf((await setUp({ ...limits, levels: {} })).port, "region")).toBeUndefined();
   const { port, batch, seen, open, calls, answer } = await setUp({ ...limits, levels: { region: "eu" } });
-  const { region, all } = port.state!.wide!;
-  for (const mirror of [region, all]) expect([mirror?.name, mirror?.maxValueBytes]).toEqual(["me.eu-1", 700]);
+  const [region, all] = [stateOf(port, "region")!, stateOf(port, "all")!];
+  for (const mirror of [region, all]) expect([mirror.name, mirror.maxValueBytes]).toEqual(["me.eu-1", 700]);
+  for (const scope of ["zone", "region", "all"] as const)
+    stateOf(port, scope)!.listen({ sharedChanged: ({ key }) => void seen.push(`${scope} ${key}`) });
   const changed = (key: string) => ({
-    ...{ isWhole: true, keys: [], generations: [], phis: undefined, readings: [] },
+    ...{ isWhole: true, keys: [] },
     shared: [{ key, value: Uint8Array.of(1), writer: "me.eu-1", ms: 1 }],
   });
-  batch({ state: changed("x"), wide: { region: changed("y"), all: changed("z") } });
-  expect(seen).toEqual(["shared x", "region y", "all z"]);
-  expect([region?.getShared("y")?.ms, all?.getShared("y")]).toEqual([1, undefined]);
+  batch({ mirrors: { "state zone": changed("x"), "state region": changed("y"), "state all": changed("z") } });
+  expect(seen).toEqual(["zone x", "all z", "region y"]);
+  expect([region.getShared("y")?.ms, all.getShared("y")]).toEqual([1, undefined]);
   await open();
-  const set = region!.setShared("k", Uint8Array.of(1), undefined, undefined);
-  expect(calls()).toMatchObject([{ method: "region.setShared", args: ["k", Uint8Array.of(1), undefined] }]);
-  answer();
-  await set;
+  const deleted = region.deleteShared("k", undefined);
+  expect(calls()).toMatchObject([{ method: "state region deleteShared", args: ["k", undefined] }]);
+  answer(true);
+  // A feature without a mirror needs no code for its calls.
+  const asked = (port.portOf("identity", "zone") as { anything(n: number): Promise<number> }).anything(1);
+  expect(calls().at(-1)).toMatchObject({ method: "identity zone anything", args: [1] });
+  answer(2);
+  expect([await deleted, await asked]).toEqual([true, 2]);
 });
 
 test("the thread keeps the process alive as long as the node should", async () => {

@@ -4,24 +4,23 @@
  */
 
 import { Worker } from "node:worker_threads";
-import type { ChannelPort } from "@hearsay/features/channels/node/channel-port";
-import { channelDefaults } from "@hearsay/features/channels/protocol/channels";
-import type { FilePort } from "@hearsay/features/files/node/file-port";
-import { MirroredState } from "@hearsay/features/state/node/mirrored-state";
-import type { SharedCommands } from "@hearsay/features/state/node/state-port";
-import { stateDefaults } from "@hearsay/features/state/protocol/config/config";
-import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { QueryRequest } from "@hearsay/serf";
-import type { AllSettings } from "../all-tables.ts";
-import { allTables } from "../all-tables.ts";
 import type { Logger, Member, NodeStats, WallEvidence } from "../api.ts";
 import { realDisk } from "../disk/disk.ts";
 import { abortable, closedError, leftError, NodeError, systemCode, throwIfAborted } from "../errors.ts";
-import { initialMeasures, type NodeMeasures, packMeasures, unpackMeasures } from "../metrics/measures.ts";
+import { type Calls, type Copy, type Feature, type Link, type Mirroring, ownName, scopesOf } from "../feature.ts";
+import {
+  initialMeasures,
+  type Measures,
+  type NodeMeasures,
+  packMeasures,
+  unpackMeasures,
+} from "../metrics/measures.ts";
 import type { MakePort, NodeCalls, NodeListener, NodePort, PortContext } from "../node-port.ts";
 import { type QueryStart, RunningQuery } from "../query-call.ts";
 import { type Scheduler, sharedScheduler } from "../scheduler.ts";
-import type { Coordinate, QueryCall } from "../serf-api.ts";
+import type { Coordinate, QueryCall, Scope } from "../serf-api.ts";
+import type { NodeSettings } from "../settings.ts";
 import { EvidenceMirror } from "./evidence-mirror.ts";
 import {
   type Batch,
@@ -34,15 +33,16 @@ import {
   type ToWorker,
   type WorkerStart,
 } from "./protocol.ts";
-import { remoteMethod } from "./remote-method.ts";
-import { type WorkerProgram, workerProgram } from "./worker-program.ts";
 
 /** Time that a worker has to close before it is terminated: ms. */
 const CLOSE_TIMEOUT_MS = 2000;
 
-const wideScopes = ["region", "all"] as const;
-
-type Remote = NodeCalls & ChannelPort & FilePort;
+/** The program of the worker thread, which runs a `WorkerHost` with the same features. */
+export interface WorkerProgram {
+  readonly source: string | URL;
+  /** Whether `source` is code, not the URL of a file. */
+  readonly isText: boolean;
+}
 
 /** Starts a worker thread with this program. */
 export type StartWorker = (program: WorkerProgram, data: WorkerStart) => Worker;
@@ -52,44 +52,32 @@ interface Pending {
   reject(error: Error): void;
 }
 
-const initial = initialMeasures(allTables);
-
 export class WorkerPort implements NodePort {
   readonly join = this.#remote("join");
   readonly forceLeave = this.#remote("forceLeave");
   readonly setTags = this.#remote("setTags");
   readonly userEvent = this.#remote("userEvent");
   readonly changeKeys = this.#remote("changeKeys");
-  readonly showZones = this.#remote("showZones");
-  readonly showIdentity = this.#remote("showIdentity");
-  readonly revokeKey = this.#remote("revokeKey");
-  readonly forgetKey = this.#remote("forgetKey");
   readonly reconfigure = this.#remote("reconfigure");
   readonly respond = this.#remote("respond");
-  readonly publish = this.#remote("publish");
-  readonly subscribe = this.#remote("subscribe");
-  readonly unsubscribe = this.#remote("unsubscribe");
-  readonly publishFile = this.#remote("publishFile");
-  readonly fetchFile = this.#remote("fetchFile");
-  readonly signAsPublisher = this.#remote("signAsPublisher");
-  readonly listFiles = this.#remote("listFiles");
-  readonly removeFile = this.#remote("removeFile");
-  readonly maxMessageBytes: number;
   joinProblem: string | undefined;
   isSyncing = false;
   refusal: NodePort["refusal"];
-  readonly state: MirroredState | undefined;
   readonly #name: string;
   readonly #listener: NodeListener;
   readonly #logger: Logger | undefined;
   readonly #worker: Worker;
   readonly #exited: Promise<void>;
   readonly #counters: Float64Array;
+  readonly #initialMeasures: Measures;
   readonly #members = new Map<string, Member>();
   readonly #evidence = new EvidenceMirror();
   readonly #coordinates = new Map<string, Coordinate>();
   /** Open queries of this node, by the number that this thread gave them. */
   readonly #queries = new Map<number, RunningQuery>();
+  /** By `PortName`: a copy, or a proxy of the service. */
+  readonly #ports = new Map<string, unknown>();
+  readonly #copies = new Map<string, Copy>();
   readonly #pending = new Map<number, Pending>();
   #phase: "starting" | "open" | "leaving" | "left" | "closed" = "starting";
   #port = 0;
@@ -98,38 +86,42 @@ export class WorkerPort implements NodePort {
   #nextCall = 1;
   #nextQuery = 1;
 
-  /** Loads the worker's program. Returns a function that starts the worker. */
+  /** Loads the features' mirrors. Returns a function that starts the worker. */
   static async open(
-    settings: AllSettings,
+    features: readonly Feature[],
+    program: WorkerProgram,
+    settings: NodeSettings,
     { logger }: PortContext,
     start: StartWorker = startWorker,
   ): Promise<MakePort> {
-    const program = await workerProgram();
-    return (listener) => new WorkerPort((data) => start(program, data), settings, listener, logger);
+    const mirrors = await Promise.all(features.map((feature) => feature.mirror?.()));
+    return (listener) => {
+      const port = new WorkerPort(
+        (data) => start(program, data),
+        initialMeasures(features),
+        settings,
+        listener,
+        logger,
+      );
+      for (const [i, feature] of features.entries())
+        for (const scope of scopesOf(feature, settings)) port.#connect(feature.name, scope, mirrors[i], settings);
+      return port;
+    };
   }
 
   private constructor(
     start: (data: WorkerStart) => Worker,
-    settings: AllSettings,
+    initial: Measures,
+    settings: NodeSettings,
     listener: NodeListener,
     logger: Logger | undefined,
   ) {
     const counters = new SharedArrayBuffer(8 * (MEASURES + packMeasures(initial, initial).length));
     this.#counters = new Float64Array(counters);
+    this.#initialMeasures = initial;
     this.#name = settings.name;
     this.#listener = listener;
     this.#logger = logger;
-    this.maxMessageBytes = settings.channels.maxBytes ?? channelDefaults.maxBytes;
-    this.state =
-      settings.state &&
-      new MirroredState({
-        name: settings.name,
-        maxValueBytes: settings.state.config.maxValueBytes ?? stateDefaults.maxValueBytes,
-        requireOpen: () => this.#requireOpen(),
-        call: (command, args, signal) => this.#call(`state.${command}`, args, signal),
-        notify: (method, args) => this.#notify(method, args),
-        wide: this.#wideMirrors(settings),
-      });
     this.#worker = start({ settings, logging: logger !== undefined, counters });
     this.#exited = new Promise((resolve) => this.#worker.once("exit", () => resolve()));
     this.#worker.on("message", this.#onMessage);
@@ -182,7 +174,11 @@ export class WorkerPort implements NodePort {
   }
 
   measures(): NodeMeasures {
-    return unpackMeasures(this.#counters.subarray(MEASURES), initial);
+    return unpackMeasures(this.#counters.subarray(MEASURES), this.#initialMeasures);
+  }
+
+  portOf(feature: string, scope: Scope): unknown {
+    return this.#ports.get(`${feature} ${scope}`);
   }
 
   query(request: () => QueryRequest, signal: AbortSignal | undefined): QueryCall {
@@ -194,7 +190,7 @@ export class WorkerPort implements NodePort {
     if (call.ended) return call;
     try {
       const checked = request();
-      this.#requireOpen();
+      this.requireOpen();
       this.#queries.set(id, call);
       this.#request("query", [id, checked]).then(
         (start) => call.begin(start as QueryStart),
@@ -207,7 +203,7 @@ export class WorkerPort implements NodePort {
   }
 
   setHealthy(healthy: boolean): void {
-    this.#requireOpen();
+    this.requireOpen();
     this.#notify("setHealthy", [healthy]);
   }
 
@@ -221,7 +217,7 @@ export class WorkerPort implements NodePort {
   }
 
   async start(signal: AbortSignal | undefined): Promise<void> {
-    this.#port = (await this.#call("start", [], signal)) as number;
+    this.#port = (await this.#call("start", [signal])) as number;
     this.#phase = "open";
   }
 
@@ -248,40 +244,45 @@ export class WorkerPort implements NodePort {
     clearTimeout(timer);
   }
 
-  #wideMirrors({ name, levels, state }: AllSettings): MirroredState["wide"] {
-    if (!levels) return undefined;
-    const mirror = (scope: WideScope) =>
-      new MirroredState({
-        name: `${name}.${levels.zone}`,
-        maxValueBytes: state?.config.maxValueBytes ?? stateDefaults.maxValueBytes,
-        requireOpen: () => this.#requireOpen(),
-        call: (command, args, signal) => this.#call(`${scope}.${command as keyof SharedCommands}`, args, signal),
-        // Only aggregates and phi accrual use it.
-        notify: () => {},
-      });
-    return { all: mirror("all"), ...(levels.region === undefined ? {} : { region: mirror("region") }) };
-  }
-
-  #requireOpen(): void {
+  requireOpen(): void {
     if (this.#phase === "leaving" || this.#phase === "left") throw leftError();
     if (this.#phase === "closed") throw closedError();
   }
 
-  #remote<K extends keyof Remote>(method: K): Remote[K] {
-    return remoteMethod((args, signal) => this.#call(method, args, signal));
+  #connect(feature: string, kind: Scope, mirror: Mirroring<never, unknown> | undefined, settings: NodeSettings): void {
+    const name = `${feature} ${kind}` as const;
+    const get =
+      (_: object, method: string) =>
+      (...args: unknown[]) =>
+        this.#call(`${name} ${method}`, args);
+    const calls = <S>() => new Proxy({}, { get }) as Calls<S>;
+    const port: Link["port"] = (other, scope = "zone") => this.portOf(other.name, scope) as never;
+    const tell = (message: unknown) => this.#notify("tell", [name, message]);
+    const scope = { kind, name: ownName(settings, kind) };
+    const copy = mirror?.copy({ settings, node: this, scope, port, calls, tell });
+    this.#ports.set(name, mirror ? copy : calls());
+    if (copy) this.#copies.set(name, copy);
   }
 
-  async #call(method: Method, args: readonly unknown[], signal: AbortSignal | undefined): Promise<unknown> {
+  #remote<K extends keyof NodeCalls>(method: K): NodeCalls[K] {
+    return ((...args: unknown[]) => this.#call(method, args)) as NodeCalls[K];
+  }
+
+  async #call(path: Method, args: readonly unknown[]): Promise<unknown> {
+    const method = path.slice(path.lastIndexOf(" ") + 1);
+    const last = args.at(-1) as AbortSignal | undefined;
+    // Test runners give programs their own class of signals.
+    const signal = typeof last?.addEventListener === "function" ? last : undefined;
     // A node that is leaving still answers queries.
-    if (this.#phase !== "leaving" || method !== "respond") this.#requireOpen();
+    if (this.#phase !== "leaving" || path !== "respond") this.requireOpen();
     throwIfAborted(signal, method);
     const id = this.#nextCall;
-    const answer = this.#request(method, args);
+    const answer = signal ? this.#request(path, args.slice(0, -1), { hasSignal: true }) : this.#request(path, args);
     if (!signal) return answer;
     const abort = () => this.#post({ type: "abort", id });
     signal.addEventListener("abort", abort, { once: true });
     try {
-      if (method !== "userEvent") return await abortable(answer, signal, method);
+      if (path !== "userEvent") return await abortable(answer, signal, method);
       // Only the worker knows whether the event was sent before the abort.
       return await answer.catch((error: unknown) => {
         if (error instanceof NodeError && error.code === "ABORTED") throwIfAborted(signal, method);
@@ -292,11 +293,11 @@ export class WorkerPort implements NodePort {
     }
   }
 
-  #request(method: Method, args: readonly unknown[]): Promise<unknown> {
+  #request(method: Method, args: readonly unknown[], more?: { readonly hasSignal: true }): Promise<unknown> {
     const id = this.#nextCall++;
     return new Promise((resolve, reject) => {
       this.#pending.set(id, { resolve, reject });
-      this.#post({ type: "call", id, method, args });
+      this.#post({ type: "call", id, method, args, ...more });
     });
   }
 
@@ -373,7 +374,7 @@ export class WorkerPort implements NodePort {
   #apply(batch: Batch): void {
     for (const member of batch.members) this.#members.set(member.name, member);
     for (const name of batch.forgotten) {
-      this.state?.forget(name);
+      for (const copy of this.#copies.values()) copy.forget?.(name);
       this.#members.delete(name);
       this.#coordinates.delete(name);
     }
@@ -383,12 +384,7 @@ export class WorkerPort implements NodePort {
       if (coordinate) this.#coordinates.set(name, coordinate);
       else this.#coordinates.delete(name);
     }
-    const notify = batch.state && this.state?.apply(batch.state);
-    const notifyWide = wideScopes.map((scope) => {
-      const changes = batch.wide[scope];
-      const wide = changes && this.state?.wide?.[scope]?.apply(changes);
-      return () => wide?.({ changed: () => {}, ...this.#listener.wide[scope] });
-    });
+    for (const [name, changes] of Object.entries(batch.mirrors)) this.#copies.get(name)!.apply(changes);
     this.#drops = batch.drops;
     this.joinProblem = batch.joinProblem;
     this.isSyncing = batch.isSyncing;
@@ -400,8 +396,7 @@ export class WorkerPort implements NodePort {
       this.#logger?.warn({ lost }, `${lost} events and queries were lost: the main thread was blocked for too long`);
     }
     for (const event of batch.events) this.#listener.onEvent(event);
-    notify?.(this.#listener.state);
-    for (const notifyOne of notifyWide) notifyOne();
+    for (const copy of this.#copies.values()) copy.report?.();
   }
 }
 

@@ -9,11 +9,11 @@ import type { WithLevels } from "@hearsay/features/levels/node/levels-tables";
 import type { WithRollouts } from "@hearsay/features/rollouts/node/rollout-tables";
 import type { WithState } from "@hearsay/features/state/node/state-options";
 import type { NodeOptions } from "hearsay/api";
-import { allTables } from "../all-tables.ts";
+import { features } from "hearsay/features";
 import { nodeSettings } from "../options.ts";
 import type { NodeSettings } from "../settings.ts";
 
-export const features = allTables;
+export { features };
 
 export const settingsOf = (options: NodeOptions) =>
   nodeSettings(options, features) as NodeSettings &

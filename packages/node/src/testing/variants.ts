@@ -6,14 +6,14 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
+import { createNode } from "hearsay/node";
 import { loopback } from "../../../../tests/loopback.ts";
-import { createNode } from "../node.ts";
 import type { UserEvent } from "../serf-api.ts";
 import { until } from "./fake-machine.ts";
 
 type Create = typeof createNode;
 
-const built = fileURLToPath(new URL("../../dist/index.js", import.meta.url));
+const built = fileURLToPath(new URL("../../../hearsay/dist/index.js", import.meta.url));
 const createBuilt: Create = async (options) => {
   const { createNode: create } = (await import(built)) as { createNode: Create };
   return create(options);

@@ -1,8 +1,11 @@
 /** How a node joins and leaves aggregates. */
+
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
-import type { AggregateTerms, StatePort } from "../../state/node/state-port.ts";
+import { fakeHost } from "../../../../node/src/testing/fake-host.ts";
 import type { AggregateOptions, AggregateReading } from "./aggregate-api.ts";
+import type { AggregatePort, AggregateTerms } from "./aggregate-calls.ts";
+import { AggregateCalls } from "./aggregate-calls.ts";
 import { readingFor, safeSource, wideReading } from "./aggregate-reading.ts";
 import { OpenAggregates } from "./open-aggregates.ts";
 
@@ -14,7 +17,7 @@ function setUp() {
     closeAggregate: (name: string) => void open.delete(name),
     reading: (name: string) => ({ count: open.size, name }) as unknown as AggregateReading,
   };
-  const aggregates = new OpenAggregates(port as unknown as StatePort);
+  const aggregates = new OpenAggregates(port as unknown as AggregatePort);
   const join = (name: string, options?: AggregateOptions) => aggregates.open(name, () => 1, options);
   return { open, aggregates, join };
 }
@@ -82,6 +85,27 @@ test("the terms have defaults and ranges", () => {
   for (const options of [{ signal: AbortSignal.abort() }])
     expect(() => join("x", options)).toThrow(expect.objectContaining({ code: "ABORTED" }));
   expect(open.size).toBe(2);
+});
+
+test("names, rounds and epochs have limits", () => {
+  const { join } = setUp();
+  join("é".repeat(32), { roundMs: 1, epochRounds: 1000 });
+  expect(() => join(`${"é".repeat(32)}x`)).toThrow("is 65 bytes long; want 1 … 64 ");
+  for (const terms of [{ roundMs: 0.9 }, { epochRounds: 9 }, { epochRounds: 1001 }])
+    expect(() => join("x", terms)).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));
+});
+
+test("aggregates over several zones are also known to the levels", () => {
+  const log: string[] = [];
+  const note = (what: string) => (name: string) => void log.push(`${what} ${name}`);
+  const levels = { machine: { addAggregate: note("add"), removeAggregate: note("remove") } };
+  const { host } = fakeHost({ open: note("open"), close: note("close") });
+  const calls = new AggregateCalls({ ...host, service: () => levels as never });
+  const terms = { roundMs: 1, epochRounds: 10, least: 0, greatest: 1 };
+  calls.openAggregate("near", () => 1, { ...terms, scope: "zone" });
+  calls.openAggregate("far", () => 1, { ...terms, scope: "all" });
+  for (const name of ["far", "near"]) calls.closeAggregate(name);
+  expect(log).toEqual(["open near", "open far", "add far", "remove far", "close far", "close near"]);
 });
 
 test("a reading has all numbers of the estimate", () => {

@@ -1,23 +1,25 @@
 /** Implements `StateApi.aggregate` and the `Aggregate` objects that it returns. */
 
+import { checkScope, isWide } from "@hearsay/node/call-checks";
 import { callOptions } from "@hearsay/node/call-options";
 import { abortedError, NodeError, optionError, show } from "@hearsay/node/errors";
+import { checkSetting } from "@hearsay/node/option-checks";
 import type { Scope } from "@hearsay/node/serf-api";
-import { isWide } from "../../levels/node/scope.ts";
 import { maxAggregates as maxWideAggregates } from "../../levels/protocol/messages.ts";
-import { checkAggregateName, checkTerms } from "../../state/node/state-checks.ts";
-import type { StatePort } from "../../state/node/state-port.ts";
+import { checkName } from "../../state/node/state-checks.ts";
 import type { Aggregate, AggregateOptions, AggregateReading } from "./aggregate-api.ts";
+import type { AggregatePort, AggregateTerms } from "./aggregate-calls.ts";
 import { safeSource } from "./aggregate-reading.ts";
 
 /** Largest number of aggregates of one node. */
 const MAX_AGGREGATES = 256;
+const MAX_NAME_BYTES = 64;
 
 export class OpenAggregates {
-  readonly #port: StatePort;
+  readonly #port: AggregatePort;
   readonly #open = new Map<string, OpenAggregate>();
 
-  constructor(port: StatePort) {
+  constructor(port: AggregatePort) {
     this.#port = port;
   }
 
@@ -47,7 +49,7 @@ export class OpenAggregates {
         "TOO_MANY_AGGREGATES",
         `this node takes part in ${MAX_AGGREGATES} aggregates; close one first`,
       );
-    const { scope = "zone" } = terms;
+    const { scope } = terms;
     const inScope = [...this.#open.values()].filter((one) => one.scope === scope).length;
     if (isWide(scope) && inScope >= maxWideAggregates)
       throw new NodeError(
@@ -74,13 +76,13 @@ export class OpenAggregates {
 class OpenAggregate implements Aggregate {
   readonly name: string;
   readonly scope: Scope;
-  readonly #port: StatePort;
+  readonly #port: AggregatePort;
   readonly #signal: AbortSignal | undefined;
   #onClose: (() => void) | undefined;
   /** The last estimate before the aggregate was closed. */
   #last: AggregateReading | undefined;
 
-  constructor(name: string, scope: Scope, port: StatePort, signal: AbortSignal | undefined, onClose: () => void) {
+  constructor(name: string, scope: Scope, port: AggregatePort, signal: AbortSignal | undefined, onClose: () => void) {
     this.name = name;
     this.scope = scope;
     this.#port = port;
@@ -107,4 +109,30 @@ class OpenAggregate implements Aggregate {
   }
 
   readonly #abort = (): void => this.close();
+}
+
+export function checkAggregateName(name: unknown): string {
+  return checkName("the aggregate's name", name, MAX_NAME_BYTES);
+}
+
+/** @throws NodeError BAD_OPTION */
+function checkTerms(options: AggregateOptions): AggregateTerms {
+  const { roundMs = 1000, epochRounds = 50, least, greatest, scope } = options;
+  return {
+    roundMs: Number(checkSetting("roundMs", roundMs, [1, 3_600_000])),
+    epochRounds: Number(checkSetting("epochRounds", epochRounds, [10, 1000, true])),
+    ...checkBounds(least, greatest),
+    scope: checkScope(scope),
+  };
+}
+
+function checkBounds(
+  least: unknown = Number.NEGATIVE_INFINITY,
+  greatest: unknown = Number.POSITIVE_INFINITY,
+): Pick<AggregateTerms, "least" | "greatest"> {
+  for (const [option, value] of Object.entries({ least, greatest }))
+    if (typeof value !== "number" || Number.isNaN(value)) throw optionError(option, value, "is no number");
+  const bounds = { least: Number(least), greatest: Number(greatest) };
+  if (bounds.least < bounds.greatest) return bounds;
+  throw optionError("least", least, `is not below greatest, ${show(greatest)}`);
 }

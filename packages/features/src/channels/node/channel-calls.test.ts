@@ -1,7 +1,6 @@
 /** Calls for which the machine has no space yet. */
 import { getEventListeners } from "node:events";
 import type { TimeSource } from "@hearsay/node/scheduler";
-import type { CommandRunner } from "@hearsay/node/serf-calls";
 import { expect, test } from "vitest";
 import { channelRefusal } from "../protocol/types.ts";
 import { ChannelCalls } from "./channel-calls.ts";
@@ -19,9 +18,9 @@ function setUp() {
     subscribe() {},
     unsubscribe() {},
   };
-  const commands = { closed: false, requireOpen() {}, run: <T>(command: (now: number) => T) => command(0) };
+  const commands = { closed: false, requireOpen() {} };
   const time = { now: () => 0, wallNow: () => 0 } as TimeSource;
-  const calls = new ChannelCalls(machine, commands as unknown as CommandRunner, time, () => {});
+  const calls = new ChannelCalls({ commands, time, run: (command) => command(machine, 0), listener: () => {} });
   const settled: string[] = [];
   const publish = (channel: string, value: number, signal?: AbortSignal) => {
     const note = (how: string) => settled.push(`${channel}${value} ${how}`);
@@ -93,7 +92,7 @@ test("an aborted message is not sent, and a close rejects all that wait; no list
   controllers[0]!.abort();
   await received(0);
   expect(machine.sent).toEqual(["c2"]);
-  calls.close(new Error("closed"));
+  calls.stop(new Error("closed"));
   await new Promise((resolve) => setImmediate(resolve));
   expect(settled).toEqual([expect.stringContaining("c1"), "c2 closed", "c3 closed"]);
   for (const { signal } of controllers) expect(getEventListeners(signal, "abort")).toEqual([]);
@@ -136,8 +135,8 @@ test("a subscription is ready when the machine says so, and continues where it e
       () => {},
     );
   expect(begun).toEqual([
-    ["c", new Map([["a", { generation: 7, index: 8, seq: 9 }]]), 500, 0],
-    ["d", new Map(), 0, 0],
+    ["c", 0, new Map([["a", { generation: 7, index: 8, seq: 9 }]]), 500],
+    ["d", 0, new Map(), 0],
   ]);
   calls.onEvent({ type: "channel-ready", channel: "c" });
   await subscribed[0];
@@ -171,6 +170,6 @@ test("at most 65,536 messages wait for space", async () => {
   const waiting = Array.from({ length: 65_536 }, () => calls.publish("c", value, undefined));
   await expect(calls.publish("c", value, undefined)).rejects.toMatchObject({ code: "CHANNEL_FULL" });
   const ended = Promise.allSettled(waiting);
-  calls.close(new Error("closed"));
+  calls.stop(new Error("closed"));
   expect((await ended).every(({ status }) => status === "rejected")).toBe(true);
 });

@@ -1,18 +1,26 @@
-/** Calls of the protocol machine for channels, and the promises that its events settle. */
+/** The channels of one scope in a node: calls of the protocol machine, and the promises that its events settle. */
 
 import { abortedError, NodeError, throwIfAborted } from "@hearsay/node/errors";
+import type { Service } from "@hearsay/node/feature";
 import type { TimeSource } from "@hearsay/node/scheduler";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
-import type { ChannelEvent } from "../protocol/channels.ts";
-import { type ChannelPosition, channelRefusal } from "../protocol/types.ts";
+import type { ChannelEvent, Channels } from "../protocol/channels.ts";
+import { channelRefusal } from "../protocol/types.ts";
 import { BEGIN, type SavedPosition } from "./channel-api.ts";
 import type { ChannelListener, ChannelPort } from "./channel-port.ts";
+import type { PublishWatch } from "./publish-watch.ts";
 
 /** The functions of the protocol machine that this file uses. */
-export interface ChannelMachine {
-  publish(channel: string, value: Uint8Array, now: number): number | undefined;
-  subscribe(channel: string, start: ChannelPosition, ageMs: number, now: number): void;
-  unsubscribe(channel: string, now: number): void;
+export type ChannelMachine = Pick<Channels, "publish" | "subscribe" | "unsubscribe">;
+
+export interface ChannelCallsOptions {
+  readonly commands: Pick<CommandRunner, "closed" | "requireOpen">;
+  readonly time: TimeSource;
+  /** Runs a command of the scope's machine, then drains it. */
+  run<T>(command: (machine: ChannelMachine, now: number) => T): T;
+  readonly listener: ChannelListener;
+  /** Set for the channels of several zones. */
+  readonly watch?: PublishWatch | undefined;
 }
 
 /** Largest number of calls that wait for space. Further calls are refused. */
@@ -28,10 +36,8 @@ interface Waiting extends Waiter {
   readonly value: Uint8Array;
 }
 
-export class ChannelCalls implements Omit<ChannelPort, "maxMessageBytes" | "date"> {
-  readonly #machine: ChannelMachine;
-  readonly #commands: CommandRunner;
-  readonly #listener: ChannelListener;
+export class ChannelCalls implements ChannelPort, Service {
+  readonly #options: ChannelCallsOptions;
   /** Published messages that no subscriber has yet, by the machine's id. */
   readonly #published = new Map<number, Waiter>();
   /** Calls that wait for space in their channel, in order. */
@@ -42,17 +48,17 @@ export class ChannelCalls implements Omit<ChannelPort, "maxMessageBytes" | "date
   readonly #ready = new Set<string>();
   #hasSpace = false;
 
-  readonly #time: TimeSource;
-
-  constructor(machine: ChannelMachine, commands: CommandRunner, time: TimeSource, listener: ChannelListener) {
-    this.#machine = machine;
-    this.#time = time;
-    this.#commands = commands;
-    this.#listener = listener;
+  constructor(options: ChannelCallsOptions) {
+    this.#options = options;
   }
 
-  async publish(channel: string, value: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-    this.#commands.requireOpen();
+  publish(channel: string, value: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
+    const publishing = this.#publish(channel, value, signal);
+    return this.#options.watch?.watch(publishing) ?? publishing;
+  }
+
+  async #publish(channel: string, value: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
+    this.#options.commands.requireOpen();
     throwIfAborted(signal, "publish");
     if (this.#waiting.size >= MAX_WAITING) {
       throw new NodeError("CHANNEL_FULL", `${MAX_WAITING} messages wait to be published; publish fewer a second`);
@@ -68,16 +74,16 @@ export class ChannelCalls implements Omit<ChannelPort, "maxMessageBytes" | "date
   }
 
   async subscribe(channel: string, start: SavedPosition, signal: AbortSignal | undefined): Promise<void> {
-    this.#commands.requireOpen();
+    this.#options.commands.requireOpen();
     const { [BEGIN]: begin, ...senders } = start;
-    const ageMs = begin ? Math.max(0, this.#time.wallNow() - begin[0]) : 0;
+    const ageMs = begin ? Math.max(0, this.#options.time.wallNow() - begin[0]) : 0;
     const entries = Object.entries(senders).map(([sender, [generation, index, seq]]) => {
       return [sender, { generation, index, seq }] as const;
     });
     await this.#withSignal(signal, "subscribe", (waiter) => {
       this.#subscribing.set(channel, [...(this.#subscribing.get(channel) ?? []), waiter]);
       try {
-        this.#commands.run((now) => this.#machine.subscribe(channel, new Map(entries), ageMs, now));
+        this.#options.run((machine, now) => machine.subscribe(channel, now, new Map(entries), ageMs));
       } catch (error) {
         this.#subscribing.delete(channel);
         waiter.reject(withCode(error));
@@ -92,14 +98,14 @@ export class ChannelCalls implements Omit<ChannelPort, "maxMessageBytes" | "date
     const ended = new NodeError("ABORTED", `the subscription to channel ${channel} was closed`);
     for (const waiter of this.#subscribing.get(channel) ?? []) waiter.reject(ended);
     this.#subscribing.delete(channel);
-    if (!this.#commands.closed) this.#commands.run((now) => this.#machine.unsubscribe(channel, now));
+    if (!this.#options.commands.closed) this.#options.run((machine) => machine.unsubscribe(channel));
   }
 
   onEvent(event: ChannelEvent): void {
     switch (event.type) {
       case "channel-message": {
         const { type: _, ...message } = event;
-        this.#listener(message);
+        this.#options.listener(message);
         break;
       }
       case "channel-published":
@@ -125,7 +131,7 @@ export class ChannelCalls implements Omit<ChannelPort, "maxMessageBytes" | "date
 
   /** Called when the machine was drained: publishes waiting messages for which there is space again. */
   drained(): void {
-    if (!this.#hasSpace || this.#commands.closed) return;
+    if (!this.#hasSpace || this.#options.commands.closed) return;
     this.#hasSpace = false;
     const full = new Set<string>();
     for (const waiting of this.#waiting) {
@@ -136,7 +142,7 @@ export class ChannelCalls implements Omit<ChannelPort, "maxMessageBytes" | "date
     this.#full = full;
   }
 
-  close(error: Error): void {
+  stop(error: Error): void {
     const waiters = [...this.#published.values(), ...this.#waiting, ...[...this.#subscribing.values()].flat()];
     this.#published.clear();
     this.#waiting.clear();
@@ -153,8 +159,8 @@ export class ChannelCalls implements Omit<ChannelPort, "maxMessageBytes" | "date
   /** Returns false if the channel has no space. */
   #send({ channel, value, resolve, reject }: Waiting): boolean {
     try {
-      return this.#commands.run((now) => {
-        const id = this.#machine.publish(channel, value, now);
+      return this.#options.run((machine, now) => {
+        const id = machine.publish(channel, value, now);
         // Registered before the machine is drained: without subscribers the message is published at once.
         if (id !== undefined) this.#published.set(id, { resolve, reject });
         return id !== undefined;

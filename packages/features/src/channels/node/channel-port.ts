@@ -8,16 +8,13 @@ import type { SavedPosition } from "./channel-api.ts";
 
 export type { ReceivedMessage } from "../protocol/types.ts";
 
+/** The channels of one scope. */
 export interface ChannelPort {
-  /** Largest message as stored: bytes. */
-  readonly maxMessageBytes: number;
-  /** The present time. */
-  date(): Date;
   /** Resolves when a subscriber has the message. */
   publish(channel: string, value: Uint8Array, signal: AbortSignal | undefined): Promise<void>;
   /** Begins to receive a channel. Resolves when all living members know of it. */
   subscribe(channel: string, start: SavedPosition, signal: AbortSignal | undefined): Promise<void>;
-  unsubscribe(channel: string, signal: AbortSignal | undefined): Promise<void>;
+  unsubscribe(channel: string): Promise<void>;
 }
 
 export type ChannelListener = (message: ReceivedMessage) => void;

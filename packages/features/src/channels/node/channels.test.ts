@@ -1,6 +1,8 @@
 /** Subscriptions that follow each other, over a port whose answers and messages take a while, as those of a worker thread. */
+
 import { expect, it } from "vitest";
 import { encodeValue } from "../../state/node/value-codec.ts";
+import type { ChannelPort } from "./channel-port.ts";
 import { ChannelsImplementation } from "./index.ts";
 
 const message = (seq: number) => ({
@@ -22,13 +24,12 @@ function start() {
     calls.push(name);
     return new Promise<void>((resolve) => answers.push(resolve));
   };
-  const channels = new ChannelsImplementation({
-    maxMessageBytes: 1000,
-    date: () => new Date(5000),
+  const port: ChannelPort = {
     publish: () => call("publish"),
     subscribe: (_name, position) => call(`subscribe ${JSON.stringify(position)}`),
     unsubscribe: () => call("unsubscribe"),
-  });
+  };
+  const channels = new ChannelsImplementation(port, 1000, () => new Date(5000));
   return { calls, answers, channels, channel: channels.channel("x") };
 }
 
@@ -65,24 +66,6 @@ it("a subscription that ends before it could begin is not begun", async () => {
   expect(calls).toEqual(["subscribe {}", "unsubscribe", "unsubscribe"]);
 });
 
-it("the name of a channel has 1 to 128 bytes, and is not one that Hearsay uses itself", () => {
-  const { channels } = start();
-  const codeOf = (name: unknown, scope: "zone" | "all" = "zone") => {
-    try {
-      return channels.channel(name as string, scope, "eu").name;
-    } catch (error) {
-      return (error as { code: string }).code;
-    }
-  };
-  const most = "é".repeat(64);
-  expect([codeOf("x"), codeOf(most), codeOf("a\0b"), codeOf("x", "all")]).toEqual(["x", most, "a\0b", "x"]);
-  const wrong = ["", `${most}x`, 5, undefined, "\0wide\0x"].map((name) => codeOf(name));
-  expect([...wrong, codeOf("a\0b", "all")]).toEqual(Array(6).fill("BAD_KEY_NAME"));
-  expect(() => new ChannelsImplementation(undefined).channel("x")).toThrow(
-    expect.objectContaining({ code: "UNSUPPORTED" }),
-  );
-});
-
 it("a subscription continues only at a valid position", () => {
   const { channel } = start();
   for (const position of [{}, { a: [1, 2, 3] }, { "": [5, 0, 0], a: [0, 0, 0] }])
@@ -94,13 +77,9 @@ it("a subscription continues only at a valid position", () => {
 });
 
 it("a subscription that the node refuses ends with the error, and all others end with the node", async () => {
-  const refused = new ChannelsImplementation({
-    maxMessageBytes: 1000,
-    date: () => new Date(0),
-    publish: async () => {},
-    subscribe: () => Promise.reject(new Error("too many channels")),
-    unsubscribe: async () => {},
-  });
+  const subscribe = () => Promise.reject(new Error("too many channels"));
+  const port = { publish: async () => {}, subscribe, unsubscribe: async () => {} };
+  const refused = new ChannelsImplementation(port, 1000, () => new Date(0));
   const subscription = refused.channel("x").subscribe();
   await expect(subscription.ready).rejects.toThrow("too many channels");
   await expect(subscription.next()).rejects.toThrow("too many channels");

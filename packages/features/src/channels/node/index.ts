@@ -1,18 +1,12 @@
-/** Implements the public API of channels: checks arguments, encodes and decodes values, and keeps one log for each channel. */
+/** Implements the public API of the channels of one scope: checks arguments, encodes and decodes values, and keeps one log for each channel. */
 
 import { callOptions } from "@hearsay/node/call-options";
 import { NodeError, optionError } from "@hearsay/node/errors";
-import type { Scope } from "@hearsay/node/serf-api";
-import { utf8Length } from "@hearsay/wire";
-import { isWide } from "../../levels/node/scope.ts";
 import type { StateValue } from "../../state/node/state-api.ts";
 import { encodeValue } from "../../state/node/value-codec.ts";
 import { BEGIN, type Channel, type SavedPosition, type SubscribeOptions } from "./channel-api.ts";
 import { ChannelLog } from "./channel-log.ts";
 import type { ChannelPort, ReceivedMessage } from "./channel-port.ts";
-import { nameIn, wideText, withoutMark } from "./channel-text.ts";
-
-const MAX_NAME_BYTES = 128;
 
 interface Subscribed {
   readonly log: ChannelLog;
@@ -20,33 +14,28 @@ interface Subscribed {
 }
 
 export class ChannelsImplementation {
-  readonly #port: ChannelPort | undefined;
+  readonly #port: ChannelPort;
+  readonly #maxBytes: number;
+  readonly #date: () => Date;
   readonly #subscribed = new Map<string, Subscribed>();
   /** Channels whose last subscription has ended. Until the port confirms that, its messages may still arrive. */
   readonly #ending = new Map<string, Promise<void>>();
 
-  /** @param port undefined: the node has no replicated state, and takes no part in channels */
-  constructor(port: ChannelPort | undefined) {
+  /** @param maxBytes of a message as stored */
+  constructor(port: ChannelPort, maxBytes: number, date: () => Date) {
     this.#port = port;
+    this.#maxBytes = maxBytes;
+    this.#date = date;
   }
 
-  /** @param region of this node, for the scope `region` */
-  channel(name: string, scope: Scope = "zone", region?: string): Channel {
-    const port = this.#port;
-    if (!port) throw new NodeError("UNSUPPORTED", "channels need replicated state, which is off (state: false)");
-    if (typeof name !== "string" || name === "" || utf8Length(name) > MAX_NAME_BYTES || isReserved(name, scope)) {
-      throw new NodeError(
-        "BAD_KEY_NAME",
-        `channel ${JSON.stringify(name)}: want a name of 1 to ${MAX_NAME_BYTES} bytes`,
-      );
-    }
-    const text = isWide(scope) ? wideText(name, scope, region) : name;
-    const subscribe = (options?: SubscribeOptions) => this.#subscribe(port, text, options);
+  /** @param text the channel's name in the protocol machine */
+  channel(name: string, text: string = name): Channel {
+    const subscribe = (options?: SubscribeOptions) => this.#subscribe(text, options);
     return {
       name,
       publish: async (value, options) => {
         const { signal } = callOptions("channel.publish", options);
-        await port.publish(text, encodeValue(value satisfies StateValue, port.maxMessageBytes), signal);
+        await this.#port.publish(text, encodeValue(value satisfies StateValue, this.#maxBytes), signal);
       },
       subscribe,
       [Symbol.asyncIterator]: () => subscribe(),
@@ -62,18 +51,18 @@ export class ChannelsImplementation {
     for (const { log } of [...this.#subscribed.values()]) log.close();
   }
 
-  #subscribe(port: ChannelPort, name: string, options?: SubscribeOptions) {
+  #subscribe(name: string, options?: SubscribeOptions) {
     const { position, signal } = callOptions("channel.subscribe", options, ["position", "signal"]);
     const saved = position === undefined ? undefined : checkPosition(position);
-    const { log, ready } = this.#subscribed.get(name) ?? this.#begin(port, name, saved ?? {});
-    return log.open(ready, { begin: port.date().getTime(), saved }, signal);
+    const { log, ready } = this.#subscribed.get(name) ?? this.#begin(name, saved ?? {});
+    return log.open(ready, { begin: this.#date().getTime(), saved }, signal);
   }
 
-  #begin(port: ChannelPort, name: string, start: SavedPosition): Subscribed {
+  #begin(name: string, start: SavedPosition): Subscribed {
     const log = new ChannelLog(() => {
       this.#subscribed.delete(name);
-      const ended: Promise<void> = port
-        .unsubscribe(name, undefined)
+      const ended: Promise<void> = this.#port
+        .unsubscribe(name)
         .catch(() => {})
         .then(() => {
           if (this.#ending.get(name) === ended) this.#ending.delete(name);
@@ -84,31 +73,25 @@ export class ChannelsImplementation {
     const { promise: ready, resolve } = withResolve<void>();
     const subscribed = { log, ready };
     this.#subscribed.set(name, subscribed);
-    resolve(this.#subscribeAfterEnd(port, subscribed, name, start));
+    resolve(this.#subscribeAfterEnd(subscribed, name, start));
     ready.catch((error: Error) => log.close(error));
     return subscribed;
   }
 
   /** Waits for the end of the last subscription, whose messages would otherwise be taken for those of the new one. */
-  async #subscribeAfterEnd(
-    port: ChannelPort,
-    subscribed: Subscribed,
-    name: string,
-    start: SavedPosition,
-  ): Promise<void> {
+  async #subscribeAfterEnd(subscribed: Subscribed, name: string, start: SavedPosition): Promise<void> {
     const ended = this.#ending.get(name);
-    if (ended === undefined) return port.subscribe(name, start, undefined);
-    const begin = port.date().getTime();
+    if (ended === undefined) return this.#port.subscribe(name, start, undefined);
+    const begin = this.#date().getTime();
     await ended;
     if (this.#subscribed.get(name) !== subscribed) {
-      throw new NodeError("ABORTED", `the subscription to channel ${nameIn(name)} was closed`);
+      throw new NodeError(
+        "ABORTED",
+        `the subscription to channel ${name.slice(name.lastIndexOf("\0") + 1)} was closed`,
+      );
     }
-    return port.subscribe(name, { [BEGIN]: [begin, 0, 0], ...start }, undefined);
+    return this.#port.subscribe(name, { [BEGIN]: [begin, 0, 0], ...start }, undefined);
   }
-}
-
-function isReserved(name: string, scope: Scope): boolean {
-  return withoutMark(name) !== undefined || (isWide(scope) && name.includes("\0"));
 }
 
 function withResolve<T>(): { readonly promise: Promise<T>; resolve(value: Promise<T>): void } {

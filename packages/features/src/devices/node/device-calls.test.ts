@@ -19,15 +19,15 @@ test("the requests of devices reach one gateway until the node is closed, which 
   vi.spyOn(DeviceGateway.prototype, "close").mockImplementation(() => void closed++);
   const platform = { scheduler: new Scheduler(new FakeTime()), newRng: () => ({ uint32: () => 1 }) };
   const calls = new DeviceCalls({ machine: { name: "a" }, platform, state: {}, logger: undefined } as never);
-  const request = (id: number) => calls.onRequest({ id } as DeviceRequestEvent);
+  const request = (id: number) => calls.onEvent({ type: "device-request", id } as DeviceRequestEvent);
   request(1);
   request(2);
   await until(() => answered.length === 2);
   request(3);
-  calls.close();
+  calls.stop();
   request(4);
   await until(() => closed > 0);
   expect([answered, gateways.size, closed]).toEqual([[1, 2], 1, 1]);
   const idle = new DeviceCalls({} as never);
-  idle.close();
+  idle.stop();
 });

@@ -1,31 +1,30 @@
 /** The requests of devices to this node, and the code that answers them, which only gateways load. */
 
+import type { Service } from "@hearsay/node/feature";
 import type { DeviceRequestEvent } from "../protocol/extension.ts";
+import type { MakeGatewayDuty } from "./duties.ts";
 import type { DeviceGateway, GatewayContext } from "./gateway.ts";
 
-export class DeviceCalls {
+export class DeviceCalls implements Service {
+  /** Called at the first request. Set by a feature that gives orders to devices. */
+  loadDuty: (() => Promise<MakeGatewayDuty>) | undefined;
   readonly #context: GatewayContext;
   /** Loaded before the first request, because devices wait only some seconds for an answer. */
   readonly #code = import("./gateway.ts");
   #gateway: Promise<DeviceGateway> | undefined;
-  #operators: readonly string[] | undefined;
   #isClosed = false;
 
   constructor(context: GatewayContext) {
     this.#context = context;
-    this.#operators = context.operators;
   }
 
-  setOperators(operators: readonly string[] | undefined): void {
-    this.#operators = operators;
-  }
-
-  onRequest(event: DeviceRequestEvent): void {
-    this.#gateway ??= this.#code.then(({ DeviceGateway }) => DeviceGateway.open(this.#context, () => this.#operators));
+  onEvent(event: DeviceRequestEvent): void {
+    if (event.type !== "device-request") return;
+    this.#gateway ??= this.#code.then(async (code) => new code.DeviceGateway(this.#context, await this.loadDuty?.()));
     void this.#gateway.then((gateway) => this.#isClosed || gateway.onRequest(event));
   }
 
-  close(): void {
+  stop(): void {
     this.#isClosed = true;
     void this.#gateway?.then((gateway) => gateway.close());
   }

@@ -30,6 +30,9 @@ export interface DeviceDuty {
   onOrders(orders: Uint8Array, context: OrdersContext): void | Promise<void>;
 }
 
+/** `gateways` returns the names of all living gateways. */
+export type MakeGatewayDuty = (gateways: () => readonly string[]) => GatewayDuty;
+
 export interface GatewayDuty {
   /** Returns the orders for the device: at most `maxReportBytes`, or `maxOrderBytes` with a signed plan. Called only on the home gateway of the device. */
   onReport(device: string, report: Uint8Array): Uint8Array | undefined;

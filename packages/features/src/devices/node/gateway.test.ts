@@ -4,7 +4,9 @@ import { Scheduler } from "@hearsay/node/scheduler";
 import { afterEach, expect, test } from "vitest";
 import { turns } from "../../../../node/src/testing/fake-machine.ts";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
-import { FakeRecords, plainDevice } from "../../rollouts/node/testing/fake-records.ts";
+import { GatewayRollouts } from "../../rollouts/node/devices/gateway-rollouts.ts";
+import { recordsOf } from "../../rollouts/node/records.ts";
+import { FakeRecords } from "../../rollouts/node/testing/fake-records.ts";
 import { filePrefix } from "../../state/node/reserved-keys.ts";
 import {
   type DeviceRequest,
@@ -32,16 +34,19 @@ function stand(others: readonly string[]) {
   const names = ["me", ...others];
   const machine = {
     name: "me",
-    livingWith: () => others,
     serf: {
       members: () => [...pool.members.values()],
       member: (name: string) =>
         names.includes(name) && { endpoint: { address: "10.0.0.1", port: 1 + names.indexOf(name) } },
     },
-    refuseDevice: (id: number) => refused.push(id),
-    answerDevice: (id: number, head: Uint8Array | undefined, _data: Uint8Array, done: () => void) => {
-      answers.set(id, head);
-      done();
+    scope: {
+      peers: { living: () => others },
+      drop: () => {},
+      answer: (request: number, head: Uint8Array | undefined, _data?: Uint8Array, done?: () => void) => {
+        if (done) answers.set(request, head);
+        else refused.push(request);
+        done?.();
+      },
     },
   };
   pool.join("me");
@@ -63,7 +68,13 @@ function stand(others: readonly string[]) {
         },
       },
     } as never,
-    plainDevice(time).guard,
+    (gateways) =>
+      new GatewayRollouts({
+        ...{ self: "me", scheduler: new Scheduler(time), logger, gateways, homeOf: homeGateway },
+        records: recordsOf(pool.port("me"), () => [...pool.members.values()]),
+        hasJoined: () => state.hasJoined,
+        meanOf: () => undefined,
+      }),
   );
   open.push(gateway);
   let id = 0;

@@ -9,11 +9,8 @@ import type { Platform } from "@hearsay/node/platform";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
 import { crc32 } from "@hearsay/wire";
 import type { FileCalls } from "../../files/node/file-calls.ts";
-import { GatewayRollouts } from "../../rollouts/node/devices/gateway-rollouts.ts";
-import { Guard, type GuardContext, guardedRecords } from "../../rollouts/node/guard.ts";
-import { recordsOf } from "../../rollouts/node/records.ts";
 import { filePrefix } from "../../state/node/reserved-keys.ts";
-import type { StateCalls } from "../../state/node/state-calls.ts";
+import type { StatePort } from "../../state/node/state-port.ts";
 import { DeviceTable } from "../protocol/device-table.ts";
 import type { DeviceRequestEvent } from "../protocol/extension.ts";
 import {
@@ -23,7 +20,7 @@ import {
   encodeGreetingReply,
 } from "../protocol/messages.ts";
 import { DeviceUploads, filesReply } from "./device-uploads.ts";
-import type { GatewayDuty } from "./duties.ts";
+import type { GatewayDuty, MakeGatewayDuty } from "./duties.ts";
 import { homeGateway } from "./home-gateway.ts";
 import { SharedNames } from "./shared-names.ts";
 
@@ -32,13 +29,10 @@ export interface GatewayContext {
   readonly commands: CommandRunner;
   readonly platform: Platform;
   readonly files: FileCalls;
-  readonly state: StateCalls;
+  readonly state: StatePort;
   readonly logger: Logger | undefined;
   /** False while this node has not found its pool. */
   readonly hasJoined: () => boolean;
-  /** `rolloutOperators` at the start. */
-  readonly operators?: readonly string[] | undefined;
-  readonly stateFile?: string | undefined;
 }
 
 /** Other gateways, and devices that are awake, in a reply to a greeting. */
@@ -51,34 +45,18 @@ export class DeviceGateway {
   readonly #context: GatewayContext;
   readonly #rng: Rng;
   readonly #table: DeviceTable;
-  readonly #duty: GatewayDuty;
+  readonly #duty: GatewayDuty | undefined;
   readonly #conditions: ConditionLog;
   readonly #names = new SharedNames();
   #uploads: DeviceUploads | undefined;
   #checksum = { value: 0, at: Number.NEGATIVE_INFINITY };
 
-  static async open(context: GatewayContext, operators: GuardContext["operators"]): Promise<DeviceGateway> {
-    const { stateFile, logger, platform } = context;
-    // With `isolate`, the node's own guard is in another thread.
-    const path = stateFile && `${stateFile}.signed-device-rollouts`;
-    return new DeviceGateway(context, await new Guard({ operators, path, logger, disk: platform.disk }).load());
-  }
-
-  constructor(context: GatewayContext, guard: Guard) {
+  constructor(context: GatewayContext, makeDuty: MakeGatewayDuty | undefined) {
     this.#context = context;
     this.#rng = new Rng(context.platform.newRng().uint32());
     this.#table = new DeviceTable(this.#rng);
-    const { machine, platform, state, logger, hasJoined } = context;
-    this.#conditions = new ConditionLog(logger, () => this.#now);
-    this.#duty = new GatewayRollouts({
-      ...{ self: machine.name, scheduler: platform.scheduler, logger, hasJoined, homeOf: homeGateway },
-      records: guardedRecords(
-        recordsOf(state, () => machine.serf.members()),
-        guard,
-      ),
-      meanOf: (aggregate) => state.reading(aggregate)?.mean,
-      gateways: () => this.#gateways(),
-    });
+    this.#conditions = new ConditionLog(context.logger, () => this.#now);
+    this.#duty = makeDuty?.(() => this.#gateways());
   }
 
   onRequest({ id, from, body }: DeviceRequestEvent): void {
@@ -105,7 +83,7 @@ export class DeviceGateway {
   }
 
   close(): void {
-    this.#duty.close();
+    this.#duty?.close();
   }
 
   get #now(): number {
@@ -138,7 +116,7 @@ export class DeviceGateway {
     const others = gateways.filter((other) => other !== machine.name && other !== home);
     const named = home === machine.name ? [] : [home];
     if (isHome) this.#checkName(name, place.address);
-    else this.#duty.onGuest(name);
+    else this.#duty?.onGuest(name);
     while (named.length < gatewaysNamed && others.length > 0) {
       named.push(others.splice(this.#rng.below(others.length), 1)[0]!);
     }
@@ -151,7 +129,7 @@ export class DeviceGateway {
         isHome,
         isGateway: true,
         files: this.#filesChecksum(),
-        orders: (isHome && this.#duty.onReport(name, request.report)) || emptyBytes,
+        orders: (isHome && this.#duty?.onReport(name, request.report)) || emptyBytes,
         peers: [...peers, ...this.#table.pick(devicesNamed, place, this.#now)],
       },
       this.#now,

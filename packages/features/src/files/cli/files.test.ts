@@ -15,7 +15,7 @@ import { copyFile, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClient } from "@hearsay/agent/http/client/client";
-import { createNode } from "@hearsay/node";
+import { createNode } from "hearsay";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { agent, endAgents, failure, ok, type RunningAgent } from "../../../../agent/test/running-agents.ts";
 

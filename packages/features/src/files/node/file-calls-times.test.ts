@@ -47,7 +47,11 @@ function stand(options: object = {}, shared: readonly string[] = []) {
     return service as never;
   });
   const pool = (name: string) => ({
-    machine: { serveFiles: () => note(`serves ${name}`), name, answerFile: () => {} },
+    machine: {
+      name,
+      run: (_now: number, command: () => void) => command(),
+      scope: { get: () => ({ serve: () => note(`serves ${name}`) }), answer() {} },
+    },
     run: <T>(command: (now: number) => T) => command(time.now()),
   });
   const bridges = pool("bridges");
@@ -56,7 +60,8 @@ function stand(options: object = {}, shared: readonly string[] = []) {
     commands: { closed: false, requireOpen: () => {}, requireCanSend: () => {}, run: (command) => command(time.now()) },
     platform: { disk: realDisk, randomBytes, scheduler: { time }, newRng: () => ({ uint32: () => 1 }) } as never,
     settings: fileSettings({ folder, ...options }),
-    state: { wide: { all: { sharedEntries: () => shared.map((key) => ({ key })) } } } as never,
+    state: { listen() {} } as never,
+    wide: { listen() {}, sharedEntries: () => shared.map((key) => ({ key })) } as never,
     ...{ signer: undefined, logger, onProgress: () => {} },
     bridges: () => (state.isBridge ? (bridges as never) : undefined),
   });
@@ -101,7 +106,7 @@ test("a closed node does not retry, and keeps no timer", async () => {
   state.error = new Error("in use");
   const started = calls.start();
   await until(() => time.timers.length === 1);
-  await calls.close();
+  await calls.stop();
   expect(time.timers).toEqual([]);
   await started;
   await run(10);
@@ -118,7 +123,7 @@ test("a call after a failure tries again, and the next ones use the same service
     "fetched",
   ]);
   await run(1);
-  await calls.close();
+  await calls.stop();
   expect(notes).toEqual(["0 opens", "0 opens", "0 serves members", "0 resumes", "1 closes"]);
 });
 

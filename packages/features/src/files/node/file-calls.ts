@@ -5,17 +5,20 @@
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { Logger } from "@hearsay/node/api";
 import { closedError, NodeError, optionError } from "@hearsay/node/errors";
+import type { Service } from "@hearsay/node/feature";
 import { pause } from "@hearsay/node/pause";
 import type { Platform } from "@hearsay/node/platform";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
+import type { NodeSettings } from "@hearsay/node/settings";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import { filePrefix } from "../../state/node/reserved-keys.ts";
-import type { StateCalls } from "../../state/node/state-calls.ts";
+import type { StatePort } from "../../state/node/state-port.ts";
 import { type FileStreamEvent, FileStreams } from "../protocol/extension.ts";
 import type { PoolFile } from "./file-api.ts";
+import type { FileNetwork } from "./file-network.ts";
 import type { FileSettings } from "./file-options.ts";
-import type { FilePort, FileSignature } from "./file-port.ts";
 import type { FileService } from "./file-service.ts";
+import type { WithFiles } from "./file-tables.ts";
 import { isScratch } from "./leftovers.ts";
 import { type FilePool, keyFile, MemberNetwork } from "./member-network.ts";
 
@@ -23,12 +26,22 @@ import { type FilePool, keyFile, MemberNetwork } from "./member-network.ts";
 const FIRST_RETRY_MS = 1000;
 const LONGEST_RETRY_MS = 60_000;
 
+/** A signature by the key that signs files. Key and signature are base64url. */
+export interface FileSignature {
+  readonly key: string;
+  readonly signature: string;
+  /** The key outlasts this process. */
+  readonly isKept: boolean;
+}
+
 export interface FileCallsOptions {
   readonly machine: ExtendedSerf;
   readonly commands: CommandRunner;
   readonly platform: Platform;
   readonly settings: FileSettings;
-  readonly state: StateCalls | undefined;
+  readonly state: StatePort | undefined;
+  /** The shared keys of all zones. */
+  readonly wide?: StatePort | undefined;
   /** The key pair of signed claims. Undefined: the folder of files has a key pair of its own. */
   readonly signer: Signer | undefined;
   /** That key pair is in a file. */
@@ -39,7 +52,9 @@ export interface FileCallsOptions {
   onProgress(file: PoolFile): void;
 }
 
-export class FileCalls implements FilePort {
+export class FileCalls implements Service {
+  /** Loads the rule for versions that must not be deleted. Set by a feature that uses files. */
+  loadIsNeeded: (() => Promise<FileNetwork["isNeeded"]>) | undefined;
   #options: FileCallsOptions;
   #network: MemberNetwork | undefined;
   #opening: Promise<FileService> | undefined;
@@ -49,6 +64,13 @@ export class FileCalls implements FilePort {
 
   constructor(options: FileCallsOptions) {
     this.#options = options;
+    options.state?.listen({ sharedChanged: ({ key, before }) => this.onSharedChange(key, before, false) });
+    options.wide?.listen({
+      sharedChanged: ({ key, before }) => {
+        this.onSharedChange(key, before, true);
+        this.reviewBridge();
+      },
+    });
   }
 
   get #closed(): boolean {
@@ -120,7 +142,7 @@ export class FileCalls implements FilePort {
       if (this.#service) this.#service.onRequest(event.id, event.from, event.body);
       return;
     }
-    this.#network?.onReply(event);
+    if (event.type === "file-reply") this.#network?.onReply(event);
   }
 
   /** An event of the pool of the bridges. */
@@ -134,8 +156,7 @@ export class FileCalls implements FilePort {
 
   /** A bridge offers the files of all zones, which it fetches when a member or another bridge asks for them. */
   reviewBridge(): void {
-    const { state } = this.#options;
-    const isOffered = state?.wide?.all?.sharedEntries().some(({ key }) => key.startsWith(filePrefix));
+    const isOffered = [...(this.#options.wide?.sharedEntries() ?? [])].some(({ key }) => key.startsWith(filePrefix));
     if (!isOffered || this.#options.bridges() === undefined || this.#closed) return;
     this.serve().catch((error: unknown) => {
       if (!this.#closed) this.#options.logger?.warn({ err: error }, `files of all zones are not served: ${error}`);
@@ -143,7 +164,7 @@ export class FileCalls implements FilePort {
   }
 
   /** Called for each change of a shared key. With `publishers`, publications stay valid although others delete them. */
-  onSharedChange(key: string, before: Uint8Array | null | undefined, isWide: boolean): void {
+  onSharedChange(key: string, before: Uint8Array | undefined, isWide: boolean): void {
     if (this.#options.settings.publishers === undefined || !before || !key.startsWith(filePrefix)) return;
     const value = before.slice();
     this.#open().then(
@@ -154,13 +175,12 @@ export class FileCalls implements FilePort {
     );
   }
 
-  /** Replaces `files.publishers`. */
-  setPublishers(publishers: readonly string[] | undefined): void {
+  reconfigure({ files: { publishers } }: NodeSettings & WithFiles): void {
     this.#options = { ...this.#options, settings: { ...this.#options.settings, publishers } };
     this.#service?.publications.setPublishers(publishers);
   }
 
-  async close(): Promise<void> {
+  async stop(): Promise<void> {
     this.#lifetime.abort();
     const service = await this.#opening?.catch(() => undefined);
     const closed = service?.close();
@@ -195,17 +215,11 @@ export class FileCalls implements FilePort {
   }
 
   async #load(): Promise<FileService> {
-    const { state, settings, onProgress, bridges } = this.#options;
+    const { state, settings, onProgress } = this.#options;
     if (state === undefined)
       throw new NodeError("UNSUPPORTED", "files need replicated state, which this node does not have");
-    const { FileService, recordsOf } = await import("./parts.ts");
-    const rollouts = recordsOf(state, () => []);
-    this.#network ??= new MemberNetwork({
-      ...this.#options,
-      state,
-      bridges: () => bridges(),
-      isNeeded: (name, version) => rollouts.needs(name, version),
-    });
+    const [{ FileService }, isNeeded] = await Promise.all([import("./file-service.ts"), this.loadIsNeeded?.()]);
+    this.#network ??= new MemberNetwork({ ...this.#options, state, isNeeded: isNeeded ?? (() => false) });
     const service = await FileService.open(this.#network, settings, onProgress);
     if (this.#closed) {
       await service.close();

@@ -11,12 +11,15 @@ function fakePool(names: readonly string[]) {
   const asked: string[] = [];
   const machine = {
     name: "me",
-    fileServers: () => names,
-    isInZone: (name: string) => !name.includes("."),
-    requestFile: (name: string) => (names.includes(name) ? asked.push(name) : undefined),
-    answerFile: (id: number, _head: unknown, _data: unknown, done: () => void) => {
-      asked.push(`answer ${id}`);
-      done();
+    run: <T>(_now: number, command: () => T) => command(),
+    scope: {
+      peers: { living: () => names },
+      zone: { has: (name: string) => !name.includes(".") },
+      get: () => ({ request: (name: string) => (names.includes(name) ? asked.push(name) : undefined) }),
+      answer: (id: number, _head: unknown, _data: unknown, done: () => void) => {
+        asked.push(`answer ${id}`);
+        done();
+      },
     },
   };
   return { machine: machine as never, asked, run: <T>(command: (now: number) => T) => command(0) };

@@ -15,8 +15,7 @@ import type { CommandRunner } from "@hearsay/node/serf-calls";
 import { openIdentity } from "../../identity/node/identity-file.ts";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import { filePrefix } from "../../state/node/reserved-keys.ts";
-import type { StateCalls } from "../../state/node/state-calls.ts";
-import type { StoredKey } from "../../state/node/state-port.ts";
+import type { StatePort, StoredKey } from "../../state/node/state-port.ts";
 import { type FileStreamEvent, FileStreams } from "../protocol/extension.ts";
 import type { FileNetwork } from "./file-network.ts";
 import type { SendReply } from "./uploads.ts";
@@ -31,7 +30,9 @@ export interface MemberNetworkOptions {
   readonly machine: ExtendedSerf;
   readonly commands: CommandRunner;
   readonly platform: Platform;
-  readonly state: StateCalls;
+  readonly state: StatePort;
+  /** The shared keys of all zones. */
+  readonly wide?: StatePort | undefined;
   readonly signer: Signer | undefined;
   readonly logger: Logger | undefined;
   /** The pool of the bridges. Undefined while this node is no bridge. */
@@ -120,31 +121,29 @@ export class MemberNetwork implements FileNetwork {
   }
 
   published(): readonly StoredKey[] {
-    const { state } = this.#options;
-    return [...state.sharedEntries(), ...(state.wide?.all?.sharedEntries() ?? [])].filter(({ key }) =>
-      key.startsWith(filePrefix),
-    );
+    const { state, wide } = this.#options;
+    return [...state.sharedEntries(), ...(wide?.sharedEntries() ?? [])].filter(({ key }) => key.startsWith(filePrefix));
   }
 
   isWide(key: string): boolean {
-    return this.#options.state.wide?.all?.getShared(key) !== undefined;
+    return this.#options.wide?.getShared(key) !== undefined;
   }
 
   isOwnZone(key: string): boolean {
-    const wide = this.#options.state.wide?.all;
+    const { wide } = this.#options;
     const writer = wide?.getShared(key)?.writer;
     return writer !== undefined && zoneOf(writer) === zoneOf(wide!.name);
   }
 
   async publish(key: string, value: Uint8Array, ttlMs: number | undefined, isWide: boolean): Promise<void> {
-    const { state } = this.#options;
-    await ((isWide && state.wide?.all) || state).setShared(key, value, ttlMs, undefined);
+    const { state, wide } = this.#options;
+    await ((isWide && wide) || state).setShared(key, value, ttlMs, undefined);
   }
 
   async unpublish(key: string): Promise<void> {
-    const { state } = this.#options;
+    const { state, wide } = this.#options;
     await state.deleteShared(key, undefined);
-    if (this.isWide(key)) await state.wide?.all?.deleteShared(key, undefined);
+    if (this.isWide(key)) await wide?.deleteShared(key, undefined);
   }
 
   async signer(folder: string): Promise<Signer> {

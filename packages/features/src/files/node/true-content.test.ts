@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import { createNode } from "@hearsay/node";
+import { createNode } from "hearsay";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { errorText } from "../../../../node/src/testing/plain-text.ts";
 import { checkedContent } from "./true-content.ts";

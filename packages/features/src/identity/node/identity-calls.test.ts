@@ -1,8 +1,10 @@
 /** Tests `node.identity` and the commands of an authority, with a protocol machine that gives fixed answers. */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { fakeHost } from "../../../../node/src/testing/fake-host.ts";
 import { errorText } from "../../../../node/src/testing/plain-text.ts";
 import { initIdentity, issueAdmission, issueRevocationText, revocationBytesOf } from "./authority.ts";
 import { IdentityCalls } from "./identity-calls.ts";
@@ -24,22 +26,17 @@ const view = {
   ],
 };
 
-function callsOf(machine: object) {
+/** @param given functions of the machine. Undefined: claims are not signed */
+function callsOf(given: { view?: unknown; revoke?: unknown; releaseName?: unknown } | undefined) {
   let saved = 0;
-  const commands = {
-    closed: false,
-    requireOpen() {},
-    requireCanSend() {},
-    run: <T>(act: (now: number) => T) => act(5),
-  };
   const file = {
     async save(read: () => unknown) {
       read();
       saved++;
     },
   };
-  const base = { name: "me", identity: () => view, revocations: () => [] };
-  const calls = new IdentityCalls({ ...base, ...machine } as never, commands, file as never);
+  const machine = given && { ...given, claims: { view: () => view, revocations: () => [], ...given } };
+  const calls = new IdentityCalls(fakeHost(machine).host, file as never);
   return { calls, saves: () => saved };
 }
 
@@ -51,8 +48,8 @@ async function failure(act: () => unknown): Promise<string> {
   }
 }
 
-test("what a node knows about keys", () => {
-  expect(callsOf({}).calls.show()).toEqual({
+test("what a node knows about keys", async () => {
+  expect(await callsOf({}).calls.show()).toEqual({
     name: "me",
     publicKey: "OWN",
     start: 7,
@@ -64,21 +61,24 @@ test("what a node knows about keys", () => {
       { name: "c", publicKey: "C", source: "first-use" },
     ],
   });
-  const withTicket = { identity: () => ({ ...view, authority: "AUTHORITY", ticketUntil: 9000 }) };
-  expect(callsOf(withTicket).calls.show()).toMatchObject({ authorityKey: "AUTHORITY", ticketUntil: new Date(9000) });
+  const withTicket = { view: () => ({ ...view, authority: "AUTHORITY", ticketUntil: 9000 }) };
+  expect(await callsOf(withTicket).calls.show()).toMatchObject({
+    authorityKey: "AUTHORITY",
+    ticketUntil: new Date(9000),
+  });
 });
 
 test("each answer of the protocol machine has its error", async () => {
   const outcomes: string[] = [];
   for (const answer of [undefined, "invalid", "full", "known", "new"]) {
-    const { calls, saves } = callsOf({ revokeKey: () => answer });
+    const { calls, saves } = callsOf({ revoke: () => answer });
     outcomes.push(`revoke, ${answer}: ${await failure(() => calls.revoke(new Uint8Array(1)))}, saved ${saves()}`);
   }
   for (const answer of [undefined, "unknown", "listed", "alive", "released"]) {
-    const { calls } = callsOf({ releaseName: () => answer });
+    const { calls } = callsOf(answer ? { releaseName: () => answer } : undefined);
     outcomes.push(`forget, ${answer}: ${await failure(() => calls.forget("web-1"))}`);
   }
-  const { calls } = callsOf({ identity: () => undefined, revokeKey: () => "new" });
+  const { calls } = callsOf(undefined);
   outcomes.push(
     `off: ${await failure(() => calls.show())}`,
     `off: ${await failure(() => calls.revoke(new Uint8Array(1)))}`,

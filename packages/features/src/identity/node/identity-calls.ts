@@ -1,35 +1,42 @@
-/** Implements `node.identity` for the protocol machine in this thread. */
+/** Implements `node.identity` beside the protocol machine, and keeps the revocations in their file. */
 
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { Acceptance } from "@hearsay/mesh/acceptance";
+import type { MeshEvent } from "@hearsay/mesh/types";
+import type { Member } from "@hearsay/node/api";
 import { NodeError, optionError } from "@hearsay/node/errors";
-import type { CommandRunner } from "@hearsay/node/serf-calls";
+import type { Host, Service } from "@hearsay/node/feature";
+import type { NodeSettings } from "@hearsay/node/settings";
+import type { SerfMember } from "@hearsay/serf";
 import { Identity } from "../protocol/extension.ts";
 import { maxRevocations } from "../protocol/revocations.ts";
+import type { IdentityEvent } from "../protocol/types.ts";
+import { refusalTexts } from "./admission-texts.ts";
 import type { IdentityInfo, KnownMemberKey } from "./identity-api.ts";
+import { ticketLeftMs, type WithIdentity } from "./identity-options.ts";
+import type { IdentityMeasures } from "./identity-tables.ts";
+import { KeyringLog } from "./keyring-log.ts";
 import type { RevocationFile } from "./revocation-file.ts";
 
-export class IdentityCalls {
-  readonly #machine: ExtendedSerf;
+export class IdentityCalls implements Service {
+  readonly #host: Host<WithIdentity>;
   /** Undefined without signed claims. */
   readonly #identity: Identity | undefined;
-  readonly #commands: CommandRunner;
   readonly #file: RevocationFile | undefined;
+  readonly #keyringLog: KeyringLog;
 
-  constructor(machine: ExtendedSerf, commands: CommandRunner, file: RevocationFile | undefined) {
-    this.#machine = machine;
-    this.#identity = machine.scope.find(Identity);
-    this.#commands = commands;
+  constructor(host: Host<WithIdentity>, file: RevocationFile | undefined) {
+    const { machine, settings, keyring, logger } = host;
+    this.#host = host;
+    this.#identity = host.scope.find(Identity);
     this.#file = file;
+    this.#keyringLog = new KeyringLog(machine, settings.signedClaims, (keyring?.size ?? 0) > 0, logger);
   }
 
   /** @throws NodeError UNSUPPORTED, LEFT, CLOSED */
-  show(): IdentityInfo {
-    this.#commands.requireOpen();
-    const view = this.#identity?.claims.view();
-    if (view === undefined) throw isOff();
-    const { publicKey, start, mode, authority, ticketUntil, revoked, known } = view;
+  async show(): Promise<IdentityInfo> {
+    const { publicKey, start, mode, authority, ticketUntil, revoked, known } = this.#required.claims.view();
     return {
-      name: this.#machine.name,
+      name: this.#host.scope.name,
       publicKey,
       start,
       signedClaims: mode,
@@ -47,9 +54,8 @@ export class IdentityCalls {
 
   /** @throws NodeError as `NodeIdentity.revoke` */
   async revoke(revocation: Uint8Array): Promise<void> {
-    this.#commands.requireOpen();
-    if (this.#identity === undefined) throw isOff();
-    switch (this.#commands.run((now) => this.#machine.run(now, () => this.#identity?.revoke(revocation)))) {
+    const identity = this.#required;
+    switch (this.#host.scope.run(Identity, () => identity.revoke(revocation))) {
       case undefined:
         throw new NodeError("UNSUPPORTED", "this node knows no authority; set authorityKey on all members");
       case "invalid":
@@ -60,16 +66,14 @@ export class IdentityCalls {
           `${maxRevocations} keys are revoked already; list further ones in revokedKeys`,
         );
       default:
-        await this.saved();
+        await this.#save();
     }
   }
 
   /** @throws NodeError as `NodeIdentity.forget` */
-  forget(name: string): void {
-    this.#commands.requireOpen();
-    switch (this.#commands.run((now) => this.#machine.run(now, () => this.#identity?.claims.releaseName(name)))) {
-      case undefined:
-        throw isOff();
+  async forget(name: string): Promise<void> {
+    const { claims } = this.#required;
+    switch (this.#host.scope.run(Identity, () => claims.releaseName(name))) {
       case "unknown":
         throw new NodeError("UNKNOWN_MEMBER", `this node knows no key of "${name}"`);
       case "listed":
@@ -84,10 +88,48 @@ export class IdentityCalls {
     }
   }
 
-  /** Saves the revocations. Resolves when they are in the file, if there is one. */
-  async saved(): Promise<void> {
-    await this.#file?.save(() => this.#identity?.claims.revocations() ?? []);
+  // Service
+
+  get refusal(): string | undefined {
+    const cause = this.#host.scope.find(Acceptance)?.cause;
+    return cause && refusalTexts[cause];
+  }
+
+  onEvent(event: MeshEvent | IdentityEvent): void {
+    if (event.type === "claim-proven") this.#host.onChanged(event.name);
+    else if (event.type === "key-revoked") {
+      for (const name of event.names) this.#host.onChanged(name);
+      void this.#save();
+    } else if (event.type !== "claim-unproven") this.#keyringLog.onEvent(event);
+  }
+
+  traits(member: SerfMember): Partial<Member> | undefined {
+    return this.#identity?.claims.hasProven(member) ? { proven: true } : undefined;
+  }
+
+  measures(): IdentityMeasures {
+    const { settings, platform } = this.#host;
+    return { ticketLeftMs: ticketLeftMs(settings.signedClaims, platform.scheduler.time.wallNow()) };
+  }
+
+  reconfigure({ signedClaims }: NodeSettings & WithIdentity): void {
+    if (signedClaims && this.#identity)
+      this.#host.scope.run(Identity, (identity) => identity.setTrust(signedClaims.trust));
+  }
+
+  async close(): Promise<void> {
+    await this.#file?.close();
+  }
+
+  /** @throws NodeError LEFT, CLOSED, UNSUPPORTED */
+  get #required(): Identity {
+    this.#host.commands.requireOpen();
+    if (this.#identity) return this.#identity;
+    throw new NodeError("UNSUPPORTED", "signed claims are off on this node; set signedClaims");
+  }
+
+  /** Resolves when the revocations are in the file, if there is one. */
+  async #save(): Promise<void> {
+    await this.#file?.save(() => this.#identity!.claims.revocations());
   }
 }
-
-const isOff = () => new NodeError("UNSUPPORTED", "signed claims are off on this node; set signedClaims");

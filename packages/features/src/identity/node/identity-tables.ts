@@ -6,12 +6,19 @@ import type { FeatureTables } from "@hearsay/node/feature-tables";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";
 import type { MetricSpec } from "@hearsay/node/metrics/metric-table";
 import type { NodeSettings } from "@hearsay/node/settings";
+import type { KeysOptions } from "../../state/node/state-api.ts";
+import { stateSettings } from "../../state/node/state-options.ts";
 import type { IdentityEvent, UnprovenReason } from "../protocol/types.ts";
 import { refusalTexts, ticketWarning } from "./admission-texts.ts";
 import type { IdentityOptions } from "./identity-api.ts";
 import { checkIdentity } from "./identity-file.ts";
-import type { WithIdentity } from "./identity-options.ts";
-import { identityOptionNames, identitySettings, ticketLeftMs, warnOfIgnoredOptions } from "./identity-options.ts";
+import {
+  identityOptionNames,
+  identitySettings,
+  ticketLeftMs,
+  type WithIdentity,
+  warnOfIgnoredOptions,
+} from "./identity-options.ts";
 
 /** The warning about the end of the ticket is repeated at this interval: ms. */
 const TICKET_REPEAT_MS = 3_600_000;
@@ -36,8 +43,9 @@ const unprovenTexts: Readonly<Record<UnprovenReason, string>> = {
 
 export const identityTables: FeatureTables = {
   options: identityOptionNames,
-  settings(options: IdentityOptions, { isExtended }) {
-    const signedClaims = identitySettings(options, isExtended);
+  settings(options: IdentityOptions & KeysOptions, { protocol }) {
+    // The state comes later in the list, because it needs this feature's signatures.
+    const signedClaims = identitySettings(options, stateSettings(options, protocol) !== undefined);
     return { signedClaims, isSigning: signedClaims !== undefined };
   },
   warn: warnOfIgnoredOptions,

@@ -1,7 +1,7 @@
 /** Options of signed claims that have no effect without the mode. */
 
-import { createNode } from "@hearsay/node/node";
 import type { NodeOptions } from "hearsay/api";
+import { createNode } from "hearsay/node";
 import { afterEach, expect, test, vi } from "vitest";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 

@@ -2,26 +2,27 @@
 
 import { callOptions } from "@hearsay/node/call-options";
 import { optionError, unlessAborted } from "@hearsay/node/errors";
-import type { NodeCalls } from "@hearsay/node/node-port";
+import type { Calls } from "@hearsay/node/feature";
 import { revocationBytesOf } from "./authority.ts";
 import type { NodeIdentity } from "./identity-api.ts";
+import type { IdentityCalls } from "./identity-calls.ts";
 
-export function nodeIdentity(port: Pick<NodeCalls, "showIdentity" | "revokeKey" | "forgetKey">): NodeIdentity {
+export function nodeIdentity(port: Calls<IdentityCalls>): NodeIdentity {
   return {
     async show(options) {
       const { signal } = callOptions("identity.show", options);
-      return unlessAborted(signal, "identity.show", () => port.showIdentity(signal));
+      return unlessAborted(signal, "identity.show", () => port.show());
     },
     async revoke(revocation, options) {
       const { signal } = callOptions("identity.revoke", options);
       const bytes = revocationBytesOf(revocation);
       if (!bytes) throw optionError("revocation", revocation, "is no text of hearsay identity revoke -print");
-      await unlessAborted(signal, "identity.revoke", () => port.revokeKey(bytes, signal));
+      await unlessAborted(signal, "identity.revoke", () => port.revoke(bytes));
     },
     async forget(name, options) {
       const { signal } = callOptions("identity.forget", options);
       if (typeof name !== "string" || name === "") throw optionError("name", name, "is no member's name");
-      await unlessAborted(signal, "identity.forget", () => port.forgetKey(name, signal));
+      await unlessAborted(signal, "identity.forget", () => port.forget(name));
     },
   };
 }

@@ -5,97 +5,56 @@
 
 import { formatEndpoint } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtensionClass, ExtensionEvent } from "@hearsay/mesh/extension";
 import type { WideScope } from "@hearsay/mesh/scope-names";
 import { isWildcard } from "@hearsay/node/advertise";
-import type { AllSettings } from "@hearsay/node/all-tables";
 import type { Logger } from "@hearsay/node/api";
 import { ConditionLog } from "@hearsay/node/condition-log";
 import { closedError, NodeError } from "@hearsay/node/errors";
-import type { Platform } from "@hearsay/node/platform";
+import type { Host, Service, WideScopes } from "@hearsay/node/feature";
 import { resolveTarget } from "@hearsay/node/resolve";
 import type { TimerHandle } from "@hearsay/node/scheduler";
 import type { KeyResult } from "@hearsay/node/serf-api";
+import type { OtherZones } from "@hearsay/node/serf-calls";
+import { isEncrypted } from "@hearsay/node/shared-parts";
 import type { EventToSend } from "@hearsay/node/waiting-events";
 import type { KeyOperation, QueryRequest, QueryTicket, SerfMember } from "@hearsay/serf";
-import type { Facade } from "@hearsay/sim/facade";
-import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
-import type { Keyring } from "@hearsay/wire";
-import type { NodeEventMap } from "hearsay/api";
-import type { AggregateSettings } from "../../aggregates/protocol/aggregate-config.ts";
-import type { ChannelMachine } from "../../channels/node/channel-calls.ts";
-import type { ChannelEvent } from "../../channels/protocol/channels.ts";
-import { ChannelsExtension } from "../../channels/protocol/extension.ts";
-import type { SignedClaimSettings } from "../../identity/node/identity-options.ts";
+import { identityFeature } from "../../identity/node/feature.ts";
 import { Identity } from "../../identity/protocol/extension.ts";
-import type { Signer } from "../../identity/protocol/signer.ts";
 import type { TrustSettings } from "../../identity/protocol/trust.ts";
-import type { SharedListener } from "../../state/node/state-port.ts";
-import type { StateEvent } from "../../state/protocol/types.ts";
 import { Levels } from "../protocol/levels.ts";
-import type { AggregateSummary } from "../protocol/messages.ts";
 import type { LevelsEvent, PoolEvent, UpperRequest } from "../protocol/types.ts";
+import { handOver, LEAVE_STEP_MS, nextCheck } from "./hand-over.ts";
 import type { ZoneOverview } from "./levels-api.ts";
-import type { LevelsSettings } from "./levels-options.ts";
 import type { LevelsMeasures } from "./levels-tables.ts";
-import { UpperPool } from "./upper-pool.ts";
-import { WideCalls } from "./wide-calls.ts";
+import { type LevelsNodeSettings, UpperPool } from "./upper-pool.ts";
 import { type KeyPool, WideKeys } from "./wide-keys.ts";
 import { identityAbove, signerAbove } from "./zone-identity.ts";
+import { knownZones, zoneOverview } from "./zone-overview.ts";
 
-/** Longest time that a leaving bridge takes to relay events, and time between two checks: ms. */
-const RELAY_MS = 5000;
-const RELAY_CHECK_MS = 50;
 /** Time between two attempts to look up the names of seeds: ms. */
 const LOOK_UP_EVERY_MS = 60_000;
 
-export interface NodeLevelsOptions {
-  /** Of the node. */
-  readonly settings: AllSettings;
-  readonly levels: LevelsSettings;
-  readonly platform: Platform;
-  readonly keyring: Keyring | undefined;
-  readonly logger: Logger | undefined;
-  /** Undefined: claims are not signed. */
-  readonly signer: Signer | undefined;
-  /** The node's protocol machine. */
-  readonly machine: Facade;
-  /** Runs a command in it, then drains it. */
-  run<T>(command: (now: number) => T): T;
-  emit<K extends ZoneEvent>(name: K, ...args: NodeEventMap[K]): void;
-  /** @throws NodeError CLOSED, LEFT */
-  requireOpen(): void;
-  /** Whether the node encrypts all messages and accepts no others. */
-  readonly isEncrypted: boolean;
-  /** Runs a key operation in the zone. */
-  changeKeys(operation: KeyOperation, key: Uint8Array | undefined, signal?: AbortSignal): Promise<KeyResult>;
-  /** Receive the changes of shared keys. */
-  readonly listeners: Readonly<Record<WideScope, SharedListener>>;
+/** A feature that has messages of its own in the pool of the bridges. */
+export interface BridgeUser {
+  /** Types of its events. */
+  readonly types: readonly string[];
   /** Called when this node has become a bridge. */
-  onBridge(): void;
-  /** Called when a bridge of another zone requests a part of a file, or replies to such a request. */
-  onFileEvent(event: Extract<ExtendedEvent, { readonly type: "file-request" | "file-reply" }>, pool: UpperPool): void;
-  /** Called for each answer of another zone to a query of this node. */
-  onResponse(response: { readonly handle: number; readonly from: string; readonly payload: Uint8Array }): void;
-  /** Called with the events of the channels of all zones. */
-  onChannelEvents(events: readonly ChannelEvent[]): void;
-  /** Called when counters of all zones may have changed, which gives no event. */
-  onCounters(): void;
-  /** Called after `Levels` has thrown: a bug, so its state cannot be trusted. */
-  onFailure(error: unknown): void;
+  onOpened(): void;
+  onEvent(event: ExtensionEvent, pool: UpperPool): void;
 }
 
-type ZoneEvent = "remote-failed" | "remote-returned" | "zone-lost" | "zone-returned";
-
-export class NodeLevels {
-  /** Shared keys and counters. Those of the region are missing if this node has none. */
-  readonly shared: Readonly<Partial<Record<WideScope, WideCalls>>>;
+export class NodeLevels implements Service, OtherZones, WideScopes {
+  readonly otherZones = this;
+  readonly bridgeUsers: BridgeUser[] = [];
+  readonly machine: Levels;
+  readonly logger: Logger | undefined;
+  readonly #host: Host<LevelsNodeSettings>;
+  readonly #scopes: readonly WideScope[];
   /** Changes the encryption keys of all zones. */
-  readonly keys: WideKeys;
-  readonly #options: NodeLevelsOptions;
+  readonly #keys: WideKeys;
   readonly #lower: KeyPool;
-  readonly #logger: Logger | undefined;
   readonly #conditions: ConditionLog;
-  readonly #levels: Levels;
   readonly #timer: TimerHandle;
   readonly #lookUpTimer: TimerHandle;
   /** Aborted when this node leaves its zone or closes. */
@@ -110,7 +69,7 @@ export class NodeLevels {
   #request: UpperRequest | undefined;
   /** The openings and closings of the pool, one after another. */
   #changes: Promise<void> = Promise.resolve();
-  #handedOver: Promise<void> | undefined;
+  #handedOver: Promise<unknown> | undefined;
   #keepsProcess = true;
   #isStarted = false;
   /** Number of times that this node has opened the pool. */
@@ -119,12 +78,13 @@ export class NodeLevels {
   #sentBefore = 0;
   #receivedBefore = 0;
 
-  constructor(options: NodeLevelsOptions) {
-    const { settings, levels, platform, machine, run, logger } = options;
+  constructor(node: Host<LevelsNodeSettings>) {
+    const { settings, platform, machine, commands, logger } = node;
     const { scheduler } = platform;
-    this.#options = options;
-    this.#logger = logger && aboutZones(logger);
-    this.#conditions = new ConditionLog(this.#logger, () => scheduler.time.now());
+    const run = <T>(command: (now: number) => T) => commands.run(command);
+    this.#host = node;
+    this.logger = logger && aboutZones(logger);
+    this.#conditions = new ConditionLog(this.logger, () => scheduler.time.now());
     const upper = () => (this.#isOpen ? this.#pool : undefined);
     const host = {
       lower: machine,
@@ -137,108 +97,64 @@ export class NodeLevels {
       closeUpper: () => this.#closePool(),
       onEvent: (event: LevelsEvent) => this.#onEvent(event),
     };
-    const { zone, region, bridges } = levels;
-    this.#levels = new Levels({ name: settings.name, zone, region, bridges, host }, platform.newRng());
-    const sharedIn = (scope: WideScope) =>
-      new WideCalls({
-        levels: this.#levels,
-        scope,
-        settings: settings.state!,
-        maxValueBytes: machine.state.config.maxValueBytes,
-        time: scheduler.time,
-        disk: platform.disk,
-        logger: this.#logger,
-        listener: options.listeners[scope],
-        requireOpen: () => {
-          options.requireOpen();
-          // Throws REENTRANT while the machine runs.
-          run(() => {});
-        },
-        onCommand: () => this.#onCalled(),
-      });
-    this.shared = { all: sharedIn("all"), ...(region === undefined ? {} : { region: sharedIn("region") }) };
+    const { zone, region, bridges } = settings.levels!;
+    this.machine = new Levels({ name: settings.name, zone, region, bridges, host }, platform.newRng());
+    this.#scopes = region === undefined ? ["all"] : ["all", "region"];
     this.#lower = { machine, run };
-    this.keys = new WideKeys({
-      ...{ levels: this.#levels, lower: this.#lower, upper, time: scheduler.time, logger: this.#logger },
-      isEncrypted: options.isEncrypted,
+    this.#keys = new WideKeys({
+      ...{ levels: this.machine, lower: this.#lower, upper, time: scheduler.time, logger: this.logger },
+      isEncrypted: isEncrypted(settings, node.keyring),
       newRng: () => platform.newRng(),
-      changeKeys: options.changeKeys,
-      requireOpen: options.requireOpen,
+      changeKeys: node.changeKeys,
+      requireOpen: () => commands.requireOpen(),
     });
-    this.#timer = scheduler.add(() => this.#enter((now) => this.#levels.handleTimeout(now)));
+    this.#timer = scheduler.add(() => this.#enter((now) => this.machine.handleTimeout(now)));
     this.#lookUpTimer = scheduler.add(() => void this.#findOwnSeed());
   }
 
-  /** To be called after the start of the node's protocol machine. */
-  start(): void {
+  begin(): void {
     this.#isStarted = true;
-    this.#enter((now) => this.#levels.start(now));
+    this.#enter((now) => this.machine.start(now));
     void this.#findOwnSeed();
   }
 
-  /** Handles an event of the node's protocol machine. */
-  onLowerEvent(event: ExtendedEvent): void {
+  onEvent(event: PoolEvent): void {
     if (event.type === "member-join" || event.type === "member-update") this.#checkZone(event.member);
-    if (this.#isStarted && !this.keys.onEvent(event as PoolEvent, this.#lower))
-      this.#enter((now) => this.#levels.onLowerEvent(event, now));
+    if (this.#isStarted && !this.#keys.onEvent(event, this.#lower))
+      this.#enter((now) => this.machine.onLowerEvent(event, now));
   }
 
   /** Warns of a member that has joined the pool of another zone. */
   #checkZone({ name, tags }: SerfMember): void {
-    const { zone } = this.#options.levels;
+    const { zone } = this.machine;
     if (!Object.hasOwn(tags, "zone") || tags.zone === zone) return;
     const text = `${name} of the zone ${tags.zone} is in the pool of the zone ${zone}: one of its seeds, or of this node's, belongs to the other zone; each zone needs a pool of its own`;
     this.#conditions.warn("mixed-zones", name, { member: name }, text);
   }
 
-  /** Sends a user event to the members of all zones in the scope. Throws the errors of `Facade.userEvent`. */
+  /** Sends a user event to the members of all zones in the scope. Throws the errors of `ExtendedSerf.userEvent`. */
   userEvent({ name, payload, coalesce }: EventToSend, scope: WideScope): void {
-    this.#levels.userEvent(name, payload, coalesce, scope);
+    this.machine.userEvent(name, payload, coalesce, scope);
     this.#setTimer();
   }
 
   /** Sends a query of this node to the other zones in the scope, too. */
   query(request: QueryRequest, ticket: QueryTicket, scope: WideScope): void {
-    this.#enter((now) => this.#levels.query(request, ticket, now, scope));
+    this.#enter((now) => this.machine.query(request, ticket, now, scope));
   }
 
-  /** Opens an aggregate over the members of all zones in the scope. */
-  openAggregate(
-    name: string,
-    source: () => number | undefined,
-    settings: Partial<AggregateSettings>,
-    scope: WideScope,
-  ): void {
-    const { machine, run } = this.#options;
-    run((now) => machine.openAggregate(name, source, now, settings));
-    this.#levels.addAggregate(name, scope, (now) => machine.estimate(name, now));
-    this.#setTimer();
+  changeKeys(operation: KeyOperation, key: Uint8Array | undefined, signal?: AbortSignal): Promise<KeyResult> {
+    return this.#keys.change(operation, key, signal);
   }
 
-  closeAggregate(name: string): void {
-    this.#levels.removeAggregate(name);
-    this.#options.machine.closeAggregate(name);
+  find<M>(scope: WideScope, type: ExtensionClass<M>): M | undefined {
+    return this.machine.scope(scope)?.find(type);
   }
 
-  /** The latest value of an aggregate over several zones. Undefined before the first. */
-  estimate(aggregate: string): AggregateSummary | undefined {
-    return this.#levels.estimate(aggregate);
-  }
-
-  /** The channels of all zones. The first use starts them. */
-  get channels(): ChannelMachine {
-    const channels = this.#levels.useScope("all").get(ChannelsExtension);
-    return {
-      publish: (...args) => channels.publish(...args),
-      subscribe: (channel, start, ageMs, now) => channels.subscribe(channel, now, start, ageMs),
-      unsubscribe: (channel) => channels.unsubscribe(channel),
-    };
-  }
-
-  /** Runs a command of `channels`, then sends its packets and reports its events. */
-  runChannels<T>(command: (now: number) => T): T {
-    const result = this.#levels.useScope("all").run(this.#now, command);
-    this.#setTimer();
+  run<M, T>(scope: WideScope, type: ExtensionClass<M>, command: (machine: M, now: number) => T): T {
+    const links = this.machine.useScope(scope);
+    const result = links.run(this.#now, (now) => command(links.get(type), now));
+    this.#onCalled();
     return result;
   }
 
@@ -247,50 +163,13 @@ export class NodeLevels {
     return this.#isOpen ? this.#pool : undefined;
   }
 
-  overview(): ZoneOverview {
-    const { zone: own, region, isBridge } = this.#levels;
-    const known = this.#known;
-    return {
-      zone: own,
-      ...(region === undefined ? {} : { region }),
-      isBridge,
-      zoneCount: known.zones,
-      memberCount: known.members,
-      zones: known.sizes.map((size) => ({
-        name: size.zone,
-        members: size.members,
-        ...(size.region === undefined ? {} : { region: size.region }),
-      })),
-      regions: known.regions
-        .map((size) => ({ name: size.region, zones: size.zones, members: size.members }))
-        .sort((a, b) => (a.name < b.name ? -1 : 1)),
-      lost: known.lost,
-      failures: known.failures.flatMap(({ zone, name, wallMs, hasReturned }) =>
-        hasReturned ? [] : { zone, name, time: new Date(wallMs) },
-      ),
-      bridges: this.#isOpen ? this.#pool!.bridges() : [],
-    };
-  }
-
-  /** The zones that this node knows. Before the first notice of a bridge, only its own. */
-  get #known() {
-    const { zone, region } = this.#levels;
-    const members = this.#options.machine.swim.aliveCount;
-    return (
-      this.#levels.overview() ?? {
-        zones: 1,
-        members,
-        lost: [],
-        failures: [],
-        sizes: [{ zone, members, region }],
-        regions: region === undefined ? [] : [{ region, zones: 1, members }],
-      }
-    );
+  async overview(): Promise<ZoneOverview> {
+    return zoneOverview(this.machine, this.#host.machine.swim.aliveCount, this.bridges?.bridges() ?? []);
   }
 
   measures(): LevelsMeasures {
-    const { zones, members, lost, regions } = this.#known;
-    const own = regions.find(({ region }) => region === this.#levels.region);
+    const { zones, members, lost, regions } = knownZones(this.machine, this.#host.machine.swim.aliveCount);
+    const own = regions.find(({ region }) => region === this.machine.region);
     const { bytesSent = 0, bytesReceived = 0 } = this.#pool?.traffic ?? {};
     return {
       zones,
@@ -298,7 +177,7 @@ export class NodeLevels {
       allMembers: members,
       regions: regions.length,
       regionMembers: own?.members ?? 0,
-      isBridge: Number(this.#levels.isBridge),
+      isBridge: Number(this.machine.isBridge),
       bridgeBytesSent: this.#sentBefore + bytesSent,
       bridgeBytesReceived: this.#receivedBefore + bytesReceived,
     };
@@ -306,10 +185,10 @@ export class NodeLevels {
 
   /** Number of dropped messages by reason, without zeros. */
   drops(): Record<string, number> {
-    const counts = Object.entries(this.#levels.drops).filter(([, count]) => count > 0);
+    const counts = Object.entries(this.machine.drops).filter(([, count]) => count > 0);
     const drops = Object.fromEntries(counts.map(([reason, count]) => [`levels: ${reason}`, count]));
-    for (const scope of ["all", "region"] as const)
-      for (const [reason, count] of Object.entries(this.#levels.scope(scope)?.drops() ?? {}))
+    for (const scope of this.#scopes)
+      for (const [reason, count] of Object.entries(this.machine.scope(scope)?.drops() ?? {}))
         drops[`levels ${reason}`] = (drops[`levels ${reason}`] ?? 0) + count;
     return drops;
   }
@@ -319,24 +198,12 @@ export class NodeLevels {
     this.#pool?.keepProcess(keeps);
   }
 
-  /** Restores the shared keys and counters of an earlier run. To be called before the start. @throws NodeError STATE_FILE */
-  restore(): Promise<void> {
-    return this.#each((shared) => shared.restore());
-  }
-
-  /** Writes the shared keys and counters to their files now. */
-  save(): Promise<void> {
-    return this.#each((shared) => shared.save());
-  }
-
-  async #each(act: (shared: WideCalls) => Promise<void>): Promise<void> {
-    await Promise.all(Object.values(this.shared).map(act));
-  }
-
-  /** Hands over the data of all zones that only this node may have. To be called before the zone learns of the leave. */
-  handOver(): Promise<void> {
-    this.#handedOver ??= this.#each((shared) => shared.handOver());
-    return this.#handedOver;
+  /** Hands over the data of several zones that only this node may have, to members that stay. */
+  async handOver(): Promise<void> {
+    const { platform, commands } = this.#host;
+    const context = { time: platform.scheduler.time, logger: this.logger, commands, onCalled: () => this.#onCalled() };
+    this.#handedOver ??= Promise.all(this.#scopes.map((scope) => handOver(this.machine, scope, context)));
+    await this.#handedOver;
   }
 
   /** Leaves the pool of the bridges. Resolves when that has spread. */
@@ -349,18 +216,17 @@ export class NodeLevels {
 
   /** Waits until this bridge has relayed the events of its zone, but not for long. */
   async #sendAll(): Promise<void> {
-    const { time } = this.#options.platform.scheduler;
-    const { machine } = this.#options;
-    const until = this.#now + RELAY_MS;
-    const isWaiting = () => this.#levels.hasUnsentEvents || machine.hasUnsentUserEvents;
+    const { machine } = this.#host;
+    const until = this.#now + LEAVE_STEP_MS;
+    const isWaiting = () => this.machine.hasUnsentEvents || machine.hasUnsentUserEvents;
     while (this.#isOpen && !this.#lifetime.signal.aborted && isWaiting() && this.#now < until)
-      await new Promise<void>((resolve) => void time.setTimer(resolve, RELAY_CHECK_MS, true));
+      await nextCheck(this.#host.platform.scheduler.time);
   }
 
   /** Stops at once. */
   async close(): Promise<void> {
     this.#end();
-    await Promise.all([this.#pool?.close(), this.#each((shared) => shared.close())]);
+    await this.#pool?.close();
     await this.#changes;
   }
 
@@ -369,12 +235,12 @@ export class NodeLevels {
     this.#lifetime.abort();
     this.#timer.close();
     this.#lookUpTimer.close();
-    this.keys.close(closedError());
+    this.#keys.close(closedError());
     this.#closePool();
   }
 
   get #now(): number {
-    return this.#options.platform.scheduler.time.now();
+    return this.#host.platform.scheduler.time.now();
   }
 
   /** Calls `Levels`, unless this node is leaving or closed. */
@@ -383,7 +249,7 @@ export class NodeLevels {
     try {
       act(this.#now);
     } catch (error) {
-      this.#options.onFailure(error);
+      this.#host.fail(error);
       return;
     }
     this.#onCalled();
@@ -391,38 +257,35 @@ export class NodeLevels {
 
   #onCalled(): void {
     if (this.#lifetime.signal.aborted) return;
-    for (const shared of Object.values(this.shared)) {
-      shared.reviewStore();
-      if (shared.table) this.#options.onCounters();
-    }
+    for (const scope of this.#scopes) if (this.machine.scope(scope)) this.#host.deliver(scope, []);
     this.#setTimer();
   }
 
   #setTimer(): void {
-    this.#timer.set(this.#levels.nextDeadline());
+    this.#timer.set(this.machine.nextDeadline());
   }
 
   #onEvent(event: LevelsEvent): void {
-    const { emit } = this.#options;
+    const { emit } = this.#host;
     switch (event.type) {
       case "bridge":
-        this.#logger?.info({}, event.isBridge ? "this node is a bridge now" : "this node is no bridge any more");
+        this.logger?.info({}, event.isBridge ? "this node is a bridge now" : "this node is no bridge any more");
         break;
       case "remote-failed": {
         const { zone, name } = event;
-        this.#logger?.info({ zone, member: name }, `${name} in the zone ${zone} has failed`);
+        this.logger?.info({ zone, member: name }, `${name} in the zone ${zone} has failed`);
         emit("remote-failed", { zone, name });
         break;
       }
       case "remote-returned": {
         const { zone, name } = event;
-        this.#logger?.info({ zone, member: name }, `${name} in the zone ${zone} has returned`);
+        this.logger?.info({ zone, member: name }, `${name} in the zone ${zone} has returned`);
         emit("remote-returned", { zone, name });
         break;
       }
       case "zone-lost": {
         const { zone } = event;
-        this.#logger?.warn(
+        this.logger?.warn(
           { zone },
           `the zone ${zone} cannot be reached: all its bridges have failed, or the link to them`,
         );
@@ -431,23 +294,22 @@ export class NodeLevels {
       }
       case "zone-returned": {
         const { zone } = event;
-        this.#logger?.info({ zone }, `the zone ${zone} can be reached again`);
+        this.logger?.info({ zone }, `the zone ${zone} can be reached again`);
         emit("zone-returned", { zone });
         break;
       }
       case "other-region": {
         const { bridge, region = "none" } = event;
-        const own = this.#options.levels.region ?? "none";
+        const own = this.machine.region ?? "none";
         const text = `the region of this node (${own}) differs from that of the bridge ${bridge} (${region}): all members of a zone need the same region`;
         this.#conditions.warn("mixed-regions", bridge, { member: bridge }, text);
         break;
       }
       case "remote-response":
-        this.#options.onResponse(event);
+        this.#host.deliver("all", [{ ...event, type: "query-response" }]);
         break;
       case "scope-events":
-        for (const one of event.events) this.shared[event.scope]?.onEvent(one as StateEvent);
-        this.#options.onChannelEvents(event.events as ChannelEvent[]);
+        this.#host.deliver(event.scope, event.events);
         break;
       case "zones":
     }
@@ -468,19 +330,19 @@ export class NodeLevels {
   }
 
   async #startPool(request: UpperRequest): Promise<void> {
-    const { signer, machine } = this.#options;
+    const host = this.#host;
+    const signer = host.saved(identityFeature)?.signer;
+    const revocations = host.scope.find(Identity)?.claims.revocations() ?? [];
     const pool = await UpperPool.open({
-      ...this.#options,
-      request,
-      signer: signer && signerAbove(signer, this.#entries++),
-      revocations: machine.revocations(),
-      logger: this.#logger,
+      ...{ host, request },
+      identity: signer && { signer: signerAbove(signer, this.#entries++), revocations },
+      logger: this.logger,
       signal: this.#lifetime.signal,
       onEvent: (event) => {
-        if (this.#pool && this.keys.onEvent(event as PoolEvent, this.#pool)) return;
-        if (event.type !== "file-request" && event.type !== "file-reply")
-          this.#enter((now) => this.#levels.onUpperEvent(event, now));
-        else if (this.#pool) this.#options.onFileEvent(event, this.#pool);
+        if (this.#pool && this.#keys.onEvent(event, this.#pool)) return;
+        const user = this.bridgeUsers.find(({ types }) => types.includes(event.type));
+        if (!user) this.#enter((now) => this.machine.onUpperEvent(event, now));
+        else if (this.#pool) user.onEvent(event, this.#pool);
       },
       onFailure: (error) => this.#onFailure(request, error),
     });
@@ -490,13 +352,13 @@ export class NodeLevels {
     pool.start();
     this.#isOpen = true;
     this.#applyTrust();
-    this.#enter((now) => this.#levels.onUpperOpened(now));
-    this.#options.onBridge();
+    this.#enter((now) => this.machine.onUpperOpened(now));
+    for (const user of this.bridgeUsers) user.onOpened();
   }
 
   /** Replaces the lists of keys in the pool of the bridges, now and whenever this node enters it. */
-  setTrust(signedClaims: SignedClaimSettings): void {
-    this.#trustAbove = identityAbove(signedClaims).trust;
+  reconfigure({ signedClaims }: LevelsNodeSettings): void {
+    this.#trustAbove = signedClaims && identityAbove(signedClaims).trust;
     this.#applyTrust();
   }
 
@@ -509,7 +371,7 @@ export class NodeLevels {
   #closePool(): void {
     this.#request = undefined;
     this.#isOpen = false;
-    this.keys.onUpperClosed();
+    this.#keys.onUpperClosed();
     this.#change(async () => {
       const pool = this.#pool;
       // After a close there is nothing to leave.
@@ -533,7 +395,7 @@ export class NodeLevels {
       `this node cannot be a bridge: ${isOfLevels ? "levels." : ""}${problem}`,
     );
     this.#closePool();
-    this.#enter((now) => this.#levels.onUpperFailed(now));
+    this.#enter((now) => this.machine.onUpperFailed(now));
   }
 
   #change(step: () => Promise<void>): void {
@@ -547,8 +409,8 @@ export class NodeLevels {
    * other. Names without an address are looked up again.
    */
   async #findOwnSeed(): Promise<void> {
-    const { levels, platform, machine } = this.#options;
-    const { seeds, bindHost, bindPort, advertiseHost, advertisePort = bindPort } = levels;
+    const { settings, platform, machine } = this.#host;
+    const { seeds, bindHost, bindPort, advertiseHost, advertisePort = bindPort } = settings.levels!;
     const { signal } = this.#lifetime;
     const context = { resolver: platform.resolver, reach: "both", signal } as const;
     const host = advertiseHost ?? (isWildcard(bindHost) ? machine.swim.endpoint.address : bindHost);
@@ -562,7 +424,7 @@ export class NodeLevels {
       one.status === "fulfilled" ? one.value.map(formatEndpoint) : [],
     );
     const isSeed = others.flat().some((address) => own.includes(address));
-    this.#enter((now) => this.#levels.setSeed(isSeed, now));
+    this.#enter((now) => this.machine.setSeed(isSeed, now));
     if (lookUps.some(({ status }) => status === "rejected")) this.#lookUpTimer.set(this.#now + LOOK_UP_EVERY_MS);
   }
 }

@@ -6,49 +6,43 @@
 import { formatEndpoint, wanConfig } from "@hearsay/core";
 import { zoneOf } from "@hearsay/mesh/scope-names";
 import type { MeshEvent } from "@hearsay/mesh/types";
-import { type AllSettings, allTables } from "@hearsay/node/all-tables";
 import type { Logger } from "@hearsay/node/api";
 import type { Binding } from "@hearsay/node/binding";
-import { Conditions } from "@hearsay/node/conditions";
-import { Engine } from "@hearsay/node/engine";
+import type { Engine } from "@hearsay/node/engine";
 import { NodeError } from "@hearsay/node/errors";
-import { logEvent } from "@hearsay/node/event-log";
-import type { Platform } from "@hearsay/node/platform";
-import { makeMachine } from "@hearsay/node/serf-machine";
-import type { Facade } from "@hearsay/sim/facade";
-import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
-import type { Keyring } from "@hearsay/wire";
+import type { Host } from "@hearsay/node/feature";
+import { makeEngine, makeMachine, type PoolMachine } from "@hearsay/node/serf-machine";
+import type { NodeSettings } from "@hearsay/node/settings";
+import type { WithDetectors } from "../../detectors/node/detector-tables.ts";
+import { identityFeature, type SavedIdentity } from "../../identity/node/feature.ts";
+import type { WithIdentity } from "../../identity/node/identity-options.ts";
 import { KeyringLog } from "../../identity/node/keyring-log.ts";
-import type { Signer } from "../../identity/protocol/signer.ts";
 import { isAdmitted } from "../../identity/protocol/ticket.ts";
 import type { UpperRequest } from "../protocol/types.ts";
 import type { ZoneOverview } from "./levels-api.ts";
-import { bridgeLabel, type LevelsSettings } from "./levels-options.ts";
+import { bridgeLabel } from "./levels-options.ts";
+import type { WithLevels } from "./levels-tables.ts";
 import { identityAbove } from "./zone-identity.ts";
 
+export type LevelsNodeSettings = NodeSettings & WithLevels & WithIdentity & WithDetectors;
+
 export interface UpperPoolOptions {
-  /** Of the node. */
-  readonly settings: AllSettings;
-  readonly levels: LevelsSettings;
+  readonly host: Host<LevelsNodeSettings>;
   readonly request: UpperRequest;
-  readonly platform: Platform;
-  readonly keyring: Keyring | undefined;
   readonly logger: Logger | undefined;
-  /** Undefined: claims are not signed. */
-  readonly signer: Signer | undefined;
-  /** Revocations that the zone knows. */
-  readonly revocations: readonly Uint8Array[];
+  /** The signer for this pool, and the revocations that the zone knows. Undefined: claims are not signed. */
+  readonly identity: SavedIdentity | undefined;
   /** Aborts the opening. */
   readonly signal: AbortSignal;
-  onEvent(event: ExtendedEvent): void;
+  onEvent(event: MeshEvent): void;
   /** Called after the protocol machine has thrown. The pool is closed already. */
   onFailure(error: unknown): void;
 }
 
 export class UpperPool {
-  readonly machine: Facade;
+  readonly machine: PoolMachine;
   readonly #binding: Binding;
-  readonly #engine: Engine<ExtendedEvent>;
+  readonly #engine: Engine<MeshEvent>;
   readonly #onFailure: (error: unknown) => void;
 
   /**
@@ -58,7 +52,7 @@ export class UpperPool {
   static async open(options: UpperPoolOptions): Promise<UpperPool> {
     const settings = upperSettings(options);
     checkTicket(settings, options);
-    const binding = await options.platform.bind(settings, options.signal);
+    const binding = await options.host.platform.bind(settings, options.signal);
     try {
       return new UpperPool(options, settings, binding);
     } catch (error) {
@@ -67,44 +61,24 @@ export class UpperPool {
     }
   }
 
-  private constructor(options: UpperPoolOptions, settings: AllSettings, binding: Binding) {
-    const { request, platform, keyring, logger, signer, revocations, onEvent, onFailure } = options;
-    const files = { recorder: undefined, store: undefined, signer, revocations: { saved: revocations } };
-    const machine = makeMachine(settings, { binding, platform, keyring, ...files });
-    const conditions = new Conditions({
-      address: binding,
-      features: allTables,
-      probeTimeoutMs: settings.config.probeTimeoutMs,
-      logger,
-      isEncrypted: () => (keyring?.size ?? 0) > 0,
-      members: () => machine.serf.members(),
-      now: () => platform.scheduler.time.now(),
-      isAddressOutdated: () => this.#engine.isAddressOutdated,
-      emit: () => {},
-    });
+  private constructor(options: UpperPoolOptions, settings: LevelsNodeSettings, binding: Binding) {
+    const { request, logger, identity, onEvent, onFailure } = options;
+    const { features, platform, keyring } = options.host;
+    const saved = new Map([[identityFeature.name, identity]]);
+    const parts = { settings, features, binding, platform, logger, keyring, saved };
+    const machine = makeMachine(parts);
     const keyringLog = new KeyringLog(machine, settings.signedClaims, (keyring?.size ?? 0) > 0, logger);
     this.machine = machine;
     this.#binding = binding;
     this.#onFailure = onFailure;
-    this.#engine = new Engine<ExtendedEvent>({
-      settings,
-      binding,
-      machine,
-      swim: machine.swim,
-      join: (to, now, replay) => machine.join(to, now, { ignoreOldEvents: request.ignoreOldEvents && !replay }),
-      joined: (now) => machine.joined(now),
-      leave: (now) => machine.leave(now),
-      setAddress: (addr, now) => machine.setAddress(addr, now),
+    this.#engine = makeEngine(parts, machine, {
+      ...{ address: binding, ignoreOldEvents: request.ignoreOldEvents, onFailure },
+      drops: () => machine.scope.drops(),
+      emit: () => {},
       onEvent: (event) => {
-        logEvent(logger, event as MeshEvent);
-        conditions.onEvent(event as MeshEvent);
-        keyringLog.onEvent(event as MeshEvent);
+        keyringLog.onEvent(event);
         onEvent(event);
       },
-      onDrained: () => conditions.onDrained(() => machine.extensionDrops()),
-      onFailure,
-      platform,
-      logger,
     });
   }
 
@@ -148,8 +122,8 @@ export class UpperPool {
   }
 }
 
-function upperSettings({ settings, levels, request }: UpperPoolOptions): AllSettings {
-  const { zone: _zone, region: _region, seeds, bridges: _bridges, ...address } = levels;
+function upperSettings({ host: { settings }, request }: UpperPoolOptions): LevelsNodeSettings {
+  const { zone: _zone, region: _region, seeds, bridges: _bridges, ...address } = settings.levels!;
   return {
     ...settings,
     ...address,
@@ -161,16 +135,17 @@ function upperSettings({ settings, levels, request }: UpperPoolOptions): AllSett
     config: { ...wanConfig, reconnectTimeoutMs: settings.config.reconnectTimeoutMs },
     snapshotPath: undefined,
     signedClaims: settings.signedClaims && identityAbove(settings.signedClaims),
-    state: settings.state && { ...settings.state, file: undefined },
     detector: "swim",
   };
 }
 
 /** Refuses a ticket with which no other zone would accept this node, so that another member takes its place. */
-function checkTicket({ name, signedClaims }: AllSettings, { signer, platform }: UpperPoolOptions): void {
+function checkTicket({ name, signedClaims }: LevelsNodeSettings, { identity, host }: UpperPoolOptions): void {
+  const signer = identity?.signer;
   const { mode, ticket, trust } = signedClaims ?? {};
   if (!signer || !ticket || mode !== "enforce" || trust?.authority === undefined || trust.keys[name]) return;
-  if (isAdmitted(signer, ticket, trust.authority, name, signer.publicKey, platform.scheduler.time.wallNow())) return;
+  if (isAdmitted(signer, ticket, trust.authority, name, signer.publicKey, host.platform.scheduler.time.wallNow()))
+    return;
   const problem = `admissionTicket: does not admit this node as ${name}, or has expired; issue one for this name`;
   throw new NodeError("BAD_OPTION", problem, { option: "admissionTicket" });
 }

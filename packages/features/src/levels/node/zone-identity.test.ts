@@ -1,6 +1,6 @@
+import { isWide, requireScope } from "@hearsay/node/call-checks";
 import { expect, test } from "vitest";
 import { resultText } from "../../../../node/src/testing/plain-text.ts";
-import { isWide, requireScope } from "./scope.ts";
 import { identityAbove, identityInZone, signerAbove } from "./zone-identity.ts";
 
 const trust = {

@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createNode } from "@hearsay/node";
+import { createNode } from "hearsay";
 import { afterAll, expect, test } from "vitest";
 import { closedAddress } from "../../../../../tests/loopback.ts";
 import { cli, failure, signal } from "../../../../agent/test/running-agents.ts";

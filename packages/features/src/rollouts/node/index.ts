@@ -1,19 +1,27 @@
 /** Implements `RolloutApi`: checks the arguments, and loads the code of roll-outs when a program first uses it. */
 
 import { resolve } from "node:path";
-import type { AllSettings } from "@hearsay/node/all-tables";
 import type { Logger } from "@hearsay/node/api";
 import { callOptions } from "@hearsay/node/call-options";
 import type { CallOptions } from "@hearsay/node/cancellation";
 import { NodeError, optionError, show, throwIfAborted } from "@hearsay/node/errors";
+import type { ApiHost, ApiPart, Calls } from "@hearsay/node/feature";
 import type { NodeMeasures } from "@hearsay/node/metrics/measures";
 import type { MetricFamily } from "@hearsay/node/metrics/metric-api";
 import { readMetrics } from "@hearsay/node/metrics/metric-table";
 import type { NodePort } from "@hearsay/node/node-port";
+import type { IncomingQuery } from "@hearsay/node/serf-api";
+import type { NodeSettings } from "@hearsay/node/settings";
+import { aggregatesFeature } from "../../aggregates/node/feature.ts";
+import { filesFeature } from "../../files/node/feature.ts";
+import type { FileCalls } from "../../files/node/file-calls.ts";
+import type { WithFiles } from "../../files/node/file-tables.ts";
+import { stateFeature } from "../../state/node/feature.ts";
 import { rolloutPrefix } from "../../state/node/reserved-keys.ts";
+import type { WithState } from "../../state/node/state-options.ts";
 import type { StatePort } from "../../state/node/state-port.ts";
 import type { StateMeasureValues } from "../../state/node/state-tables.ts";
-import { requireRightClock } from "./clock-check.ts";
+import { clockQuery, requireRightClock } from "./clock-check.ts";
 import type { Guard } from "./guard.ts";
 import { MAX_MEASURED, rolloutMetricSpecs } from "./metrics.ts";
 import type { OperatorContext } from "./operator.ts";
@@ -21,46 +29,62 @@ import { checkProgram, isRolloutName, warnOfAnyOperator } from "./option-checks.
 import type { RolloutParticipant } from "./participant.ts";
 import type { Records } from "./records.ts";
 import type { DeviceOverview, RolloutApi, RolloutOptions, RolloutPart, Rollouts } from "./rollout-api.ts";
+import type { WithRollouts } from "./rollout-tables.ts";
 
 /** The loaded code, with the records as this node obeys them. */
 type Loaded = typeof import("./parts.ts") & { readonly records: Records; readonly guard: Guard };
 
-export class RolloutsImplementation implements RolloutApi {
-  readonly rollouts: Rollouts;
+export type RolloutSettings = NodeSettings & WithRollouts & WithState & WithFiles;
+
+export class RolloutsImplementation implements ApiPart<RolloutApi> {
+  readonly members: RolloutApi;
+  readonly #host: ApiHost;
+  readonly #files: Calls<FileCalls>;
   readonly #port: NodePort;
   readonly #logger: Logger | undefined;
   readonly #stateFile: string | undefined;
   readonly #participants = new Map<string, RolloutParticipant>();
-  #settings: AllSettings;
+  #settings: RolloutSettings;
   #loading: Promise<Loaded> | undefined;
   #loaded: Loaded | undefined;
 
-  constructor(port: NodePort, logger: Logger | undefined, settings: AllSettings) {
-    this.#port = port;
+  constructor(host: ApiHost<RolloutSettings>) {
+    const { node, logger, settings } = host;
+    this.#host = host;
+    this.#files = host.port(filesFeature)!;
+    this.#port = node;
     this.#logger = logger;
     this.#settings = settings;
     const stateFile = settings.state?.file;
     // The process may change its working directory.
     this.#stateFile = stateFile && resolve(stateFile);
-    this.rollouts = this.#operations();
+    const rollouts = this.#operations();
+    this.members = {
+      get rollouts() {
+        return rollouts;
+      },
+      rollout: (name, options) => this.#rollout(name, options),
+      devices: (options) => this.#devices(options),
+    };
+    host.port(stateFeature)?.listen({ sharedChanged: ({ key }) => this.#sharedChanged(key) });
   }
 
   /** Loads the code if the pool has roll-outs or the node has operators: for the metrics, and to keep what operators sign. */
   async start(): Promise<void> {
-    const { state } = this.#port;
+    const state = this.#host.port(stateFeature);
     if (!state) return;
     let isUsed = this.#settings.rolloutOperators !== undefined;
     for (const { key } of state.sharedEntries()) isUsed ||= key.startsWith(rolloutPrefix);
     if (isUsed) (await this.#load()).records.names();
   }
 
-  reconfigure(settings: AllSettings): void {
+  reconfigure(settings: RolloutSettings): void {
     this.#settings = settings;
     this.start().catch(() => {});
     for (const participant of this.#participants.values()) participant.changed("");
   }
 
-  async rollout(name: string, options: RolloutOptions): Promise<RolloutPart> {
+  async #rollout(name: string, options: RolloutOptions): Promise<RolloutPart> {
     const checked = checkName(name);
     const given = callOptions("rollout", options, ["version", "apply", "isHealthy", "checkTimeoutMs", "signal"]);
     if (typeof given.version !== "function") checkVersion(given.version);
@@ -76,11 +100,11 @@ export class RolloutsImplementation implements RolloutApi {
       logger: this.#logger,
       stateFile: this.#stateFile,
       disk: this.#port.disk,
-      meanOf: (aggregate) => this.#state.reading(aggregate)?.mean,
+      meanOf: (aggregate) => this.#host.port(aggregatesFeature)?.reading(aggregate)?.mean,
       hasJoined: () => this.#port.joinProblem === undefined,
       clockRefusals: () => (this.#port.measures() as NodeMeasures & StateMeasureValues).clockRefusals,
       fetch: async (wanted, aborted) =>
-        guard.pathOf(await this.#port.fetchFile(checked, wanted, false, aborted), this.#settings.files.publishers),
+        guard.pathOf(await this.#files.fetchFile(checked, wanted, false, aborted), this.#settings.files.publishers),
       onClose: () => this.#participants.delete(checked),
     });
     this.#participants.set(checked, participant);
@@ -89,7 +113,7 @@ export class RolloutsImplementation implements RolloutApi {
     } catch (error) {
       participant.close();
       throwIfAborted(given.signal, "rollout");
-      this.#state.requireOpen();
+      this.#port.requireOpen();
       throw error;
     }
     if (guard.operators === undefined) warnOfAnyOperator(this.#logger, checked);
@@ -105,14 +129,18 @@ export class RolloutsImplementation implements RolloutApi {
     );
   }
 
-  async devices(options?: CallOptions): Promise<DeviceOverview> {
+  async #devices(options?: CallOptions): Promise<DeviceOverview> {
     throwIfAborted(callOptions("devices", options).signal, "devices");
     const { deviceOverview, records } = await this.#load();
     return deviceOverview(records);
   }
 
-  /** Called for each change of a shared key. */
-  sharedChanged({ key }: { readonly key: string }): void {
+  onQuery({ name, respond }: IncomingQuery): boolean {
+    if (name === clockQuery) respond(String(this.#port.date().getTime())).catch(() => {});
+    return name === clockQuery;
+  }
+
+  #sharedChanged(key: string): void {
     if (!key.startsWith(rolloutPrefix)) return;
     const name = key.slice(rolloutPrefix.length).split("/")[0]!;
     this.#participants.get(name)?.changed(key);
@@ -128,20 +156,26 @@ export class RolloutsImplementation implements RolloutApi {
   }
 
   get #state(): StatePort {
-    const { state } = this.#port;
+    const state = this.#host.port(stateFeature);
     if (state) return state;
     throw new NodeError("UNSUPPORTED", "roll-outs need replicated state: this node was started without it");
   }
 
-  async #load(): Promise<Loaded> {
+  /** @throws NodeError UNSUPPORTED, CLOSED, LEFT */
+  #open(): StatePort {
     const state = this.#state;
-    state.requireOpen();
+    this.#port.requireOpen();
+    return state;
+  }
+
+  async #load(): Promise<Loaded> {
+    const state = this.#open();
     this.#loading ??= import("./parts.ts").then(async (parts) => {
       const path = this.#stateFile && `${this.#stateFile}.signed-rollouts`;
       const operators = () => this.#settings.rolloutOperators;
       const guard = await new parts.Guard({ operators, path, logger: this.#logger, disk: this.#port.disk }).load();
       const records = parts.guardedRecords(
-        parts.recordsOf(state, () => this.#port.members()),
+        parts.recordsOf(state, () => this.#port.members(), this.#host.port(stateFeature, "all")),
         guard,
       );
       this.#loaded = { ...parts, records, guard };
@@ -156,7 +190,7 @@ export class RolloutsImplementation implements RolloutApi {
       logger: this.#logger,
       checkClock: () => requireRightClock(this.#port, this.#state.name, signal),
       sign: async (bytes) => {
-        const signed = await this.#port.signAsPublisher(bytes, false, signal).catch((error: unknown) => {
+        const signed = await this.#files.signAsPublisher(bytes, false).catch((error: unknown) => {
           if (!(error instanceof NodeError) || error.code !== "FILE_STORAGE") throw error;
           // Pools without operators need no signature.
           this.#logger?.warn({ err: error }, `the change of the roll-out is not signed: ${error.message}`);
@@ -195,8 +229,8 @@ export class RolloutsImplementation implements RolloutApi {
       key: async (options) => {
         const { signal } = callOptions("rollouts.key", options);
         throwIfAborted(signal, "rollouts.key");
-        this.#state.requireOpen();
-        const { key, isKept } = (await this.#port.signAsPublisher(new Uint8Array(0), true, signal))!;
+        this.#open();
+        const { key, isKept } = (await this.#files.signAsPublisher(new Uint8Array(0), true))!;
         return { publicKey: key, isKept };
       },
       status: async (name, options) => {

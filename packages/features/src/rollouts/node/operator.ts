@@ -3,7 +3,7 @@
 import type { Logger } from "@hearsay/node/api";
 import { NodeError, optionError } from "@hearsay/node/errors";
 import { checkSetting } from "@hearsay/node/option-checks";
-import { checkAggregateName } from "../../state/node/state-checks.ts";
+import { checkAggregateName } from "../../aggregates/node/open-aggregates.ts";
 import {
   applyTimeoutOf,
   type Gate,

@@ -71,7 +71,8 @@ export interface Records {
   reportDevices(count: GatewayCount | undefined): Promise<void>;
 }
 
-export function recordsOf(port: StatePort, members: () => readonly KnownMember[]): Records {
+/** @param wide the shared keys of all zones, which may have published files */
+export function recordsOf(port: StatePort, members: () => readonly KnownMember[], wide?: StatePort): Records {
   const markKey = (name: string, id: string, mark: string) => `${rolloutPrefix}${name}/${id}/${mark}`;
   const attemptKey = (name: string, plan: Plan) =>
     markKey(name, plan.id, attemptPrefix + finish(hashText(port.name)).toString(36));
@@ -149,11 +150,11 @@ export function recordsOf(port: StatePort, members: () => readonly KnownMember[]
 
     hasFile(name, version) {
       const key = `${filePrefix}${name}\0${version}`;
-      return (port.getShared(key) ?? port.wide?.all?.getShared(key)) !== undefined;
+      return (port.getShared(key) ?? wide?.getShared(key)) !== undefined;
     },
 
     hasFiles: (name) =>
-      [...port.sharedEntries(), ...(port.wide?.all?.sharedEntries() ?? [])].some(
+      [...port.sharedEntries(), ...(wide?.sharedEntries() ?? [])].some(
         ({ key }) => key.startsWith(`${filePrefix}${name}\0`) && !key.endsWith("\0withdrawn"),
       ),
 

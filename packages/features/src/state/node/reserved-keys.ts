@@ -1,12 +1,12 @@
 /** Shared keys that belong to Hearsay itself. The public API neither shows nor writes them. */
-import { deletionPrefix } from "../../counters/protocol/counter-instances.ts";
 
 /** Before the name of a published file. */
 export const filePrefix = "\0file/";
 /** Before the name of a staged roll-out. */
 export const rolloutPrefix = "\0rollout/";
 
-const prefixes = [deletionPrefix, filePrefix, rolloutPrefix];
+/** The first one is before the name of a deleted counter. */
+const prefixes = ["\0counter/", filePrefix, rolloutPrefix];
 
 /** The prefix that makes a shared key a reserved one. Undefined for other keys. */
 export function reservedPrefixOf(key: string): string | undefined {

@@ -3,8 +3,8 @@
 import type { Scope } from "@hearsay/node/serf-api";
 import { describe, expect, test } from "vitest";
 import type { SharedState } from "./state-api.ts";
-import { StateApiImplementation } from "./state-api-implementation.ts";
-import type { SharedPort, StatePort } from "./state-port.ts";
+import { stateApi } from "./state-api-implementation.ts";
+import type { StateListener, StatePort } from "./state-port.ts";
 import { encodeValue } from "./value-codec.ts";
 
 const scopes = ["zone", "region", "all"] as const;
@@ -19,24 +19,20 @@ function setUp(places: readonly Scope[] = scopes) {
       calls.push([method, ...args]);
       return Promise.resolve(true);
     };
+  const listeners: Record<Scope, StateListener[]> = { zone: [], region: [], all: [] };
   const shared = (scope: Scope) => {
     const entries = ["b", ...reserved, "a"].map((key) => ({ key, value: encodeValue(key), writer: "me", ms: 5 }));
     return {
       name: "me",
       maxValueBytes: 1000,
       date: () => time,
-      counters: {
-        names: () => ["n", "m"],
-        value: () => BigInt(scopes.indexOf(scope)),
-        contribution: (writer: string) => (writer === "me" ? 5n : 0n),
-      },
+      listen: (listener: StateListener) => listeners[scope].push(listener),
       getShared: (key: string) => entries.find((entry) => entry.key === key),
       sharedEntries: () => entries,
       setShared: record(`${scope} setShared`),
       deleteShared: record(`${scope} deleteShared`),
-      add: record(`${scope} add`),
-      deleteCounter: record(`${scope} deleteCounter`),
-    } as unknown as SharedPort;
+      saveState: record(`${scope} saveState`),
+    } as unknown as StatePort;
   };
   const [region, all] = (["region", "all"] as const).map((scope) =>
     places.includes(scope) ? shared(scope) : undefined,
@@ -44,15 +40,16 @@ function setUp(places: readonly Scope[] = scopes) {
   const maps: Record<string, string[]> = { you: ["x", "a"], me: ["y"], idle: [] };
   const port = {
     ...shared("zone"),
-    wide: all && { all, ...(region ? { region } : {}) },
     owners: () => Object.keys(maps),
     entries: (owner: string) => (maps[owner] ?? []).map((key) => ({ key, value: encodeValue(`${owner} ${key}`) })),
     get: (owner: string, key: string) => (maps[owner]?.includes(key) ? encodeValue(`${owner} ${key}`) : undefined),
     set: record("set"),
     delete: record("delete"),
-    saveState: record("saveState"),
   } as unknown as StatePort;
-  return { api: new StateApiImplementation(port), calls };
+  const host = { settings: { place: all && { zone: "eu-1", region: region && "eu" } }, emit() {} };
+  const { members, end } = stateApi(host as never, (scope) => ({ zone: port, region, all })[scope]);
+  const report = (scope: Scope, tell: (listener: StateListener) => void) => listeners[scope].forEach(tell);
+  return { api: members, calls, report, end };
 }
 
 async function take<T>(changes: AsyncIterable<T>, count: number): Promise<T[]> {
@@ -76,34 +73,23 @@ test("each call passes on its arguments, also the time to live and the signal", 
   expect(calls.splice(0)).toEqual([
     ["set", "k", encodeValue(1), 50, signal],
     ["delete", "k", signal],
-    ["saveState", signal],
+    ["zone saveState", signal],
+    ["all saveState", signal],
+    ["region saveState", signal],
   ]);
   for (const scope of scopes) {
     await api.shared.set("k", 1, { ...limited, scope });
     await api.shared.delete("k", { signal, scope });
-    const counter = api.counter("n", { scope });
-    await counter.add(3, limited);
-    await counter.add();
-    await counter.delete({ signal });
     expect(calls.splice(0)).toEqual([
       [`${scope} setShared`, "k", encodeValue(1), 50, signal],
       [`${scope} deleteShared`, "k", signal],
-      [`${scope} add`, "n", 3, 50, signal],
-      [`${scope} add`, "n", 1, undefined, undefined],
-      [`${scope} deleteCounter`, "n", signal],
-    ]);
-    expect([counter.value(), counter.contribution(), counter.contribution("you"), api.counters({ scope })]).toEqual([
-      BigInt(scopes.indexOf(scope)),
-      5n,
-      0n,
-      ["m", "n"],
     ]);
   }
 });
 
 describe.each(scopes)("the shared keys of Hearsay itself (%s)", (scope) => {
   test("are neither read, listed, counted, written, nor reported", async () => {
-    const { api, calls } = setUp();
+    const { api, calls, report } = setUp();
     const { shared } = api;
     const keys = (entries: Iterable<{ readonly key: string }>) => Array.from(entries, ({ key }) => key);
     expect([keys(shared.entries("", { scope })), keys(shared.scan("", undefined, { scope }))]).toEqual([
@@ -117,26 +103,22 @@ describe.each(scopes)("the shared keys of Hearsay itself (%s)", (scope) => {
       for (const write of [() => shared.set(key, 1, { scope }), () => shared.delete(key, { scope })])
         await expect(write()).rejects.toMatchObject({ code: "BAD_KEY_NAME" });
     }
-    for (const key of [...reserved, "c"]) {
-      if (scope === "zone") api.sharedChanged(change(key));
-      else api.wideChanged(scope, change(key));
-    }
+    for (const key of [...reserved, "c"]) report(scope, (one) => one.sharedChanged?.(change(key)));
     expect([keys(await changes), calls]).toEqual([["a", "b", "c"], []]);
   });
 });
 
 test("lost changes are counted by the watches that may have missed them, and all watches end with the node", async () => {
-  const { api } = setUp();
+  const { api, report, end } = setUp();
   const all = [api.state.watch(), ...scopes.map((scope) => api.shared.watch("", { scope }))];
   const readers = all.map((changes) => changes[Symbol.asyncIterator]());
-  api.lost(2);
-  api.wideLost("all", 3);
-  api.changed(change("k"));
-  api.sharedChanged(change("k"));
-  for (const scope of ["region", "all"] as const) api.wideChanged(scope, change("k"));
+  report("zone", (one) => one.lost?.(2));
+  report("all", (one) => one.lost?.(3));
+  report("zone", (one) => one.changed?.(change("k")));
+  for (const scope of scopes) report(scope, (one) => one.sharedChanged?.(change("k")));
   const first = await Promise.all(readers.map((reader) => reader.next()));
   expect(first.map(({ value }) => value.dropped)).toEqual([2, 2, 0, 3]);
-  api.end();
+  end!();
   const last = await Promise.all(readers.map((reader) => reader.next()));
   expect(last.every(({ done }) => done)).toBe(true);
 });

@@ -1,18 +1,12 @@
 /** Implements the public API of replicated state: checks arguments, encodes and decodes values, and delivers changes. */
 
-import type { WideScope } from "@hearsay/mesh/scope-names";
-import type { CallOptions } from "@hearsay/node/api";
-import { checkScope } from "@hearsay/node/call-checks";
+import { checkScope, requireScope } from "@hearsay/node/call-checks";
 import { callOptions } from "@hearsay/node/call-options";
-import { levelsError, NodeError } from "@hearsay/node/errors";
+import type { ApiHost, ApiPart } from "@hearsay/node/feature";
 import type { Scope } from "@hearsay/node/serf-api";
-import type { StateApi } from "hearsay/api";
-import type { Aggregate, AggregateOptions } from "../../aggregates/node/aggregate-api.ts";
-import { OpenAggregates } from "../../aggregates/node/open-aggregates.ts";
-import type { Counter } from "../../counters/node/counter-api.ts";
-import { regionError } from "../../levels/node/scope.ts";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type {
+  KeysApi,
   MemberState,
   NodeState,
   ScopeOptions,
@@ -24,129 +18,69 @@ import type {
   StateEntry,
   StateValue,
 } from "./state-api.ts";
-import {
-  checkAmount,
-  checkCounterName,
-  checkKeyName,
-  checkPrefix,
-  checkSharedKey,
-  checkWatch,
-  checkWrite,
-  scopeIn,
-} from "./state-checks.ts";
-import type { RawChange, RawSharedChange, SharedPort, StatePort, StoredKey, StoredShared } from "./state-port.ts";
+import { checkKeyName, checkPrefix, checkSharedKey, checkWatch, checkWrite, scopeIn } from "./state-checks.ts";
+import { withState } from "./state-errors.ts";
+import type { RawChange, RawSharedChange, StatePort, StoredKey, StoredShared } from "./state-port.ts";
 import { decodeValue, encodeValue } from "./value-codec.ts";
 import { Watches } from "./watch.ts";
 
-export class StateApiImplementation implements StateApi {
-  readonly state: NodeState;
-  readonly shared: SharedState;
-  readonly #port: StatePort | undefined;
-  readonly #aggregates: OpenAggregates | undefined;
-  readonly #changes = new Watches<RawChange, StateChange>(changeFor);
-  readonly #sharedChanges = new Watches<RawSharedChange, SharedChange>(sharedChangeFor);
-  readonly #wideChanges = {
-    region: new Watches<RawSharedChange, SharedChange>(sharedChangeFor),
-    all: new Watches<RawSharedChange, SharedChange>(sharedChangeFor),
+/** @param portOf undefined: the node has no replicated state, or not in this scope */
+export function stateApi(host: ApiHost, portOf: (scope: Scope) => StatePort | undefined): ApiPart<KeysApi> {
+  const needed = (scope: Scope) => {
+    withState(portOf("zone"));
+    requireScope(scope, host.settings.place);
+    return portOf(scope)!;
   };
-
-  /** @param port undefined: the node has no replicated state, and all methods throw UNSUPPORTED */
-  constructor(port: StatePort | undefined) {
-    this.#port = port;
-    this.#aggregates = port && new OpenAggregates(port);
-    const needed = () => this.#needed;
-    this.state = nodeState(needed, this.#changes);
-    this.shared = inScope({
-      zone: sharedState(needed, this.#sharedChanges),
-      region: sharedState(() => this.#neededFor("region"), this.#wideChanges.region),
-      all: sharedState(() => this.#neededFor("all"), this.#wideChanges.all),
+  const changes = new Watches<RawChange, StateChange>(changeFor);
+  const watches: { end(): void }[] = [changes];
+  portOf("zone")?.listen({
+    changed(change) {
+      changes.push(change);
+      host.emit("state-change", () => changeFor(change));
+    },
+    lost: (count) => changes.skip(count),
+  });
+  const sharedIn = (scope: Scope) => {
+    const ofScope = new Watches<RawSharedChange, SharedChange>(sharedChangeFor);
+    watches.push(ofScope);
+    portOf(scope)?.listen({
+      sharedChanged(change) {
+        if (isReserved(change)) return;
+        ofScope.push(change);
+        if (scope === "zone") host.emit("shared-change", () => sharedChangeFor(change));
+      },
+      lost: (count) => ofScope.skip(count),
     });
-  }
-
-  counter(name: string, options?: ScopeOptions): Counter {
-    const port = this.#neededFor(scopeIn("counter", options));
-    return counterFor(checkCounterName(name), port);
-  }
-
-  counters(options?: ScopeOptions): string[] {
-    return [...this.#neededFor(scopeIn("counters", options)).counters.names()].sort();
-  }
-
-  aggregate(name: string, source: () => number | undefined, options?: AggregateOptions): Aggregate {
-    if (!this.#aggregates) throw unsupported();
-    return this.#aggregates.open(name, source, options);
-  }
-
-  aggregates(): string[] {
-    if (!this.#aggregates) throw unsupported();
-    return this.#aggregates.names();
-  }
-
-  phi(member: string): number | undefined {
-    const port = this.#needed;
-    port.usePhi();
-    return port.phi(member);
-  }
-
-  async saveState(options?: CallOptions): Promise<void> {
-    await this.#needed.saveState(callOptions("saveState", options).signal);
-  }
-
-  /** Passes the change of a member's key to all watches. */
-  changed(change: RawChange): void {
-    this.#changes.push(change);
-  }
-
-  sharedChanged(change: RawSharedChange): void {
-    if (isReserved(change)) return;
-    this.#sharedChanges.push(change);
-  }
-
-  /** Called when this number of changes was lost, of both kinds together. */
-  lost(count: number): void {
-    this.#changes.skip(count);
-    this.#sharedChanges.skip(count);
-  }
-
-  /** Passes the change of a shared key of several zones to its watches. */
-  wideChanged(scope: WideScope, change: RawSharedChange): void {
-    if (!isReserved(change)) this.#wideChanges[scope].push(change);
-  }
-
-  wideLost(scope: WideScope, count: number): void {
-    this.#wideChanges[scope].skip(count);
-  }
-
-  /** Called when the node has stopped: ends all watches and aggregates. */
-  end(): void {
-    this.#aggregates?.end();
-    this.#changes.end();
-    this.#sharedChanges.end();
-    this.#wideChanges.region.end();
-    this.#wideChanges.all.end();
-  }
-
-  get #needed(): StatePort {
-    if (!this.#port) throw unsupported();
-    return this.#port;
-  }
-
-  #neededFor(scope: Scope): SharedPort {
-    const port = this.#needed;
-    if (scope === "zone") return port;
-    if (!port.wide) throw levelsError();
-    const wide = port.wide[scope];
-    if (!wide) throw regionError();
-    return wide;
-  }
+    return sharedState(() => needed(scope), ofScope);
+  };
+  const state = nodeState(() => needed("zone"), changes);
+  const shared = inScope({ zone: sharedIn("zone"), region: sharedIn("region"), all: sharedIn("all") });
+  return {
+    members: {
+      get state() {
+        return state;
+      },
+      get shared() {
+        return shared;
+      },
+      async saveState(options) {
+        const ports = [needed("zone"), portOf("all"), portOf("region")];
+        const { signal } = callOptions("saveState", options);
+        await Promise.all(ports.map((port) => port?.saveState(signal)));
+      },
+    },
+    end() {
+      for (const one of watches) one.end();
+    },
+  };
 }
 
 /** Converts a change to its public form. Values are decoded each time, because receivers may keep and change them. */
-export function changeFor({ member, key, before, after, isLocal, time }: RawChange): StateChange {
+function changeFor({ member, key, before, after, isLocal, time }: RawChange): StateChange {
   return { member, key, before: decoded(before), after: decoded(after), isLocal, time };
 }
 
-export function sharedChangeFor({ writer, key, before, after, isLocal, time }: RawSharedChange): SharedChange {
+function sharedChangeFor({ writer, key, before, after, isLocal, time }: RawSharedChange): SharedChange {
   return { key, before: decoded(before), after: decoded(after), isLocal, time, writer };
 }
 
@@ -192,7 +126,7 @@ function inScope(maps: Readonly<Record<Scope, SharedState>>): SharedState {
   };
 }
 
-function sharedState(port: () => SharedPort, changes: Watches<RawSharedChange, SharedChange>): SharedState {
+function sharedState(port: () => StatePort, changes: Watches<RawSharedChange, SharedChange>): SharedState {
   return {
     get: (key: string) => (isReserved({ key }) ? undefined : decoded(port().getShared(key)?.value)),
     entries: (prefix = "") => sorted(sharedKeys(port()), prefix, sharedEntryFor),
@@ -214,19 +148,6 @@ function sharedState(port: () => SharedPort, changes: Watches<RawSharedChange, S
   };
 }
 
-function counterFor(name: string, port: SharedPort): Counter {
-  return {
-    name,
-    async add(amount = 1, options) {
-      const { ttl, signal } = checkWrite("counter.add", options);
-      await port.add(name, checkAmount(amount), ttl, signal);
-    },
-    delete: async (options) => port.deleteCounter(name, callOptions("counter.delete", options).signal),
-    value: () => port.counters.value(name),
-    contribution: (member = port.name) => port.counters.contribution(member, name),
-  };
-}
-
 function withKeys(port: StatePort): string[] {
   const names: string[] = [];
   for (const owner of port.owners()) {
@@ -239,12 +160,12 @@ function withKeys(port: StatePort): string[] {
 }
 
 /** The shared keys, without reserved ones. */
-function sharedKeys(port: SharedPort): StoredShared[] {
+function sharedKeys(port: StatePort): StoredShared[] {
   return Array.from(port.sharedEntries()).filter((stored) => !isReserved(stored));
 }
 
 /** Whether the shared key belongs to Hearsay itself. */
-export function isReserved({ key }: { readonly key: string }): boolean {
+function isReserved({ key }: { readonly key: string }): boolean {
   return typeof key === "string" && reservedPrefixOf(key) !== undefined;
 }
 
@@ -258,7 +179,7 @@ function presentKeys(port: StatePort, prefix: string): RawChange[] {
   );
 }
 
-function presentShared(port: SharedPort, prefix: string): RawSharedChange[] {
+function presentShared(port: StatePort, prefix: string): RawSharedChange[] {
   const time = port.date();
   return sorted(sharedKeys(port), prefix, ({ key, value, writer }) => {
     return { key, before: undefined, after: value, isLocal: writer === port.name, time, writer };
@@ -291,11 +212,4 @@ function entryFor({ key, value }: StoredKey): StateEntry {
 
 function decoded(stored: Uint8Array | undefined): StateValue | undefined {
   return stored && decodeValue(stored);
-}
-
-function unsupported(): NodeError {
-  return new NodeError(
-    "UNSUPPORTED",
-    "this node has no replicated state: it was started with state: false, or a protocol below 3",
-  );
 }

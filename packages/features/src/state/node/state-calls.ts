@@ -1,243 +1,221 @@
 /**
- * Implements the calls of a node to replicated state: writing keys, adding to counters, opening aggregates. Passes commands to
- * the protocol machine, and the machine's changes to the listener. With a state file, an addition to a counter is written there
- * before the call resolves.
+ * The replicated keys of one scope in a node: passes commands to the protocol machine, and the machine's changes to listeners. With a
+ * state file, a scope beyond the zone has a file of its own, whose path ends in `.all` or `.region-NAME`.
  */
 
+import type { ExtensionClass } from "@hearsay/mesh/extension";
 import { abortable, optionError, throwIfAborted } from "@hearsay/node/errors";
-import type { TimeSource } from "@hearsay/node/scheduler";
-import type { CommandRunner } from "@hearsay/node/serf-calls";
-import type { Facade } from "@hearsay/sim/facade";
-import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
-import type { AggregateReading } from "../../aggregates/node/aggregate-api.ts";
-import { readingFor, wideReading } from "../../aggregates/node/aggregate-reading.ts";
-import type { CounterInstances } from "../../counters/protocol/counter-instances.ts";
-import type { NodeLevels } from "../../levels/node/node-levels.ts";
-import { isWide } from "../../levels/node/scope.ts";
+import type { Host, Service } from "@hearsay/node/feature";
+import { stateDefaults } from "../protocol/config/config.ts";
+import { StateExtension, type StateExtensionEvent } from "../protocol/extension.ts";
+import type { ReplicatedState } from "../protocol/replicated-state.ts";
 import { ClockChangeMonitor } from "./clock-change-monitor.ts";
+import type { SavedTable } from "./generation-lines.ts";
 import { withStateErrors } from "./state-errors.ts";
-import type { AggregateTerms, RawChange, SharedListener, StatePort, StoredKey, StoredShared } from "./state-port.ts";
-import type { StateStore } from "./state-store.ts";
+import type { WithState } from "./state-options.ts";
+import type { StateListener, StatePort, StoredKey, StoredShared } from "./state-port.ts";
+import { StateStore } from "./state-store.ts";
+import { StateMeasures } from "./state-tables.ts";
 
-/** The functions of the protocol machine that this file uses. */
-export type StateVerbs = Pick<
-  Facade,
-  | "name"
-  | "state"
-  | "counterInstances"
-  | "setState"
-  | "deleteState"
-  | "setShared"
-  | "deleteShared"
-  | "addTo"
-  | "deleteCounter"
-  | "openAggregate"
-  | "closeAggregate"
-  | "estimate"
-  | "phi"
-  | "usePhi"
-  | "extensionDrops"
-  | "setWallClock"
->;
-
-/** Receives the changes of replicated state. */
-export interface StateListener extends SharedListener {
-  changed(change: RawChange): void;
-}
-
-export interface StateCallsOptions {
-  readonly machine: StateVerbs;
-  readonly commands: CommandRunner;
-  /** Its monotonic clock is that of the machine. */
-  readonly time: TimeSource;
-  readonly listener: StateListener;
-  readonly store: StateStore | undefined;
-  /** Undefined: there are no other zones. */
-  readonly levels?: Pick<NodeLevels, "openAggregate" | "closeAggregate" | "estimate" | "shared" | "save"> | undefined;
-}
-
-export class StateCalls implements StatePort {
+export class StateCalls implements StatePort, Service {
   readonly name: string;
-  readonly #machine: StateVerbs;
-  readonly #commands: CommandRunner;
-  readonly #time: TimeSource;
-  readonly #listener: StateListener;
-  readonly #store: StateStore | undefined;
-  readonly #wall: ClockChangeMonitor;
-  readonly #levels: StateCallsOptions["levels"];
-  /** Names of the aggregates over several zones. */
-  readonly #wide = new Set<string>();
-  #usesPhi = false;
+  readonly maxValueBytes: number;
+  /** The records that the state file keeps beside the shared keys. Set by their feature before the start. */
+  savedTable: (() => SavedTable) | undefined;
+  readonly #host: Host<WithState>;
+  readonly #listeners: StateListener[] = [];
+  /** Only in the zone. */
+  readonly #zone: { readonly wall: ClockChangeMonitor; readonly measures: StateMeasures } | undefined;
+  /** Undefined without a state file. Beyond the zone, the file is opened when the protocol machine has started. */
+  #store: StateStore | Promise<StateStore | undefined> | undefined;
+  #isClosed = false;
 
-  constructor({ machine, commands, time, listener, store, levels }: StateCallsOptions) {
-    this.name = machine.name;
-    this.#machine = machine;
-    this.#commands = commands;
-    this.#time = time;
-    this.#listener = listener;
+  /** @param store that of the zone, which is read before the machine is made */
+  constructor(host: Host<WithState>, store: StateStore | undefined) {
+    const { time } = host.platform.scheduler;
+    const wallNow = () => time.wallNow();
+    this.name = host.scope.name;
+    this.maxValueBytes = host.settings.state!.config.maxValueBytes ?? stateDefaults.maxValueBytes;
+    this.#host = host;
+    if (host.scope.kind !== "zone") return;
     this.#store = store;
-    this.#levels = levels;
-    this.#wall = new ClockChangeMonitor(time.wallNow() - time.now(), () => time.wallNow());
-  }
-
-  get counters(): CounterInstances {
-    return this.#machine.counterInstances;
-  }
-
-  get wide(): NodeLevels["shared"] | undefined {
-    return this.#levels?.shared;
-  }
-
-  get maxValueBytes(): number {
-    return this.#machine.state.config.maxValueBytes;
-  }
-
-  requireOpen(): void {
-    this.#commands.requireOpen();
+    this.#zone = {
+      wall: new ClockChangeMonitor(wallNow() - time.now(), wallNow),
+      measures: new StateMeasures(wallNow),
+    };
   }
 
   date(): Date {
     return new Date(this.#time.wallNow());
   }
 
+  listen(listener: StateListener): void {
+    this.#listeners.push(listener);
+  }
+
   get(owner: string, key: string): Uint8Array | undefined {
-    return this.#machine.state.getOf(owner, key);
+    return this.#replica?.getOf(owner, key);
   }
 
   entries(owner: string): readonly StoredKey[] {
-    return this.#machine.state.entries(owner);
+    return this.#replica?.entries(owner) ?? [];
   }
 
   owners(): readonly string[] {
-    return this.#machine.state.owners();
+    return this.#replica?.owners() ?? [];
   }
 
   getShared(key: string): StoredShared | undefined {
-    const shared = this.#machine.state.getShared(key);
+    const shared = this.#replica?.getShared(key);
     return shared && { key, value: shared.value, writer: shared.writer, ms: shared.stamp.ms };
   }
 
   sharedEntries(): readonly StoredShared[] {
-    const entries = this.#machine.state.sharedEntries();
+    const entries = this.#replica?.sharedEntries() ?? [];
     return entries.map(({ key, value, writer, stamp }) => ({ key, value, writer, ms: stamp.ms }));
   }
 
-  phi(member: string): number | undefined {
-    return member === this.name ? 0 : this.#machine.phi(member, this.#time.now())?.phi;
+  async set(key: string, value: Uint8Array, ttl: number | undefined, signal?: AbortSignal): Promise<void> {
+    this.command("the write", signal, StateExtension, ({ replica }, now) => replica.set(key, value, now, ttl));
   }
 
-  get usesPhi(): boolean {
-    return this.#usesPhi;
-  }
-
-  usePhi(): void {
-    if (this.#usesPhi) return;
-    this.#usesPhi = true;
-    // Deferred, because the machine may be running: it calls the sources of aggregates, which may read phi.
-    queueMicrotask(() => {
-      if (!this.#commands.closed) this.#commands.run((now) => this.#machine.usePhi(now));
-    });
-  }
-
-  reading(aggregate: string): AggregateReading | undefined {
-    const estimate = this.#machine.estimate(aggregate, this.#time.now());
-    const reading = estimate && readingFor(estimate);
-    return this.#wide.has(aggregate) ? wideReading(reading, this.#levels?.estimate(aggregate)) : reading;
-  }
-
-  async set(key: string, value: Uint8Array, ttl: number | undefined, signal: AbortSignal | undefined): Promise<void> {
-    this.#command("the write", signal, (now) => this.#machine.setState(key, value, now, ttl));
-  }
-
-  async delete(key: string, signal: AbortSignal | undefined): Promise<boolean> {
-    return this.#command("the deletion", signal, (now) => this.#machine.deleteState(key, now));
+  async delete(key: string, signal?: AbortSignal): Promise<boolean> {
+    return this.command("the deletion", signal, StateExtension, ({ replica }, now) => replica.delete(key, now));
   }
 
   async setShared(key: string, value: Uint8Array, ttl: number | undefined, signal?: AbortSignal): Promise<void> {
-    this.#command("the write", signal, (now) => this.#machine.setShared(key, value, now, ttl));
+    this.command("the write", signal, StateExtension, ({ replica }, now) => replica.setShared(key, value, now, ttl));
   }
 
-  async deleteShared(key: string, signal: AbortSignal | undefined): Promise<boolean> {
-    return this.#command("the deletion", signal, (now) => this.#machine.deleteShared(key, now));
+  async deleteShared(key: string, signal?: AbortSignal): Promise<boolean> {
+    return this.command("the deletion", signal, StateExtension, ({ replica }, now) => replica.deleteShared(key, now));
   }
 
-  async add(counter: string, amount: number, ttl: number | undefined, signal?: AbortSignal): Promise<void> {
-    // Adding 0 does not create a counter.
-    this.#command("counting", signal, (now) => amount !== 0 && this.#machine.addTo(counter, amount, now, ttl));
-    if (this.#store) await abortable(this.#store.counted(), signal, "counting");
-  }
-
-  async deleteCounter(counter: string, signal: AbortSignal | undefined): Promise<boolean> {
-    return this.#command("the deletion", signal, (now) => this.#machine.deleteCounter(counter, now));
-  }
-
-  openAggregate(name: string, source: () => number | undefined, { scope, ...terms }: AggregateTerms): void {
-    if (isWide(scope) && this.#levels) {
-      this.#levels.openAggregate(name, source, terms, scope);
-      this.#wide.add(name);
-    } else this.#commands.run((now) => this.#machine.openAggregate(name, source, now, terms));
-  }
-
-  closeAggregate(name: string): void {
-    if (this.#wide.delete(name)) this.#levels?.closeAggregate(name);
-    else this.#machine.closeAggregate(name);
-  }
-
-  async saveState(signal: AbortSignal | undefined): Promise<void> {
+  async saveState(signal?: AbortSignal): Promise<void> {
     throwIfAborted(signal, "saving");
-    this.#commands.requireOpen();
-    if (!this.#store) throw optionError("stateFile", undefined, "was not given; there is nowhere to save to");
-    await abortable(Promise.all([this.#store.save(), this.#levels?.save()]), signal, "saving");
+    this.#host.commands.requireOpen();
+    if (this.#path === undefined)
+      throw optionError("stateFile", undefined, "was not given; there is nowhere to save to");
+    await abortable(
+      this.#withStore((store) => store.save()),
+      signal,
+      "saving",
+    );
   }
 
-  /** Called whenever the protocol machine was drained: checks whether the system's clock was changed. */
+  /** Resolves when the latest changes of `savedTable` are in the log of the state file. Undefined if there is no file. */
+  logged(): Promise<void> | undefined {
+    return this.#store && this.#withStore((store) => store.counted());
+  }
+
+  /**
+   * Runs a command of a machine with replicated data in this scope.
+   * @throws NodeError ABORTED, CLOSED, LEFT, REENTRANT, and the codes of `withStateErrors`
+   */
+  command<M, T>(
+    what: string,
+    signal: AbortSignal | undefined,
+    type: ExtensionClass<M>,
+    act: (machine: M, now: number) => T,
+  ): T {
+    const { commands, scope } = this.#host;
+    throwIfAborted(signal, what);
+    commands.requireOpen();
+    // Throws REENTRANT while the machine of the zone runs.
+    if (!this.#zone) commands.run(() => {});
+    return withStateErrors(() => scope.run(type, act));
+  }
+
+  // Service
+
+  async restore(): Promise<void> {
+    const path = this.#path;
+    if (path === undefined) return;
+    if (this.#zone) return this.#withStore((store) => this.#begin(store));
+    if (this.#host.platform.disk.sync.exists(path)) this.#host.scope.run(StateExtension, () => {});
+    await this.#store;
+  }
+
   drained(): void {
-    const wallMs = this.#wall.look(this.#time.now());
-    if (wallMs !== undefined) this.#commands.run((now) => this.#machine.setWallClock(wallMs, now));
-  }
-
-  /** Number of dropped messages by reason, in addition to the counts of the memberlist layer. */
-  drops(): Record<string, number> {
-    return this.#machine.extensionDrops();
-  }
-
-  /** Passes the protocol machine's changes of replicated state to the listener. Other events are ignored. */
-  onEvent(event: ExtendedEvent): void {
-    switch (event.type) {
-      case "node-change": {
-        const { owner: member, key, before, after, isLocal } = event;
-        this.#listener.changed({
-          member,
-          key,
-          before: before ?? undefined,
-          after: after ?? undefined,
-          isLocal,
-          time: this.date(),
-        });
-        break;
-      }
-      case "shared-change": {
-        const { key, before, after, writer, isLocal } = event;
-        this.#listener.sharedChanged({
-          key,
-          before: before ?? undefined,
-          after: after ?? undefined,
-          writer,
-          isLocal,
-          time: this.date(),
-        });
-        break;
-      }
-      case "state-overflow":
-        this.#listener.lost(event.lost);
-        break;
-      default:
+    const { commands, machine, scope } = this.#host;
+    if (this.#zone) {
+      const wallMs = this.#zone.wall.look(this.#time.now());
+      if (wallMs !== undefined) commands.run((now) => machine.setWallClock(wallMs, now));
+    } else if (!this.#store && !this.#isClosed && this.#path !== undefined && this.#replica) {
+      this.#store = this.#openStore(this.#path);
+      this.#store.catch((error: unknown) => scope.logger?.error({ err: error }, String(error)));
     }
   }
 
-  #command<T>(what: string, signal: AbortSignal | undefined, command: (now: number) => T): T {
-    throwIfAborted(signal, what);
-    this.#commands.requireOpen();
-    return withStateErrors(() => this.#commands.run(command));
+  onEvent(event: StateExtensionEvent): void {
+    this.#zone?.measures.onEvent(event);
+    if (event.type === "node-change") {
+      const change = { member: event.owner, ...this.#changeOf(event) };
+      for (const listener of this.#listeners) listener.changed?.(change);
+    } else if (event.type === "shared-change") {
+      const change = { writer: event.writer, ...this.#changeOf(event) };
+      for (const listener of this.#listeners) listener.sharedChanged?.(change);
+    } else if (event.type === "state-overflow") for (const listener of this.#listeners) listener.lost?.(event.lost);
+    // The warnings of the zone are in `stateTables`.
+    else if (!this.#zone) this.#warnOfClock(event);
+  }
+
+  measures() {
+    return this.#zone?.measures.measures();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const store = this.#store instanceof Promise ? await this.#store.catch(() => undefined) : this.#store;
+    await store?.close();
+  }
+
+  get #replica(): ReplicatedState | undefined {
+    return this.#host.scope.find(StateExtension)?.replica;
+  }
+
+  get #time() {
+    return this.#host.platform.scheduler.time;
+  }
+
+  /** The data of a region have its name in the path, so that a node that moves to another one does not take them there. */
+  get #path(): string | undefined {
+    const { settings, scope } = this.#host;
+    const { file } = settings.state!;
+    if (file === undefined || scope.kind === "zone") return file;
+    return scope.kind === "all" ? `${file}.all` : `${file}.region-${settings.place!.region}`;
+  }
+
+  /** Calls `act` at once if the store is open: an addition must be in the log before the turn ends. */
+  async #withStore(act: (store: StateStore) => Promise<void>): Promise<void> {
+    const store = this.#store instanceof Promise ? await this.#store : this.#store;
+    if (store) await act(store);
+  }
+
+  async #openStore(file: string): Promise<StateStore | undefined> {
+    const { settings, scope, platform } = this.#host;
+    const store = await StateStore.open({ ...settings.state!, file }, scope.logger, platform.disk, this.#time);
+    if (store) await this.#begin(store);
+    return store;
+  }
+
+  #begin(store: StateStore): Promise<void> {
+    return store.begin({ state: this.#replica!, counters: this.savedTable!() }, this.#time.now());
+  }
+
+  #changeOf({ key, before, after, isLocal }: Extract<StateExtensionEvent, { type: "node-change" | "shared-change" }>) {
+    return { key, before: before ?? undefined, after: after ?? undefined, isLocal, time: this.date() };
+  }
+
+  #warnOfClock(event: StateExtensionEvent): void {
+    const { logger } = this.#host.scope;
+    if (event.type === "clock-ahead") {
+      const { writer, aheadMs } = event;
+      const text = `refused shared keys from ${writer}: its clock is ${Math.round(aheadMs / 1000)} s ahead of this node's`;
+      logger?.warn({ member: writer }, text);
+    } else if (event.type === "clock-behind") {
+      const text = `shared keys from ${event.writer} expire before they arrive: its clock is behind this node's`;
+      logger?.warn({ member: event.writer }, text);
+    }
   }
 }

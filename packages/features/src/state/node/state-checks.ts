@@ -8,14 +8,10 @@ import { callOptions, lenient } from "@hearsay/node/call-options";
 import { NodeError, optionError, show } from "@hearsay/node/errors";
 import { checkSetting } from "@hearsay/node/option-checks";
 import type { Scope } from "@hearsay/node/serf-api";
-import type { AggregateOptions } from "../../aggregates/node/aggregate-api.ts";
-import { maxCounterNameBytes } from "../../counters/protocol/counter-limits.ts";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type { ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
-import type { AggregateTerms } from "./state-port.ts";
 
 const MAX_KEY_BYTES = 255;
-const MAX_AGGREGATE_NAME_BYTES = 64;
 /** The longest time to live: ms, over a hundred years. */
 const MAX_TTL_MS = 2 ** 42;
 
@@ -23,19 +19,8 @@ export function checkKeyName(key: unknown): string {
   return checkName("the key", key, MAX_KEY_BYTES);
 }
 
-export function checkCounterName(name: unknown): string {
-  return checkName("the counter's name", name, maxCounterNameBytes);
-}
-
-export function checkAggregateName(name: unknown): string {
-  return checkName("the aggregate's name", name, MAX_AGGREGATE_NAME_BYTES);
-}
-
 /** @throws NodeError BAD_OPTION */
-export function checkWrite(
-  method: "state.set" | "shared.set" | "counter.add",
-  options: SetOptions | undefined,
-): SetOptions {
+export function checkWrite(method: string, options: SetOptions | undefined): SetOptions {
   const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options, ["ttl", "ttlMs", ...scopeOf(method), "signal"]);
   const written = ttl === ttlMs ? "ttlMs" : "ttl";
   return {
@@ -66,34 +51,6 @@ export function checkPrefix(prefix: unknown): string {
 }
 
 /** @throws NodeError BAD_OPTION */
-export function checkAmount(amount: unknown): number {
-  if (Number.isSafeInteger(amount)) return amount as number;
-  throw optionError("amount", amount, "is out of range; want a whole number from -(2^53 - 1) to 2^53 - 1");
-}
-
-/** @throws NodeError BAD_OPTION */
-export function checkTerms(options: AggregateOptions): AggregateTerms {
-  const { roundMs = 1000, epochRounds = 50, least, greatest, scope } = options;
-  return {
-    roundMs: Number(checkSetting("roundMs", roundMs, [1, 3_600_000])),
-    epochRounds: Number(checkSetting("epochRounds", epochRounds, [10, 1000, true])),
-    ...checkBounds(least, greatest),
-    scope: checkScope(scope),
-  };
-}
-
-function checkBounds(
-  least: unknown = Number.NEGATIVE_INFINITY,
-  greatest: unknown = Number.POSITIVE_INFINITY,
-): Pick<AggregateTerms, "least" | "greatest"> {
-  for (const [option, value] of Object.entries({ least, greatest }))
-    if (typeof value !== "number" || Number.isNaN(value)) throw optionError(option, value, "is no number");
-  const bounds = { least: Number(least), greatest: Number(greatest) };
-  if (bounds.least < bounds.greatest) return bounds;
-  throw optionError("least", least, `is not below greatest, ${show(greatest)}`);
-}
-
-/** @throws NodeError BAD_OPTION */
 export function checkWatch(
   method: "state.watch" | "shared.watch",
   prefix: unknown,
@@ -105,7 +62,8 @@ export function checkWatch(
   return { prefix: checked, initial, ...(signal ? { signal } : {}) };
 }
 
-function checkName(what: string, name: unknown, mostBytes: number): string {
+/** @throws NodeError BAD_KEY_NAME */
+export function checkName(what: string, name: unknown, mostBytes: number): string {
   const problem = nameProblem(name, mostBytes);
   if (problem !== undefined) {
     throw new NodeError("BAD_KEY_NAME", `${what} ${show(name)} ${problem}; want 1 … ${mostBytes} bytes of text`);

@@ -29,3 +29,12 @@ export function withStateErrors<T>(command: () => T): T {
     throw error;
   }
 }
+
+/** Returns the port of a feature that needs replicated state. @throws NodeError UNSUPPORTED if it is off */
+export function withState<Port>(port: Port | undefined | false): Port {
+  if (port) return port;
+  throw new NodeError(
+    "UNSUPPORTED",
+    "this node has no replicated state: it was started with state: false, or a protocol below 3",
+  );
+}

@@ -12,8 +12,8 @@ import { type Disk, type DiskFile, exact, type SyncFile } from "@hearsay/node/di
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { NodeError, systemCode } from "@hearsay/node/errors";
-import { generationLine, parseGenerationLine } from "../../counters/node/generation-lines.ts";
-import type { GenerationDelta } from "../../counters/protocol/counter-generation.ts";
+import type { SavedGeneration } from "./generation-lines.ts";
+import { generationLine, parseGenerationLine } from "./generation-lines.ts";
 
 /** Largest file: bytes. */
 const MAX_FILE_BYTES = 1024 * 1024 * 1024;
@@ -29,7 +29,7 @@ export interface SavedState {
   /** Wall-clock ms. */
   readonly savedMs: number;
   readonly shared: Uint8Array;
-  readonly lives: Iterable<GenerationDelta>;
+  readonly lives: Iterable<SavedGeneration>;
 }
 
 interface Header {
@@ -47,7 +47,7 @@ export interface LoadedState {
   readonly generation: number;
   readonly savedMs: number;
   readonly shared: Uint8Array | undefined;
-  readonly lives: readonly GenerationDelta[];
+  readonly lives: readonly SavedGeneration[];
   /** Describes the lost data, for the end of a log line. Undefined if the file is intact. */
   readonly damage: string | undefined;
 }

@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { readlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createNode } from "@hearsay/node/node";
+import { createNode } from "hearsay/node";
 import { expect, test, vi } from "vitest";
 import { until } from "../../../../node/src/testing/fake-machine.ts";
 

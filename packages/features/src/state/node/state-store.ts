@@ -12,11 +12,10 @@ import { isDiskTrouble } from "@hearsay/node/disk/replace-file";
 import { NodeError } from "@hearsay/node/errors";
 import { within } from "@hearsay/node/pause";
 import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/scheduler";
-import { CounterLog, readCounterLog } from "../../counters/node/counter-log.ts";
-import type { GenerationDelta } from "../../counters/protocol/counter-generation.ts";
-import type { CounterTable } from "../../counters/protocol/counter-table.ts";
 import { StateError } from "../protocol/config/errors.ts";
 import type { ReplicatedState } from "../protocol/replicated-state.ts";
+import { CounterLog, readCounterLog } from "./counter-log.ts";
+import type { SavedGeneration, SavedTable } from "./generation-lines.ts";
 import { keepDamagedFile, readStateFile, stateFileError, writerOfStateFile, writeStateFile } from "./state-file.ts";
 import type { StateSettings } from "./state-options.ts";
 
@@ -26,14 +25,14 @@ const DISK_TIMEOUT_MS = 5000;
 /** The functions of the protocol machine that this file uses. */
 export interface StoredMachine {
   readonly state: ReplicatedState;
-  readonly counters: CounterTable;
+  readonly counters: SavedTable;
 }
 
 interface SavedData {
   /** Time of the save: wall-clock ms. */
   readonly savedMs: number;
   readonly shared: Uint8Array | undefined;
-  readonly lives: readonly GenerationDelta[];
+  readonly lives: readonly SavedGeneration[];
   /** Damaged files, which are kept under a second name before they are replaced. */
   readonly damaged: readonly string[];
 }

@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createNode } from "@hearsay/node/node";
 import type { HearsayNode } from "hearsay/api";
+import { createNode } from "hearsay/node";
 import { afterAll, afterEach } from "vitest";
 import type { Device } from "../../../devices/node/device-api.ts";
 import type { PoolFile } from "../../../files/node/file-api.ts";

@@ -13,10 +13,9 @@ import { type Disk, exact, type SyncFile } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFileSync } from "@hearsay/node/disk/replace-file";
 import type { NodeError } from "@hearsay/node/errors";
-import { readWhole, stateFileError } from "../../state/node/state-file.ts";
-import type { GenerationDelta } from "../protocol/counter-generation.ts";
-import type { CounterTable } from "../protocol/counter-table.ts";
+import type { SavedGeneration, SavedTable } from "./generation-lines.ts";
 import { generationLine, parseGenerationLine } from "./generation-lines.ts";
+import { readWhole, stateFileError } from "./state-file.ts";
 
 /** Largest file: bytes. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
@@ -31,7 +30,7 @@ const LOOK_EVERY_MS = 1000;
 /** The log of an earlier run. */
 export interface LoadedLog {
   readonly path: string;
-  readonly generations: readonly GenerationDelta[];
+  readonly generations: readonly SavedGeneration[];
   /** Number of bytes that are not valid records. */
   readonly lostBytes: number;
   /** Whether more is damaged than an incomplete last line, or the file is not a log. */
@@ -46,7 +45,7 @@ export async function readCounterLog(path: string, disk: Disk): Promise<LoadedLo
 
 /** The lines are independent: those before and after a damaged part are read. */
 function readGenerations(bytes: Buffer): Omit<LoadedLog, "path"> {
-  const generations: GenerationDelta[] = [];
+  const generations: SavedGeneration[] = [];
   let lostBytes = 0;
   let badLines = 0;
   for (let at = 0; at < bytes.length; ) {
@@ -72,7 +71,7 @@ export interface CounterLogOwner {
 
 export class CounterLog {
   readonly #path: string;
-  readonly #table: CounterTable;
+  readonly #table: SavedTable;
   readonly #owner: CounterLogOwner;
   /**
    * Opened for appending, so that the write position does not depend on other processes. Undefined: the file could not be
@@ -100,7 +99,7 @@ export class CounterLog {
    * Begins an empty log. The caller has saved the content of the old one in the state file.
    * @throws the system's error
    */
-  constructor(path: string, table: CounterTable, owner: CounterLogOwner) {
+  constructor(path: string, table: SavedTable, owner: CounterLogOwner) {
     this.#path = path;
     this.#table = table;
     this.#owner = owner;

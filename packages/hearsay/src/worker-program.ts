@@ -3,11 +3,8 @@
  * package the build replaces this module by one that contains the whole program as text, because a bundled program has no
  * separate file.
  */
-export interface WorkerProgram {
-  readonly source: string | URL;
-  /** Whether `source` is code, not the URL of a file. */
-  readonly isText: boolean;
-}
+
+import type { WorkerProgram } from "@hearsay/node/isolate/worker-port";
 
 export function workerProgram(): Promise<WorkerProgram> {
   return Promise.resolve({ source: new URL("./worker.js", import.meta.url), isText: false });

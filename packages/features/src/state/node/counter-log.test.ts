@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test, vi } from "vitest";
-import { CounterTable } from "../protocol/counter-table.ts";
+import { CounterTable } from "../../counters/protocol/counter-table.ts";
 import { CounterLog, type CounterLogOwner, readCounterLog } from "./counter-log.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-counts-"));

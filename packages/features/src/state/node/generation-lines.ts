@@ -6,9 +6,27 @@
  */
 
 import zlib from "node:zlib";
-import type { GenerationDelta } from "../protocol/counter-generation.ts";
 
-export function generationLine({ id, writer, from, to, tallies }: GenerationDelta): string {
+/** The totals of a generation that have changed between two versions. */
+export interface SavedGeneration {
+  readonly id: string;
+  readonly writer: string;
+  readonly from: number;
+  readonly to: number;
+  readonly tallies: readonly { counter: string; plus: number; minus: number; version: number }[];
+}
+
+/** What the state file and its log need of the table of counters. */
+export interface SavedTable {
+  readonly ownIds: readonly string[];
+  versionOf(id: string): number;
+  deltaOf(id: string, from: number): SavedGeneration | undefined;
+  deltas(): Iterable<SavedGeneration>;
+  merge(generation: SavedGeneration): string;
+  checksums(): Uint32Array;
+}
+
+export function generationLine({ id, writer, from, to, tallies }: SavedGeneration): string {
   const rows = tallies.map(({ counter, plus, minus, version }) => [counter, plus, minus, version]);
   const json = JSON.stringify({ id, writer, from, to, tallies: rows });
   return `${checksum(json)} ${json}\n`;
@@ -18,7 +36,7 @@ export function generationLine({ id, writer, from, to, tallies }: GenerationDelt
  * Undefined for a damaged line or another format.
  * @param line without its line feed
  */
-export function parseGenerationLine(line: string): GenerationDelta | undefined {
+export function parseGenerationLine(line: string): SavedGeneration | undefined {
   const json = line.slice(9);
   if (line[8] !== " " || line.slice(0, 8) !== checksum(json)) return undefined;
   try {
@@ -32,17 +50,17 @@ function checksum(text: string): string {
   return zlib.crc32(text).toString(16).padStart(8, "0");
 }
 
-function generationOf(value: unknown): GenerationDelta | undefined {
+function generationOf(value: unknown): SavedGeneration | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  const { id, writer, from, to, tallies } = value as Partial<Record<keyof GenerationDelta, unknown>>;
+  const { id, writer, from, to, tallies } = value as Partial<Record<keyof SavedGeneration, unknown>>;
   if (typeof id !== "string" || !/^[0-9a-f]{16}$/.test(id) || typeof writer !== "string" || writer.length > 255)
     return undefined;
   if (!isCount(from) || !isCount(to) || from > to || !Array.isArray(tallies)) return undefined;
   const rows = tallies.map((row: unknown) => tallyOf(row, to));
-  return rows.includes(undefined) ? undefined : { id, writer, from, to, tallies: rows as GenerationDelta["tallies"] };
+  return rows.includes(undefined) ? undefined : { id, writer, from, to, tallies: rows as SavedGeneration["tallies"] };
 }
 
-function tallyOf(row: unknown, to: number): GenerationDelta["tallies"][number] | undefined {
+function tallyOf(row: unknown, to: number): SavedGeneration["tallies"][number] | undefined {
   if (!Array.isArray(row)) return undefined;
   const [counter, plus, minus, version] = row as unknown[];
   if (typeof counter !== "string" || !isCount(plus) || !isCount(minus) || !isCount(version)) return undefined;

@@ -1,0 +1,63 @@
+/** Opens and reads the aggregates of a node in its protocol machine. Bridges combine those of several zones. */
+
+import type { Host } from "@hearsay/node/feature";
+import type { Scope } from "@hearsay/node/serf-api";
+import { levelsFeature } from "../../levels/node/feature.ts";
+import { AggregatesExtension } from "../protocol/extension.ts";
+import type { AggregateReading } from "./aggregate-api.ts";
+import { readingFor, wideReading } from "./aggregate-reading.ts";
+
+/** The checked settings of an aggregate. */
+export interface AggregateTerms {
+  readonly roundMs: number;
+  readonly epochRounds: number;
+  readonly least: number;
+  readonly greatest: number;
+  /** Whose members it covers. */
+  readonly scope: Scope;
+}
+
+/** The aggregates in this thread, or their mirror. */
+export type AggregatePort = Pick<AggregateCalls, "requireOpen" | "reading" | "openAggregate" | "closeAggregate">;
+
+export class AggregateCalls {
+  readonly #host: Host;
+  /** Names of the aggregates over several zones. */
+  readonly #wide = new Set<string>();
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** @throws NodeError CLOSED, LEFT */
+  requireOpen(): void {
+    this.#host.commands.requireOpen();
+  }
+
+  reading(name: string): AggregateReading | undefined {
+    const estimate = this.#machine.estimate(name, this.#host.platform.scheduler.time.now());
+    const reading = estimate && readingFor(estimate);
+    return this.#wide.has(name) ? wideReading(reading, this.#levels.estimate(name)) : reading;
+  }
+
+  /** `source` never throws and returns a finite number or undefined. An aggregate must not be opened twice. */
+  openAggregate(name: string, source: () => number | undefined, { scope, ...terms }: AggregateTerms): void {
+    this.#host.scope.run(AggregatesExtension, (machine, now) => machine.open(name, source, now, terms));
+    if (scope === "zone") return;
+    this.#levels.addAggregate(name, scope, (now) => this.#machine.estimate(name, now));
+    this.#wide.add(name);
+  }
+
+  closeAggregate(name: string): void {
+    if (this.#wide.delete(name)) this.#levels.removeAggregate(name);
+    this.#machine.close(name);
+  }
+
+  get #machine(): AggregatesExtension {
+    return this.#host.scope.find(AggregatesExtension)!;
+  }
+
+  get #levels() {
+    return this.#host.service(levelsFeature)!.machine;
+  }
+}

@@ -1,0 +1,9 @@
+/** The broadcast tree in a node. It has no API: user events and queries use it by themselves. */
+
+import type { Feature } from "@hearsay/node/feature";
+import { treeExtension } from "../protocol/extension.ts";
+
+export const treeFeature: Feature = {
+  name: "broadcast-tree",
+  extensions: ({ isExtended, config }) => (isExtended && config.gossipIntervalMs > 0 ? [treeExtension] : []),
+};

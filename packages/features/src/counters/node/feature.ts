@@ -1,0 +1,69 @@
+/** Replicated counters in a node. With a state file, an addition is written to its log before the call resolves. */
+
+import { requireScope } from "@hearsay/node/call-checks";
+import { callOptions } from "@hearsay/node/call-options";
+import { optionError } from "@hearsay/node/errors";
+import type { ApiPart, Feature } from "@hearsay/node/feature";
+import { stateFeature } from "../../state/node/feature.ts";
+import type { ScopeOptions } from "../../state/node/state-api.ts";
+import { checkName, checkWrite, scopeIn } from "../../state/node/state-checks.ts";
+import { withState } from "../../state/node/state-errors.ts";
+import { maxCounterNameBytes } from "../protocol/counter-limits.ts";
+import { countersExtension } from "../protocol/extension.ts";
+import type { Counter, CounterApi } from "./counter-api.ts";
+import { CounterCalls, type CounterPort } from "./counter-calls.ts";
+import { counterTables } from "./counter-tables.ts";
+
+/** Generations that can begin in the same millisecond and still differ. */
+const GENERATIONS_PER_MS = 4096;
+/** Period after which generation numbers repeat, so that they remain exact in a double: ms, about 70 years. */
+const GENERATIONS_REPEAT_MS = 2 ** 41;
+
+export const countersFeature: Feature<CounterCalls | undefined, CounterPort | undefined> = {
+  ...counterTables,
+  name: "counters",
+  wideScopes: ["all", "region"],
+  extensions({ isExtended }, { platform, rng }) {
+    if (!isExtended) return [];
+    const ms = platform.scheduler.time.wallNow() % GENERATIONS_REPEAT_MS;
+    return [countersExtension(ms * GENERATIONS_PER_MS + rng.fork("counter generation").below(GENERATIONS_PER_MS))];
+  },
+  open(host) {
+    const state = host.service(stateFeature);
+    return state && new CounterCalls(host.scope, state);
+  },
+  mirror: () => import("./mirror.ts"),
+  api(host, inZone): ApiPart<CounterApi> {
+    const portFor = (method: string, options: ScopeOptions | undefined) => {
+      const scope = scopeIn(method, options);
+      withState(inZone);
+      requireScope(scope, host.settings.place);
+      return host.port(countersFeature, scope)!;
+    };
+    return {
+      members: {
+        counter: (name, options) => counterFor(portFor("counter", options), name),
+        counters: (options) => [...portFor("counters", options).counters.names()].sort(),
+      },
+    };
+  },
+};
+
+function counterFor(port: CounterPort, name: string): Counter {
+  return {
+    name: checkName("the counter's name", name, maxCounterNameBytes),
+    async add(amount = 1, options) {
+      const { ttl, signal } = checkWrite("counter.add", options);
+      await port.add(name, checkAmount(amount), ttl, signal);
+    },
+    delete: async (options) => port.delete(name, callOptions("counter.delete", options).signal),
+    value: () => port.counters.value(name),
+    contribution: (member = port.name) => port.counters.contribution(member, name),
+  };
+}
+
+/** @throws NodeError BAD_OPTION */
+function checkAmount(amount: unknown): number {
+  if (Number.isSafeInteger(amount)) return amount as number;
+  throw optionError("amount", amount, "is out of range; want a whole number from -(2^53 - 1) to 2^53 - 1");
+}

@@ -1,0 +1,52 @@
+/** Reads phi accrual, announced stops and flap damping from the protocol machine of a node. */
+
+import type { Member } from "@hearsay/node/api";
+import type { Host, Service } from "@hearsay/node/feature";
+import type { SerfMember } from "@hearsay/serf";
+import { CrashExtension } from "../protocol/crash/extension.ts";
+import { DampingExtension } from "../protocol/extension.ts";
+import { PhiExtension } from "../protocol/phi/extension.ts";
+
+/** Phi accrual in this thread, or its mirror. */
+export type PhiPort = Pick<DetectorCalls, "phi" | "usePhi">;
+
+export class DetectorCalls implements Service {
+  readonly #host: Host;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** The phi of another member. Undefined until a heartbeat of it has arrived. Members send heartbeats after `usePhi`. */
+  phi(member: string): number | undefined {
+    const { scope, platform } = this.#host;
+    return scope.find(PhiExtension)?.watch.inspect(member, platform.scheduler.time.now())?.phi;
+  }
+
+  /** The members that have a phi. */
+  phis(): (readonly [member: string, phi: number])[] {
+    return this.#host.machine.serf.members().flatMap(({ name }) => {
+      const phi = this.phi(name);
+      return phi === undefined ? [] : [[name, phi] as const];
+    });
+  }
+
+  /** Makes all members send heartbeats. */
+  usePhi(): void {
+    const { commands, scope } = this.#host;
+    // Deferred, because the machine may be running: it calls the sources of aggregates, which may read phi.
+    queueMicrotask(() => commands.closed || scope.run(PhiExtension, (machine, now) => machine.use(now)));
+  }
+
+  traits({ name, status }: SerfMember): Partial<Member> {
+    const { scope } = this.#host;
+    return {
+      ...(status === "alive" && scope.find(CrashExtension)?.isStopping(name) ? { stopping: true } : {}),
+      ...(scope.find(DampingExtension)?.isDamped(name) ? { damped: true } : {}),
+    };
+  }
+
+  onEvent(event: { readonly type: string; readonly name: string }): void {
+    if (event.type === "member-stopping") this.#host.onChanged(event.name);
+  }
+}

@@ -1,0 +1,34 @@
+/** Staged roll-outs in a node. Those of members run in the main thread, and those of devices beside the protocol machine. */
+
+import type { ApiHost, ApiPart, Feature, Host, Service } from "@hearsay/node/feature";
+import type { NodeSettings } from "@hearsay/node/settings";
+import { devicesFeature } from "../../devices/node/feature.ts";
+import { filesFeature } from "../../files/node/feature.ts";
+import { stateFeature } from "../../state/node/feature.ts";
+import type { WithState } from "../../state/node/state-options.ts";
+import { type RolloutSettings, RolloutsImplementation } from "./index.ts";
+import type { RolloutApi } from "./rollout-api.ts";
+import { rolloutTables, type WithRollouts } from "./rollout-tables.ts";
+
+export const rolloutsFeature: Feature<Service> = {
+  ...rolloutTables,
+  name: "rollouts",
+  open(host: Host<WithRollouts & WithState>) {
+    let operators = host.settings.rolloutOperators;
+    host.service(filesFeature)!.loadIsNeeded = async () => {
+      const records = (await import("./records.ts")).recordsOf(host.service(stateFeature)!, () => []);
+      return (name, version) => records.needs(name, version);
+    };
+    const devices = host.service(devicesFeature);
+    if (devices) {
+      const code = import("./devices/gateway-duty.ts");
+      devices.loadDuty = async () => (await code).gatewayDuty(host, () => operators);
+    }
+    return {
+      reconfigure(settings: NodeSettings & WithRollouts) {
+        operators = settings.rolloutOperators;
+      },
+    };
+  },
+  api: (host: ApiHost<RolloutSettings>): ApiPart<RolloutApi> => new RolloutsImplementation(host),
+};

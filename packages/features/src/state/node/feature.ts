@@ -1,0 +1,35 @@
+/** Replicated state in a node. */
+
+import type { Feature, Host } from "@hearsay/node/feature";
+import type { NodeSettings } from "@hearsay/node/settings";
+import type { StateConfig } from "../protocol/config/config.ts";
+import { stateExtension } from "../protocol/extension.ts";
+import { stateApi } from "./state-api-implementation.ts";
+import { StateCalls } from "./state-calls.ts";
+import type { WithState } from "./state-options.ts";
+import type { StatePort } from "./state-port.ts";
+import { StateStore } from "./state-store.ts";
+import { stateTables } from "./state-tables.ts";
+
+/** For a feature that needs other defaults of replicated state. */
+export interface StateUser {
+  stateDefaults?(settings: NodeSettings): Partial<StateConfig>;
+}
+
+export const stateFeature: Feature<StateCalls | undefined, StatePort | undefined, StateStore | undefined> = {
+  ...stateTables,
+  name: "state",
+  wideScopes: ["all", "region"],
+  load: ({ state }: NodeSettings & WithState, { disk, scheduler }, logger) =>
+    StateStore.open(state, logger, disk, scheduler.time),
+  extensions(settings: NodeSettings & WithState, { features, platform }, store) {
+    if (!settings.state) return [];
+    // Higher than all earlier generations, even if the system's clock was set back since.
+    const generation = Math.max(platform.scheduler.time.wallNow(), (store?.lastGeneration ?? 0) + 1);
+    const defaults = features.map((feature: Feature & StateUser) => feature.stateDefaults?.(settings));
+    return [stateExtension(generation, Object.assign({}, ...defaults, settings.state.config))];
+  },
+  open: (host: Host<WithState>, store) => host.settings.state && new StateCalls(host, store),
+  mirror: () => import("./mirror.ts"),
+  api: (host) => stateApi(host, (scope) => host.port(stateFeature, scope)),
+};

@@ -1,0 +1,201 @@
+/**
+ * The main thread's copy of the worker's keys in one scope, so that reading is synchronous. Several changes of a key in quick
+ * succession arrive as one.
+ */
+
+import type { Collector, Copy, Link } from "@hearsay/node/feature";
+import { stateDefaults } from "../protocol/config/config.ts";
+import type { WithState } from "./state-options.ts";
+import type { RawChange, RawSharedChange, StateListener, StatePort, StoredKey, StoredShared } from "./state-port.ts";
+
+interface SharedUpdate {
+  readonly key: string;
+  /** Undefined: deleted. */
+  readonly value: Uint8Array | undefined;
+  readonly writer: string;
+  /** Wall-clock ms of the write; 0 for a deletion. */
+  readonly ms: number;
+}
+
+/** The changes since the last batch. Each key has its latest value only. */
+export interface StateBatch {
+  /** Whether the batch contains all keys: others have been deleted. */
+  readonly isWhole: boolean;
+  /** Undefined: deleted. */
+  readonly keys: readonly (readonly [owner: string, key: string, value: Uint8Array | undefined])[];
+  readonly shared: readonly SharedUpdate[];
+}
+
+export const collect = (state: StatePort) => new StateCollector(state);
+
+export const copy = (link: Link<WithState>) => link.settings.state && new MirroredState(link);
+
+/** Stores only the names of changed keys. Their values are read when a batch is created. */
+class StateCollector implements Collector<StateBatch>, StateListener {
+  readonly #state: StatePort;
+  /** Changed keys by owner. */
+  readonly #keys = new Map<string, Set<string>>();
+  /** Changed shared keys, with the last writer of each. */
+  readonly #shared = new Map<string, string>();
+  /** Whether the next batch must contain everything: it is the first one, or changes were lost. */
+  #isWhole = true;
+
+  constructor(state: StatePort) {
+    this.#state = state;
+    state.listen(this);
+  }
+
+  changed({ member, key }: RawChange): void {
+    this.#keys.set(member, (this.#keys.get(member) ?? new Set<string>()).add(key));
+  }
+
+  sharedChanged({ key, writer }: RawSharedChange): void {
+    this.#shared.set(key, writer);
+  }
+
+  lost(): void {
+    this.#isWhole = true;
+  }
+
+  isDue(): boolean {
+    return this.#isWhole || this.#keys.size + this.#shared.size > 0;
+  }
+
+  take(): StateBatch {
+    const batch = this.#isWhole ? this.#whole() : this.#changes();
+    this.#keys.clear();
+    this.#shared.clear();
+    this.#isWhole = false;
+    return batch;
+  }
+
+  #whole(): StateBatch {
+    const state = this.#state;
+    const keys = Array.from(state.owners()).flatMap((owner) =>
+      Array.from(state.entries(owner), ({ key, value }) => [owner, key, value] as const),
+    );
+    return { isWhole: true, keys, shared: [...state.sharedEntries()] };
+  }
+
+  #changes(): StateBatch {
+    const state = this.#state;
+    const keys = Array.from(this.#keys).flatMap(([owner, changed]) =>
+      Array.from(changed, (key) => [owner, key, state.get(owner, key)] as const),
+    );
+    const shared = Array.from(this.#shared, ([key, writer]) => state.getShared(key) ?? deletion(key, writer));
+    return { isWhole: false, keys, shared };
+  }
+}
+
+class MirroredState implements StatePort, Copy<StateBatch> {
+  readonly name: string;
+  readonly maxValueBytes: number;
+  readonly set: StatePort["set"];
+  readonly delete: StatePort["delete"];
+  readonly setShared: StatePort["setShared"];
+  readonly deleteShared: StatePort["deleteShared"];
+  readonly saveState: StatePort["saveState"];
+  readonly #listeners: StateListener[] = [];
+  readonly #maps = new Map<string, Map<string, Uint8Array>>();
+  readonly #shared = new Map<string, StoredShared>();
+  /** The changes that `report` has not passed on yet. */
+  #changes: RawChange[] = [];
+  #sharedChanges: RawSharedChange[] = [];
+
+  constructor(link: Link<WithState>) {
+    const calls = link.calls<StatePort>();
+    this.name = link.scope.name;
+    this.maxValueBytes = link.settings.state!.config.maxValueBytes ?? stateDefaults.maxValueBytes;
+    this.set = calls.set;
+    this.delete = calls.delete;
+    this.setShared = calls.setShared;
+    this.deleteShared = calls.deleteShared;
+    this.saveState = calls.saveState;
+  }
+
+  listen(listener: StateListener): void {
+    this.#listeners.push(listener);
+  }
+
+  date(): Date {
+    return new Date();
+  }
+
+  get(owner: string, key: string): Uint8Array | undefined {
+    return this.#maps.get(owner)?.get(key);
+  }
+
+  entries(owner: string): StoredKey[] {
+    return Array.from(this.#maps.get(owner) ?? [], ([key, value]) => ({ key, value }));
+  }
+
+  owners(): Iterable<string> {
+    return this.#maps.keys();
+  }
+
+  getShared(key: string): StoredShared | undefined {
+    return this.#shared.get(key);
+  }
+
+  sharedEntries(): Iterable<StoredShared> {
+    return this.#shared.values();
+  }
+
+  apply(batch: StateBatch): void {
+    const time = this.date();
+    this.#changes = [...(batch.isWhole ? this.#missing(batch) : []), ...batch.keys].flatMap(([owner, key, value]) =>
+      this.#put(owner, key, value, time),
+    );
+    this.#sharedChanges = [...(batch.isWhole ? this.#missingShared(batch) : []), ...batch.shared].flatMap((one) =>
+      this.#putShared(one, time),
+    );
+  }
+
+  report(): void {
+    for (const change of this.#changes.splice(0)) for (const one of this.#listeners) one.changed?.(change);
+    for (const change of this.#sharedChanges.splice(0)) for (const one of this.#listeners) one.sharedChanged?.(change);
+  }
+
+  #put(member: string, key: string, after: Uint8Array | undefined, time: Date): RawChange[] {
+    const map = this.#maps.get(member) ?? new Map<string, Uint8Array>();
+    const before = map.get(key);
+    if (after) this.#maps.set(member, map.set(key, after));
+    else map.delete(key);
+    if (map.size === 0) this.#maps.delete(member);
+    if (sameValue(before, after)) return [];
+    return [{ member, key, before, after, isLocal: member === this.name, time }];
+  }
+
+  #putShared(update: StateBatch["shared"][number], time: Date): RawSharedChange[] {
+    const { key, value: after, writer, ms } = update;
+    const before = this.#shared.get(key)?.value;
+    if (after) this.#shared.set(key, { key, value: after, writer, ms });
+    else this.#shared.delete(key);
+    if (!before && !after) return [];
+    return [{ key, before, after, writer, isLocal: writer === this.name, time }];
+  }
+
+  #missing(batch: StateBatch): [owner: string, key: string, value: undefined][] {
+    const there = new Set(batch.keys.map(([owner, key]) => JSON.stringify([owner, key])));
+    return Array.from(this.#maps).flatMap(([owner, map]) =>
+      Array.from(map.keys())
+        .filter((key) => !there.has(JSON.stringify([owner, key])))
+        .map((key) => [owner, key, undefined] as [string, string, undefined]),
+    );
+  }
+
+  #missingShared(batch: StateBatch): StateBatch["shared"] {
+    const there = new Set(batch.shared.map(({ key }) => key));
+    return Array.from(this.#shared.values())
+      .filter(({ key }) => !there.has(key))
+      .map(({ key, writer }) => deletion(key, writer));
+  }
+}
+
+function sameValue(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  return a === b || (a !== undefined && b !== undefined && Buffer.compare(a, b) === 0);
+}
+
+function deletion(key: string, writer: string): SharedUpdate {
+  return { key, value: undefined, writer, ms: 0 };
+}

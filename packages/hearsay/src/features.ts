@@ -1,0 +1,29 @@
+/** The list of the features of a node. */
+
+import { aggregatesFeature } from "@hearsay/features/aggregates/node/feature";
+import { treeFeature } from "@hearsay/features/broadcast-tree/node/feature";
+import { channelsFeature } from "@hearsay/features/channels/node/feature";
+import { countersFeature } from "@hearsay/features/counters/node/feature";
+import { detectorsFeature } from "@hearsay/features/detectors/node/feature";
+import { devicesFeature } from "@hearsay/features/devices/node/feature";
+import { filesFeature } from "@hearsay/features/files/node/feature";
+import { identityFeature } from "@hearsay/features/identity/node/feature";
+import { levelsFeature } from "@hearsay/features/levels/node/feature";
+import { rolloutsFeature } from "@hearsay/features/rollouts/node/feature";
+import { stateFeature } from "@hearsay/features/state/node/feature";
+import type { Feature } from "@hearsay/node/feature";
+
+/** A feature follows those whose machines or settings it needs. Another order gives other histories. */
+export const features: readonly Feature[] = [
+  identityFeature,
+  stateFeature,
+  detectorsFeature,
+  channelsFeature,
+  countersFeature,
+  aggregatesFeature,
+  treeFeature,
+  levelsFeature,
+  filesFeature,
+  devicesFeature,
+  rolloutsFeature,
+];

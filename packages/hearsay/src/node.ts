@@ -1,0 +1,28 @@
+/** `createNode`: a node with all features. */
+
+import { LocalPort } from "@hearsay/node/local-port";
+import { startNode } from "@hearsay/node/node";
+import type { Platform } from "@hearsay/node/platform";
+import type { HearsayNode, NodeOptions } from "./api.ts";
+import { features } from "./features.ts";
+
+/**
+ * Starts a node and joins its pool. Resolves when a seed has answered, when all seeds have failed, or after three seconds. A
+ * start without an answer from any seed is no error: the node runs alone and continues to try. Its sockets keep the process
+ * alive until `leave`, `close` or `unref`.
+ * @throws NodeError BAD_OPTION, BAD_KEY, TAGS_TOO_LARGE, ADDRESS_IN_USE, ADDRESS_NOT_AVAILABLE, BIND_FAILED, KEYRING_FILE,
+ * SNAPSHOT, STATE_FILE, UNSUPPORTED (Node.js is too old), ABORTED
+ */
+export async function createNode(options: NodeOptions = {}): Promise<HearsayNode> {
+  return startNode<HearsayNode>(features, options, async (settings, context) => {
+    if (!options.isolate) return LocalPort.open(features, settings, context);
+    const { WorkerPort } = await import("@hearsay/node/isolate/worker-port");
+    const { workerProgram } = await import("./worker-program.ts");
+    return WorkerPort.open(features, await workerProgram(), settings, context);
+  });
+}
+
+/** As `createNode`, for a node in this thread on another platform, such as a simulated network. */
+export function createNodeOn(platform: Platform, options: NodeOptions): Promise<HearsayNode> {
+  return startNode(features, options, (settings, context) => LocalPort.open(features, settings, context, platform));
+}
