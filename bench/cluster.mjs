@@ -11,7 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { createMemberlist } from "../packages/hearsay/dist/index.js";
 
-/** @typedef {import("@hearsay/node").Memberlist} Memberlist */
+/** @typedef {import("hearsay").Memberlist} Memberlist */
 
 const port = 7946;
 const { positionals, values: flags } = parseArgs({

@@ -6,7 +6,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { ZoneOverview } from "@hearsay/node";
+import type { ZoneOverview } from "hearsay";
 import { expect, it, onTestFinished } from "vitest";
 import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
 import { dropText } from "../packages/node/src/drop-text.ts";

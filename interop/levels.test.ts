@@ -1,5 +1,5 @@
 /** Two zones of real agents, one of them with a Serf agent: an event for all crosses, also after the bridge of a zone was killed. */
-import type { ZoneOverview } from "@hearsay/node";
+import type { ZoneOverview } from "hearsay";
 import { expect, it } from "vitest";
 import { type Agent, type AgentOptions, hasSerf, Pool, runCli, waitFor } from "./harness.ts";
 

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
-import type { IncomingQuery } from "@hearsay/node";
+import type { IncomingQuery } from "hearsay";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { RpcClient, type RpcQueryRecord, type StreamRecord } from "../packages/agent/src/rpc/client/client.ts";
 import { encode } from "../packages/agent/src/rpc/messages.ts";

@@ -1,6 +1,6 @@
 import type { MeshEvent } from "@hearsay/mesh/types";
-import type { Logger } from "@hearsay/node";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
+import type { Logger } from "hearsay";
 import { expect, test } from "vitest";
 import { nodeOptions } from "../packages/agent/src/config/node-options.ts";
 import { DEFAULT_CONFIG } from "../packages/agent/test/composed.ts";

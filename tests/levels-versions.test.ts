@@ -4,9 +4,9 @@
  * are older.
  */
 import { capabilitiesOf } from "@hearsay/mesh/capabilities";
-import type { HearsayNode, Logger } from "@hearsay/node";
 import { encodeTags } from "@hearsay/serf";
 import { announcedTags } from "@hearsay/sim/pools/hearsay-machine";
+import type { HearsayNode, Logger } from "hearsay";
 import { expect, onTestFinished, test } from "vitest";
 import { BridgeRole } from "../packages/features/src/levels/protocol/bridge-role.ts";
 import { rankOf } from "../packages/features/src/levels/protocol/ranking.ts";

@@ -1,7 +1,7 @@
 /** The metrics of nodes in a simulated pool, and their names in the page, the dashboard and the code. */
 
 import { readFileSync } from "node:fs";
-import type { HearsayNode, MetricFamily } from "@hearsay/node";
+import type { HearsayNode, MetricFamily } from "hearsay";
 import { expect, test } from "vitest";
 import { agentMetricSpecs } from "../packages/agent/src/metrics/agent-metrics.ts";
 import { rolloutMetricSpecs } from "../packages/features/src/rollouts/node/metrics.ts";

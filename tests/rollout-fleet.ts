@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { HearsayNode, RolloutOptions, RolloutStartOptions, RolloutStatus } from "@hearsay/node";
+import type { HearsayNode, RolloutOptions, RolloutStartOptions, RolloutStatus } from "hearsay";
 import { vi } from "vitest";
 import { rolloutPrefix } from "../packages/features/src/state/node/reserved-keys.ts";
 import { StateCalls } from "../packages/features/src/state/node/state-calls.ts";

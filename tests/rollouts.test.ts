@@ -1,5 +1,5 @@
 /** Staged roll-outs of whole pools, in virtual time. */
-import type { HearsayNode, RolloutStatus } from "@hearsay/node";
+import type { HearsayNode, RolloutStatus } from "hearsay";
 import { afterEach, expect, test } from "vitest";
 import type { TestPool } from "../packages/hearsay/src/test-pool/api.ts";
 import { createTestPool } from "../packages/hearsay/src/test-pool/test-pool.ts";

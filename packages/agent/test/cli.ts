@@ -1,6 +1,6 @@
 /** Runs command lines in this process with an RPC server for a node of a test pool, and returns their output. */
 
-import type { HearsayNode } from "@hearsay/node";
+import type { HearsayNode } from "hearsay";
 import type { Io } from "../src/cli/spec.ts";
 import type { RpcHost } from "../src/operations/host.ts";
 import { RpcServer } from "../src/rpc/server.ts";

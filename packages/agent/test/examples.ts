@@ -9,7 +9,7 @@ import type {
   PoolFile,
   RolloutStatus,
   ZoneOverview,
-} from "@hearsay/node";
+} from "hearsay";
 
 const KEY = "K".repeat(43);
 

@@ -8,7 +8,7 @@ import type {
   Member,
   MetricsOptions,
   UserEvent,
-} from "@hearsay/node";
+} from "hearsay";
 import { AgentAggregates } from "../../features/src/aggregates/agent/agent-aggregates.ts";
 import { statGroups } from "../src/agent/stats.ts";
 import type { AgentEvent, MemberEventKind } from "../src/agent-event.ts";

@@ -1,6 +1,6 @@
 /** An HTTP server for a node of a test pool. Each answer and each event is compared with the schema of its route. */
 
-import type { HearsayNode } from "@hearsay/node";
+import type { HearsayNode } from "hearsay";
 import * as v from "valibot";
 import { expect } from "vitest";
 import { problemSchema } from "../src/http/base/problem.ts";

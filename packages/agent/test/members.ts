@@ -1,5 +1,5 @@
 /** Records of members, for tests of what reads or prints them. */
-import type { Coordinate, HearsayNode, Member } from "@hearsay/node";
+import type { Coordinate, HearsayNode, Member } from "hearsay";
 
 export function memberRecord(name: string, fields: Partial<Member> = {}): Member {
   return {

@@ -2,7 +2,7 @@
  * A pool of `createTestPool` around the node of an agent. Clients of the agent use real sockets and cannot move the pool's time, so
  * time passes by itself while a call of a node waits, and stands still otherwise.
  */
-import type { ChannelSubscription, HearsayNode, QueryCall, StateValue } from "@hearsay/node";
+import type { ChannelSubscription, HearsayNode, QueryCall, StateValue } from "hearsay";
 import { createTestPool, type TestNodeOptions, type TestPool } from "../../hearsay/src/testing.ts";
 
 /** A name, or the options of a node. The first node has the address 10.0.0.1, the second 10.0.0.2, and so on. */

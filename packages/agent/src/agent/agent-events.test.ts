@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type HearsayNode, NodeError } from "@hearsay/node";
+import { type HearsayNode, NodeError } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type AgentConfig, DEFAULT_CONFIG, program } from "../../test/composed.ts";
 import { AgentPool, type MemberOptions } from "../../test/pool.ts";

@@ -1,4 +1,4 @@
-import type { Explanation, HearsayNode, Logger, Member } from "@hearsay/node";
+import type { Explanation, HearsayNode, Logger, Member } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { memberRecord, showMembers } from "../../test/members.ts";
 import { startNode } from "../../test/pool.ts";

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import type { HearsayNode, UserEvent } from "@hearsay/node";
+import type { HearsayNode, UserEvent } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { memberRecord } from "../../test/members.ts";
 import { startNode } from "../../test/pool.ts";

@@ -1,6 +1,6 @@
 /** An agent with a node of a test pool: what it asks of the node, how parts that fail end it, and what remains when it is closed. */
 import { type AddressInfo, createServer } from "node:net";
-import type { CallOptions, HearsayNode, NodeOptions } from "@hearsay/node";
+import type { CallOptions, HearsayNode, NodeOptions } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
 import { type ConfigLayer, mergeConfig, program } from "../../test/composed.ts";

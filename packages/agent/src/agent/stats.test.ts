@@ -1,5 +1,5 @@
 import { availableParallelism, cpus } from "node:os";
-import type { NodeStats } from "@hearsay/node";
+import type { NodeStats } from "hearsay";
 import { expect, test } from "vitest";
 import { parts } from "../../test/composed.ts";
 import { memberRecord, showMembers } from "../../test/members.ts";

@@ -1,7 +1,7 @@
 import { syncBuiltinESMExports } from "node:module";
 import { release, totalmem } from "node:os";
 import hooks from "node:perf_hooks";
-import type { Member } from "@hearsay/node";
+import type { Member } from "hearsay";
 import { expect, test, vi } from "vitest";
 import { mergeConfig } from "../../test/composed.ts";
 import { memberRecord, showMembers } from "../../test/members.ts";

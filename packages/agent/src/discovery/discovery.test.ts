@@ -1,7 +1,7 @@
 /** Several agents on a simulated network: every message to the multicast group reaches all of them. */
 import { networkInterfaces } from "node:os";
-import type { Logger } from "@hearsay/node";
 import { encode } from "dns-packet";
+import type { Logger } from "hearsay";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { type DiscoveryOptions, startDiscovery } from "./discovery.ts";
 import type { Link, LinkOptions, OpenLink, Sender } from "./link.ts";

@@ -1,5 +1,5 @@
 /** Which found addresses are joined, and when. */
-import type { Logger } from "@hearsay/node";
+import type { Logger } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { FoundAddresses } from "./found-addresses.ts";
 

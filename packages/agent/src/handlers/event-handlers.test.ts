@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Logger } from "@hearsay/node";
+import type { Logger } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { memberRecord } from "../../test/members.ts";
 import { AgentPool } from "../../test/pool.ts";

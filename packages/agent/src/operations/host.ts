@@ -1,7 +1,7 @@
 /** The interface between the servers of RPC and HTTP and their agent. */
 
-import type { Health, JoinResult, Logger, MetricsOptions } from "@hearsay/node";
-import type { BaseNode } from "@hearsay/node/api";
+import type { BaseNode, Health, JoinResult, Logger } from "@hearsay/node/api";
+import type { MetricsOptions } from "@hearsay/node/metrics/metric-api";
 import type { AgentEvent } from "../agent-event.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { LogRingBuffer } from "../log/log-ring-buffer.ts";

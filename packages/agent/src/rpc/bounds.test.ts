@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { connect, createServer, type Server, type Socket } from "node:net";
-import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
+import type { HearsayNode } from "hearsay";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { TestHost } from "../../test/host.ts";
 import { memberRecord, showMembers } from "../../test/members.ts";

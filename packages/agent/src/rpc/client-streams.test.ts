@@ -2,8 +2,8 @@
 
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
-import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
+import type { HearsayNode } from "hearsay";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { connectClient, type FeatureClient } from "../../test/feature-client.ts";
 import { TestHost } from "../../test/host.ts";

@@ -1,6 +1,6 @@
 /** Clients that do not close their connection, or do not read, do not delay the end of the server for long. */
 
-import type { HearsayNode } from "@hearsay/node";
+import type { HearsayNode } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { TestHost } from "../../test/host.ts";
 import { memberRecord, showMembers } from "../../test/members.ts";

@@ -1,5 +1,5 @@
-import type { HearsayNode } from "@hearsay/node";
-import { NodeError } from "@hearsay/node";
+import type { HearsayNode } from "hearsay";
+import { NodeError } from "hearsay";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { TestHost } from "../../test/host.ts";
 import { memberRecord, showCoordinates } from "../../test/members.ts";

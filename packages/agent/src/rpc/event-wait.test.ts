@@ -1,4 +1,4 @@
-import { NodeError } from "@hearsay/node";
+import { NodeError } from "hearsay";
 import { afterEach, expect, test, vi } from "vitest";
 import { EVENT_COMMANDS } from "./event-commands.ts";
 import { encode } from "./messages.ts";

@@ -2,8 +2,9 @@
  * The commands `install-key`, `use-key`, `remove-key` and `list-keys`, and with `-all` at the end those for all zones. Their answer always has
  * a body. A key that is not valid base64 is refused before any member is asked.
  */
-import type { KeyOptions, KeyResult, PoolKeys } from "@hearsay/node";
+
 import { checkKey } from "@hearsay/node/encryption-key";
+import type { KeyOptions, KeyResult, PoolKeys } from "@hearsay/node/serf-api";
 import type { Answer } from "./answer.ts";
 import { decodeBase64 } from "./base64.ts";
 import type { Command } from "./command.ts";

@@ -1,4 +1,4 @@
-import type { IncomingQuery } from "@hearsay/node";
+import type { IncomingQuery } from "hearsay";
 import { expect, test } from "vitest";
 import { PendingQueries } from "./pending-queries.ts";
 

@@ -1,6 +1,6 @@
 /** Requests that take long let gossip and other clients have their turn every 2 ms. */
 
-import type { HearsayNode, SharedChange, StateEntry, Watched } from "@hearsay/node";
+import type { HearsayNode, SharedChange, StateEntry, Watched } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { connectClient, type FeatureClient } from "../../test/feature-client.ts";
 import { TestHost } from "../../test/host.ts";

@@ -1,11 +1,11 @@
 /** What the health, the log and the metrics of a node say about its own admission, and about changes of its keys. */
 
 import { createHash } from "node:crypto";
-import type { HearsayNode, Logger } from "@hearsay/node";
 import { checkStart } from "@hearsay/node/check-start";
 import { features } from "@hearsay/node/testing/all-features";
 import { expect, test } from "vitest";
 import type { NodeOptions } from "../api.ts";
+import type { HearsayNode, Logger } from "../index.ts";
 import { createTestPool } from "./test-pool.ts";
 
 const enforce = { signedClaims: "enforce" } as const;

@@ -3,8 +3,8 @@
  * intended, `npm test -- story -u` writes the new one.
  */
 import { inspect } from "node:util";
-import type { HearsayNode } from "@hearsay/node";
 import { expect, test } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import { createTestPool } from "./test-pool.ts";
 
 /** Numbers with four digits, so that the text is short. */

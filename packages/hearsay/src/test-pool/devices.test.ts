@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Device, PoolFile } from "@hearsay/node";
 import { afterAll, expect, test } from "vitest";
+import type { Device, PoolFile } from "../index.ts";
 import type { TestPool } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

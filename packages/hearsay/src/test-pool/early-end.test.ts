@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { HearsayNode } from "@hearsay/node";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions } from "./api.ts";
 import { SimulatedHost } from "./simulated-host.ts";
 import { createTestPool } from "./test-pool.ts";

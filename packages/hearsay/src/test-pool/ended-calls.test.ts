@@ -2,8 +2,9 @@
  * What each call of a node says if its signal has fired, and after the node has left or was closed, recorded in `ended-calls.txt`. After an
  * intended change, `npm test -- ended-calls -u` writes the new text.
  */
-import type { HearsayNode } from "@hearsay/node";
+
 import { expect, test } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

@@ -1,6 +1,7 @@
 /** The faults of processes, clocks and links that a test pool offers. */
-import type { HearsayNode } from "@hearsay/node";
+
 import { expect, test } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import { createTestPool } from "./test-pool.ts";
 
 const statusAt = (node: HearsayNode, name: string) => node.members().find((one) => one.name === name)?.status;

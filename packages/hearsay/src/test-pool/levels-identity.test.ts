@@ -1,7 +1,8 @@
 /** Zones whose members sign their claims: the bridges prove themselves to those of other zones, too. */
-import type { HearsayNode } from "@hearsay/node";
+
 import { reconfigure } from "@hearsay/node/reconfigure";
 import { expect, test } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

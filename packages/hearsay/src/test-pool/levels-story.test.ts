@@ -4,8 +4,8 @@
  */
 
 import { inspect } from "node:util";
-import type { HearsayNode, Logger } from "@hearsay/node";
 import { expect, test } from "vitest";
+import type { HearsayNode, Logger } from "../index.ts";
 import type { TestNodeOptions } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

@@ -1,6 +1,7 @@
 /** Zones that bridges connect, with the nodes and the driver that real pools have. */
-import type { Aggregate, HearsayNode, NodeEventMap, UserEvent } from "@hearsay/node";
+
 import { expect, test } from "vitest";
+import type { Aggregate, HearsayNode, NodeEventMap, UserEvent } from "../index.ts";
 import type { TestNodeOptions } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

@@ -1,9 +1,9 @@
 /** Nodes and devices with disks in memory. Their folder does not exist on the real disk. */
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
-import type { HearsayNode } from "@hearsay/node";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { afterAll, expect, test } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions } from "./api.ts";
 import { MemoryDisk } from "./memory-disk.ts";
 import { createTestPool } from "./test-pool.ts";

@@ -2,8 +2,9 @@
  * All metrics of a member of a busy pool, with their help texts, as they are recorded in `metrics-story.txt`. After an intended change,
  * `npm test -- story -u` writes the new ones.
  */
-import { type HearsayNode, metricsText } from "@hearsay/node";
+
 import { expect, test } from "vitest";
+import { type HearsayNode, metricsText } from "../index.ts";
 import { createTestPool } from "./test-pool.ts";
 
 async function all(items: AsyncIterable<unknown>): Promise<void> {

@@ -1,6 +1,7 @@
 /** A node that joins a pool is ready when it has the shared keys and counters of that pool. */
-import type { HearsayNode } from "@hearsay/node";
+
 import { expect, test } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions, TestPool } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

@@ -1,6 +1,7 @@
 /** Tests that the settings of a node reach the protocol, one by one. */
-import type { HearsayNode } from "@hearsay/node";
+
 import { expect, test } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

@@ -1,6 +1,6 @@
 /** The machine of one node or device of a test pool: its clocks, its link, its disk and the process that runs on it. */
 
-import type { Logger } from "@hearsay/node";
+import type { Logger } from "@hearsay/node/api";
 import type { Platform } from "@hearsay/node/platform";
 import { Scheduler, type TimeSource } from "@hearsay/node/scheduler";
 import type { TestLink } from "./api.ts";

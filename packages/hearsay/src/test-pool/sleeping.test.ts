@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Device } from "@hearsay/node";
 import { afterAll, expect, test } from "vitest";
+import type { Device } from "../index.ts";
 import type { TestPool } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

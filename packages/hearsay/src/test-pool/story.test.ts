@@ -3,8 +3,8 @@
  * one story. If a difference is intended, `npm test -- story -u` writes the new one.
  */
 import { inspect } from "node:util";
-import type { HearsayNode, Logger, NodeEventMap } from "@hearsay/node";
 import { expect, test } from "vitest";
+import type { HearsayNode, Logger, NodeEventMap } from "../index.ts";
 import { createTestPool } from "./test-pool.ts";
 
 const events: readonly (keyof NodeEventMap)[] = [

@@ -2,8 +2,8 @@ import { getEventListeners } from "node:events";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import type { CallOptions, HearsayNode } from "@hearsay/node";
 import { expect, test, vi } from "vitest";
+import type { CallOptions, HearsayNode } from "../index.ts";
 import { createTestPool } from "./test-pool.ts";
 
 /** The member events of all nodes from now on, with their virtual times. */

@@ -1,8 +1,8 @@
 /** `createTestPool`: nodes with the public API, on a simulated network in virtual time. */
 
 import { type Endpoint, Rng } from "@hearsay/core";
+import type { Device } from "@hearsay/features/devices/node/device-api";
 import { createDeviceOn } from "@hearsay/features/rollouts/node/devices/create-device";
-import type { Device, HearsayNode, NodeOptions } from "@hearsay/node";
 import type { Binding } from "@hearsay/node/binding";
 import { NodeError, optionError } from "@hearsay/node/errors";
 import { checkNames, checkSetting } from "@hearsay/node/option-checks";
@@ -10,6 +10,7 @@ import { type Platform, seededPlatform } from "@hearsay/node/platform";
 import { reconfigure } from "@hearsay/node/reconfigure";
 import { addressOf, endpointOf, World } from "@hearsay/sim";
 import { parseDuration } from "@hearsay/sim/scenario/syntax";
+import type { HearsayNode, NodeOptions } from "../api.ts";
 import { createNodeOn } from "../node.ts";
 import type {
   TestDeviceOptions,

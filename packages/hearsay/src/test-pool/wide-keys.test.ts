@@ -1,8 +1,8 @@
 /** Changes of the encryption keys of all zones. */
 
 import { SignedKeyRequests } from "@hearsay/features/identity/protocol/signed-key-requests";
-import type { HearsayNode } from "@hearsay/node";
 import { expect, onTestFinished, test, vi } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions, TestPool } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

@@ -1,6 +1,7 @@
 /** Shared keys and counters of all zones: the API of nodes whose pools are joined by bridges. */
-import type { HearsayNode } from "@hearsay/node";
+
 import { expect, test } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 

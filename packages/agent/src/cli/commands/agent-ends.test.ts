@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type HearsayNode, NodeError } from "@hearsay/node";
+import { type HearsayNode, NodeError } from "hearsay";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import { main, program } from "../../../test/composed.ts";
 import { AgentPool } from "../../../test/pool.ts";

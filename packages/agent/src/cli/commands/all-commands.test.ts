@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Explanation } from "@hearsay/node";
+import type { Explanation } from "hearsay";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { CliStand, IN_ZONE } from "../../../test/cli.ts";
 import { COMMAND_SPECS, main } from "../../../test/composed.ts";

@@ -1,6 +1,6 @@
 /** `hearsay reachability`, `rtt`, `info`, `alive`, `owner` and `force-leave`. */
 
-import { type QueryRecord, rendezvous } from "@hearsay/node";
+import { type QueryRecord, rendezvous } from "hearsay";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CliStand, MEMBERS } from "../../../test/cli.ts";
 import { changeMembers, showCoordinates } from "../../../test/members.ts";

@@ -1,5 +1,5 @@
 import { getEventListeners } from "node:events";
-import type { HearsayNode } from "@hearsay/node";
+import type { HearsayNode } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { startNode } from "../../../test/pool.ts";
 import { EventFeed } from "./event-feed.ts";

@@ -1,4 +1,4 @@
-import { NodeError, type NodeErrorCode } from "@hearsay/node";
+import { NodeError, type NodeErrorCode } from "hearsay";
 import { expect, test } from "vitest";
 import { operations } from "../../../test/composed.ts";
 import { problemOf } from "./problem.ts";

@@ -1,5 +1,5 @@
 /** `GET /metrics`, which Prometheus scrapes. */
-import { METRICS_CONTENT_TYPE } from "@hearsay/node";
+import { METRICS_CONTENT_TYPE } from "@hearsay/node/metrics/text";
 import * as v from "valibot";
 import { described, switchParameter } from "../base/describe.ts";
 import { type Route, textRoute } from "../base/route.ts";

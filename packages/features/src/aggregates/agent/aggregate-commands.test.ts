@@ -1,8 +1,8 @@
 /** Aggregates over RPC. */
 
 import { RpcServer } from "@hearsay/agent/rpc/server";
-import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
+import type { HearsayNode } from "hearsay";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { connectClient, decodeAnswer, type FeatureClient } from "../../../../agent/test/feature-client.ts";
 import { TestHost } from "../../../../agent/test/host.ts";

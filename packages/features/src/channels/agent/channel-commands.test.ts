@@ -1,8 +1,8 @@
 /** Channels over RPC: requests, records and slow clients. */
 
 import { RpcServer } from "@hearsay/agent/rpc/server";
-import type { HearsayNode } from "@hearsay/node";
 import type { MsgpackInput } from "@hearsay/wire";
+import type { HearsayNode } from "hearsay";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { changeMessages } from "../../../../agent/test/examples.ts";
 import { connectClient } from "../../../../agent/test/feature-client.ts";

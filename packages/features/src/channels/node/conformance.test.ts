@@ -1,6 +1,6 @@
 /** Channels, over both kinds of node. */
 
-import type { ChannelMessage, ChannelSubscription } from "@hearsay/node";
+import type { ChannelMessage, ChannelSubscription } from "hearsay";
 import { afterEach, describe, expect, test } from "vitest";
 import { until } from "../../../../node/src/testing/fake-machine.ts";
 import { Nodes, variants } from "../../../../node/src/testing/variants.ts";

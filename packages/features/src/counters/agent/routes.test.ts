@@ -1,6 +1,6 @@
 /** Counters over HTTP. */
 
-import { NodeError } from "@hearsay/node";
+import { NodeError } from "hearsay";
 import { expect, test, vi } from "vitest";
 import { HttpTest } from "../../../../agent/test/http-server.ts";
 

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import timers, { setImmediate as nextTurn } from "node:timers/promises";
 import { RpcServer } from "@hearsay/agent/rpc/server";
-import type { HearsayNode, PoolFile } from "@hearsay/node";
+import type { HearsayNode, PoolFile } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { examples } from "../../../../agent/test/examples.ts";
 import { connectClient } from "../../../../agent/test/feature-client.ts";

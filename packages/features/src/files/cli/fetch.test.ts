@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { PoolFile } from "@hearsay/node";
+import type { PoolFile } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { CliStand } from "../../../../agent/test/cli.ts";
 import { examples } from "../../../../agent/test/examples.ts";

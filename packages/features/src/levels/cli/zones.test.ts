@@ -1,5 +1,5 @@
 /** `hearsay zones`: the zones and bridges that an agent knows. */
-import type { ZoneOverview } from "@hearsay/node";
+import type { ZoneOverview } from "hearsay";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CliStand } from "../../../../agent/test/cli.ts";
 

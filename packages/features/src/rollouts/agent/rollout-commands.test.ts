@@ -1,7 +1,7 @@
 /** What the command of `-rollout` gets, and what its answers mean. */
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
-import { NodeError, type RolloutOptions } from "@hearsay/node";
+import { NodeError, type RolloutOptions } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { startNode } from "../../../../agent/test/pool.ts";
 import { withoutWaits } from "../../../../agent/test/sleeps.ts";

@@ -1,6 +1,6 @@
 /** Staged roll-outs over HTTP. */
 
-import type { RolloutStatus } from "@hearsay/node";
+import type { RolloutStatus } from "hearsay";
 import { expect, test, vi } from "vitest";
 import { HttpTest } from "../../../../agent/test/http-server.ts";
 

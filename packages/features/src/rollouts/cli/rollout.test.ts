@@ -1,6 +1,6 @@
 /** `hearsay rollout`: calls to the agent, and output. */
 import { readFileSync } from "node:fs";
-import type { RolloutStatus } from "@hearsay/node";
+import type { RolloutStatus } from "hearsay";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CliStand } from "../../../../agent/test/cli.ts";
 import { showRollout } from "../../../../agent/test/examples.ts";
