@@ -11,7 +11,7 @@
 import { randomFillSync } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { nodeCipher, randomNonces } from "../packages/node/dist/cipher.js";
+import { nodeCipher, randomNonces } from "../packages/node/dist/keys/cipher.js";
 import { createCodec, Keyring } from "../packages/wire/dist/index.js";
 
 /** @typedef {import("@hearsay/core").PacketMessage} PacketMessage */

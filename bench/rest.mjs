@@ -110,7 +110,7 @@ async function turn(count, state) {
 /** Nodes in this process. @param {number} count @param {string} state @param {string} [seed] @param {number} [first] */
 async function open(count, state, seed, first = 0) {
   const { createNode } = await load("packages/hearsay/dist/index.js");
-  const counts = countWakes((await load("packages/node/dist/scheduler.js")).sharedScheduler());
+  const counts = countWakes((await load("packages/node/dist/time/scheduler.js")).sharedScheduler());
   /** @type {HearsayNode[]} */
   const nodes = [];
   for (let i = first; i < first + count; i++) {
@@ -177,7 +177,7 @@ function load(path) {
 }
 
 /** Counts from now on how often the timer fires, and how many nodes it wakes.
- *  @param {import("../packages/node/dist/scheduler.js").Scheduler} scheduler */
+ *  @param {import("../packages/node/dist/time/scheduler.js").Scheduler} scheduler */
 function countWakes(scheduler) {
   let woken = 0;
   const add = scheduler.add.bind(scheduler);

@@ -7,8 +7,8 @@ import { expect, test } from "vitest";
 import { Connection } from "../packages/features/src/devices/node/connection.ts";
 import { deviceSettings } from "../packages/features/src/devices/node/device-options.ts";
 import { deviceStand } from "../packages/features/src/rollouts/node/testing/device-stand.ts";
-import { systemPlatform } from "../packages/node/src/platform.ts";
-import { codecFor, keyringOf } from "../packages/node/src/shared-parts.ts";
+import { systemPlatform } from "../packages/node/src/platform/platform.ts";
+import { codecFor, keyringOf } from "../packages/node/src/platform/shared-parts.ts";
 
 const { addressOf, device, fileOf, gateway, hasContent, host, keys, open } = deviceStand();
 

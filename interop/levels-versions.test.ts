@@ -9,7 +9,7 @@ import { join } from "node:path";
 import type { ZoneOverview } from "hearsay";
 import { expect, it, onTestFinished } from "vitest";
 import { RpcClient } from "../packages/agent/src/rpc/client/client.ts";
-import { dropText } from "../packages/node/src/drop-text.ts";
+import { dropText } from "../packages/node/src/log/drop-text.ts";
 import { features } from "../packages/node/src/testing/all-features.ts";
 import { released } from "../scripts/released.mjs";
 import { type Agent, Pool, runCli, waitFor } from "./harness.ts";

@@ -4,8 +4,8 @@ import type { Logger } from "hearsay";
 import { expect, test } from "vitest";
 import { nodeOptions } from "../packages/agent/src/config/node-options.ts";
 import { DEFAULT_CONFIG } from "../packages/agent/test/composed.ts";
-import { ConditionLog } from "../packages/node/src/condition-log.ts";
-import { logEvent } from "../packages/node/src/event-log.ts";
+import { ConditionLog } from "../packages/node/src/log/condition-log.ts";
+import { logEvent } from "../packages/node/src/log/event-log.ts";
 import { features } from "../packages/node/src/testing/all-features.ts";
 
 test("the agent's log has the node's warnings about events, except those that the agent words itself", () => {

@@ -5,7 +5,7 @@
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import { vi } from "vitest";
-import { replaceSharedScheduler } from "../packages/node/src/scheduler.ts";
+import { replaceSharedScheduler } from "../packages/node/src/time/scheduler.ts";
 
 vi.useRealTimers();
 // After each file, Vitest restores every spied function as it was when the spy was set. If it was a fake timer, that one returns.

@@ -1,7 +1,7 @@
 /** The events that an agent passes to its event handlers and RPC streams: the same set as in Serf's agent. */
 
-import type { Member } from "@hearsay/node/api";
-import type { IncomingQuery, UserEvent } from "@hearsay/node/serf-api";
+import type { Member } from "@hearsay/node/api/api";
+import type { IncomingQuery, UserEvent } from "@hearsay/node/api/serf-api";
 
 export const MEMBER_KINDS = ["member-join", "member-leave", "member-failed", "member-update", "member-reap"] as const;
 export type MemberEventKind = (typeof MEMBER_KINDS)[number];

@@ -1,5 +1,5 @@
 /** A member's tags as Serf sees them. */
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 
 /** All tags that a member sends, including the reserved tag. Serf's tools show the same set. */
 export function wireTags({ tags, reservedTags }: Pick<Member, "tags" | "reservedTags">): Record<string, string> {

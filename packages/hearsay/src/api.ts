@@ -10,8 +10,8 @@ import type { IdentityApi, IdentityOptions } from "@hearsay/features/identity/no
 import type { LevelsApi, LevelsEvents, LevelsNodeOptions } from "@hearsay/features/levels/node/levels-api";
 import type { RolloutApi, RolloutNodeOptions } from "@hearsay/features/rollouts/node/rollout-api";
 import type { KeysApi, KeysOptions, StateEvents } from "@hearsay/features/state/node/state-api";
-import type { BaseEventMap, BaseNode } from "@hearsay/node/api";
-import type { BaseOptions } from "@hearsay/node/options-api";
+import type { BaseEventMap, BaseNode } from "@hearsay/node/api/api";
+import type { BaseOptions } from "@hearsay/node/api/options-api";
 
 /** A member of a pool: Serf's functions and replicated state. See `SerfNode` for errors. */
 export interface HearsayNode extends SerfNode, StateApi, FileApi, RolloutApi, IdentityApi, LevelsApi, ChannelApi {}

@@ -20,7 +20,7 @@ export const program: Program = {
   features: [state, counters, aggregates, channels, files, devices, rollouts, identity, detectors, levels],
   createNode: async (options) => (await import("./node.ts")).createNode(options),
   checkStart: async (options) =>
-    (await import("@hearsay/node/check-start")).checkStart(options, (await import("./features.ts")).features),
+    (await import("@hearsay/node/options/check-start")).checkStart(options, (await import("./features.ts")).features),
 };
 
 /** What the commands are for, in the order of the overview. */

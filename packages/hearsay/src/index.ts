@@ -75,17 +75,17 @@ export type {
   Replay,
   SelectOptions,
   WallEvidence,
-} from "@hearsay/node/api";
-export type * from "@hearsay/node/emitter-api";
-export { NodeError, type NodeErrorCode } from "@hearsay/node/errors";
+} from "@hearsay/node/api/api";
+export type * from "@hearsay/node/api/emitter-api";
+export { NodeError, type NodeErrorCode } from "@hearsay/node/api/errors";
+export type * from "@hearsay/node/api/memberlist-api";
+export type * from "@hearsay/node/api/metric-api";
+export type { PoolOptions } from "@hearsay/node/api/options-api";
+export type * from "@hearsay/node/api/serf-api";
 export { createMemberlist } from "@hearsay/node/memberlist";
-export type * from "@hearsay/node/memberlist-api";
-export type * from "@hearsay/node/metrics/metric-api";
 export { type MetricRegistry, registerMetrics } from "@hearsay/node/metrics/register";
 export { METRICS_CONTENT_TYPE, metricsText } from "@hearsay/node/metrics/text";
-export { DEFAULT_PORT } from "@hearsay/node/options";
-export type { PoolOptions } from "@hearsay/node/options-api";
+export { DEFAULT_PORT } from "@hearsay/node/options/options";
 export { rendezvous } from "@hearsay/node/rendezvous";
-export type * from "@hearsay/node/serf-api";
 export type * from "./api.ts";
 export { createNode } from "./node.ts";

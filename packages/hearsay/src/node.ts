@@ -2,7 +2,7 @@
 
 import { LocalPort } from "@hearsay/node/local-port";
 import { startNode } from "@hearsay/node/node";
-import type { Platform } from "@hearsay/node/platform";
+import type { Platform } from "@hearsay/node/platform/platform";
 import type { HearsayNode, NodeOptions } from "./api.ts";
 import { features } from "./features.ts";
 

@@ -3,7 +3,7 @@ import { getEventListeners } from "node:events";
 import type { HearsayNode } from "hearsay/api";
 import { createNode } from "hearsay/node";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { CallOptions } from "./api.ts";
+import type { CallOptions } from "./api/api.ts";
 import { until } from "./testing/fake-machine.ts";
 
 const options = { bind: "127.0.0.1:0", profile: "local", keys: [new Uint8Array(32)] } as const;

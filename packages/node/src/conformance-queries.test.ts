@@ -2,7 +2,7 @@
 
 import type { HearsayNode } from "hearsay/api";
 import { afterEach, describe, expect, test } from "vitest";
-import type { IncomingQuery, QueryCall } from "./serf-api.ts";
+import type { IncomingQuery, QueryCall } from "./api/serf-api.ts";
 import { until } from "./testing/fake-machine.ts";
 import { eventsAt, Nodes, outcome, text, variants } from "./testing/variants.ts";
 

@@ -8,12 +8,12 @@ import { inspect } from "node:util";
 import { runInNewContext } from "node:vm";
 import type { HearsayNode } from "hearsay/api";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import type { Logger } from "./api.ts";
-import type { NodeError } from "./errors.ts";
+import type { Logger } from "./api/api.ts";
+import type { NodeError } from "./api/errors.ts";
+import type { Memberlist, MemberlistOptions } from "./api/memberlist-api.ts";
+import { quietLogger } from "./log/quiet-logger.ts";
 import { createMemberlist } from "./memberlist.ts";
-import type { Memberlist, MemberlistOptions } from "./memberlist-api.ts";
-import { sharedSendPool } from "./packet-sender.ts";
-import { quietLogger } from "./quiet-logger.ts";
+import { sharedSendPool } from "./network/packet-sender.ts";
 import { until } from "./testing/fake-machine.ts";
 import { at, Nodes, outcome, text, variants } from "./testing/variants.ts";
 

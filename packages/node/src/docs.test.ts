@@ -13,7 +13,7 @@ const source = (name: string) => readFileSync(new URL(name, import.meta.url), "u
 test("options", () => {
   const text = page("options.md") + page("raw-pools.md");
   const types =
-    source("./api.ts") +
+    source("./api/api.ts") +
     source("../../features/src/state/node/state-api.ts") +
     source("../../features/src/identity/node/identity-api.ts");
   const options = types.matchAll(
@@ -48,14 +48,14 @@ test("settings of replicated state, flow control and phi accrual", () => {
 });
 
 test("events", () => {
-  const body = /export interface NodeEventMap \{(.*?)\n\}/s.exec(source("./api.ts"))![1]!;
+  const body = /export interface NodeEventMap \{(.*?)\n\}/s.exec(source("./api/api.ts"))![1]!;
   const names = [...body.matchAll(/^ {2}"?([\w-]+)"?: \[/gm)].map(([, name]) => name!);
   expect(names.length).toBeGreaterThan(12);
   for (const name of names) expect(page("members.md"), name).toMatch(new RegExp(`^\\| \`${name}\` `, "m"));
 });
 
 test("error codes", () => {
-  const body = /export type NodeErrorCode =(.*?);/s.exec(source("./errors.ts"))![1]!;
+  const body = /export type NodeErrorCode =(.*?);/s.exec(source("./api/errors.ts"))![1]!;
   const codes = [...body.matchAll(/"(\w+)"/g)].map(([, code]) => code!);
   expect(codes.length).toBeGreaterThan(12);
   for (const code of codes) expect(page("errors.md"), code).toMatch(new RegExp(`^\\| \`${code}\` `, "m"));

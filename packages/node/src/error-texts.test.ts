@@ -1,10 +1,10 @@
 /** Tests the texts of errors from the operating system and the protocol machine. */
 import { SerfError, type SerfErrorCode } from "@hearsay/serf";
 import { describe, expect, test } from "vitest";
+import { abortable, bindError, NodeError, show, systemCode, throwIfAborted } from "./api/errors.ts";
 import { fileProblem } from "./disk/file-problem.ts";
-import { abortable, bindError, NodeError, show, systemCode, throwIfAborted } from "./errors.ts";
+import { systemWords } from "./network/system-words.ts";
 import { withNodeErrors } from "./serf-errors.ts";
-import { systemWords } from "./system-words.ts";
 import { errorText } from "./testing/plain-text.ts";
 
 const systemError = (code: string) => Object.assign(new Error(`${code}: system text`), { code });

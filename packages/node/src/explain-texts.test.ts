@@ -1,7 +1,7 @@
 /** Tests rare explanations of a member's status. */
 import type { Evidence } from "@hearsay/core";
 import { expect, test } from "vitest";
-import type { WallEvidence } from "./api.ts";
+import type { WallEvidence } from "./api/api.ts";
 import { hasCrashed, type Subject, summarize } from "./explain.ts";
 
 const noon = new Date(2026, 10, 22, 12);

@@ -1,6 +1,6 @@
 import type { Evidence } from "@hearsay/core";
 import { describe, expect, test } from "vitest";
-import type { WallEvidence } from "./api.ts";
+import type { WallEvidence } from "./api/api.ts";
 import { type Subject, summarize } from "./explain.ts";
 
 /** Noon of a day. The times of evidence are ms after it. */

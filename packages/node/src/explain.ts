@@ -5,7 +5,7 @@
 
 import type { Evidence, MemberStateName } from "@hearsay/core";
 import { formatEndpoint } from "@hearsay/core";
-import type { MemberStatus, WallEvidence } from "./api.ts";
+import type { MemberStatus, WallEvidence } from "./api/api.ts";
 
 export interface Subject {
   readonly name: string;

@@ -15,16 +15,16 @@ import type { ExtensionClass, ExtensionEvent, ExtensionFactory } from "@hearsay/
 import { upperName, type WideScope } from "@hearsay/mesh/scope-names";
 import type { KeyOperation, SerfMember } from "@hearsay/serf";
 import type { Keyring } from "@hearsay/wire";
-import type { Logger, Member } from "./api.ts";
-import type { NodeError } from "./errors.ts";
-import type { FeatureTables } from "./feature-tables.ts";
+import type { Logger, Member } from "./api/api.ts";
+import type { NodeError } from "./api/errors.ts";
+import type { MetricFamily } from "./api/metric-api.ts";
+import type { IncomingQuery, KeyResult, Scope } from "./api/serf-api.ts";
+import type { NodeSettings } from "./api/settings.ts";
 import type { Measures } from "./metrics/measures.ts";
-import type { MetricFamily } from "./metrics/metric-api.ts";
 import type { NodePort } from "./node-port.ts";
-import type { Platform } from "./platform.ts";
-import type { IncomingQuery, KeyResult, Scope } from "./serf-api.ts";
+import type { FeatureTables } from "./options/feature-tables.ts";
+import type { Platform } from "./platform/platform.ts";
 import type { CommandRunner, OtherZones } from "./serf-calls.ts";
-import type { NodeSettings } from "./settings.ts";
 
 /** A node calls each method of its features, and of their parts, in the order of its list. */
 export interface Feature<S extends object | undefined = object | undefined, Port = unknown, Saved = unknown>

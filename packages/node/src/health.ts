@@ -7,7 +7,7 @@
  * node that has lost all other members stays ready, unless the caller needs other members (`requireMembers`).
  */
 
-import type { Health, HealthReason, NodeStats } from "./api.ts";
+import type { Health, HealthReason, NodeStats } from "./api/api.ts";
 
 export interface HealthFacts {
   /** Number of members that are alive and that have failed, without the node's own. */

@@ -5,7 +5,7 @@
  */
 
 import { EVENT_BUFFER } from "./event-stream.ts";
-import { systemTime, type TimeSource } from "./scheduler.ts";
+import { systemTime, type TimeSource } from "./time/scheduler.ts";
 
 export class HeldEvents {
   readonly #time: TimeSource;

@@ -7,8 +7,8 @@ import { createNode } from "hearsay/node";
 import { afterEach, expect, test, vi } from "vitest";
 import { closedAddress } from "../../../tests/loopback.ts";
 import { createMemberlist } from "./memberlist.ts";
-import { sharedScheduler } from "./scheduler.ts";
 import { recordingLogger } from "./testing/recording-logger.ts";
+import { sharedScheduler } from "./time/scheduler.ts";
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, expect, test } from "vitest";
-import { writeKeyringFile } from "./keyring-file.ts";
+import { writeKeyringFile } from "./keys/keyring-file.ts";
 
 /** The program of a separate process. */
-const built = fileURLToPath(new URL("../dist/keyring-file.js", import.meta.url));
+const built = fileURLToPath(new URL("../dist/keys/keyring-file.js", import.meta.url));
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-keyring-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -2,7 +2,7 @@
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { closedAddress } from "../../../tests/loopback.ts";
-import type { CallOptions } from "./api.ts";
+import type { CallOptions } from "./api/api.ts";
 import { createMemberlist } from "./memberlist.ts";
 import { Nodes, outcome, variants } from "./testing/variants.ts";
 

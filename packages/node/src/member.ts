@@ -3,8 +3,8 @@
 import { Capability, capabilitiesOf, capabilityTag } from "@hearsay/mesh/capabilities";
 import { identityTag } from "@hearsay/mesh/key-tag";
 import type { SerfMember } from "@hearsay/serf";
-import type { Member } from "./api.ts";
-import type { WallClock } from "./wall-clock.ts";
+import type { Member } from "./api/api.ts";
+import type { WallClock } from "./time/wall-clock.ts";
 
 /** @param traits what Serf's member does not say */
 export function memberFor(member: SerfMember, clock: WallClock, traits: Partial<Member> = {}): Member {

@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from "vitest";
+import type { Memberlist, MemberlistDelegate, MemberlistOptions } from "./api/memberlist-api.ts";
 import { createMemberlist } from "./memberlist.ts";
-import type { Memberlist, MemberlistDelegate, MemberlistOptions } from "./memberlist-api.ts";
 import { until } from "./testing/fake-machine.ts";
 import { recordingLogger } from "./testing/recording-logger.ts";
 

@@ -10,18 +10,8 @@ import {
   Swim,
   type SwimEvent,
 } from "@hearsay/core";
-import { allowedBy } from "./address-ranges.ts";
-import type { CallOptions, Explanation, JoinResult, Logger, SelectOptions } from "./api.ts";
-import type { Binding } from "./binding.ts";
-import { checkFlag, checkOwnedKey, checkOwnerCount, checkTargets } from "./call-checks.ts";
-import { callOptions, lenient } from "./call-options.ts";
-import { Conditions } from "./conditions.ts";
-import { debugLogger } from "./debug-logger.ts";
-import { Engine } from "./engine.ts";
-import { abortable, NodeError, optionError, throwIfAborted } from "./errors.ts";
-import { addressConflict } from "./event-log.ts";
-import { summarize } from "./explain.ts";
-import { MemberSelector } from "./member-selector.ts";
+import type { CallOptions, Explanation, JoinResult, Logger, SelectOptions } from "./api/api.ts";
+import { abortable, NodeError, optionError, throwIfAborted } from "./api/errors.ts";
 import type {
   Memberlist,
   MemberlistDelegate,
@@ -31,21 +21,31 @@ import type {
   RawMember,
   RawMemberEvent,
   RawMemberEventType,
-} from "./memberlist-api.ts";
+} from "./api/memberlist-api.ts";
+import type { MetricFamily } from "./api/metric-api.ts";
+import type { PoolSettings } from "./api/settings.ts";
+import { Conditions } from "./engine/conditions.ts";
+import { Engine } from "./engine/engine.ts";
+import { summarize } from "./explain.ts";
+import { debugLogger } from "./log/debug-logger.ts";
+import { addressConflict } from "./log/event-log.ts";
+import { warnOfTakenName } from "./log/process-warning.ts";
+import { quietLogger } from "./log/quiet-logger.ts";
+import { MemberSelector } from "./member-selector.ts";
 import { EventCounts } from "./metrics/event-counts.ts";
-import type { HistogramValues } from "./metrics/histogram.ts";
 import { poolMeasuresOf } from "./metrics/measures.ts";
-import type { MetricFamily } from "./metrics/metric-api.ts";
 import { rawMetrics } from "./metrics/raw-metrics.ts";
+import { allowedBy } from "./network/address-ranges.ts";
+import type { Binding } from "./network/binding.ts";
 import { requireSupportedNode } from "./node-version.ts";
 import { Observable } from "./observable.ts";
-import { poolSettings, unknownMember } from "./options.ts";
-import { type Platform, systemPlatform } from "./platform.ts";
-import { warnOfTakenName } from "./process-warning.ts";
-import { quietLogger } from "./quiet-logger.ts";
-import type { PoolSettings } from "./settings.ts";
-import { codecFor, keyringOf } from "./shared-parts.ts";
-import { WallClock } from "./wall-clock.ts";
+import { checkFlag, checkOwnedKey, checkOwnerCount, checkTargets } from "./options/call-checks.ts";
+import { callOptions, lenient } from "./options/call-options.ts";
+import { poolSettings, unknownMember } from "./options/options.ts";
+import { type Platform, systemPlatform } from "./platform/platform.ts";
+import { codecFor, keyringOf } from "./platform/shared-parts.ts";
+import type { HistogramValues } from "./time/histogram.ts";
+import { WallClock } from "./time/wall-clock.ts";
 
 const MAX_META_BYTES = 512;
 const MAX_STREAM_BYTES = 20 * 1024 * 1024;

@@ -5,13 +5,13 @@
  */
 
 import type { KeyOperation, QueryRequest } from "@hearsay/serf";
-import type { JoinResult, Logger, Member, MemberEvent, NodeStats, Replay, WallEvidence } from "./api.ts";
+import type { JoinResult, Logger, Member, MemberEvent, NodeStats, Replay, WallEvidence } from "./api/api.ts";
+import type { NodeError } from "./api/errors.ts";
+import type { Coordinate, IncomingQuery, KeyResult, QueryCall, Scope } from "./api/serf-api.ts";
+import type { NodeSettings } from "./api/settings.ts";
 import type { Disk } from "./disk/disk.ts";
-import type { NodeError } from "./errors.ts";
 import type { NodeMeasures } from "./metrics/measures.ts";
-import type { Scheduler } from "./scheduler.ts";
-import type { Coordinate, IncomingQuery, KeyResult, QueryCall, Scope } from "./serf-api.ts";
-import type { NodeSettings } from "./settings.ts";
+import type { Scheduler } from "./time/scheduler.ts";
 import type { EventToSend } from "./waiting-events.ts";
 
 type Signal = AbortSignal | undefined;

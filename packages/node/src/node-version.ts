@@ -1,5 +1,5 @@
 /** The versions of Node.js that this package supports. `engines` in package.json has the same ranges. */
-import { NodeError } from "./errors.ts";
+import { NodeError } from "./api/errors.ts";
 
 const oldest: readonly (readonly [major: number, minor: number])[] = [
   [20, 19],

@@ -5,7 +5,7 @@ import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { createNode } from "hearsay/node";
 import { afterEach, describe, expect, test } from "vitest";
 import { closedAddress, loopback } from "../../../tests/loopback.ts";
-import type { Member, MemberEvent } from "./api.ts";
+import type { Member, MemberEvent } from "./api/api.ts";
 import { until } from "./testing/fake-machine.ts";
 
 /** The local profile, five times as fast: the tests wait for real failures. */

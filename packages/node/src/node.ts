@@ -19,7 +19,24 @@ import type {
   NodeStats,
   Replay,
   SelectOptions,
-} from "./api.ts";
+} from "./api/api.ts";
+import { abortable, closedError, leftError, type NodeError, optionError, throwIfAborted } from "./api/errors.ts";
+import type { MetricFamily, MetricsOptions } from "./api/metric-api.ts";
+import type { BaseOptions } from "./api/options-api.ts";
+import type { Coordinate, PoolKeys, QueryCall, QueryOptions } from "./api/serf-api.ts";
+import type { NodeSettings } from "./api/settings.ts";
+import { summarize } from "./explain.ts";
+import type { ApiHost, ApiPart, Feature } from "./feature.ts";
+import { countedFacts, judge } from "./health.ts";
+import { debugLogger } from "./log/debug-logger.ts";
+import { publishEvent, traced } from "./log/diagnostics.ts";
+import { warnOfTakenName } from "./log/process-warning.ts";
+import { quietLogger } from "./log/quiet-logger.ts";
+import { MemberSelector } from "./member-selector.ts";
+import { nodeMetrics } from "./metrics/node-metrics.ts";
+import type { MakePort, NodeListener, NodePort, PortContext, PortEvent } from "./node-port.ts";
+import { requireSupportedNode } from "./node-version.ts";
+import { Observable } from "./observable.ts";
 import {
   checkEventName,
   checkFlag,
@@ -33,29 +50,12 @@ import {
   checkWantedTags,
   querySignal,
   requireScope,
-} from "./call-checks.ts";
-import { callOptions, lenient } from "./call-options.ts";
-import { debugLogger } from "./debug-logger.ts";
-import { publishEvent, traced } from "./diagnostics.ts";
-import { abortable, closedError, leftError, type NodeError, optionError, throwIfAborted } from "./errors.ts";
-import { summarize } from "./explain.ts";
-import type { ApiHost, ApiPart, Feature } from "./feature.ts";
-import { countedFacts, judge } from "./health.ts";
-import { MemberSelector } from "./member-selector.ts";
-import type { MetricFamily, MetricsOptions } from "./metrics/metric-api.ts";
-import { nodeMetrics } from "./metrics/node-metrics.ts";
-import type { MakePort, NodeListener, NodePort, PortContext, PortEvent } from "./node-port.ts";
-import { requireSupportedNode } from "./node-version.ts";
-import { Observable } from "./observable.ts";
-import { checkTags, nodeSettings } from "./options.ts";
-import type { BaseOptions } from "./options-api.ts";
-import { pause } from "./pause.ts";
+} from "./options/call-checks.ts";
+import { callOptions, lenient } from "./options/call-options.ts";
+import { checkTags, nodeSettings } from "./options/options.ts";
 import { poolKeys } from "./pool-keys.ts";
-import { warnOfTakenName } from "./process-warning.ts";
-import { quietLogger } from "./quiet-logger.ts";
 import { type Reconfigurable, reconfigureMethod } from "./reconfigure.ts";
-import type { Coordinate, PoolKeys, QueryCall, QueryOptions } from "./serf-api.ts";
-import type { NodeSettings } from "./settings.ts";
+import { pause } from "./time/pause.ts";
 
 /**
  * Starts a node with these features, as `createNode`.

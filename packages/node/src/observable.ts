@@ -1,9 +1,9 @@
 /** Base class of all nodes: an `EventEmitter`, and `events()` for reading member events in a loop. */
 
 import { type InspectOptions, inspect } from "node:util";
-import type { CallOptions } from "./api.ts";
-import { callOptions, lenient } from "./call-options.ts";
+import type { CallOptions } from "./api/api.ts";
 import { EventStreams } from "./event-stream.ts";
+import { callOptions, lenient } from "./options/call-options.ts";
 import { SafeEmitter } from "./safe-emitter.ts";
 
 /** @typeParam Events argument lists by event name. @typeParam Streamed element type of `events()`. */

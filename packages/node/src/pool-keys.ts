@@ -1,10 +1,10 @@
 /** Implements `node.keys` for a node in this thread and for the mirror of an isolated node. `ask` carries out the operation. */
 
 import type { KeyOperation, KeyOperationResult } from "@hearsay/serf";
-import { checkZoneOrAll } from "./call-checks.ts";
-import { callOptions, lenient } from "./call-options.ts";
-import { keyBytes } from "./encryption-key.ts";
-import type { KeyOptions, KeyResult, PoolKeys } from "./serf-api.ts";
+import type { KeyOptions, KeyResult, PoolKeys } from "./api/serf-api.ts";
+import { keyBytes } from "./keys/encryption-key.ts";
+import { checkZoneOrAll } from "./options/call-checks.ts";
+import { callOptions, lenient } from "./options/call-options.ts";
 
 export type AskForKeys = (
   operation: KeyOperation,

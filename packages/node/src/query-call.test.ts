@@ -1,8 +1,8 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, test } from "vitest";
-import { closedError } from "./errors.ts";
+import { closedError } from "./api/errors.ts";
+import type { QueryRecord } from "./api/serf-api.ts";
 import { RunningQuery } from "./query-call.ts";
-import type { QueryRecord } from "./serf-api.ts";
 
 const start = { lTime: 7, id: 1, deadline: new Date(0) };
 const ack = (from: string): QueryRecord => ({ type: "ack", from });

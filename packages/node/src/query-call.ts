@@ -6,8 +6,8 @@
  *     created ── begin ──> started ── record, record … ──> done | failed
  */
 
-import { abortedError, optionError } from "./errors.ts";
-import type { QueryAnswer, QueryCall, QueryRecord } from "./serf-api.ts";
+import { abortedError, optionError } from "./api/errors.ts";
+import type { QueryAnswer, QueryCall, QueryRecord } from "./api/serf-api.ts";
 
 export interface QueryStart {
   readonly lTime: number;

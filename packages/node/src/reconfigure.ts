@@ -1,7 +1,7 @@
 /** Changes the options of a running node, for the reload of an agent. Not part of the public API. */
 
-import type { BaseNode } from "./api.ts";
-import type { BaseOptions } from "./options-api.ts";
+import type { BaseNode } from "./api/api.ts";
+import type { BaseOptions } from "./api/options-api.ts";
 
 export const reconfigureMethod = Symbol("reconfigure");
 

@@ -6,7 +6,7 @@
 // No named import of `hash`: versions of Node.js without it would fail with a syntax error instead of the message which version
 // is needed.
 import crypto from "node:crypto";
-import { checkCandidateNames, checkOwnedKey, checkOwnerCount } from "./call-checks.ts";
+import { checkCandidateNames, checkOwnedKey, checkOwnerCount } from "./options/call-checks.ts";
 
 /** The first 64 bits of a text's SHA-256, as two words. */
 type HashWords = readonly [first: number, second: number];

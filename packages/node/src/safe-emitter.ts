@@ -1,6 +1,6 @@
 /** An `EventEmitter` with typed events whose listeners cannot interrupt the library. */
 import { EventEmitter } from "node:events";
-import type { TypedEmitter } from "./emitter-api.ts";
+import type { TypedEmitter } from "./api/emitter-api.ts";
 
 const Emitter = EventEmitter as new <Events extends { [K in keyof Events]: unknown[] }>() => TypedEmitter<Events>;
 

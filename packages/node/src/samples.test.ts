@@ -13,7 +13,7 @@ import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { createNode } from "hearsay/node";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { freePort } from "../../../tests/loopback.ts";
-import { NodeError } from "./errors.ts";
+import { NodeError } from "./api/errors.ts";
 
 const folder = mkdtempSync(join(os.tmpdir(), "hearsay-samples-"));
 const open: HearsayNode[] = [];

@@ -1,12 +1,12 @@
 /** Tests with a simulated protocol machine that each caller gets its own result, and that none waits for ever. */
 import { SerfError, type SerfEvent, type SerfQueryEvent } from "@hearsay/serf";
 import { expect, test } from "vitest";
-import { checkQuery } from "./call-checks.ts";
-import { closedError } from "./errors.ts";
+import { closedError } from "./api/errors.ts";
+import type { QueryOptions } from "./api/serf-api.ts";
+import { checkQuery } from "./options/call-checks.ts";
 import { poolKeys } from "./pool-keys.ts";
-import type { QueryOptions } from "./serf-api.ts";
 import { type CommandRunner, SerfCalls, type SerfVerbs, userEventFor } from "./serf-calls.ts";
-import { WallClock } from "./wall-clock.ts";
+import { WallClock } from "./time/wall-clock.ts";
 
 function setUp(verbs: Partial<SerfVerbs> = {}) {
   const asked: unknown[] = [];

@@ -13,16 +13,16 @@ import {
   type SerfQueryEvent,
   type SerfUserEvent,
 } from "@hearsay/serf";
-import type { QueryToSend } from "./call-checks.ts";
-import { isWide } from "./call-checks.ts";
-import { abortable } from "./errors.ts";
-import { KeyQueue } from "./key-queue.ts";
+import { abortable } from "./api/errors.ts";
+import type { IncomingQuery, KeyResult, QueryCall, UserEvent } from "./api/serf-api.ts";
+import { KeyQueue } from "./keys/key-queue.ts";
+import type { QueryToSend } from "./options/call-checks.ts";
+import { isWide } from "./options/call-checks.ts";
 import { keyResult } from "./pool-keys.ts";
 import { RunningQuery } from "./query-call.ts";
-import type { IncomingQuery, KeyResult, QueryCall, UserEvent } from "./serf-api.ts";
 import { withNodeErrors } from "./serf-errors.ts";
+import type { WallClock } from "./time/wall-clock.ts";
 import { type EventToSend, WaitingEvents } from "./waiting-events.ts";
-import type { WallClock } from "./wall-clock.ts";
 
 /** The functions of the protocol machine that this file uses. */
 export interface SerfVerbs {

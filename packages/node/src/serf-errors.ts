@@ -3,7 +3,7 @@
  */
 
 import { SerfError, type SerfErrorCode } from "@hearsay/serf";
-import { NodeError, type NodeErrorCode } from "./errors.ts";
+import { NodeError, type NodeErrorCode } from "./api/errors.ts";
 
 const codes: Partial<Record<SerfErrorCode, NodeErrorCode>> = {
   "not-alive": "LEFT",

@@ -1,9 +1,9 @@
 /** Opens the services of a node's features: one for each feature and scope. */
 
 import type { WideScope } from "@hearsay/mesh/scope-names";
+import type { Scope } from "./api/serf-api.ts";
 import { type Host, type NodeScope, ownName, type Service, scopesOf } from "./feature.ts";
 import type { NodeListener } from "./node-port.ts";
-import type { Scope } from "./serf-api.ts";
 
 /** What all services have in common. */
 export type CommonHost = Omit<Host, "scope" | "service" | "post">;

@@ -5,12 +5,12 @@ import { capabilitiesOf, withCapabilities } from "@hearsay/mesh/capabilities";
 import { expect, test } from "vitest";
 import { memberFor } from "./member.ts";
 import { Observable } from "./observable.ts";
-import { poolSettings } from "./options.ts";
-import { seededPlatform } from "./platform.ts";
+import { poolSettings } from "./options/options.ts";
+import { seededPlatform } from "./platform/platform.ts";
+import { codecFor, freshRng, keyringOf, seenMembers, sharedNames } from "./platform/shared-parts.ts";
 import { keyResult, poolKeys } from "./pool-keys.ts";
-import { codecFor, freshRng, keyringOf, seenMembers, sharedNames } from "./shared-parts.ts";
 import { FakeTime } from "./testing/fake-time.ts";
-import { WallClock } from "./wall-clock.ts";
+import { WallClock } from "./time/wall-clock.ts";
 
 const serfMember = (tags: Record<string, string>) =>
   ({

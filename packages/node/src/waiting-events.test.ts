@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { NodeError } from "./errors.ts";
+import { NodeError } from "./api/errors.ts";
 import { EVENT_WAIT_MS, MAX_WAITING_EVENTS, WaitingEvents } from "./waiting-events.ts";
 
 beforeEach(() => void vi.useFakeTimers());

@@ -1,8 +1,8 @@
 /** Queue of `userEvent` calls that wait for space in the protocol machine's queue of outgoing events. */
 
-import { abortedError, NodeError, throwIfAborted } from "./errors.ts";
-import { systemTime, type TimeSource } from "./scheduler.ts";
-import type { Scope } from "./serf-api.ts";
+import { abortedError, NodeError, throwIfAborted } from "./api/errors.ts";
+import type { Scope } from "./api/serf-api.ts";
+import { systemTime, type TimeSource } from "./time/scheduler.ts";
 
 /** Longest time that a call waits: ms. */
 export const EVENT_WAIT_MS = 30_000;

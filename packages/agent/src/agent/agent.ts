@@ -6,9 +6,9 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
-import type { BaseNode, Health, JoinResult, Logger, Replay } from "@hearsay/node/api";
-import { ConditionLog } from "@hearsay/node/condition-log";
-import type { MetricsOptions } from "@hearsay/node/metrics/metric-api";
+import type { BaseNode, Health, JoinResult, Logger, Replay } from "@hearsay/node/api/api";
+import type { MetricsOptions } from "@hearsay/node/api/metric-api";
+import { ConditionLog } from "@hearsay/node/log/condition-log";
 import { reconfigure } from "@hearsay/node/reconfigure";
 import type { AgentEvent } from "../agent-event.ts";
 import { parseRpcAddress } from "../cli/client/rpc-connection.ts";

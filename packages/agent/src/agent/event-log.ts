@@ -1,6 +1,6 @@
 /** Logs the events of a node, in Serf's words where Serf logs the same event. */
 import { formatEndpoint, RateLimiter } from "@hearsay/core";
-import type { BaseNode, Logger, Member, MemberEventType } from "@hearsay/node/api";
+import type { BaseNode, Logger, Member, MemberEventType } from "@hearsay/node/api/api";
 
 /** Shortest time between two lines with the same cause: ms. */
 const REPEAT_MS = 60_000;

@@ -4,8 +4,8 @@
  * events are passed at once and can overtake them.
  */
 
-import type { BaseNode, Member } from "@hearsay/node/api";
-import type { IncomingQuery, UserEvent } from "@hearsay/node/serf-api";
+import type { BaseNode, Member } from "@hearsay/node/api/api";
+import type { IncomingQuery, UserEvent } from "@hearsay/node/api/serf-api";
 import { agentCoalescing, type CoalesceSettings, EventCoalescer, MemberCoalescer } from "@hearsay/serf";
 import { type AgentEvent, MEMBER_KINDS, type MemberEventKind } from "../agent-event.ts";
 

@@ -1,8 +1,8 @@
 /** The contract between the agent with its command line and the features. The agent knows features only through it. */
 
-import type { BaseNode, Logger, NodeStats } from "@hearsay/node/api";
-import type { NodeError } from "@hearsay/node/errors";
-import type { BaseOptions } from "@hearsay/node/options-api";
+import type { BaseNode, Logger, NodeStats } from "@hearsay/node/api/api";
+import type { NodeError } from "@hearsay/node/api/errors";
+import type { BaseOptions } from "@hearsay/node/api/options-api";
 import type { CommandSpec } from "../cli/spec.ts";
 import type { AgentConfig, SettingGroup } from "../config/config.ts";
 import type { OperationTable } from "../operations/operation.ts";

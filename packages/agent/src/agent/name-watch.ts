@@ -8,8 +8,8 @@
  * which joins no address.
  */
 import { hostname } from "node:os";
-import type { BaseEventMap, BaseNode, Member } from "@hearsay/node/api";
-import type { NameVote } from "@hearsay/node/serf-api";
+import type { BaseEventMap, BaseNode, Member } from "@hearsay/node/api/api";
+import type { NameVote } from "@hearsay/node/api/serf-api";
 import { type AgentConfig, ConfigError } from "../config/config.ts";
 
 /** A conflict counts as caused by this agent's start for this long: ms. */

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { decodeText } from "@hearsay/node/disk/text-file";
-import { readKeyringFile } from "@hearsay/node/keyring-file";
+import { readKeyringFile } from "@hearsay/node/keys/keyring-file";
 import { parseScenario } from "@hearsay/sim";
 import { afterAll, describe, expect, test } from "vitest";
 import { AGENT_SPEC, loadConfig } from "../../test/composed.ts";

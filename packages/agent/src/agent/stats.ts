@@ -1,7 +1,7 @@
 /** The output of `stats` and `info`: Serf's groups and keys (`agent.go Stats`), then groups that only Hearsay has. */
 import { availableParallelism, cpus } from "node:os";
-import type { BaseNode } from "@hearsay/node/api";
-import type { NodeError } from "@hearsay/node/errors";
+import type { BaseNode } from "@hearsay/node/api/api";
+import type { NodeError } from "@hearsay/node/api/errors";
 import type { StatGroups } from "../operations/host.ts";
 import { VERSION } from "../version.ts";
 import { wireTags } from "../wire-tags.ts";

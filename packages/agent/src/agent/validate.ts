@@ -3,7 +3,7 @@
  * checks of the start itself, but opens no socket and changes no file.
  */
 import { hostname } from "node:os";
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 import { parseRpcAddress } from "../cli/client/rpc-connection.ts";
 import { UsageError } from "../cli/spec.ts";
 import { type AgentConfig, ConfigError, contradictions, mergeLayers, settingTable } from "../config/config.ts";

@@ -1,5 +1,5 @@
 /** The flag `-scope`: the members of the agent's zone, of all zones in its region, or of all zones. */
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import { UsageError } from "./spec.ts";
 
 export function scopeOf(text = "zone"): Scope {

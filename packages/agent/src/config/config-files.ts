@@ -132,7 +132,7 @@ function flagValue(flags: Flags, setting: AgentSetting): unknown {
 /** The keys of the keyring file, or the single key of `-encrypt`. */
 async function readKeys({ encryptKey, keyringFile }: AgentConfig): Promise<readonly string[]> {
   if (keyringFile === undefined) return encryptKey === undefined ? [] : [encryptKey];
-  const { readKeyringFile } = await import("@hearsay/node/keyring-file");
+  const { readKeyringFile } = await import("@hearsay/node/keys/keyring-file");
   try {
     return (await readKeyringFile(keyringFile)).map((key) => Buffer.from(key).toString("base64"));
   } catch (error) {

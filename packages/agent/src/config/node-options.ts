@@ -1,6 +1,6 @@
 /** Converts the agent's settings to the options of a node. */
-import type { Logger } from "@hearsay/node/api";
-import type { BaseOptions } from "@hearsay/node/options-api";
+import type { Logger } from "@hearsay/node/api/api";
+import type { BaseOptions } from "@hearsay/node/api/options-api";
 import { type AgentConfig, ConfigError, valueIn } from "./config.ts";
 
 const GOSSIP_PORT = 7946;

@@ -1,5 +1,5 @@
 /** Validates the values of settings. Files and flags use the same functions, so that a wrong value gives the same error in both. */
-import { keyBytes } from "@hearsay/node/encryption-key";
+import { keyBytes } from "@hearsay/node/keys/encryption-key";
 import { enumeration } from "../cli/output.ts";
 import { parseDuration } from "../duration.ts";
 import { LOG_LEVELS, parseLogLevel } from "../log/level.ts";

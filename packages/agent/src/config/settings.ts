@@ -6,7 +6,7 @@
  * The default decides how a setting of several sources is merged: lists are appended, objects are merged by key, and a switch
  * that is off by default stays on after a source has turned it on. For all other settings the last value applies.
  */
-import type { BaseOptions } from "@hearsay/node/options-api";
+import type { BaseOptions } from "@hearsay/node/api/options-api";
 import type { LogLevel } from "../log/level.ts";
 import { SERF_PROTOCOL } from "../version.ts";
 import type { HandlerSpec } from "./handler-spec.ts";

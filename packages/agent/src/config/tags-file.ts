@@ -3,7 +3,7 @@
  * writeTagsFile`). Either program can read the other's file.
  */
 import { readFile } from "node:fs/promises";
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 import type { JsonFile } from "@hearsay/node/disk/json-file";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { json, sorted } from "../cli/output.ts";

@@ -2,7 +2,7 @@
 import { availableParallelism, freemem, loadavg, release, totalmem } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import type { BaseNode, Member } from "@hearsay/node/api";
+import type { BaseNode, Member } from "@hearsay/node/api/api";
 import { REMOVED, shownConfig } from "../config/shown-config.ts";
 import type { RpcHost } from "../operations/host.ts";
 import { VERSION } from "../version.ts";

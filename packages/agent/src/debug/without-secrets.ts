@@ -2,7 +2,7 @@
  * Removes secrets from the parts of a debug report: keys, tokens, the values of tags, and the commands of event handlers and
  * of other settings with their output.
  */
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import { type AgentConfig, type SettingTable, valueIn } from "../config/config.ts";
 import { isSecret } from "../config/settings.ts";
 import { REMOVED, withoutValues } from "../config/shown-config.ts";

@@ -8,7 +8,7 @@
 
 import { isIP } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 import { FoundAddresses } from "./found-addresses.ts";
 import { LinkScope } from "./interfaces.ts";
 import { type Link, MDNS_PORT, type OpenLink, openMulticastLink, type Sender } from "./link.ts";

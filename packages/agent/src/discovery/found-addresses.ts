@@ -3,7 +3,7 @@
  * answering. An address whose join failed is tried again when it next answers; Serf never tries it again.
  */
 
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 
 /** A batch is joined when no new address has come for this long, as in Serf: ms. */
 const QUIET_MS = 100;

@@ -3,9 +3,9 @@
  * so a slow one does not delay the others. In Serf, all handlers and RPC streams wait for each other.
  */
 import { RateLimiter } from "@hearsay/core";
-import type { Logger } from "@hearsay/node/api";
-import type { ConditionLog } from "@hearsay/node/condition-log";
-import type { IncomingQuery } from "@hearsay/node/serf-api";
+import type { Logger } from "@hearsay/node/api/api";
+import type { IncomingQuery } from "@hearsay/node/api/serf-api";
+import type { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { AgentEvent } from "../agent-event.ts";
 import { type HandlerSpec, wantedPart } from "../config/handler-spec.ts";
 import { RPC_ERRORS, serfText } from "../rpc/errors.ts";

@@ -1,6 +1,6 @@
 /** All event handlers of an agent. A reload can replace them: new handlers get the next event. */
-import type { Logger } from "@hearsay/node/api";
-import { ConditionLog } from "@hearsay/node/condition-log";
+import type { Logger } from "@hearsay/node/api/api";
+import { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { AgentEvent } from "../agent-event.ts";
 import type { HandlerSpec } from "../config/handler-spec.ts";
 import { EventHandler, type HandlerHost } from "./event-handler.ts";

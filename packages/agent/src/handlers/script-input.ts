@@ -2,7 +2,7 @@
  * The environment and the standard input of an event handler's command: identical to Serf's (`invoke.go invokeEventScript`),
  * except that tags are sorted, while their order in Serf is random.
  */
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import type { AgentEvent } from "../agent-event.ts";
 import { tagOf, wireTags } from "../wire-tags.ts";
 

@@ -2,7 +2,7 @@
  * Detects that the system's clock was set, or that the machine was suspended, by comparing the clock with the monotonic one.
  * It has no timer: it compares whenever the health is requested.
  */
-import type { HealthReason } from "@hearsay/node/api";
+import type { HealthReason } from "@hearsay/node/api/api";
 
 /** Smaller changes are not reported: ms. */
 const MIN_JUMP_MS = 1000;

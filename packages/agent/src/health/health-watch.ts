@@ -1,5 +1,5 @@
 /** The health of an agent: that of its node, with the failures of the agent, the warnings in its log, and jumps of the clock. */
-import type { BaseNode, Health, HealthReason } from "@hearsay/node/api";
+import type { BaseNode, Health, HealthReason } from "@hearsay/node/api/api";
 import { verdict } from "@hearsay/node/health";
 import { ClockJumps } from "./clock-jumps.ts";
 import type { RecentConditions } from "./recent-conditions.ts";

@@ -2,7 +2,7 @@
  * The conditions that an agent has logged recently, as reasons of its health. `ConditionLog` repeats the line of a lasting
  * condition about once a minute, so a condition that is no longer logged has ended.
  */
-import type { HealthReason } from "@hearsay/node/api";
+import type { HealthReason } from "@hearsay/node/api/api";
 
 /** A condition counts as present for this time after its last log line: ms. */
 const RECENT_MS = 180_000;

@@ -2,7 +2,7 @@
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { isIPv6 } from "node:net";
-import { listenAddress } from "@hearsay/node/sockets";
+import { listenAddress } from "@hearsay/node/network/sockets";
 import { ConfigError } from "../config/config.ts";
 import { isLoopback } from "../rpc-exposure.ts";
 

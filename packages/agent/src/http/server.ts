@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { isIPv6 } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
-import { ConditionLog } from "@hearsay/node/condition-log";
+import { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { RpcHost } from "../operations/host.ts";
 import { allRoutes } from "./all-routes.ts";
 import { isNotModified } from "./base/conditions.ts";

@@ -3,7 +3,7 @@
  * and keeps recent lines of every level in a ring buffer for `monitor`. Lines are held back until `open` is called, because the
  * terminal shows the progress of the start in another form.
  */
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 import { LineOutput, type LineOutputOptions } from "../cli/line-output.ts";
 import { printable } from "../cli/output.ts";
 import { RecentConditions } from "../health/recent-conditions.ts";

@@ -1,6 +1,6 @@
 /** The metrics of an agent: those of its node, and those of its event handlers, RPC clients, log and process. */
-import type { BaseNode } from "@hearsay/node/api";
-import type { MetricsOptions } from "@hearsay/node/metrics/metric-api";
+import type { BaseNode } from "@hearsay/node/api/api";
+import type { MetricsOptions } from "@hearsay/node/api/metric-api";
 import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
 import { metricsText } from "@hearsay/node/metrics/text";
 import { VERSION } from "../version.ts";

@@ -1,7 +1,7 @@
 /** The interface between the servers of RPC and HTTP and their agent. */
 
-import type { BaseNode, Health, JoinResult, Logger } from "@hearsay/node/api";
-import type { MetricsOptions } from "@hearsay/node/metrics/metric-api";
+import type { BaseNode, Health, JoinResult, Logger } from "@hearsay/node/api/api";
+import type { MetricsOptions } from "@hearsay/node/api/metric-api";
 import type { AgentEvent } from "../agent-event.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { LogRingBuffer } from "../log/log-ring-buffer.ts";

@@ -4,8 +4,8 @@
  *
  * Commands of the command line load a table too, so it imports heavy code of the agent on demand.
  */
-import type { Logger } from "@hearsay/node/api";
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Logger } from "@hearsay/node/api/api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import type { AgentConfig } from "../config/config.ts";
 import type { Refusal } from "./refusal.ts";
 import { type Fields, optional, type Read, type Shape, struct, text, type Written } from "./shape.ts";

@@ -2,7 +2,7 @@
  * The streams of one RPC client: events, the log, and the queries that it may answer. Each stream has its own queue. All queues
  * of a connection share one limit in bytes.
  */
-import type { IncomingQuery } from "@hearsay/node/serf-api";
+import type { IncomingQuery } from "@hearsay/node/api/serf-api";
 import type { AgentEvent } from "../agent-event.ts";
 import { type LogLevel, passes } from "../log/level.ts";
 import type { LogLine, LogRingBuffer } from "../log/log-ring-buffer.ts";

@@ -1,5 +1,5 @@
 /** The answer to `get-coordinate`: a member's network coordinate, or that it is unknown. */
-import type { Coordinate } from "@hearsay/node/serf-api";
+import type { Coordinate } from "@hearsay/node/api/serf-api";
 import { type Reader, Writer } from "@hearsay/wire";
 import { decodeStruct, EncodedBody } from "./messages.ts";
 

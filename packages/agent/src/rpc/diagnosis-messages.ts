@@ -5,7 +5,7 @@
  *     { Live, Ready, Reasons: [ { Code, Severity, Message }, … ] }
  *     { Files: { name: text, … } }
  */
-import type { Health, HealthReason } from "@hearsay/node/api";
+import type { Health, HealthReason } from "@hearsay/node/api/api";
 import type { MsgpackInput } from "@hearsay/wire";
 import { decodeStruct, readTextMap } from "./messages.ts";
 

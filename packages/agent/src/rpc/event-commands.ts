@@ -2,7 +2,7 @@
  * The commands `event`, `query` and `respond` of Serf; `event-region` and `query-region` are for the members of all zones in the agent's
  * region, `event-all` and `query-all` for those of all zones.
  */
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import type { Command } from "./command.ts";
 import { RPC_ERRORS, serfText } from "./errors.ts";
 import { decodeEvent, decodeQuery, decodeRespond } from "./event-messages.ts";

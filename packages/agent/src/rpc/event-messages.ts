@@ -2,7 +2,7 @@
  * RPC messages of events and queries: requests and stream records (`ipc_event_stream.go`, `ipc_query_response_stream.go` in
  * Serf). Empty payloads are sent as nil, as in Serf.
  */
-import type { QueryRecord, UserEvent } from "@hearsay/node/serf-api";
+import type { QueryRecord, UserEvent } from "@hearsay/node/api/serf-api";
 import type { MsgpackInput } from "@hearsay/wire";
 import type { AgentEvent, MemberEventKind } from "../agent-event.ts";
 import {

@@ -3,8 +3,8 @@
  * a body. A key that is not valid base64 is refused before any member is asked.
  */
 
-import { checkKey } from "@hearsay/node/encryption-key";
-import type { KeyOptions, KeyResult, PoolKeys } from "@hearsay/node/serf-api";
+import type { KeyOptions, KeyResult, PoolKeys } from "@hearsay/node/api/serf-api";
+import { checkKey } from "@hearsay/node/keys/encryption-key";
 import type { Answer } from "./answer.ts";
 import { decodeBase64 } from "./base64.ts";
 import type { Command } from "./command.ts";

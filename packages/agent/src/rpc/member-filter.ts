@@ -3,7 +3,7 @@
  * group: `left|failed` means "begins with left, or ends with failed". Write `(left|failed)` to match either word.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import { Pattern } from "@hearsay/serf";
 import { wireTags } from "../wire-tags.ts";
 import { RefusedRequest } from "./errors.ts";

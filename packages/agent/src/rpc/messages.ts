@@ -3,7 +3,7 @@
  * written in sorted order; the decoder accepts every form that Go's decoder accepts.
  */
 import { addressBytes, addressText } from "@hearsay/core";
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import { type MsgpackInput, Reader, Writer } from "@hearsay/wire";
 import { wireTags } from "../wire-tags.ts";
 import { RefusedRequest } from "./errors.ts";

@@ -3,8 +3,8 @@
  * the client stops a query or disconnects, the query ends in the node as well.
  */
 
-import type { BaseNode } from "@hearsay/node/api";
-import type { QueryCall, Scope } from "@hearsay/node/serf-api";
+import type { BaseNode } from "@hearsay/node/api/api";
+import type { QueryCall, Scope } from "@hearsay/node/api/serf-api";
 import type { Answer } from "./answer.ts";
 import type { BackpressureWriter } from "./backpressure-writer.ts";
 import { RPC_ERRORS, serfText } from "./errors.ts";

@@ -1,6 +1,6 @@
 /** Makes the RPC commands of the features from their tables of operations. Serf has none of these commands. */
 
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import { contextOf } from "../operations/host.ts";
 import type { Operation, OperationTable, RecordStream } from "../operations/operation.ts";
 import { Refusal } from "../operations/refusal.ts";

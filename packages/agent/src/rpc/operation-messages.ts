@@ -1,5 +1,5 @@
 /** The RPC messages of an operation, which the server and the client share. */
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import { Reader } from "@hearsay/wire";
 import type { Operation, RecordStream } from "../operations/operation.ts";
 import { partsOf, type Shape, struct } from "../operations/shape.ts";

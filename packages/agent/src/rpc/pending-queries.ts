@@ -2,7 +2,7 @@
  * Queries delivered to one RPC client that it can still answer. Their IDs, which `respond` must send, count from 1. As in Serf,
  * a query is forgotten at its deadline, and a later response gets an error.
  */
-import type { IncomingQuery } from "@hearsay/node/serf-api";
+import type { IncomingQuery } from "@hearsay/node/api/serf-api";
 
 /** Queries remembered per connection. When there are more, the oldest can no longer be answered. Serf has no limit. */
 const MAX_PENDING_QUERIES = 1024;

@@ -1,7 +1,7 @@
 /** TCP server for Serf's RPC: accepts clients, creates a Session for each, and sends events to all of them. */
 
 import { createServer, type Server, type Socket } from "node:net";
-import { ConditionLog } from "@hearsay/node/condition-log";
+import { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { AgentEvent } from "../agent-event.ts";
 import type { RpcHost } from "../operations/host.ts";
 import type { Command } from "./command.ts";

@@ -6,7 +6,7 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { ConditionLog } from "@hearsay/node/condition-log";
+import type { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { RpcHost } from "../operations/host.ts";
 import { BackpressureWriter } from "./backpressure-writer.ts";
 import { ClientStreams } from "./client-streams.ts";

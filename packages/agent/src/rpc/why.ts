@@ -7,7 +7,7 @@
  * with the oldest evidence first. `Type` is one of the evidence types of `@hearsay/core`, `Time` is wall time in ms since 1970.
  * The other fields have the names of `@hearsay/core` with a capital initial (`SeqNo`, `ElapsedMs`, `Via`, `From`, …).
  */
-import type { Explanation, WallEvidence } from "@hearsay/node/api";
+import type { Explanation, WallEvidence } from "@hearsay/node/api/api";
 import { type MsgpackInput, Reader, readValue } from "@hearsay/wire";
 import { RefusedRequest } from "./errors.ts";
 import { memberBody } from "./messages.ts";

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Context, type OperationTable, operation } from "@hearsay/agent/operations/operation";
 import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
-import type { NodeError } from "@hearsay/node/errors";
+import type { NodeError } from "@hearsay/node/api/errors";
 import { scope, stateErrors } from "../state/operations.ts";
 import type { Counter, CounterApi } from "./node/counter-api.ts";
 

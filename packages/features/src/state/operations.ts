@@ -15,7 +15,7 @@ import {
 import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
 import { optionalValue, sentValue, value } from "@hearsay/agent/operations/values";
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import type { MsgpackInput } from "@hearsay/wire";
 import type { StateNode, StateRecord } from "./agent/state-records.ts";
 import { findRecord, type Owner, readPage, recordsAfter, unknownKey } from "./agent/state-records.ts";

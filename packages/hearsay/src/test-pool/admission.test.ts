@@ -1,7 +1,7 @@
 /** What the health, the log and the metrics of a node say about its own admission, and about changes of its keys. */
 
 import { createHash } from "node:crypto";
-import { checkStart } from "@hearsay/node/check-start";
+import { checkStart } from "@hearsay/node/options/check-start";
 import { features } from "@hearsay/node/testing/all-features";
 import { expect, test } from "vitest";
 import type { NodeOptions } from "../api.ts";

@@ -1,7 +1,7 @@
 /** Runs the protocol machine of one node in a simulated world, with the interface of the driver for sockets. */
 
-import type { DriverCounters, DriverOptions, MachineDriver } from "@hearsay/node/driver";
-import { reentrantError } from "@hearsay/node/errors";
+import { reentrantError } from "@hearsay/node/api/errors";
+import type { DriverCounters, DriverOptions, MachineDriver } from "@hearsay/node/network/driver";
 import { memberPort, type SimNode, type World } from "@hearsay/sim";
 import type { VirtualTime } from "./virtual-time.ts";
 

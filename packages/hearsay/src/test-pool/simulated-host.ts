@@ -1,8 +1,8 @@
 /** The machine of one node or device of a test pool: its clocks, its link, its disk and the process that runs on it. */
 
-import type { Logger } from "@hearsay/node/api";
-import type { Platform } from "@hearsay/node/platform";
-import { Scheduler, type TimeSource } from "@hearsay/node/scheduler";
+import type { Logger } from "@hearsay/node/api/api";
+import type { Platform } from "@hearsay/node/platform/platform";
+import { Scheduler, type TimeSource } from "@hearsay/node/time/scheduler";
 import type { TestLink } from "./api.ts";
 import type { MemoryDisk } from "./memory-disk.ts";
 import type { VirtualTime } from "./virtual-time.ts";

@@ -3,10 +3,10 @@
 import { type Endpoint, Rng } from "@hearsay/core";
 import type { Device } from "@hearsay/features/devices/node/device-api";
 import { createDeviceOn } from "@hearsay/features/rollouts/node/devices/create-device";
-import type { Binding } from "@hearsay/node/binding";
-import { NodeError, optionError } from "@hearsay/node/errors";
-import { checkNames, checkSetting } from "@hearsay/node/option-checks";
-import { type Platform, seededPlatform } from "@hearsay/node/platform";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
+import type { Binding } from "@hearsay/node/network/binding";
+import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
+import { type Platform, seededPlatform } from "@hearsay/node/platform/platform";
 import { reconfigure } from "@hearsay/node/reconfigure";
 import { addressOf, endpointOf, World } from "@hearsay/sim";
 import { parseDuration } from "@hearsay/sim/scenario/syntax";

@@ -1,6 +1,6 @@
 /** Describes a system error of a file, for the end of a log line or an error message. */
 
-import { systemCode } from "../errors.ts";
+import { systemCode } from "../api/errors.ts";
 
 export function fileProblem(error: unknown): string {
   const code = systemCode(error);

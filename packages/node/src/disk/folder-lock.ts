@@ -8,7 +8,7 @@ import { randomBytes } from "node:crypto";
 import { type FileHandle, link, open, rename, rm } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
-import { systemCode } from "../errors.ts";
+import { systemCode } from "../api/errors.ts";
 
 /** Name of the lock in its folder. */
 export const lockName = "lock";

@@ -7,7 +7,7 @@
  * points to is replaced.
  */
 import { dirname, resolve } from "node:path";
-import { systemCode } from "../errors.ts";
+import { systemCode } from "../api/errors.ts";
 import { type Disk, type DiskFile, exact, realDisk, type SyncDisk, type SyncFile } from "./disk.ts";
 
 type Awaitable<T> = T | Promise<T>;

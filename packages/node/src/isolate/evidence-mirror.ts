@@ -5,7 +5,7 @@
  */
 
 import { evictOldest } from "@hearsay/core";
-import type { WallEvidence } from "../api.ts";
+import type { WallEvidence } from "../api/api.ts";
 
 /** The same limit as in the log. */
 const MAX_NAMES = 4096;

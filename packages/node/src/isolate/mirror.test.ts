@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { Member, MemberEvent, NodeStats } from "../api.ts";
-import { NodeError } from "../errors.ts";
+import type { Member, MemberEvent, NodeStats } from "../api/api.ts";
+import { NodeError } from "../api/errors.ts";
 import type { PortEvent } from "../node-port.ts";
 import { Mirror } from "./mirror.ts";
 import { plainError, reviveError } from "./protocol.ts";

@@ -5,7 +5,7 @@
  * hour, it then receives a single batch.
  */
 
-import type { Member, WallEvidence } from "../api.ts";
+import type { Member, WallEvidence } from "../api/api.ts";
 import { EVENT_BUFFER } from "../event-stream.ts";
 import type { NodePort, PortEvent } from "../node-port.ts";
 import type { Batch, LogLine } from "./protocol.ts";

@@ -1,10 +1,10 @@
 /** The messages between the main thread and the worker. All data can be cloned. */
 
-import type { Member, NodeStats, WallEvidence } from "../api.ts";
-import { NodeError, type NodeErrorCode } from "../errors.ts";
+import type { Member, NodeStats, WallEvidence } from "../api/api.ts";
+import { NodeError, type NodeErrorCode } from "../api/errors.ts";
+import type { Coordinate, QueryRecord, Scope } from "../api/serf-api.ts";
+import type { NodeSettings } from "../api/settings.ts";
 import type { NodeCalls, PortEvent } from "../node-port.ts";
-import type { Coordinate, QueryRecord, Scope } from "../serf-api.ts";
-import type { NodeSettings } from "../settings.ts";
 
 export interface WorkerStart {
   readonly settings: NodeSettings;

@@ -6,11 +6,11 @@ import type { CounterPort } from "@hearsay/features/counters/node/counter-calls"
 import type { StatePort } from "@hearsay/features/state/node/state-port";
 import type { NodeOptions } from "hearsay/api";
 import { afterEach, expect, test, vi } from "vitest";
-import type { Member, WallEvidence } from "../api.ts";
-import { NodeError } from "../errors.ts";
+import type { Member, WallEvidence } from "../api/api.ts";
+import { NodeError } from "../api/errors.ts";
+import type { QueryRecord, Scope } from "../api/serf-api.ts";
 import { initialMeasures, type NodeMeasures, packMeasures, unpackMeasures } from "../metrics/measures.ts";
 import type { PortEvent } from "../node-port.ts";
-import type { QueryRecord, Scope } from "../serf-api.ts";
 import { features, settingsOf } from "../testing/all-features.ts";
 import { recordingLogger } from "../testing/recording-logger.ts";
 import {

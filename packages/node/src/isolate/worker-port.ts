@@ -5,9 +5,11 @@
 
 import { Worker } from "node:worker_threads";
 import type { QueryRequest } from "@hearsay/serf";
-import type { Logger, Member, NodeStats, WallEvidence } from "../api.ts";
+import type { Logger, Member, NodeStats, WallEvidence } from "../api/api.ts";
+import { abortable, closedError, leftError, NodeError, systemCode, throwIfAborted } from "../api/errors.ts";
+import type { Coordinate, QueryCall, Scope } from "../api/serf-api.ts";
+import type { NodeSettings } from "../api/settings.ts";
 import { realDisk } from "../disk/disk.ts";
-import { abortable, closedError, leftError, NodeError, systemCode, throwIfAborted } from "../errors.ts";
 import { type Calls, type Copy, type Feature, type Link, type Mirroring, ownName, scopesOf } from "../feature.ts";
 import {
   initialMeasures,
@@ -18,9 +20,7 @@ import {
 } from "../metrics/measures.ts";
 import type { MakePort, NodeCalls, NodeListener, NodePort, PortContext } from "../node-port.ts";
 import { type QueryStart, RunningQuery } from "../query-call.ts";
-import { type Scheduler, sharedScheduler } from "../scheduler.ts";
-import type { Coordinate, QueryCall, Scope } from "../serf-api.ts";
-import type { NodeSettings } from "../settings.ts";
+import { type Scheduler, sharedScheduler } from "../time/scheduler.ts";
 import { EvidenceMirror } from "./evidence-mirror.ts";
 import {
   type Batch,

@@ -1,8 +1,8 @@
 import type { QueryRequest } from "@hearsay/serf";
 import { expect, test } from "vitest";
-import { Scheduler } from "../scheduler.ts";
 import { turns } from "../testing/fake-machine.ts";
 import { FakeTime } from "../testing/fake-time.ts";
+import { Scheduler } from "../time/scheduler.ts";
 import { Beacons } from "./beacons.ts";
 
 /** A node whose random numbers are all in the middle. */

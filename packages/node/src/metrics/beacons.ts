@@ -6,9 +6,9 @@
 
 import type { Rng } from "@hearsay/core";
 import type { QueryRequest } from "@hearsay/serf";
-import type { Scheduler, TimerHandle } from "../scheduler.ts";
-import type { QueryCall } from "../serf-api.ts";
-import { Histogram, histogramLimits } from "./histogram.ts";
+import type { QueryCall } from "../api/serf-api.ts";
+import { Histogram, histogramLimits } from "../time/histogram.ts";
+import type { Scheduler, TimerHandle } from "../time/scheduler.ts";
 
 /** Most members that acknowledge a beacon. Their names are part of the query, which has a size limit. */
 const mostReceivers = 4;

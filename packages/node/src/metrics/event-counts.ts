@@ -2,7 +2,7 @@
 
 import type { SwimEvent } from "@hearsay/core";
 import type { MeshEvent } from "@hearsay/mesh/types";
-import { Histogram, histogramLimits } from "./histogram.ts";
+import { Histogram, histogramLimits } from "../time/histogram.ts";
 
 export const eventCountNames = [
   "joins",

@@ -5,11 +5,17 @@
 
 import type { Swim, SwimCounters } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Member, NodeStats } from "../api.ts";
-import type { MemberlistStats } from "../memberlist-api.ts";
+import type { Member, NodeStats } from "../api/api.ts";
+import type { MemberlistStats } from "../api/memberlist-api.ts";
+import {
+  Histogram,
+  type HistogramName,
+  type HistogramValues,
+  histogramLimits,
+  histogramNames,
+} from "../time/histogram.ts";
 import type { Beacons } from "./beacons.ts";
 import { type EventCounts, eventCountNames } from "./event-counts.ts";
-import { Histogram, type HistogramName, type HistogramValues, histogramLimits, histogramNames } from "./histogram.ts";
 
 const counterNames = [
   "probes",

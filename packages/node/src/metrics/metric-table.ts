@@ -1,7 +1,7 @@
 /** Describes metrics as data, and reads them from a source. */
 
-import type { HistogramValues } from "./histogram.ts";
-import type { MetricFamily, MetricSample } from "./metric-api.ts";
+import type { MetricFamily, MetricSample } from "../api/metric-api.ts";
+import type { HistogramValues } from "../time/histogram.ts";
 
 /** The values of a metric with a label, by the label's value. */
 export type ByLabel = Readonly<Record<string, number>>;

@@ -1,9 +1,9 @@
 /** Tests from which number of a node each metric gets its value. */
 
 import { expect, test } from "vitest";
-import type { Member } from "../api.ts";
+import type { Member } from "../api/api.ts";
 import { features } from "../testing/all-features.ts";
-import { Histogram, histogramLimits } from "./histogram.ts";
+import { Histogram, histogramLimits } from "../time/histogram.ts";
 import { initialMeasures, measuresOf, type NodeMeasures, packMeasures, unpackMeasures } from "./measures.ts";
 import { nodeMetrics } from "./node-metrics.ts";
 import { rawMetrics } from "./raw-metrics.ts";

@@ -1,8 +1,8 @@
 /** The metrics of a node: their names, types and meaning. `docs/metrics.md` has the same table. */
 
-import { histogramLimits } from "./histogram.ts";
+import type { MetricFamily } from "../api/metric-api.ts";
+import { histogramLimits } from "../time/histogram.ts";
 import type { Measures, NodeNumbers, PoolNumbers } from "./measures.ts";
-import type { MetricFamily } from "./metric-api.ts";
 import { counter, gauge, type MetricSpec, readMetrics } from "./metric-table.ts";
 import { serfMetricSpecs } from "./serf-names.ts";
 import { zoneCounts } from "./zone-counts.ts";

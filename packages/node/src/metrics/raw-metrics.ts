@@ -1,8 +1,8 @@
 /** The metrics of a member of a raw pool, under the names of a node's metrics. */
 
-import type { MemberlistStats } from "../memberlist-api.ts";
+import type { MemberlistStats } from "../api/memberlist-api.ts";
+import type { MetricFamily } from "../api/metric-api.ts";
 import type { PoolMeasures } from "./measures.ts";
-import type { MetricFamily } from "./metric-api.ts";
 import { type ByLabel, type MetricSpec, readMetrics } from "./metric-table.ts";
 import { poolMetricSpecs, serfLayerSpecs } from "./node-metrics.ts";
 

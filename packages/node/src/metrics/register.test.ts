@@ -1,6 +1,6 @@
 import { type OpenMetricsContentType, Registry } from "prom-client";
 import { describe, expect, test } from "vitest";
-import type { MetricFamily } from "./metric-api.ts";
+import type { MetricFamily } from "../api/metric-api.ts";
 import { registerMetrics } from "./register.ts";
 import { metricsText } from "./text.ts";
 

@@ -1,7 +1,7 @@
 /** Adds the metrics of nodes to a registry of prom-client, or to one with the same interface. */
 
-import type { BaseNode } from "../api.ts";
-import type { MetricFamily, MetricsOptions, MetricType } from "./metric-api.ts";
+import type { BaseNode } from "../api/api.ts";
+import type { MetricFamily, MetricsOptions, MetricType } from "../api/metric-api.ts";
 
 /** The part of prom-client's `Registry` that is used. */
 export interface MetricRegistry {

@@ -1,6 +1,6 @@
 /** Prometheus' text format, version 0.0.4: what a server returns at `/metrics`. */
 
-import type { MetricFamily } from "./metric-api.ts";
+import type { MetricFamily } from "../api/metric-api.ts";
 
 /** The `Content-Type` of the text. */
 export const METRICS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";

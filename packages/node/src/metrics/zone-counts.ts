@@ -1,5 +1,5 @@
 /** Counts the living members of each zone, by their tag `zone`. Members can choose any tag, so the number of zones has a limit. */
-import type { Member } from "../api.ts";
+import type { Member } from "../api/api.ts";
 import type { ByLabel } from "./metric-table.ts";
 
 /** Zones with a count of their own: the largest ones. */

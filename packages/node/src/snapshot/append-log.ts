@@ -9,11 +9,11 @@
  * the file is rewritten from the state as soon as that is possible.
  */
 
+import { systemCode } from "../api/errors.ts";
 import { type Disk, type DiskFile, exact } from "../disk/disk.ts";
 import { fileProblem } from "../disk/file-problem.ts";
 import { replaceFile } from "../disk/replace-file.ts";
-import { systemCode } from "../errors.ts";
-import type { TimeSource } from "../scheduler.ts";
+import type { TimeSource } from "../time/scheduler.ts";
 
 /**
  * Pause between two attempts to rewrite the file after an error: ms. As in Serf (snapshot.go `snapshotErrorRecoveryInterval`).

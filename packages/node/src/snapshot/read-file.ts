@@ -4,11 +4,11 @@
 
 import { existsSync } from "node:fs";
 import { access, constants, open } from "node:fs/promises";
+import { NodeError, show, systemCode } from "../api/errors.ts";
 import { type Disk, type DiskFile, exact, realDisk } from "../disk/disk.ts";
 import { fileProblem } from "../disk/file-problem.ts";
 import { isDiskTrouble } from "../disk/replace-file.ts";
 import { requireWritableFolder } from "../disk/writable-folder.ts";
-import { NodeError, show, systemCode } from "../errors.ts";
 import { Replay } from "./replay.ts";
 import type { SnapshotState } from "./state.ts";
 

@@ -15,8 +15,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
+import type { NodeError } from "../api/errors.ts";
 import { realDisk } from "../disk/disk.ts";
-import type { NodeError } from "../errors.ts";
 import { windowsDisk } from "../testing/windows-files.ts";
 import { openSnapshot, type SnapshotOptions } from "./snapshot.ts";
 

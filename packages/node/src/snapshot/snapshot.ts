@@ -10,10 +10,10 @@
  */
 
 import type { RestoredClocks, SeenEvents } from "@hearsay/serf";
+import { type NodeError, show } from "../api/errors.ts";
 import { type Disk, realDisk } from "../disk/disk.ts";
-import { type NodeError, show } from "../errors.ts";
-import { within } from "../pause.ts";
-import { systemTime, type TimeSource } from "../scheduler.ts";
+import { within } from "../time/pause.ts";
+import { systemTime, type TimeSource } from "../time/scheduler.ts";
 import { AppendLog } from "./append-log.ts";
 import { formatLine, isNameWritable, MAX_LINE_BYTES, parseLine, type SnapshotRecord } from "./lines.ts";
 import { MAX_FILE_BYTES, type OpenedFile, openFile, snapshotError } from "./read-file.ts";

@@ -10,8 +10,8 @@ import type { WithRollouts } from "@hearsay/features/rollouts/node/rollout-table
 import type { WithState } from "@hearsay/features/state/node/state-options";
 import type { NodeOptions } from "hearsay/api";
 import { features } from "hearsay/features";
-import { nodeSettings } from "../options.ts";
-import type { NodeSettings } from "../settings.ts";
+import type { NodeSettings } from "../api/settings.ts";
+import { nodeSettings } from "../options/options.ts";
 
 export { features };
 

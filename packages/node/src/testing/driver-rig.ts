@@ -1,8 +1,8 @@
 /** Drivers of fake machines on loopback sockets. */
 
 import type { Endpoint, StreamRequest } from "@hearsay/core";
-import { Driver, type DriverOptions } from "../driver.ts";
-import { openSockets } from "../sockets.ts";
+import { Driver, type DriverOptions } from "../network/driver.ts";
+import { openSockets } from "../network/sockets.ts";
 import { type FakeEvent, FakeMachine } from "./fake-machine.ts";
 
 const open: Driver<FakeEvent>[] = [];

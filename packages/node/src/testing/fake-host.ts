@@ -1,8 +1,8 @@
 /** The node as a service sees it, with protocol machines that the test supplies. */
 
 import type { NodeOptions } from "hearsay/api";
+import type { Scope } from "../api/serf-api.ts";
 import type { Host, NodeScope } from "../feature.ts";
-import type { Scope } from "../serf-api.ts";
 import { settingsOf } from "./all-features.ts";
 import { FakeTime } from "./fake-time.ts";
 import { recordingLogger } from "./recording-logger.ts";

@@ -1,4 +1,4 @@
-import type { TimeSource } from "../scheduler.ts";
+import type { TimeSource } from "../time/scheduler.ts";
 
 /** Time for a `Scheduler` that moves only by `advance` and `stall`. */
 export class FakeTime implements TimeSource {

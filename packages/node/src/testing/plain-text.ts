@@ -1,6 +1,6 @@
 /** Writes values and errors as text for recorded tables. */
 
-import { NodeError } from "../errors.ts";
+import { NodeError } from "../api/errors.ts";
 
 /** JSON that also shows bytes, undefined, dates and infinite numbers. */
 export function plainText(value: unknown): string {

@@ -1,5 +1,5 @@
 /** A logger for tests that keeps its lines. */
-import type { Logger } from "../api.ts";
+import type { Logger } from "../api/api.ts";
 
 export interface LoggedLine {
   readonly level: keyof Logger;

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { createNode } from "hearsay/node";
 import { loopback } from "../../../../tests/loopback.ts";
-import type { UserEvent } from "../serf-api.ts";
+import type { UserEvent } from "../api/serf-api.ts";
 import { until } from "./fake-machine.ts";
 
 type Create = typeof createNode;

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkKeys } from "@hearsay/node/encryption-key";
+import { checkKeys } from "@hearsay/node/keys/encryption-key";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { CliStand, MEMBERS } from "../../../test/cli.ts";
 import { AGENT_SPEC, loadConfig } from "../../../test/composed.ts";

@@ -1,6 +1,6 @@
 /** `hearsay keys`: manages the encryption keys of the whole pool. */
 import type { KeyResult, KeyResultOfZone } from "@hearsay/mesh/key-result";
-import type { KeyOptions } from "@hearsay/node/serf-api";
+import type { KeyOptions } from "@hearsay/node/api/serf-api";
 import type { RpcClient } from "../../rpc/client/client.ts";
 import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { json, parseFormat, printable, sorted, table } from "../output.ts";

@@ -4,8 +4,8 @@
  */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { BaseNode, Member } from "@hearsay/node/api";
-import type { IncomingQuery, UserEvent } from "@hearsay/node/serf-api";
+import type { BaseNode, Member } from "@hearsay/node/api/api";
+import type { IncomingQuery, UserEvent } from "@hearsay/node/api/serf-api";
 import { PendingQueries } from "../../rpc/pending-queries.ts";
 import { eventText } from "./event-stream.ts";
 import { memberJson, payloadJson } from "./json.ts";

@@ -1,5 +1,5 @@
 /** The JSON forms of members, evidence and payloads in the HTTP API, with their schemas. */
-import type { Explanation, Member } from "@hearsay/node/api";
+import type { Explanation, Member } from "@hearsay/node/api/api";
 import * as v from "valibot";
 import { evidenceText } from "../../rpc/evidence-text.ts";
 import { described, text, valuesByName, whole } from "./describe.ts";

@@ -1,6 +1,6 @@
 /** Errors of the HTTP API: a status, and a body with a stable code and one sentence. */
 
-import type { NodeError } from "@hearsay/node/errors";
+import type { NodeError } from "@hearsay/node/api/errors";
 import * as v from "valibot";
 import { Refusal } from "../../operations/refusal.ts";
 import { described, text } from "./describe.ts";

@@ -2,7 +2,7 @@
  * Routes for health checks. `/livez` and `/readyz` need no token, because many supervisors cannot send one. They name only the
  * codes of the reasons: the messages contain names and addresses of members.
  */
-import type { Health, HealthReason } from "@hearsay/node/api";
+import type { Health, HealthReason } from "@hearsay/node/api/api";
 import { requireMembers } from "@hearsay/node/health";
 import * as v from "valibot";
 import { described, switchParameter, text } from "../base/describe.ts";

@@ -4,9 +4,9 @@
  */
 
 import { createHash } from "node:crypto";
-import type { BaseNode } from "@hearsay/node/api";
-import { checkKey } from "@hearsay/node/encryption-key";
-import type { KeyResult } from "@hearsay/node/serf-api";
+import type { BaseNode } from "@hearsay/node/api/api";
+import type { KeyResult } from "@hearsay/node/api/serf-api";
+import { checkKey } from "@hearsay/node/keys/encryption-key";
 import * as v from "valibot";
 import { described, integer, text } from "../base/describe.ts";
 import { HttpProblem } from "../base/problem.ts";

@@ -1,5 +1,5 @@
 /** Routes that read the member list. */
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import * as v from "valibot";
 import { described } from "../base/describe.ts";
 import { explanationJson, explanationSchema, memberJson, memberSchema } from "../base/json.ts";

@@ -1,5 +1,5 @@
 /** The route of the agent's counters. The dashboard draws them as charts. */
-import type { BaseNode } from "@hearsay/node/api";
+import type { BaseNode } from "@hearsay/node/api/api";
 import * as v from "valibot";
 import { described, integer, whole } from "../base/describe.ts";
 import { jsonRoute, type Route } from "../base/route.ts";

@@ -5,9 +5,9 @@
  */
 
 import type { KeyResult } from "@hearsay/mesh/key-result";
-import type { CallOptions, EventOptions, Health } from "@hearsay/node/api";
-import type { MetricsOptions } from "@hearsay/node/metrics/metric-api";
-import type { Coordinate, KeyOptions, Scope } from "@hearsay/node/serf-api";
+import type { CallOptions, EventOptions, Health } from "@hearsay/node/api/api";
+import type { MetricsOptions } from "@hearsay/node/api/metric-api";
+import type { Coordinate, KeyOptions, Scope } from "@hearsay/node/api/serf-api";
 import type { MsgpackInput } from "@hearsay/wire";
 import type { OperationTable } from "../../operations/operation.ts";
 import { decodeCoordinate } from "../coordinate-messages.ts";

@@ -4,7 +4,7 @@
  * the socket is paused, and the agent queues or drops further records.
  */
 import type { Socket } from "node:net";
-import type { CallOptions } from "@hearsay/node/api";
+import type { CallOptions } from "@hearsay/node/api/api";
 import type { MsgpackInput } from "@hearsay/wire";
 import { type Decoded, DONE, decodeResponseHeader, encode, type ResponseHeader } from "../messages.ts";
 import { ValueSplitter } from "../value-splitter.ts";

@@ -1,6 +1,6 @@
 /** Makes the client's calls of a feature from its table of operations. */
-import type { CallOptions } from "@hearsay/node/cancellation";
-import type { Scope } from "@hearsay/node/serf-api";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import type { Operation, OperationTable, RecordStream } from "../../operations/operation.ts";
 import { Refusal } from "../../operations/refusal.ts";
 import { type Fields, flag, struct, type Written } from "../../operations/shape.ts";

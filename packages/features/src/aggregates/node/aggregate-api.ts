@@ -1,6 +1,6 @@
 /** The public API of aggregates. */
 
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 
 /** Settings of an aggregate. All members that take part need the same values, except for `signal`. */
 export interface AggregateOptions {

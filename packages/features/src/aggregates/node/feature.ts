@@ -1,7 +1,7 @@
 /** Aggregates in a node. */
 
-import { checkScope, requireScope } from "@hearsay/node/call-checks";
 import type { ApiPart, Feature } from "@hearsay/node/feature";
+import { checkScope, requireScope } from "@hearsay/node/options/call-checks";
 import { withState } from "../../state/node/state-errors.ts";
 import { aggregatesExtension } from "../protocol/extension.ts";
 import type { AggregateApi } from "./aggregate-api.ts";

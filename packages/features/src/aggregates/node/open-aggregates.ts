@@ -1,10 +1,10 @@
 /** Implements `StateApi.aggregate` and the `Aggregate` objects that it returns. */
 
-import { checkScope, isWide } from "@hearsay/node/call-checks";
-import { callOptions } from "@hearsay/node/call-options";
-import { abortedError, NodeError, optionError, show } from "@hearsay/node/errors";
-import { checkSetting } from "@hearsay/node/option-checks";
-import type { Scope } from "@hearsay/node/serf-api";
+import { abortedError, NodeError, optionError, show } from "@hearsay/node/api/errors";
+import type { Scope } from "@hearsay/node/api/serf-api";
+import { checkScope, isWide } from "@hearsay/node/options/call-checks";
+import { callOptions } from "@hearsay/node/options/call-options";
+import { checkSetting } from "@hearsay/node/options/option-checks";
 import { maxAggregates as maxWideAggregates } from "../../levels/protocol/messages.ts";
 import { checkName } from "../../state/node/state-checks.ts";
 import type { Aggregate, AggregateOptions, AggregateReading } from "./aggregate-api.ts";

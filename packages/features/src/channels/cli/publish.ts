@@ -6,7 +6,7 @@ import { readBytes, typedValue } from "@hearsay/agent/cli/client/typed-value";
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { named } from "@hearsay/agent/cli/value-text";
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import type { StateValue } from "../../state/node/state-api.ts";
 import { CHANNEL_OPERATIONS } from "../operations.ts";
 

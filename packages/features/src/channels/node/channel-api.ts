@@ -1,7 +1,7 @@
 /** The public API of channels. */
 
-import type { CallOptions } from "@hearsay/node/cancellation";
-import type { Scope } from "@hearsay/node/serf-api";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import type { StateValue } from "../../state/node/state-api.ts";
 import type { ChannelSettings } from "../protocol/channels.ts";
 

@@ -1,6 +1,6 @@
 /** Calls for which the machine has no space yet. */
 import { getEventListeners } from "node:events";
-import type { TimeSource } from "@hearsay/node/scheduler";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { expect, test } from "vitest";
 import { channelRefusal } from "../protocol/types.ts";
 import { ChannelCalls } from "./channel-calls.ts";

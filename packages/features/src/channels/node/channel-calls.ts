@@ -1,9 +1,9 @@
 /** The channels of one scope in a node: calls of the protocol machine, and the promises that its events settle. */
 
-import { abortedError, NodeError, throwIfAborted } from "@hearsay/node/errors";
+import { abortedError, NodeError, throwIfAborted } from "@hearsay/node/api/errors";
 import type { Service } from "@hearsay/node/feature";
-import type { TimeSource } from "@hearsay/node/scheduler";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { ChannelEvent, Channels } from "../protocol/channels.ts";
 import { channelRefusal } from "../protocol/types.ts";
 import { BEGIN, type SavedPosition } from "./channel-api.ts";

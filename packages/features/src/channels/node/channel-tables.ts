@@ -1,8 +1,8 @@
 /** What channels add to the tables of a node. */
 
-import { newer, normal } from "@hearsay/node/drop-text";
-import type { FeatureTables } from "@hearsay/node/feature-tables";
-import { checkNames, checkSetting } from "@hearsay/node/option-checks";
+import { newer, normal } from "@hearsay/node/log/drop-text";
+import type { FeatureTables } from "@hearsay/node/options/feature-tables";
+import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import type { ChannelSettings } from "../protocol/channels.ts";
 import type { ChannelNodeOptions } from "./channel-api.ts";
 

@@ -1,5 +1,5 @@
 /** Channels of the node's zone and those of several zones belong to two protocol machines. */
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import { expect, test } from "vitest";
 import { fakeHost } from "../../../../node/src/testing/fake-host.ts";
 import type { ChannelApi } from "./channel-api.ts";

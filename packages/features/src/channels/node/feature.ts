@@ -1,11 +1,11 @@
 /** Publish/subscribe channels in a node. A channel of a region is one of all zones that has the region in its name. */
 
-import { checkScope, requireScope } from "@hearsay/node/call-checks";
-import { callOptions, lenient } from "@hearsay/node/call-options";
-import { NodeError } from "@hearsay/node/errors";
+import { NodeError } from "@hearsay/node/api/errors";
+import type { Scope } from "@hearsay/node/api/serf-api";
+import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { ApiHost, ApiPart, Feature } from "@hearsay/node/feature";
-import type { Scope } from "@hearsay/node/serf-api";
-import type { NodeSettings } from "@hearsay/node/settings";
+import { checkScope, requireScope } from "@hearsay/node/options/call-checks";
+import { callOptions, lenient } from "@hearsay/node/options/call-options";
 import { utf8Length } from "@hearsay/wire";
 import { channelDefaults } from "../protocol/channels.ts";
 import { ChannelsExtension, channelsExtension } from "../protocol/extension.ts";

@@ -1,7 +1,7 @@
 /** Implements the public API of the channels of one scope: checks arguments, encodes and decodes values, and keeps one log for each channel. */
 
-import { callOptions } from "@hearsay/node/call-options";
-import { NodeError, optionError } from "@hearsay/node/errors";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { callOptions } from "@hearsay/node/options/call-options";
 import type { StateValue } from "../../state/node/state-api.ts";
 import { encodeValue } from "../../state/node/value-codec.ts";
 import { BEGIN, type Channel, type SavedPosition, type SubscribeOptions } from "./channel-api.ts";

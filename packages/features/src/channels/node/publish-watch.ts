@@ -1,8 +1,8 @@
 /** Warns when messages for other zones wait: while no bridge of this zone takes them, `publish` does not resolve. */
 
-import type { Logger } from "@hearsay/node/api";
-import { ConditionLog } from "@hearsay/node/condition-log";
-import type { TimeSource } from "@hearsay/node/scheduler";
+import type { Logger } from "@hearsay/node/api/api";
+import { ConditionLog } from "@hearsay/node/log/condition-log";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 
 /** Longer than bridges wait for a zone that does not answer: ms. */
 const PATIENCE_MS = 15_000;

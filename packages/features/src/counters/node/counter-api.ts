@@ -1,6 +1,6 @@
 /** The public API of counters. */
 
-import type { CallOptions } from "@hearsay/node/cancellation";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
 import type { ScopeOptions, SetOptions } from "../../state/node/state-api.ts";
 
 /**

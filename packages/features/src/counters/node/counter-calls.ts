@@ -1,6 +1,6 @@
 /** The counters of one scope in a node: passes commands to the protocol machine. */
 
-import { abortable } from "@hearsay/node/errors";
+import { abortable } from "@hearsay/node/api/errors";
 import type { NodeScope } from "@hearsay/node/feature";
 import type { StateCalls } from "../../state/node/state-calls.ts";
 import type { CounterInstances } from "../protocol/counter-instances.ts";

@@ -1,7 +1,7 @@
 /** What counters add to the tables of a node. */
 
-import { newer, normal } from "@hearsay/node/drop-text";
-import type { FeatureTables } from "@hearsay/node/feature-tables";
+import { newer, normal } from "@hearsay/node/log/drop-text";
+import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 
 export const counterTables: FeatureTables = {
   dropTexts: {

@@ -1,5 +1,5 @@
 /** Tests the public API and the service of counters over protocol machines that note their commands. */
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import { expect, test } from "vitest";
 import { fakeHost } from "../../../../node/src/testing/fake-host.ts";
 import { StateCalls } from "../../state/node/state-calls.ts";

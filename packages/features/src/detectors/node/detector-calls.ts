@@ -1,6 +1,6 @@
 /** Reads phi accrual, announced stops and flap damping from the protocol machine of a node. */
 
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import type { Host, Service } from "@hearsay/node/feature";
 import type { SerfMember } from "@hearsay/serf";
 import { CrashExtension } from "../protocol/crash/extension.ts";

@@ -1,9 +1,9 @@
 /** What the failure detectors and flap damping add to the tables of a node. */
 
 import type { MeshEvent } from "@hearsay/mesh/types";
-import { optionError } from "@hearsay/node/errors";
-import type { FeatureTables } from "@hearsay/node/feature-tables";
-import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/option-checks";
+import { optionError } from "@hearsay/node/api/errors";
+import type { FeatureTables } from "@hearsay/node/options/feature-tables";
+import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
 import type { KeysOptions } from "../../state/node/state-api.ts";
 import { needsState } from "../../state/node/state-options.ts";
 import type { DetectorEvent } from "../protocol/extension.ts";

@@ -1,6 +1,6 @@
 /** Tests when a node asks for heartbeats, and how phi reaches the main thread. */
 import { Capability } from "@hearsay/mesh/capabilities";
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import { expect, test, vi } from "vitest";
 import { fakeHost } from "../../../../node/src/testing/fake-host.ts";
 import type { PhiApi } from "./detector-api.ts";

@@ -1,11 +1,11 @@
 /** The open network of a device during one time awake. */
 
 import type { Codec, Endpoint } from "@hearsay/core";
-import { allowedBy } from "@hearsay/node/address-ranges";
-import type { Binding } from "@hearsay/node/binding";
-import type { MachineDriver } from "@hearsay/node/driver";
-import type { Platform } from "@hearsay/node/platform";
-import type { TimeSource } from "@hearsay/node/scheduler";
+import { allowedBy } from "@hearsay/node/network/address-ranges";
+import type { Binding } from "@hearsay/node/network/binding";
+import type { MachineDriver } from "@hearsay/node/network/driver";
+import type { Platform } from "@hearsay/node/platform/platform";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { DeviceLink, type LinkEvent } from "../protocol/device-link.ts";
 import type { DeviceSettings } from "./device-options.ts";
 

@@ -1,8 +1,8 @@
 /** Devices that sleep most of the time: the public types of `createDevice`. */
 
-import type { CallOptions } from "@hearsay/node/cancellation";
-import type { TypedEmitter } from "@hearsay/node/emitter-api";
-import type { PoolOptions } from "@hearsay/node/options-api";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
+import type { TypedEmitter } from "@hearsay/node/api/emitter-api";
+import type { PoolOptions } from "@hearsay/node/api/options-api";
 import type { FetchOptions, FileOptions, PoolFile, RemoveOptions } from "../../files/node/file-api.ts";
 
 /** `battery`: the device answers no requests, opens no port, and sleeps as soon as it has nothing to do. */

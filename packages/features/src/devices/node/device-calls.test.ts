@@ -1,4 +1,4 @@
-import { Scheduler } from "@hearsay/node/scheduler";
+import { Scheduler } from "@hearsay/node/time/scheduler";
 import { afterEach, expect, test, vi } from "vitest";
 import { until } from "../../../../node/src/testing/fake-machine.ts";
 import { FakeTime } from "../../../../node/src/testing/fake-time.ts";

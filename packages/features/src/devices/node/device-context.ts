@@ -1,9 +1,9 @@
 /** The objects that all parts of a running device share. */
 
 import type { Rng } from "@hearsay/core";
-import type { Logger } from "@hearsay/node/api";
-import type { Platform } from "@hearsay/node/platform";
-import type { TimeSource } from "@hearsay/node/scheduler";
+import type { Logger } from "@hearsay/node/api/api";
+import type { Platform } from "@hearsay/node/platform/platform";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { PeerBook } from "../protocol/peer-book.ts";
 import type { DeviceNetwork } from "./device-network.ts";
 import type { DeviceSettings } from "./device-options.ts";

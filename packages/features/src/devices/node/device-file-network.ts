@@ -4,8 +4,8 @@
  */
 
 import { formatEndpoint } from "@hearsay/core";
-import { NodeError } from "@hearsay/node/errors";
-import { parseTarget } from "@hearsay/node/target";
+import { NodeError } from "@hearsay/node/api/errors";
+import { parseTarget } from "@hearsay/node/network/target";
 import type { FileNetwork } from "../../files/node/file-network.ts";
 import { decodeReply, decodeRequest } from "../../files/protocol/messages.ts";
 import { createSigner, newKeyPair } from "../../identity/node/ed25519.ts";

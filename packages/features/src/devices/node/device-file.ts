@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { addressBytes } from "@hearsay/core";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
-import type { Hardware } from "@hearsay/node/hardware";
+import type { Hardware } from "@hearsay/node/platform/hardware";
 import type { DevicePeer } from "../protocol/messages.ts";
 import { hardwareOf } from "./hardware.ts";
 

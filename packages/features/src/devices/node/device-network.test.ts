@@ -1,7 +1,7 @@
 /** Tests the network of a device on loopback: its port, its requests, and what it refuses. */
 import { createServer } from "node:net";
 import type { Endpoint } from "@hearsay/core";
-import { systemPlatform } from "@hearsay/node/platform";
+import { systemPlatform } from "@hearsay/node/platform/platform";
 import { MemberlistCodec } from "@hearsay/wire";
 import { afterEach, expect, test } from "vitest";
 import { loopback } from "../../../../../tests/loopback.ts";

@@ -1,7 +1,7 @@
 /** Exchanges requests with gateways and other devices while the device is awake. */
 
 import type { Endpoint } from "@hearsay/core";
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 import type { SendReply } from "../../files/node/uploads.ts";
 import {
   type DeviceRequest,

@@ -1,9 +1,9 @@
 /** Checks the options of `createDevice`. */
 
-import { optionError } from "@hearsay/node/errors";
-import { checkSetting } from "@hearsay/node/option-checks";
-import { poolSettings } from "@hearsay/node/options";
-import type { PoolSettings } from "@hearsay/node/settings";
+import { optionError } from "@hearsay/node/api/errors";
+import type { PoolSettings } from "@hearsay/node/api/settings";
+import { checkSetting } from "@hearsay/node/options/option-checks";
+import { poolSettings } from "@hearsay/node/options/options";
 import type { FileSettings } from "../../files/node/file-options.ts";
 import { fileSettings } from "../../files/node/file-options.ts";
 import type { BaseDeviceOptions, DevicePower } from "./device-api.ts";

@@ -1,9 +1,9 @@
 /** What devices add to the tables of a node. */
 
-import { optionError } from "@hearsay/node/errors";
-import type { FeatureTables } from "@hearsay/node/feature-tables";
-import { checkBoolean } from "@hearsay/node/option-checks";
-import type { NodeSettings } from "@hearsay/node/settings";
+import { optionError } from "@hearsay/node/api/errors";
+import type { NodeSettings } from "@hearsay/node/api/settings";
+import type { FeatureTables } from "@hearsay/node/options/feature-tables";
+import { checkBoolean } from "@hearsay/node/options/option-checks";
 import type { WithFiles } from "../../files/node/file-tables.ts";
 import type { GatewayOptions } from "./device-api.ts";
 

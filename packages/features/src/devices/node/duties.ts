@@ -1,7 +1,7 @@
 /** Further work of devices and gateways, whose messages travel in the greetings. */
 
-import type { Logger } from "@hearsay/node/api";
-import type { Platform } from "@hearsay/node/platform";
+import type { Logger } from "@hearsay/node/api/api";
+import type { Platform } from "@hearsay/node/platform/platform";
 import type { Device } from "./device-api.ts";
 import type { DeviceSettings } from "./device-options.ts";
 

@@ -1,7 +1,7 @@
 /** A node as a gateway for devices. */
 
+import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { Feature, Host } from "@hearsay/node/feature";
-import type { NodeSettings } from "@hearsay/node/settings";
 import { filesFeature } from "../../files/node/feature.ts";
 import { stateFeature } from "../../state/node/feature.ts";
 import { devicesExtension } from "../protocol/extension.ts";

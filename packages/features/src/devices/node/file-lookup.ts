@@ -1,8 +1,8 @@
 /** Finds out which files are published, by asking gateways and other devices. */
 
 import { formatEndpoint, setNewest } from "@hearsay/core";
-import { abortable, closedError } from "@hearsay/node/errors";
-import { pause } from "@hearsay/node/pause";
+import { abortable, closedError } from "@hearsay/node/api/errors";
+import { pause } from "@hearsay/node/time/pause";
 import { unknownFile } from "../../files/node/file-service.ts";
 import { keyOf } from "../../files/node/publications.ts";
 import { decodeManifest, encodeManifest, type Manifest } from "../../files/protocol/manifest.ts";

@@ -1,6 +1,6 @@
 /** Tests how a gateway answers devices, with a protocol machine that records its answers. */
 
-import { Scheduler } from "@hearsay/node/scheduler";
+import { Scheduler } from "@hearsay/node/time/scheduler";
 import { afterEach, expect, test } from "vitest";
 import { turns } from "../../../../node/src/testing/fake-machine.ts";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";

@@ -3,9 +3,9 @@
 import { type Endpoint, emptyBytes, formatEndpoint, Rng } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Logger } from "@hearsay/node/api";
-import { ConditionLog } from "@hearsay/node/condition-log";
-import type { Platform } from "@hearsay/node/platform";
+import type { Logger } from "@hearsay/node/api/api";
+import { ConditionLog } from "@hearsay/node/log/condition-log";
+import type { Platform } from "@hearsay/node/platform/platform";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
 import { crc32 } from "@hearsay/wire";
 import type { FileCalls } from "../../files/node/file-calls.ts";

@@ -1,8 +1,8 @@
 /** Greets the home gateway of a device. A greeting exchanges reports, orders and the addresses of peers. */
 
 import { type Endpoint, emptyBytes, equalBytes, formatEndpoint } from "@hearsay/core";
-import { DEFAULT_PORT } from "@hearsay/node/options";
-import { resolveTarget } from "@hearsay/node/resolve";
+import { resolveTarget } from "@hearsay/node/network/resolve";
+import { DEFAULT_PORT } from "@hearsay/node/options/options";
 import { decodeGreetingReply, type GreetingReply } from "../protocol/messages.ts";
 import type { DeviceContext } from "./device-context.ts";
 import type { OrdersContext } from "./duties.ts";

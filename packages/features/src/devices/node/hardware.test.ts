@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { type Hardware, readHardware } from "@hearsay/node/hardware";
+import { type Hardware, readHardware } from "@hearsay/node/platform/hardware";
 import { afterAll, expect, test } from "vitest";
 import { hardwareOf, isOtherMachine, nameOfCopy } from "./hardware.ts";
 

@@ -1,7 +1,7 @@
 /** Recognises a copy of a device's folder on another machine, such as an image that was written to many memory cards. */
 
 import { createHash } from "node:crypto";
-import type { Hardware } from "@hearsay/node/hardware";
+import type { Hardware } from "@hearsay/node/platform/hardware";
 
 /** Whether these are two machines. A replaced network card makes no other machine if another one, or the serial number, remains. */
 export function isOtherMachine(a: Hardware, b: Hardware): boolean {

@@ -1,11 +1,11 @@
 /** A running device: checks the calls of the program, and owns the parts that do the work. */
 import { randomBytes } from "node:crypto";
 import { emptyBytes, Rng } from "@hearsay/core";
-import type { Logger } from "@hearsay/node/api";
-import { callOptions } from "@hearsay/node/call-options";
-import type { CallOptions } from "@hearsay/node/cancellation";
-import { abortable, closedError, throwIfAborted } from "@hearsay/node/errors";
-import type { Hardware } from "@hearsay/node/hardware";
+import type { Logger } from "@hearsay/node/api/api";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
+import { abortable, closedError, throwIfAborted } from "@hearsay/node/api/errors";
+import { callOptions } from "@hearsay/node/options/call-options";
+import type { Hardware } from "@hearsay/node/platform/hardware";
 import { SafeEmitter } from "@hearsay/node/safe-emitter";
 import type { FetchOptions, PoolFile, RemoveOptions } from "../../files/node/file-api.ts";
 import { checkFetch, checkRemove } from "../../files/node/file-checks.ts";

@@ -1,7 +1,7 @@
 /** Wakes a device up once in each period, and lets it sleep when it has nothing more to do. Asleep it has one timer and no socket. */
 
-import { closedError } from "@hearsay/node/errors";
-import { MAX_DELAY_MS } from "@hearsay/node/scheduler";
+import { closedError } from "@hearsay/node/api/errors";
+import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import type { FileService } from "../../files/node/file-service.ts";
 import type { Connection } from "./connection.ts";
 import type { DeviceContext } from "./device-context.ts";

@@ -1,11 +1,11 @@
 /** Starts a device. The code of devices is loaded with the first one. */
 
-import { debugLogger } from "@hearsay/node/debug-logger";
-import { throwIfAborted } from "@hearsay/node/errors";
+import { throwIfAborted } from "@hearsay/node/api/errors";
+import { debugLogger } from "@hearsay/node/log/debug-logger";
+import { quietLogger } from "@hearsay/node/log/quiet-logger";
 import { requireSupportedNode } from "@hearsay/node/node-version";
-import type { Platform } from "@hearsay/node/platform";
-import { quietLogger } from "@hearsay/node/quiet-logger";
-import { codecFor, keyringOf } from "@hearsay/node/shared-parts";
+import type { Platform } from "@hearsay/node/platform/platform";
+import { codecFor, keyringOf } from "@hearsay/node/platform/shared-parts";
 import type { BaseDeviceOptions, Device } from "./device-api.ts";
 import type { OpenDuty } from "./duties.ts";
 

@@ -2,7 +2,7 @@
 
 import type { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { RpcError } from "@hearsay/agent/rpc/client/rpc-error";
-import type { CallOptions } from "@hearsay/node/cancellation";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
 import type { PoolFile } from "../node/file-api.ts";
 import { FILE_OPERATIONS } from "../operations.ts";
 

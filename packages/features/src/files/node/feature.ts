@@ -1,10 +1,10 @@
 /** The distribution of files in a node. */
 
-import { requireScope } from "@hearsay/node/call-checks";
-import { callOptions } from "@hearsay/node/call-options";
-import { traced } from "@hearsay/node/diagnostics";
-import { throwIfAborted, unlessAborted } from "@hearsay/node/errors";
+import { throwIfAborted, unlessAborted } from "@hearsay/node/api/errors";
 import type { ApiHost, Calls, Feature, Host } from "@hearsay/node/feature";
+import { traced } from "@hearsay/node/log/diagnostics";
+import { requireScope } from "@hearsay/node/options/call-checks";
+import { callOptions } from "@hearsay/node/options/call-options";
 import { identityFeature } from "../../identity/node/feature.ts";
 import type { WithIdentity } from "../../identity/node/identity-options.ts";
 import { levelsFeature } from "../../levels/node/feature.ts";

@@ -1,5 +1,5 @@
 /** Files that the members of a pool distribute among each other: the options, and the methods of `HearsayNode`. */
-import type { CallOptions } from "@hearsay/node/cancellation";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
 
 export interface FileOptions {
   /**

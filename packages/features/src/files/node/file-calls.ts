@@ -3,13 +3,13 @@
  * files, or at the start if the folder has files of an earlier run.
  */
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Logger } from "@hearsay/node/api";
-import { closedError, NodeError, optionError } from "@hearsay/node/errors";
+import type { Logger } from "@hearsay/node/api/api";
+import { closedError, NodeError, optionError } from "@hearsay/node/api/errors";
+import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { Service } from "@hearsay/node/feature";
-import { pause } from "@hearsay/node/pause";
-import type { Platform } from "@hearsay/node/platform";
+import type { Platform } from "@hearsay/node/platform/platform";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
-import type { NodeSettings } from "@hearsay/node/settings";
+import { pause } from "@hearsay/node/time/pause";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import { filePrefix } from "../../state/node/reserved-keys.ts";
 import type { StatePort } from "../../state/node/state-port.ts";

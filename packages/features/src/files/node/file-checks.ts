@@ -1,9 +1,9 @@
 /** Checks the arguments of the methods for files. No code of `@hearsay/content` is loaded for that. */
 import { basename, resolve } from "node:path";
-import { checkZoneOrAll } from "@hearsay/node/call-checks";
-import { callOptions } from "@hearsay/node/call-options";
-import { optionError } from "@hearsay/node/errors";
-import { checkPath } from "@hearsay/node/option-checks";
+import { optionError } from "@hearsay/node/api/errors";
+import { checkZoneOrAll } from "@hearsay/node/options/call-checks";
+import { callOptions } from "@hearsay/node/options/call-options";
+import { checkPath } from "@hearsay/node/options/option-checks";
 import type { FetchOptions, PublishOptions, RemoveOptions } from "./file-api.ts";
 
 const maxNameBytes = 128;

@@ -1,8 +1,8 @@
 /** What the distribution of files needs from its node. `file-calls.ts` implements it. */
 
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 import type { Disk } from "@hearsay/node/disk/disk";
-import type { TimeSource } from "@hearsay/node/scheduler";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import type { StoredKey } from "../../state/node/state-port.ts";
 

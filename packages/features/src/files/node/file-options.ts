@@ -1,7 +1,7 @@
 /** Checks the option `files`, and converts it to plain data that can be sent to a worker thread. */
 import { resolve } from "node:path";
-import { optionError } from "@hearsay/node/errors";
-import { checkNames, checkPath, checkSetting } from "@hearsay/node/option-checks";
+import { optionError } from "@hearsay/node/api/errors";
+import { checkNames, checkPath, checkSetting } from "@hearsay/node/options/option-checks";
 import type { FileOptions } from "./file-api.ts";
 
 export interface FileSettings {

@@ -15,7 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { removeLeftovers } from "@hearsay/node/disk/temporary-folder";
-import { systemTime } from "@hearsay/node/scheduler";
+import { systemTime } from "@hearsay/node/time/scheduler";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { leaveLock } from "../../../../node/src/testing/leave-lock.ts";
 import { createSigner, newKeyPair } from "../../identity/node/ed25519.ts";

@@ -1,6 +1,6 @@
 /** Publishes, fetches and lists files. Loaded when a node first uses files. */
 
-import { abortable, abortedError, closedError, NodeError, throwIfAborted } from "@hearsay/node/errors";
+import { abortable, abortedError, closedError, NodeError, throwIfAborted } from "@hearsay/node/api/errors";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import { deleteChunk } from "../protocol/chunk-set.ts";
 import type { Manifest } from "../protocol/manifest.ts";

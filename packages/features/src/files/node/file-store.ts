@@ -2,9 +2,9 @@
 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { NodeError, systemCode } from "@hearsay/node/api/errors";
 import { type Disk, type DiskFile, exact } from "@hearsay/node/disk/disk";
 import { type FolderLock, lockName } from "@hearsay/node/disk/folder-lock";
-import { NodeError, systemCode } from "@hearsay/node/errors";
 import { chunkBytesFor, chunkLength, type Manifest, maxFileBytes } from "../protocol/manifest.ts";
 import { hashBytes, leafHash, merkleRoot } from "../protocol/merkle.ts";
 import { sha256 } from "./hash.ts";

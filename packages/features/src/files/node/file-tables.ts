@@ -1,6 +1,6 @@
 /** What files add to the tables of a node. */
 
-import type { FeatureTables } from "@hearsay/node/feature-tables";
+import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import type { FileNodeOptions } from "./file-api.ts";
 import { type FileSettings, fileSettings } from "./file-options.ts";
 

@@ -7,7 +7,7 @@
  */
 
 import { setNewest } from "@hearsay/core";
-import { NodeError } from "@hearsay/node/errors";
+import { NodeError } from "@hearsay/node/api/errors";
 import type { Signer } from "../../identity/protocol/signer.ts";
 import { filePrefix } from "../../state/node/reserved-keys.ts";
 import type { StoredKey } from "../../state/node/state-port.ts";

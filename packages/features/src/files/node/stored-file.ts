@@ -12,9 +12,9 @@
 
 import { constants } from "node:fs";
 import { join } from "node:path";
+import { systemCode } from "@hearsay/node/api/errors";
 import type { Disk, DiskFile } from "@hearsay/node/disk/disk";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
-import { systemCode } from "@hearsay/node/errors";
 import { addChunk, allChunks, chunkSetBytes, countChunks, deleteChunk, hasChunk } from "../protocol/chunk-set.ts";
 import { chunkCount, chunkLength, decodeManifest, encodeManifest, type Manifest } from "../protocol/manifest.ts";
 import { hashBytes, leafHash, merkleRoot } from "../protocol/merkle.ts";

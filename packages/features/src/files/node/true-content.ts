@@ -1,6 +1,7 @@
 /** Checks of content that is read from a file or a stream: that it is what was published, and that its file has not changed meanwhile. */
+
+import { NodeError } from "@hearsay/node/api/errors";
 import type { FileStats } from "@hearsay/node/disk/disk";
-import { NodeError } from "@hearsay/node/errors";
 import { chunkBytesFor } from "../protocol/manifest.ts";
 import { leafHash, merkleRoot } from "../protocol/merkle.ts";
 import type { PoolFile } from "./file-api.ts";

@@ -2,7 +2,7 @@
 
 import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { parseDuration } from "@hearsay/agent/duration";
-import { NodeError } from "@hearsay/node/errors";
+import { NodeError } from "@hearsay/node/api/errors";
 import { initIdentity, issueAdmission } from "../node/authority.ts";
 
 const DEFAULT_VALID = "720h";

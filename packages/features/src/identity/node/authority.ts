@@ -1,6 +1,6 @@
 /** The files, tickets and revocations of `hearsay identity`. The authority of a pool has an identity file like that of a node. */
 
-import { NodeError } from "@hearsay/node/errors";
+import { NodeError } from "@hearsay/node/api/errors";
 import { issueRevocation, revocationBytes } from "../protocol/revocation.ts";
 import { issueTicket } from "../protocol/ticket.ts";
 import { createSigner } from "./ed25519.ts";

@@ -1,7 +1,7 @@
 /** Signed claims in a node. */
 
+import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { ApiPart, Calls, Feature, Host } from "@hearsay/node/feature";
-import type { NodeSettings } from "@hearsay/node/settings";
 import { identityExtension } from "../protocol/extension.ts";
 import type { Signer } from "../protocol/signer.ts";
 import type { IdentityApi } from "./identity-api.ts";

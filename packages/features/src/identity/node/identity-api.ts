@@ -1,6 +1,6 @@
 /** The options for signed claims, and `node.identity`. */
 
-import type { CallOptions } from "@hearsay/node/cancellation";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
 
 export interface IdentityOptions {
   /**

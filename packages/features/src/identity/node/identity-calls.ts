@@ -2,10 +2,10 @@
 
 import { Acceptance } from "@hearsay/mesh/acceptance";
 import type { MeshEvent } from "@hearsay/mesh/types";
-import type { Member } from "@hearsay/node/api";
-import { NodeError, optionError } from "@hearsay/node/errors";
+import type { Member } from "@hearsay/node/api/api";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
+import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { Host, Service } from "@hearsay/node/feature";
-import type { NodeSettings } from "@hearsay/node/settings";
 import type { SerfMember } from "@hearsay/serf";
 import { Identity } from "../protocol/extension.ts";
 import { maxRevocations } from "../protocol/revocations.ts";

@@ -1,7 +1,7 @@
 import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { systemPlatform } from "@hearsay/node/platform";
+import { systemPlatform } from "@hearsay/node/platform/platform";
 import { afterAll, describe, expect, test } from "vitest";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 import { createSigner, newKeyPair } from "./ed25519.ts";

@@ -3,14 +3,14 @@
  * its owner alone (mode 0600). No message contains the private key.
  */
 
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
+import { NodeError, systemCode } from "@hearsay/node/api/errors";
 import { type Disk, realDisk } from "@hearsay/node/disk/disk";
 import { JsonFile } from "@hearsay/node/disk/json-file";
 import { isDiskTrouble, replaceFile } from "@hearsay/node/disk/replace-file";
 import { TextFileError } from "@hearsay/node/disk/text-file";
 import { requireWritableFolder } from "@hearsay/node/disk/writable-folder";
-import { NodeError, systemCode } from "@hearsay/node/errors";
-import type { Platform } from "@hearsay/node/platform";
+import type { Platform } from "@hearsay/node/platform/platform";
 import type { Signer } from "../protocol/signer.ts";
 import { createSigner, isKeyPair, type KeyPair, newKeyPair } from "./ed25519.ts";
 

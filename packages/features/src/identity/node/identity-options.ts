@@ -1,9 +1,9 @@
 /** Checks the options for signed claims, and converts them to plain data that can be sent to a worker thread. */
 
-import type { Logger } from "@hearsay/node/api";
-import { optionError } from "@hearsay/node/errors";
-import { checkBoolean, checkPath } from "@hearsay/node/option-checks";
-import { warnOnce } from "@hearsay/node/process-warning";
+import type { Logger } from "@hearsay/node/api/api";
+import { optionError } from "@hearsay/node/api/errors";
+import { warnOnce } from "@hearsay/node/log/process-warning";
+import { checkBoolean, checkPath } from "@hearsay/node/options/option-checks";
 import { ticketBytes, validUntil } from "../protocol/ticket.ts";
 import type { TrustSettings } from "../protocol/trust.ts";
 import type { IdentityOptions } from "./identity-api.ts";

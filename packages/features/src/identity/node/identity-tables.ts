@@ -1,11 +1,11 @@
 /** What signed claims add to the tables of a node. */
 
 import type { MeshEvent } from "@hearsay/mesh/types";
-import { normal } from "@hearsay/node/drop-text";
-import type { FeatureTables } from "@hearsay/node/feature-tables";
+import type { NodeSettings } from "@hearsay/node/api/settings";
+import { normal } from "@hearsay/node/log/drop-text";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";
 import type { MetricSpec } from "@hearsay/node/metrics/metric-table";
-import type { NodeSettings } from "@hearsay/node/settings";
+import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import type { KeysOptions } from "../../state/node/state-api.ts";
 import { stateSettings } from "../../state/node/state-options.ts";
 import type { IdentityEvent, UnprovenReason } from "../protocol/types.ts";

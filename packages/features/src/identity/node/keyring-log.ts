@@ -2,7 +2,7 @@
 
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { MeshEvent } from "@hearsay/mesh/types";
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 import { Identity } from "../protocol/extension.ts";
 import type { SignedClaimSettings } from "./identity-options.ts";
 

@@ -3,11 +3,11 @@
  * It has the form in which `hearsay identity revoke` prints them, as a JSON array. The signatures are checked when they are used.
  */
 
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
+import { systemCode } from "@hearsay/node/api/errors";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { JsonFile } from "@hearsay/node/disk/json-file";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
-import { systemCode } from "@hearsay/node/errors";
 import { revocationBytesOf, revocationText } from "./authority.ts";
 
 export class RevocationFile {

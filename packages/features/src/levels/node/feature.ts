@@ -1,9 +1,9 @@
 /** The connection of a node with other zones. Its code is loaded only with the option `levels`. */
 
-import { requireScope } from "@hearsay/node/call-checks";
-import { callOptions } from "@hearsay/node/call-options";
-import { unlessAborted } from "@hearsay/node/errors";
+import { unlessAborted } from "@hearsay/node/api/errors";
 import type { ApiPart, Calls, Feature, Host } from "@hearsay/node/feature";
+import { requireScope } from "@hearsay/node/options/call-checks";
+import { callOptions } from "@hearsay/node/options/call-options";
 import { levelsExtension } from "../protocol/extension.ts";
 import type { LevelsApi } from "./levels-api.ts";
 import { levelsTables } from "./levels-tables.ts";

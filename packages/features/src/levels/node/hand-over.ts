@@ -1,8 +1,8 @@
 /** Hands over a leaving node's data of several zones to a member that stays. */
 
 import type { WideScope } from "@hearsay/mesh/scope-names";
-import type { Logger } from "@hearsay/node/api";
-import type { TimeSource } from "@hearsay/node/scheduler";
+import type { Logger } from "@hearsay/node/api/api";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { Levels } from "../protocol/levels.ts";
 
 /** Longest time that a leaving node takes to hand over its data or to relay events, and time between two checks: ms. */

@@ -1,6 +1,6 @@
 /** Which zones a change of all keys reaches, and what it reports, with zones that fail in different ways. */
 
-import type { KeyResult } from "@hearsay/node/serf-api";
+import type { KeyResult } from "@hearsay/node/api/serf-api";
 import { expect, test } from "vitest";
 import type { ZoneKeyReply, ZoneKeyResult } from "../protocol/key-messages.ts";
 import { changeKeysOfAll } from "./key-change.ts";

@@ -3,8 +3,8 @@
  * after another carries out the change. It ends at the first zone in which a member fails.
  */
 
-import { NodeError } from "@hearsay/node/errors";
-import type { KeyResult, KeyResultOfZone } from "@hearsay/node/serf-api";
+import { NodeError } from "@hearsay/node/api/errors";
+import type { KeyResult, KeyResultOfZone } from "@hearsay/node/api/serf-api";
 import type { KeyOperation } from "@hearsay/serf";
 import type { ReachableZone, ZoneKeyReply, ZoneKeyRequest, ZoneKeyResult } from "../protocol/key-messages.ts";
 

@@ -1,6 +1,6 @@
 /** The options and results of levels: pools of several zones that are joined by bridges. */
 
-import type { CallOptions } from "@hearsay/node/cancellation";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
 
 /** Options of `createNode` for a node whose pool is one zone of several. */
 export interface LevelsOptions {

@@ -1,10 +1,10 @@
 /** Checks the option `levels`, and converts it to plain data that can be sent to a worker thread. */
 
 import { checkRegionName, checkZoneName } from "@hearsay/mesh/scope-names";
-import { checkAdvertise, checkBind, checkSeeds } from "@hearsay/node/address-options";
-import { NodeError, optionError } from "@hearsay/node/errors";
-import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/option-checks";
-import type { NodeSettings } from "@hearsay/node/settings";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
+import type { NodeSettings } from "@hearsay/node/api/settings";
+import { checkAdvertise, checkBind, checkSeeds } from "@hearsay/node/options/address-options";
+import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
 import type { LevelsOptions } from "./levels-api.ts";
 
 /** Default port of bridges for other zones, as Consul's `ports.serf_wan`. */

@@ -1,10 +1,10 @@
 /** What levels add to the tables of a node. */
 
-import { newer, normal } from "@hearsay/node/drop-text";
-import type { FeatureTables } from "@hearsay/node/feature-tables";
+import type { NodeSettings } from "@hearsay/node/api/settings";
+import { newer, normal } from "@hearsay/node/log/drop-text";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";
 import type { ByLabel, MetricSpec } from "@hearsay/node/metrics/metric-table";
-import type { NodeSettings } from "@hearsay/node/settings";
+import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import type { WithIdentity } from "../../identity/node/identity-options.ts";
 import type { LevelsNodeOptions } from "./levels-api.ts";
 import { type LevelsSettings, levelsSettings } from "./levels-options.ts";

@@ -6,13 +6,13 @@
 import { formatEndpoint, wanConfig } from "@hearsay/core";
 import { zoneOf } from "@hearsay/mesh/scope-names";
 import type { MeshEvent } from "@hearsay/mesh/types";
-import type { Logger } from "@hearsay/node/api";
-import type { Binding } from "@hearsay/node/binding";
-import type { Engine } from "@hearsay/node/engine";
-import { NodeError } from "@hearsay/node/errors";
+import type { Logger } from "@hearsay/node/api/api";
+import { NodeError } from "@hearsay/node/api/errors";
+import type { NodeSettings } from "@hearsay/node/api/settings";
+import type { Engine } from "@hearsay/node/engine/engine";
 import type { Host } from "@hearsay/node/feature";
+import type { Binding } from "@hearsay/node/network/binding";
 import { makeEngine, makeMachine, type PoolMachine } from "@hearsay/node/serf-machine";
-import type { NodeSettings } from "@hearsay/node/settings";
 import type { WithDetectors } from "../../detectors/node/detector-tables.ts";
 import { identityFeature, type SavedIdentity } from "../../identity/node/feature.ts";
 import type { WithIdentity } from "../../identity/node/identity-options.ts";

@@ -1,7 +1,7 @@
 /** The way of key changes between zones: which bridges are asked, and what happens if they do not answer. */
 import { Rng } from "@hearsay/core";
-import { closedError } from "@hearsay/node/errors";
-import type { KeyResult } from "@hearsay/node/serf-api";
+import { closedError } from "@hearsay/node/api/errors";
+import type { KeyResult } from "@hearsay/node/api/serf-api";
 import { expect, test } from "vitest";
 import {
   decodeZoneKeyReply,

@@ -6,11 +6,11 @@
 import { evictOldest, type Rng } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Logger } from "@hearsay/node/api";
-import { abortable, NodeError } from "@hearsay/node/errors";
-import { KeyQueue } from "@hearsay/node/key-queue";
-import type { TimeSource } from "@hearsay/node/scheduler";
-import type { KeyResult } from "@hearsay/node/serf-api";
+import type { Logger } from "@hearsay/node/api/api";
+import { abortable, NodeError } from "@hearsay/node/api/errors";
+import type { KeyResult } from "@hearsay/node/api/serf-api";
+import { KeyQueue } from "@hearsay/node/keys/key-queue";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { KeyOperation } from "@hearsay/serf";
 import { Identity } from "../../identity/protocol/extension.ts";
 import { LevelsPort, type LevelsPortEvent } from "../protocol/extension.ts";

@@ -1,4 +1,4 @@
-import { isWide, requireScope } from "@hearsay/node/call-checks";
+import { isWide, requireScope } from "@hearsay/node/options/call-checks";
 import { expect, test } from "vitest";
 import { resultText } from "../../../../node/src/testing/plain-text.ts";
 import { identityAbove, identityInZone, signerAbove } from "./zone-identity.ts";

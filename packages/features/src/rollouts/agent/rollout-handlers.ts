@@ -9,8 +9,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { runScript } from "@hearsay/agent/handlers/run-script";
 import { oneLine } from "@hearsay/agent/rpc/join-error";
-import type { BaseNode, Logger } from "@hearsay/node/api";
-import { NodeError } from "@hearsay/node/errors";
+import type { BaseNode, Logger } from "@hearsay/node/api/api";
+import { NodeError } from "@hearsay/node/api/errors";
 import type { RolloutApi, RolloutOptions } from "../node/rollout-api.ts";
 
 /** Time between two attempts to learn the installed version: ms. */

@@ -8,7 +8,7 @@ import { agentSettings } from "@hearsay/agent/config/settings";
 import { parseDuration } from "@hearsay/agent/duration";
 import { AgentLog } from "@hearsay/agent/log/agent-log";
 import { oneLine } from "@hearsay/agent/rpc/join-error";
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 import type { Device } from "../../devices/node/device-api.ts";
 import { commandOptions } from "../agent/rollout-handlers.ts";
 import type { DeviceOptions, RolloutOptions } from "../node/rollout-api.ts";

@@ -3,7 +3,7 @@
  * has a state file, and in the shared map if the member is one of those that may.
  */
 
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";

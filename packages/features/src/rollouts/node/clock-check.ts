@@ -4,7 +4,7 @@
  */
 
 import { revisionOf } from "@hearsay/mesh/capabilities";
-import { NodeError } from "@hearsay/node/errors";
+import { NodeError } from "@hearsay/node/api/errors";
 import type { NodePort } from "@hearsay/node/node-port";
 import { stateDefaults } from "../../state/protocol/config/config.ts";
 

@@ -1,7 +1,7 @@
 /** Staged roll-outs in a node. Those of members run in the main thread, and those of devices beside the protocol machine. */
 
+import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { ApiHost, ApiPart, Feature, Host, Service } from "@hearsay/node/feature";
-import type { NodeSettings } from "@hearsay/node/settings";
 import { devicesFeature } from "../../devices/node/feature.ts";
 import { filesFeature } from "../../files/node/feature.ts";
 import { stateFeature } from "../../state/node/feature.ts";

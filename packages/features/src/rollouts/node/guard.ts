@@ -1,6 +1,6 @@
 /** The roll-outs that a member or device obeys if it has a list of operators. `signed.ts` of the package `content` has the rules. */
 
-import type { Logger } from "@hearsay/node/api";
+import type { Logger } from "@hearsay/node/api/api";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";

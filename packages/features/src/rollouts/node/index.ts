@@ -1,17 +1,17 @@
 /** Implements `RolloutApi`: checks the arguments, and loads the code of roll-outs when a program first uses it. */
 
 import { resolve } from "node:path";
-import type { Logger } from "@hearsay/node/api";
-import { callOptions } from "@hearsay/node/call-options";
-import type { CallOptions } from "@hearsay/node/cancellation";
-import { NodeError, optionError, show, throwIfAborted } from "@hearsay/node/errors";
+import type { Logger } from "@hearsay/node/api/api";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
+import { NodeError, optionError, show, throwIfAborted } from "@hearsay/node/api/errors";
+import type { MetricFamily } from "@hearsay/node/api/metric-api";
+import type { IncomingQuery } from "@hearsay/node/api/serf-api";
+import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { ApiHost, ApiPart, Calls } from "@hearsay/node/feature";
 import type { NodeMeasures } from "@hearsay/node/metrics/measures";
-import type { MetricFamily } from "@hearsay/node/metrics/metric-api";
 import { readMetrics } from "@hearsay/node/metrics/metric-table";
 import type { NodePort } from "@hearsay/node/node-port";
-import type { IncomingQuery } from "@hearsay/node/serf-api";
-import type { NodeSettings } from "@hearsay/node/settings";
+import { callOptions } from "@hearsay/node/options/call-options";
 import { aggregatesFeature } from "../../aggregates/node/feature.ts";
 import { filesFeature } from "../../files/node/feature.ts";
 import type { FileCalls } from "../../files/node/file-calls.ts";

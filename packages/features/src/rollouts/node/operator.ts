@@ -1,8 +1,8 @@
 /** Starts and changes roll-outs, for `node.rollouts`. */
 
-import type { Logger } from "@hearsay/node/api";
-import { NodeError, optionError } from "@hearsay/node/errors";
-import { checkSetting } from "@hearsay/node/option-checks";
+import type { Logger } from "@hearsay/node/api/api";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { checkSetting } from "@hearsay/node/options/option-checks";
 import { checkAggregateName } from "../../aggregates/node/open-aggregates.ts";
 import {
   applyTimeoutOf,

@@ -1,8 +1,8 @@
 /** Checks the names and options of roll-outs, for members and for devices. */
 
-import type { Logger } from "@hearsay/node/api";
-import { optionError } from "@hearsay/node/errors";
-import { checkSetting } from "@hearsay/node/option-checks";
+import type { Logger } from "@hearsay/node/api/api";
+import { optionError } from "@hearsay/node/api/errors";
+import { checkSetting } from "@hearsay/node/options/option-checks";
 import { isPublicKey } from "../../files/node/file-options.ts";
 import type { RolloutOptions } from "./rollout-api.ts";
 

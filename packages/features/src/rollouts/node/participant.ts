@@ -4,8 +4,8 @@
  */
 
 import type { Disk } from "@hearsay/node/disk/disk";
-import { pause } from "@hearsay/node/pause";
-import type { Scheduler, TimerHandle } from "@hearsay/node/scheduler";
+import { pause } from "@hearsay/node/time/pause";
+import type { Scheduler, TimerHandle } from "@hearsay/node/time/scheduler";
 import { isVersion } from "../../files/protocol/manifest.ts";
 import { keyPrefix, type Report, targetOf, wantedVersion } from "../protocol/member.ts";
 import { applyTimeoutOf, type Marks, type Plan, phaseOf } from "../protocol/plan.ts";

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { realDisk } from "@hearsay/node/disk/disk";
-import { Scheduler } from "@hearsay/node/scheduler";
+import { Scheduler } from "@hearsay/node/time/scheduler";
 import { afterAll, describe, expect, test } from "vitest";
 import { turns } from "../../../../node/src/testing/fake-machine.ts";
 import { rolloutPrefix } from "../../state/node/reserved-keys.ts";

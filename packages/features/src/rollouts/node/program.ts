@@ -1,7 +1,7 @@
 /** The calls of a member or device to the program whose versions it rolls out, each with a time limit. */
 
-import { NodeError } from "@hearsay/node/errors";
-import type { TimeSource } from "@hearsay/node/scheduler";
+import { NodeError } from "@hearsay/node/api/errors";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { versionProblem } from "../protocol/plan.ts";
 import type { RolloutOptions } from "./rollout-api.ts";
 

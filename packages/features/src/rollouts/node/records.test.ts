@@ -1,6 +1,6 @@
 /** Any member of the pool can write the records. Invalid ones must neither throw nor hide valid ones. */
 
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { rolloutPrefix } from "../../state/node/reserved-keys.ts";

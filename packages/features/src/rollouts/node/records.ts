@@ -2,7 +2,7 @@
 
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import { finish, hashText } from "@hearsay/mesh/hash";
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import { filePrefix, rolloutPrefix } from "../../state/node/reserved-keys.ts";
 import type { StatePort, StoredShared } from "../../state/node/state-port.ts";
 import { decodeValue, encodeValue } from "../../state/node/value-codec.ts";

@@ -1,6 +1,6 @@
 /** The public API of staged roll-outs. Part of `HearsayNode` in `api.ts`. */
 
-import type { CallOptions } from "@hearsay/node/cancellation";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
 import type { BaseDeviceOptions } from "../../devices/node/device-api.ts";
 
 /** How this process takes part in the roll-outs of a name. */

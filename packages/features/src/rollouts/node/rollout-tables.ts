@@ -1,6 +1,6 @@
 /** What roll-outs add to the tables of a node. Their metrics are not among them, because the main thread reads those. */
 
-import type { FeatureTables } from "@hearsay/node/feature-tables";
+import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import { checkOperators } from "./option-checks.ts";
 import type { RolloutNodeOptions } from "./rollout-api.ts";
 

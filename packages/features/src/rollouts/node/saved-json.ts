@@ -1,6 +1,7 @@
 /** Reads the small JSON files in which members and devices keep the state of their roll-outs. */
+
+import { systemCode } from "@hearsay/node/api/errors";
 import type { Disk } from "@hearsay/node/disk/disk";
-import { systemCode } from "@hearsay/node/errors";
 
 /** Undefined if the file is missing or damaged: the next change replaces it. Rejects with the system's error if it cannot be read. */
 export async function readSavedJson(path: string, disk: Disk): Promise<unknown> {

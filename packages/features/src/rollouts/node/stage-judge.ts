@@ -3,8 +3,8 @@
  * All of them decide by the same rules and take turns at writing, so no node coordinates a roll-out.
  */
 
-import type { Logger } from "@hearsay/node/api";
-import { NodeError } from "@hearsay/node/errors";
+import type { Logger } from "@hearsay/node/api/api";
+import { NodeError } from "@hearsay/node/api/errors";
 import { addCounts, countDevices, type DeviceCount } from "../protocol/device-count.ts";
 import type { Findings } from "../protocol/findings.ts";
 import { GateWatch, judge, type StageCount, type Verdict } from "../protocol/gate.ts";

@@ -2,8 +2,8 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Refusal } from "@hearsay/agent/operations/refusal";
-import type { BaseNode } from "@hearsay/node/api";
-import type { Scope } from "@hearsay/node/serf-api";
+import type { BaseNode } from "@hearsay/node/api/api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import type { KeysApi, StateValue } from "../node/state-api.ts";
 
 /**

@@ -2,7 +2,7 @@
 
 import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Flags, UsageError } from "@hearsay/agent/cli/spec";
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 
 export interface StateChoice {
   readonly shared: boolean;

@@ -9,10 +9,10 @@
  */
 
 import { constants } from "node:fs";
+import type { NodeError } from "@hearsay/node/api/errors";
 import { type Disk, exact, type SyncFile } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFileSync } from "@hearsay/node/disk/replace-file";
-import type { NodeError } from "@hearsay/node/errors";
 import type { SavedGeneration, SavedTable } from "./generation-lines.ts";
 import { generationLine, parseGenerationLine } from "./generation-lines.ts";
 import { readWhole, stateFileError } from "./state-file.ts";

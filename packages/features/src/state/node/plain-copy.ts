@@ -4,7 +4,7 @@
  * could replace the value.
  */
 
-import { NodeError } from "@hearsay/node/errors";
+import { NodeError } from "@hearsay/node/api/errors";
 
 /** Deepest nesting of arrays and objects. A deeper one is a mistake, or would exhaust the stack. */
 export const MAX_DEPTH = 200;

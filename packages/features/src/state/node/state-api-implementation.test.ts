@@ -1,6 +1,6 @@
 /** Tests which arguments the API of replicated state passes on, and which data a program sees. */
 
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import { describe, expect, test } from "vitest";
 import type { SharedState } from "./state-api.ts";
 import { stateApi } from "./state-api-implementation.ts";

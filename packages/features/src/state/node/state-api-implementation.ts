@@ -1,9 +1,9 @@
 /** Implements the public API of replicated state: checks arguments, encodes and decodes values, and delivers changes. */
 
-import { checkScope, requireScope } from "@hearsay/node/call-checks";
-import { callOptions } from "@hearsay/node/call-options";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import type { ApiHost, ApiPart } from "@hearsay/node/feature";
-import type { Scope } from "@hearsay/node/serf-api";
+import { checkScope, requireScope } from "@hearsay/node/options/call-checks";
+import { callOptions } from "@hearsay/node/options/call-options";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type {
   KeysApi,

@@ -3,8 +3,8 @@
  * `Member.capabilities` receive any of it; Serf agents receive nothing.
  */
 
-import type { CallOptions } from "@hearsay/node/cancellation";
-import type { Scope } from "@hearsay/node/serf-api";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import type { StateConfig } from "../protocol/config/config.ts";
 
 /** A value that JSON can hold. As in JSON, -0 is read as 0, and properties of an array other than its elements are lost. */

@@ -1,5 +1,5 @@
 /** Tests the service of replicated state over a protocol machine that notes its commands. */
-import type { Scope } from "@hearsay/node/serf-api";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import { expect, test } from "vitest";
 import { fakeHost } from "../../../../node/src/testing/fake-host.ts";
 import { errorText } from "../../../../node/src/testing/plain-text.ts";

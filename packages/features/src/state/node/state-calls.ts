@@ -4,7 +4,7 @@
  */
 
 import type { ExtensionClass } from "@hearsay/mesh/extension";
-import { abortable, optionError, throwIfAborted } from "@hearsay/node/errors";
+import { abortable, optionError, throwIfAborted } from "@hearsay/node/api/errors";
 import type { Host, Service } from "@hearsay/node/feature";
 import { stateDefaults } from "../protocol/config/config.ts";
 import { StateExtension, type StateExtensionEvent } from "../protocol/extension.ts";

@@ -3,11 +3,11 @@
  * itself.
  */
 
-import { checkScope } from "@hearsay/node/call-checks";
-import { callOptions, lenient } from "@hearsay/node/call-options";
-import { NodeError, optionError, show } from "@hearsay/node/errors";
-import { checkSetting } from "@hearsay/node/option-checks";
-import type { Scope } from "@hearsay/node/serf-api";
+import { NodeError, optionError, show } from "@hearsay/node/api/errors";
+import type { Scope } from "@hearsay/node/api/serf-api";
+import { checkScope } from "@hearsay/node/options/call-checks";
+import { callOptions, lenient } from "@hearsay/node/options/call-options";
+import { checkSetting } from "@hearsay/node/options/option-checks";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type { ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
 

@@ -1,6 +1,6 @@
 /** Converts errors of replicated state and counters to `NodeError`s. */
 
-import { NodeError, type NodeErrorCode } from "@hearsay/node/errors";
+import { NodeError, type NodeErrorCode } from "@hearsay/node/api/errors";
 import { CounterError, type CounterErrorCode } from "../../counters/protocol/counter-errors.ts";
 import { StateError, type StateErrorCode } from "../protocol/config/errors.ts";
 

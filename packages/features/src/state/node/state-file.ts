@@ -8,10 +8,10 @@
  */
 
 import zlib from "node:zlib";
+import { NodeError, systemCode } from "@hearsay/node/api/errors";
 import { type Disk, type DiskFile, exact, type SyncFile } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
-import { NodeError, systemCode } from "@hearsay/node/errors";
 import type { SavedGeneration } from "./generation-lines.ts";
 import { generationLine, parseGenerationLine } from "./generation-lines.ts";
 

@@ -1,7 +1,7 @@
 /** Checks the options for replicated state, and converts them to plain data that can be sent to a worker thread. */
 
-import { optionError } from "@hearsay/node/errors";
-import { checkNames, checkPath, checkSetting, inOptionWords } from "@hearsay/node/option-checks";
+import { optionError } from "@hearsay/node/api/errors";
+import { checkNames, checkPath, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
 import { checkedConfig, type StateConfig, stateDefaults } from "../protocol/config/config.ts";
 import type { KeysOptions } from "./state-api.ts";
 

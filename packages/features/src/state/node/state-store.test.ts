@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Rng } from "@hearsay/core";
 import { realDisk } from "@hearsay/node/disk/disk";
-import { systemTime } from "@hearsay/node/scheduler";
+import { systemTime } from "@hearsay/node/time/scheduler";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { fileVersion } from "../../../../node/src/testing/file-version.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";

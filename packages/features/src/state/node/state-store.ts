@@ -4,14 +4,14 @@
  */
 
 import { resolve } from "node:path";
-import type { Logger } from "@hearsay/node/api";
-import { ConditionLog } from "@hearsay/node/condition-log";
+import type { Logger } from "@hearsay/node/api/api";
+import { NodeError } from "@hearsay/node/api/errors";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { isDiskTrouble } from "@hearsay/node/disk/replace-file";
-import { NodeError } from "@hearsay/node/errors";
-import { within } from "@hearsay/node/pause";
-import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/scheduler";
+import { ConditionLog } from "@hearsay/node/log/condition-log";
+import { within } from "@hearsay/node/time/pause";
+import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/time/scheduler";
 import { StateError } from "../protocol/config/errors.ts";
 import type { ReplicatedState } from "../protocol/replicated-state.ts";
 import { CounterLog, readCounterLog } from "./counter-log.ts";

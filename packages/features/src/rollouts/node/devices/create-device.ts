@@ -1,6 +1,6 @@
 /** `createDevice`: a device whose duty is to take part in roll-outs. */
 
-import { type Platform, systemPlatform } from "@hearsay/node/platform";
+import { type Platform, systemPlatform } from "@hearsay/node/platform/platform";
 import type { Device } from "../../../devices/node/device-api.ts";
 import { startDevice } from "../../../devices/node/start-device.ts";
 import type { DeviceOptions } from "../rollout-api.ts";

@@ -5,9 +5,9 @@
  * devices that sleep.
  */
 
-import type { Logger } from "@hearsay/node/api";
-import { pause } from "@hearsay/node/pause";
-import type { TimeSource } from "@hearsay/node/scheduler";
+import type { Logger } from "@hearsay/node/api/api";
+import { pause } from "@hearsay/node/time/pause";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { OrdersContext } from "../../../devices/node/duties.ts";
 import {
   type DeviceOrder,

@@ -1,8 +1,8 @@
 /** The roll-outs that a device takes part in. Its reports and orders travel in its greetings to a gateway. */
 
 import { join } from "node:path";
-import { optionError } from "@hearsay/node/errors";
-import { checkNames } from "@hearsay/node/option-checks";
+import { optionError } from "@hearsay/node/api/errors";
+import { checkNames } from "@hearsay/node/options/option-checks";
 import type { DeviceDuty, OpenDuty, OrdersContext } from "../../../devices/node/duties.ts";
 import { encodeDeviceReport, isDeviceVersion, maxDeviceVersionBytes } from "../../protocol/device-messages.ts";
 import { Guard } from "../guard.ts";

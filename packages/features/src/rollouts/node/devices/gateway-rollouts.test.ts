@@ -1,6 +1,6 @@
 /** Tests the orders of a gateway to its devices, and when it counts them, in virtual time. */
 
-import { Scheduler } from "@hearsay/node/scheduler";
+import { Scheduler } from "@hearsay/node/time/scheduler";
 import { expect, test } from "vitest";
 import { turns } from "../../../../../node/src/testing/fake-machine.ts";
 import { recordingLogger } from "../../../../../node/src/testing/recording-logger.ts";

@@ -3,7 +3,7 @@
  * members, and helps to decide when the next stage begins.
  */
 
-import type { Scheduler, TimerHandle } from "@hearsay/node/scheduler";
+import type { Scheduler, TimerHandle } from "@hearsay/node/time/scheduler";
 import type { GatewayCount } from "../../protocol/device-count.ts";
 import {
   type DeviceOrder,

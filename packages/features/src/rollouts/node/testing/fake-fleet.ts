@@ -1,8 +1,8 @@
 /** Gateways and sleeping devices in virtual time, without a network, for tests of their roll-outs. */
 
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import { rendezvous } from "@hearsay/node/rendezvous";
-import { Scheduler } from "@hearsay/node/scheduler";
+import { Scheduler } from "@hearsay/node/time/scheduler";
 import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
 import { recordingLogger } from "../../../../../node/src/testing/recording-logger.ts";
 import type { StatePort, StoredShared } from "../../../state/node/state-port.ts";

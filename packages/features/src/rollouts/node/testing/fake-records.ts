@@ -1,6 +1,6 @@
 /** Members of a pool that share the records of roll-outs at once, in virtual time and without a network. */
 
-import type { Member } from "@hearsay/node/api";
+import type { Member } from "@hearsay/node/api/api";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
 import type { StatePort, StoredShared } from "../../../state/node/state-port.ts";

@@ -1,0 +1,167 @@
+/** The public API of a node in a raw memberlist pool: the result and the options of `createMemberlist`. */
+
+import type { MemberStateName } from "@hearsay/core";
+import type { BaseEventMap, Explanation, JoinResult, NodeStats, SelectOptions } from "./api.ts";
+import type { CallOptions } from "./cancellation.ts";
+import type { TypedEmitter } from "./emitter-api.ts";
+import type { MetricFamily } from "./metric-api.ts";
+import type { PoolOptions } from "./options-api.ts";
+
+/** A member of a raw memberlist pool. A snapshot: the object does not change later, and `meta` is a copy. */
+export interface RawMember {
+  readonly name: string;
+  /** IP address. */
+  readonly address: string;
+  readonly port: number;
+  /** Metadata that the member's application has set; at most 512 bytes. */
+  readonly meta: Uint8Array;
+  readonly state: MemberStateName;
+  readonly incarnation: number;
+  /** Start of the present state, as this node saw it. */
+  readonly since: Date;
+  /** memberlist protocol versions. */
+  readonly protocolMin: number;
+  readonly protocolMax: number;
+  readonly protocolCur: number;
+  /** Versions of the application's protocol. */
+  readonly delegateMin: number;
+  readonly delegateMax: number;
+  readonly delegateCur: number;
+}
+
+export type RawMemberEventType = "member-join" | "member-leave" | "member-update" | "member-suspect" | "member-refuted";
+
+export interface RawMemberEvent {
+  readonly type: RawMemberEventType;
+  /** After `member-leave`, `state` is `dead` for a failed member and `left` for a graceful leave. */
+  readonly member: RawMember;
+  readonly time: Date;
+}
+
+/** Events of a raw pool's node, with the arguments of their listeners. */
+export interface MemberlistEventMap
+  extends Record<RawMemberEventType, [RawMember]>,
+    Pick<BaseEventMap, "conflict" | "isolated" | "reconnected" | "merge-refused" | "dropped" | "error"> {}
+
+/**
+ * The application's functions in a raw pool, like memberlist's `Delegate`. The node waits for the results of `localState` and
+ * `acceptMerge`: in these two, methods of the node that change or send something throw REENTRANT. An exception in a function
+ * has the effect that the function describes, and then surfaces as an uncaught exception.
+ */
+export interface MemberlistDelegate {
+  /**
+   * Called for each message from another member. `payload` may be kept and changed. The node does not forward gossip: call
+   * `broadcast` when a message is new.
+   */
+  onMessage?(payload: Uint8Array, from: { readonly address: string; readonly port: number } | undefined): void;
+  /**
+   * Returns the application's state for a push/pull; at most 20 MiB. After an exception the node sends none.
+   * @param join whether one of the two members is joining
+   */
+  localState?(join: boolean): Uint8Array;
+  /**
+   * Called with the other member's state of a push/pull, which may be kept and changed. The same state can arrive several times
+   * and in any order.
+   */
+  mergeRemoteState?(state: Uint8Array, join: boolean): void;
+  /**
+   * Decides about a push/pull when one of the two members joins. Return a text to refuse it for that reason. An exception
+   * refuses it too.
+   */
+  acceptMerge?(
+    members: readonly {
+      readonly name: string;
+      readonly address: string;
+      readonly port: number;
+      readonly meta: Uint8Array;
+    }[],
+  ): string | undefined;
+}
+
+/** Options of `createMemberlist`. */
+export interface MemberlistOptions extends PoolOptions {
+  /** Bytes that every member sees about this node; at most 512. Default: none. */
+  readonly meta?: Uint8Array;
+  /**
+   * Minimum, maximum and current version of the application's protocol. All members need one version in common. Default 0, 0,
+   * 0.
+   */
+  readonly delegateVersions?: readonly [min: number, max: number, cur: number];
+  /** The application's functions. Default: none. */
+  readonly delegate?: MemberlistDelegate;
+}
+
+/** As `NodeStats`. `messageQueue`: broadcasts of the application that wait to be sent. */
+export type MemberlistStats = Omit<
+  NodeStats,
+  | "failed"
+  | "memberTime"
+  | "eventTime"
+  | "queryTime"
+  | "intentQueue"
+  | "eventQueue"
+  | "queryQueue"
+  | "coordinateResets"
+  | "watchers"
+  | Extract<keyof NodeStats, `state${string}`>
+> & { readonly dead: number; readonly messageQueue: number };
+
+/**
+ * A member of a pool that uses memberlist without Serf's layer, such as Alertmanager's. Errors are as in `SerfNode`. Members
+ * are `RawMember`s, without tags.
+ */
+export interface Memberlist extends TypedEmitter<MemberlistEventMap>, AsyncDisposable {
+  readonly name: string;
+  /** As `HearsayNode.address` and `port`. */
+  readonly address: string;
+  readonly port: number;
+  /** This node's own member. */
+  local(): RawMember;
+  /** All known members in name order, with this node and those that died or left recently. */
+  members(): RawMember[];
+  member(name: string): RawMember | undefined;
+  /** Members that are alive and not suspected, in name order; without this node unless `self` is true. */
+  alive(options?: SelectOptions): RawMember[];
+  /** As `HearsayNode.owner` and `owners`, among all members. To choose among some of them call `rendezvous(key, names)`. */
+  owner(key: string): RawMember | undefined;
+  owners(key: string, count: number): RawMember[];
+  /** As `HearsayNode.why`. */
+  why(name: string): (Omit<Explanation, "member"> & { readonly member: RawMember | undefined }) | undefined;
+  stats(): MemberlistStats;
+  /** As `HearsayNode.metrics`, without those of Serf's layer and of replicated state. */
+  metrics(): readonly MetricFamily[];
+  /** As `HearsayNode.events`. */
+  events(options?: CallOptions): AsyncIterable<RawMemberEvent & { readonly dropped: number }>;
+  /** As `HearsayNode.join`. */
+  join(targets: readonly string[], options?: CallOptions): Promise<JoinResult>;
+  /**
+   * Leaves the pool gracefully, then closes the node. Resolves when the leave has spread.
+   * @throws NodeError ABORTED (the leave continues), CLOSED
+   */
+  leave(options?: CallOptions): Promise<void>;
+  /**
+   * Replaces this node's `meta`. Resolves when the new bytes have spread.
+   * @throws NodeError META_TOO_LARGE, TIMED_OUT (they may still spread), ABORTED, LEFT, CLOSED
+   */
+  setMeta(meta: Uint8Array, options?: CallOptions): Promise<void>;
+  /**
+   * Gossips a message to a few random members, which must forward it. Returns at once. `payload` is copied. Up to 4,096
+   * broadcasts wait to be sent (`stats().messageQueue`); beyond that, the one that was sent most often is dropped, with the
+   * event `dropped` and the reason `broadcast-queue-full`.
+   * @throws NodeError MESSAGE_TOO_LARGE (it fits no packet), REENTRANT, LEFT, CLOSED
+   */
+  broadcast(payload: Uint8Array): void;
+  /**
+   * Sends a message to one member by its name. Returns at once; a failure is not reported. `payload` is copied.
+   * @param options `reliable`: send over TCP, up to 20 MiB; default false, which sends one packet that may be lost
+   * @throws NodeError UNKNOWN_MEMBER, MESSAGE_TOO_LARGE, REENTRANT, LEFT, CLOSED
+   */
+  send(to: string, payload: Uint8Array, options?: { readonly reliable?: boolean }): void;
+  /** As `HearsayNode.setHealthy`. */
+  setHealthy(healthy: boolean): void;
+  /** As `HearsayNode.unref` and `ref`. */
+  unref(): this;
+  ref(): this;
+  /** As `HearsayNode.close`. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,235 @@
+/**
+ * Updates the advertised address while a node runs. A node that is bound to a wildcard address took its address from the
+ * network interfaces at the start. The network may have come up later, or a new DHCP lease may have changed the address.
+ *
+ * The address is checked every few seconds, before each join, and when other members suspect this node. It is replaced if the
+ * host no longer has it, or if the system sends from another address to the members that suspect this node. An address that
+ * still works is kept, unless it is link-local. An address given by the user is never changed.
+ */
+
+import { type Endpoint, formatEndpoint, type Swim } from "@hearsay/core";
+import type { ConditionLog } from "../log/condition-log.ts";
+import { findAddress, hasAddress, isLinkLocal, isLoopback, isWildcard, sourceAddress } from "../network/advertise.ts";
+import { plainAddress } from "../network/sockets.ts";
+
+/**
+ * Time between two checks in a node that is active: ms. Short enough to find a new address before the other members declare the
+ * node failed.
+ */
+const LOOK_MS = 2000;
+/** Time between two checks in an idle node: ms. */
+const IDLE_LOOK_MS = 10_000;
+/** Listing many interfaces takes long. The pause after a check is at least this many times its duration. */
+const PAUSE_FACTOR = 1000;
+/** This many suspicions within `SUSPICIONS_MS` are more than a pause or a lost packet: other members cannot reach this node. */
+const SUSPICIONS = 3;
+const SUSPICIONS_MS = 60_000;
+/** Number of members to which the system's source address is determined. */
+const SAMPLE = 5;
+
+export interface AddressWatchOptions {
+  /** The bound IP address. */
+  readonly bound: string;
+  /** Whether the user gave the advertised address. */
+  readonly fixed: boolean;
+  readonly swim: Pick<Swim, "name" | "endpoint" | "members">;
+  /** Announces a new IP address. */
+  readonly move: (address: string) => void;
+  readonly conditions: ConditionLog;
+  readonly now: () => number;
+  /** For tests. Default: the host's network. */
+  readonly network?: Network;
+}
+
+export interface Network {
+  /** Whether the host has an address. */
+  has(address: string): boolean;
+  /** The address to advertise while no other member is known. */
+  find(bound: string): Promise<string>;
+  /** See `sourceAddress`. */
+  source(to: string): Promise<string | undefined>;
+}
+
+const thisMachine: Network = { has: hasAddress, find: findAddress, source: sourceAddress };
+
+export class AddressWatch {
+  readonly #options: AddressWatchOptions;
+  readonly #network: Network;
+  /** Whether the node may change its address, because it was not given by the user. */
+  readonly #changes: boolean;
+  readonly #timer: NodeJS.Timeout | undefined;
+  #lookAt = 0;
+  /** Times of the latest suspicions: ms. */
+  #suspicions: number[] = [];
+  #reviewing: Promise<void> | undefined;
+  #closed = false;
+
+  constructor(options: AddressWatchOptions) {
+    this.#options = options;
+    this.#network = options.network ?? thisMachine;
+    this.#changes = isWildcard(options.bound) && !options.fixed;
+    const canChange = this.#changes || !(isLoopback(options.bound) || isWildcard(options.bound));
+    this.#lookAt = canChange ? options.now() + LOOK_MS : Number.POSITIVE_INFINITY;
+    if (canChange) this.#timer = setInterval(() => this.tick(), IDLE_LOOK_MS).unref();
+    if (options.fixed) this.#warnFamily();
+  }
+
+  close(): void {
+    this.#closed = true;
+    clearInterval(this.#timer);
+  }
+
+  /**
+   * Whether the host no longer has the advertised address and the node will replace it. Until then answers to this node are
+   * lost.
+   */
+  get isOutdated(): boolean {
+    return this.#changes && !this.#isHere();
+  }
+
+  /** Called after each activity of the node: checks the address if that is due. */
+  tick(): void {
+    if (this.#closed || this.#options.now() < this.#lookAt) return;
+    void this.#look();
+  }
+
+  /** Called before a join: the peer must not learn an address that does not lead to this node. */
+  async beforeJoin(to: Endpoint): Promise<void> {
+    if (this.#closed || isLoopback(to.address)) return;
+    if (!this.#changes) {
+      this.#warnLoopback(to);
+      return;
+    }
+    await this.#reviewing;
+    if (!this.#isHere() || this.#isProvisional()) this.#move(await this.#network.source(to.address));
+  }
+
+  /** Called when a peer has connected to this node at `address`. */
+  onReached(address: string): void {
+    if (this.#changes && this.#isProvisional()) this.#move(address);
+  }
+
+  /** Called when this node has refuted a suspicion. */
+  onSuspected(): void {
+    const now = this.#options.now();
+    this.#suspicions = [...this.#suspicions.filter((at) => now - at < SUSPICIONS_MS), now].slice(-SUSPICIONS);
+  }
+
+  async #look(): Promise<void> {
+    const { now, swim, bound, conditions } = this.#options;
+    const startedAt = now();
+    const isHere = this.#isHere();
+    this.#lookAt = now() + Math.max(LOOK_MS, (now() - startedAt) * PAUSE_FACTOR);
+    if (!this.#changes) {
+      if (isHere) return;
+      conditions.warn(
+        "address-gone",
+        bound,
+        { member: swim.name, address: bound },
+        `${swim.name} is bound to ${bound}, which this machine no longer has: others cannot reach it; restart it with -bind (bind) set to a present address, or to 0.0.0.0`,
+      );
+      return;
+    }
+    const isGood = isHere && !this.#isProvisional();
+    if (isGood && this.#suspicions.length < SUSPICIONS) return;
+    this.#suspicions = [];
+    this.#reviewing ??= this.#review(isGood).finally(() => {
+      this.#reviewing = undefined;
+    });
+    await this.#reviewing;
+  }
+
+  async #review(isGood: boolean): Promise<void> {
+    const peers = this.#peers();
+    if (peers.length > 0) {
+      const sources = await Promise.all(peers.map(({ address }) => this.#network.source(address)));
+      this.#move(majority(sources));
+    } else if (!isGood) this.#move(await this.#network.find(this.#options.bound));
+  }
+
+  /** A few other members at addresses that are not loopback: living ones if there are any. */
+  #peers(): Endpoint[] {
+    const { swim } = this.#options;
+    const others = swim
+      .members()
+      .filter(({ name, state, endpoint }) => name !== swim.name && state !== "left" && !isLoopback(endpoint.address));
+    const living = others.filter(({ state }) => state === "alive");
+    const from = living.length > 0 ? living : others;
+    const start = Math.floor(Math.random() * from.length);
+    return [...from.slice(start), ...from.slice(0, start)].slice(0, SAMPLE).map(({ endpoint }) => endpoint);
+  }
+
+  /**
+   * Whether the host has the advertised address and other hosts can reach it. If the user chose the address, the bound address
+   * is checked.
+   */
+  #isHere(): boolean {
+    const { bound, swim } = this.#options;
+    const address = this.#changes ? swim.endpoint.address : bound;
+    return !isLoopback(address) && this.#network.has(address);
+  }
+
+  /** Whether the node advertises its address only because the host had no better one. */
+  #isProvisional(): boolean {
+    return !isUsable(this.#options.swim.endpoint.address);
+  }
+
+  #move(address: string | undefined): void {
+    const { swim, move, conditions } = this.#options;
+    const old = swim.endpoint;
+    if (this.#closed || address === undefined || !isUsable(address) || address === old.address) return;
+    move(address);
+    // A node that is leaving announces no new address.
+    if (swim.endpoint.address !== address) return;
+    const [from, to] = [formatEndpoint(old), formatEndpoint({ address, port: old.port })];
+    conditions.warn(
+      "address-changed",
+      to,
+      { member: swim.name, from, to },
+      `the advertised address of ${swim.name} changed from ${from} to ${to}; if others cannot reach it there, set -advertise (advertise)`,
+    );
+  }
+
+  /** A warning and no error, because a translator (NAT64) can forward one family to the other. */
+  #warnFamily(): void {
+    const { swim, bound, conditions } = this.#options;
+    const [listens, advertises] = [familyOf(bound), familyOf(swim.endpoint.address)];
+    if (bound === "::" || listens === advertises) return;
+    const own = formatEndpoint(swim.endpoint);
+    conditions.warn(
+      "address-family",
+      own,
+      { member: swim.name, address: own },
+      `${swim.name} advertises the ${advertises} address ${own}, but listens only on ${listens} (${bound}): others cannot reach it; set -bind (bind) to [::] for both`,
+    );
+  }
+
+  #warnLoopback(to: Endpoint): void {
+    const { swim, conditions } = this.#options;
+    const { endpoint, name } = swim;
+    if (!isLoopback(endpoint.address) || this.#network.has(to.address)) return;
+    const own = formatEndpoint(endpoint);
+    conditions.warn(
+      "address-loopback",
+      own,
+      { member: name, address: own },
+      `${name} advertises ${own} to ${formatEndpoint(to)}, where that address leads to the peer itself; set -advertise (advertise) or -bind (bind) to an address that others can reach`,
+    );
+  }
+}
+
+/**
+ * Whether members on other hosts can dial the address: it is neither a loopback nor a link-local address, which needs a zone.
+ */
+function isUsable(address: string): boolean {
+  return !isLoopback(address) && !isLinkLocal(address);
+}
+
+function familyOf(address: string): string {
+  return plainAddress(address).includes(":") ? "IPv6" : "IPv4";
+}
+
+/** The value that more than half of the list have. */
+function majority(values: readonly (string | undefined)[]): string | undefined {
+  return values.find((value) => values.filter((other) => other === value).length > values.length / 2);
+}

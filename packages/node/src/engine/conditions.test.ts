@@ -1,0 +1,131 @@
+import type { Evidence, MemberView, SwimEvent } from "@hearsay/core";
+import { beforeEach, expect, test } from "vitest";
+import type { DropReport } from "../log/drop-log.ts";
+import { features } from "../testing/all-features.ts";
+import { recordingLogger } from "../testing/recording-logger.ts";
+import { Conditions } from "./conditions.ts";
+
+let now: number;
+let conditions: Conditions;
+let warnings: () => string[];
+let reports: DropReport[];
+let isAddressOutdated: boolean;
+
+beforeEach(() => {
+  now = 0;
+  reports = [];
+  isAddressOutdated = false;
+  const { logger, lines } = recordingLogger();
+  warnings = () => lines.filter(({ level }) => level === "warn").map(({ message }) => message);
+  conditions = new Conditions({
+    features,
+    address: { address: "10.0.0.9", port: 7946 },
+    probeTimeoutMs: 500,
+    logger,
+    isEncrypted: () => true,
+    members: () => [],
+    now: () => now,
+    isAddressOutdated: () => isAddressOutdated,
+    emit: (report) => reports.push(report),
+  });
+});
+
+const member = (name: string) => ({ name, endpoint: { address: "10.0.0.1", port: 7946 } }) as MemberView;
+const streamOnly = (name: string, relays: number): SwimEvent => ({ type: "stream-only", member: member(name), relays });
+const acked = (name: string): SwimEvent => ({ type: "ping-complete", member: member(name), rttMs: 1, payload: null });
+const evidence = (name: string, one: Omit<Evidence, "at" | "incarnation">): SwimEvent => ({
+  type: "evidence",
+  name,
+  evidence: { at: now, incarnation: 1, ...one } as Evidence,
+});
+
+test("blocked UDP: reported at once if indirect pings failed too", () => {
+  conditions.onEvent(streamOnly("a", 3));
+  expect(warnings()).toEqual([
+    "a (10.0.0.1:7946) answers over TCP but not over UDP: open UDP port 7946 in both directions",
+  ]);
+});
+
+test("blocked UDP: without a third member, only reported after two probes", () => {
+  for (const event of [streamOnly("a", 0), acked("a"), streamOnly("a", 0)]) conditions.onEvent(event);
+  expect(warnings()).toEqual([]);
+  conditions.onEvent(streamOnly("a", 0));
+  expect(warnings()).toHaveLength(1);
+});
+
+test("blocked UDP: not reported while acks go to an address that the host has lost", () => {
+  isAddressOutdated = true;
+  for (let i = 0; i < 3; i++) conditions.onEvent(streamOnly("a", 3));
+  expect(warnings()).toEqual([]);
+});
+
+test("warnings that peers can cause are limited to one a minute, whatever their ports are", () => {
+  for (; now < 90_000; now += 1000) {
+    const port = 40_000 + now / 1000;
+    conditions.onEvent({ type: "merge-refused", peer: { address: "10.0.0.1", port }, reason: "another version" });
+    conditions.onEvent({ type: "address-clash", member: member("b") });
+    // Three processes with one name claim it in turn.
+    const address = `10.0.0.${2 + (port % 2)}`;
+    conditions.onEvent({ type: "conflict", held: member("a"), address, port: 7946, own: false });
+  }
+  const about = (text: string) => warnings().filter((line) => line.includes(text)).length;
+  expect([about("refused: another version"), about("b advertises"), about("name conflict")]).toEqual([2, 2, 4]);
+});
+
+const pause = (lateMs: number) => conditions.onEvent(evidence("me", { type: "stalled", lateMs } as never));
+const accuse = (from: string, dead = false) => conditions.onEvent({ type: "accused", at: now, from, dead });
+
+test.each([
+  [false, 12_000, /^b suspected this node to have failed: this process was paused for 12\.0 s .* has refuted it$/],
+  [true, 12_000, /^b declared this node failed: this process was paused for 12\.0 s/],
+  // Too short to delay an ack beyond its timeout.
+  [false, 400, /its pings had no answer in time; .*UDP port 7946/],
+  [false, undefined, /its pings had no answer in time; .*UDP port 7946/],
+])("this node was suspected (dead: %s) after a pause of %s ms", (dead, pausedMs, expected) => {
+  now = 100_000;
+  if (pausedMs !== undefined) pause(pausedMs);
+  now += 5000;
+  // A shorter pause after it does not replace it.
+  pause(300);
+  for (const from of ["b", "c"]) accuse(from, dead);
+  expect(warnings()).toEqual([expect.stringMatching(expected)]);
+});
+
+test("an old pause does not explain a suspicion", () => {
+  pause(12_000);
+  now = 61_000;
+  accuse("b");
+  expect(warnings()).toEqual([expect.stringContaining("no answer in time")]);
+});
+
+test("a new node does not report suspicions of an earlier process", () => {
+  now = 1000;
+  accuse("b", true);
+  now = 100_000;
+  // In a push/pull, which names no suspector.
+  accuse("");
+  expect(warnings()).toEqual([]);
+  pause(12_000);
+  accuse("");
+  expect(warnings()).toEqual([expect.stringMatching(/^another member suspected this node/)]);
+});
+
+test("packets that cannot be sent", () => {
+  const unanswered = { type: "ping-unanswered", seqNo: 1, elapsedMs: 1 };
+  conditions.onEvent(evidence("a", unanswered as never));
+  conditions.onEvent(evidence("a", { ...unanswered, sendError: "no route to host" } as never));
+  expect(warnings()).toEqual([
+    "no packet can be sent to a: no route to host; check this machine's routes and firewall",
+  ]);
+});
+
+test("a clock that is ahead", () => {
+  conditions.onEvent({ type: "clock-ahead", writer: "a", aheadMs: 600_000, wallMs: 0 } as never);
+  const { endpoint } = member("b");
+  conditions.onEvent({ type: "clock-refused", name: "b", endpoint, aheadMs: 90_000 } as never);
+  expect(warnings()).toEqual([
+    "shared keys written by a are refused here: its clock is 10 min ahead of this node's; set both clocks (NTP)",
+    "b refuses the shared keys that this node writes: this node's clock is 90.0 s ahead of its clock; set both clocks (NTP)",
+  ]);
+  expect(reports).toEqual([{ reason: "state: clock-refused", peer: "10.0.0.1:7946", count: 1 }]);
+});

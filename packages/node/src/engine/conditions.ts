@@ -1,0 +1,186 @@
+/**
+ * Detects conditions that an operator should know of, such as blocked UDP or a conflict of names, from the protocol machine's
+ * events. Logs a warning with the remedy for each.
+ */
+
+import { type Endpoint, formatEndpoint, type SwimEvent } from "@hearsay/core";
+import { firstSyncLimitMs } from "@hearsay/mesh/first-sync";
+import type { MeshEvent } from "@hearsay/mesh/types";
+import type { NodeSettings } from "../api/settings.ts";
+import { ConditionLog, duration } from "../log/condition-log.ts";
+import type { DropLogOptions } from "../log/drop-log.ts";
+import { DropLog } from "../log/drop-log.ts";
+import { addressConflict, addressConflictText } from "../log/event-log.ts";
+import type { FeatureLog, FeatureTables } from "../options/feature-tables.ts";
+
+/** Within this time after its start, suspicions of this node may concern an earlier process with its name: ms. */
+const NEW_MS = 60_000;
+/** A pause of this process explains a suspicion if it ended at most this long before: ms. */
+const PAUSE_EXPLAINS_MS = 60_000;
+
+export interface ConditionsOptions extends DropLogOptions {
+  /** Time within which members expect an ack: ms. A shorter pause of this process causes no suspicion. */
+  readonly probeTimeoutMs: number;
+  /** Their events and drops are logged too. Default: none. */
+  readonly features?: readonly FeatureTables[];
+  /** The settings that the features review, and the clock for that: ms since 1970. Default: no review. */
+  readonly reviewed?: { readonly settings: NodeSettings; wallNow(): number };
+  /** The machine's clock: monotonic ms. */
+  now(): number;
+  /** Whether the host no longer has the advertised address and the node will replace it. */
+  isAddressOutdated(): boolean;
+}
+
+export class Conditions {
+  readonly #options: ConditionsOptions;
+  readonly #log: ConditionLog;
+  readonly #drops: DropLog;
+  readonly #featureLog: FeatureLog;
+  readonly #startedAt: number;
+  /** The member whose last probe was answered over TCP only, while no other member could send an indirect ping. */
+  #tcpOnlyMember: string | undefined;
+  /** The longest recent pause of this process. */
+  #pause: { readonly endedAt: number; readonly ms: number } | undefined;
+  /** When the features review the settings next: monotonic ms. */
+  #reviewAt = 0;
+
+  constructor(options: ConditionsOptions) {
+    this.#options = options;
+    this.#log = new ConditionLog(options.logger, () => options.now());
+    this.#drops = new DropLog(options);
+    const drop = (reason: string, peer: string) => this.#drops.add(reason, peer, options.now());
+    this.#featureLog = { logger: options.logger, conditions: this.#log, drop };
+    this.#startedAt = options.now();
+  }
+
+  /**
+   * Called after the protocol machine was drained.
+   * @param drops number of dropped messages of the layers that emit no event for each
+   */
+  onDrained(drops: () => Readonly<Record<string, number>>): void {
+    const now = this.#options.now();
+    this.#drops.compare(drops, now);
+    const { reviewed, features = [] } = this.#options;
+    if (!reviewed || now < this.#reviewAt) return;
+    const waits = features.flatMap(
+      (feature) => feature.review?.(reviewed.settings, reviewed.wallNow(), this.#log) ?? [],
+    );
+    this.#reviewAt = now + Math.min(...waits);
+  }
+
+  onEvent(event: MeshEvent | SwimEvent): void {
+    for (const feature of this.#options.features ?? []) feature.log?.(event, this.#featureLog);
+    switch (event.type) {
+      case "ping-complete":
+        if (event.member.name === this.#tcpOnlyMember) this.#tcpOnlyMember = undefined;
+        break;
+      case "stream-only":
+        this.#onStreamOnly(event.member.name, event.member.endpoint, event.relays);
+        break;
+      case "accused":
+        this.#onAccused(event.from, event.dead, event.at);
+        break;
+      case "first-sync":
+        if (event.isComplete) break;
+        this.#log.warn(
+          "not-synced",
+          "",
+          {},
+          `stopped waiting for the data of the pool: no ready member has sent all shared keys and counters within ${duration(firstSyncLimitMs)}; check UDP and TCP to the other members before you restart one of them`,
+        );
+        break;
+      case "evidence": {
+        const { name, evidence } = event;
+        if (evidence.type === "stalled") this.#onPause(evidence.lateMs, evidence.at);
+        else if (evidence.type === "ping-unanswered" && evidence.sendError !== undefined) {
+          this.#log.warn(
+            "send-failed",
+            name,
+            { member: name, error: evidence.sendError },
+            `no packet can be sent to ${name}: ${evidence.sendError}; check this machine's routes and firewall`,
+          );
+        }
+        break;
+      }
+      case "conflict": {
+        const { name } = event.held;
+        const held = formatEndpoint(event.held.endpoint);
+        const claimed = formatEndpoint({ address: event.address, port: event.port });
+        const whose = event.own ? "this node's name" : "the name";
+        this.#log.warn(
+          "name-conflict",
+          `${name} ${claimed}`,
+          { event: "conflict", name, held, claimed },
+          `name conflict: ${whose} ${JSON.stringify(name)}, held by ${held}, is claimed by ${claimed} too; give each node a name of its own`,
+        );
+        break;
+      }
+      case "address-clash": {
+        const conflict = addressConflict(event.member);
+        const { name, held: address } = conflict;
+        this.#log.warn("address-conflict", name, { event: "conflict", name, address }, addressConflictText(conflict));
+        break;
+      }
+      case "merge-refused": {
+        const { peer, reason } = event;
+        const at = formatEndpoint(peer);
+        // The key has no port, because a peer that connects has another port each time.
+        this.#log.warn(
+          "merge-refused",
+          `${peer.address} ${reason}`,
+          { event: "merge-refused", peer: at },
+          `state exchange with ${at} refused: ${reason}`,
+        );
+        break;
+      }
+      case "dropped":
+        this.#drops.add(event.reason, event.peer, this.#options.now());
+        break;
+      default:
+    }
+  }
+
+  #onStreamOnly(name: string, endpoint: Endpoint, relays: number): void {
+    // With an outdated address this node receives no acks, because they are sent to the advertised address. Replies on a stream
+    // still arrive.
+    if (this.#options.isAddressOutdated()) return;
+    // Without a third member, a single lost packet has the same effect: only two probes in a row count.
+    if (relays === 0 && this.#tcpOnlyMember !== name) {
+      this.#tcpOnlyMember = name;
+      return;
+    }
+    const at = formatEndpoint(endpoint);
+    this.#log.warn(
+      "udp-blocked",
+      name,
+      { member: name, address: at },
+      `${name} (${at}) answers over TCP but not over UDP: open UDP port ${endpoint.port} in both directions`,
+    );
+  }
+
+  #onPause(ms: number, at: number): void {
+    if (this.#recentPause(at) > ms) return;
+    this.#pause = { endedAt: at, ms };
+  }
+
+  #recentPause(now: number): number {
+    return this.#pause !== undefined && now - this.#pause.endedAt <= PAUSE_EXPLAINS_MS ? this.#pause.ms : 0;
+  }
+
+  #onAccused(from: string, dead: boolean, at: number): void {
+    const { address, probeTimeoutMs } = this.#options;
+    const pausedMs = this.#recentPause(at);
+    const isPause = pausedMs >= probeTimeoutMs;
+    // The suspicion may concern an earlier process with this name.
+    if (!isPause && (from === "" || at - this.#startedAt < NEW_MS)) return;
+    const cause = isPause
+      ? `this process was paused for ${duration(pausedMs)} (a busy event loop, swapping, or a suspended machine)`
+      : `its pings had no answer in time; check the load of this machine, and UDP port ${address.port} between the two`;
+    this.#log.warn(
+      "accused",
+      "",
+      { ...(from === "" ? {} : { member: from }), dead, ...(isPause ? { pausedMs } : {}) },
+      `${from || "another member"} ${dead ? "declared this node failed" : "suspected this node to have failed"}: ${cause}. This node has refuted it`,
+    );
+  }
+}

@@ -1,0 +1,267 @@
+/** Tests joins, seeds, broadcasts, leave and close of a node, without a network and in virtual time. */
+import { type Endpoint, formatEndpoint } from "@hearsay/core";
+import { expect, test } from "vitest";
+import { poolSettings } from "../options/options.ts";
+import { turns } from "../testing/fake-machine.ts";
+import { FakeTime } from "../testing/fake-time.ts";
+import { errorText } from "../testing/plain-text.ts";
+import { recordingLogger } from "../testing/recording-logger.ts";
+import { Scheduler } from "../time/scheduler.ts";
+import { Engine } from "./engine.ts";
+
+/** How a peer answers a join: it accepts, does not answer, or refuses with this text. */
+type Answer = "ok" | "silent" | string;
+
+function stand(answers: Readonly<Record<string, Answer>> = {}, options: object = {}) {
+  const time = new FakeTime();
+  const { logger, lines } = recordingLogger();
+  const own = { address: "127.0.0.1", port: 7946 };
+  const swim = { name: "a", endpoint: own, aliveCount: 1, members: () => [] };
+  const notes: string[] = [];
+  const seconds = () => (time.now() - 1000) / 1000;
+  let report!: (event: object) => void;
+  let id = 0;
+  const waiting: number[] = [];
+  const driver = {
+    ...{ now: time.now, start: () => {}, run: <T>(command: (now: number) => T) => command(time.now()) },
+    streamFailure: undefined as object | undefined,
+    close: async () => void notes.push("close"),
+  };
+  const engine = new Engine<never>({
+    settings: poolSettings({ name: "a", bind: "127.0.0.1", ...options }, []),
+    binding: {
+      ...{ ...own, bound: { ...own, family: 4 } },
+      drive: ({ onEvent }: { onEvent: typeof report }) => {
+        report = onEvent;
+        return driver;
+      },
+    } as never,
+    machine: {} as never,
+    swim: swim as never,
+    join(to: Endpoint, _: number, replay: boolean) {
+      const join = ++id;
+      waiting.push(join);
+      const answer = answers[to.address] ?? "silent";
+      notes.push(`${seconds()} joins ${formatEndpoint(to)}${replay ? " with events" : ""}`);
+      if (answer !== "silent") queueMicrotask(() => end(join, answer === "ok" ? undefined : answer));
+      return join;
+    },
+    joined: () => notes.push("joined"),
+    leave: () => notes.push("leave"),
+    setAddress: () => {},
+    onEvent: () => {},
+    onFailure: () => {},
+    platform: { scheduler: new Scheduler(time), newRng: () => ({ float: () => 0.5 }), resolver: {} } as never,
+    logger,
+  });
+  const end = (join: number, error?: string) => {
+    waiting.splice(waiting.indexOf(join), 1);
+    report({ type: "join-result", id: join, error });
+  };
+  const run = async (ms: number, stepMs = 100) => {
+    await turns();
+    for (let passed = 0; passed < ms; passed += stepMs) {
+      time.advance(stepMs);
+      await turns();
+    }
+  };
+  /** The outcome of a call and its time. */
+  const follow = (call: Promise<unknown>) => {
+    const followed = { state: "waits" };
+    void call.then(
+      () => (followed.state = `${seconds()} done`),
+      (error) => (followed.state = `${seconds()} ${errorText(error)}`),
+    );
+    return followed;
+  };
+  return {
+    driver,
+    end,
+    engine,
+    follow,
+    lines,
+    notes,
+    report: (event: object) => report(event),
+    run,
+    swim,
+    time,
+    waiting,
+  };
+}
+
+test("a start waits for the first seed that answers, until all have failed, or for three seconds", async () => {
+  const starts: string[] = [];
+  for (const answers of [{ "127.0.0.2": "ok" }, { "127.0.0.2": "no", "127.0.0.3": "no" }, {}]) {
+    const { engine, follow, run, time } = stand(answers, { seeds: ["127.0.0.2", "127.0.0.3"] });
+    const start = follow(engine.start());
+    await run(2900);
+    starts.push(start.state);
+    await run(100);
+    starts.push(start.state);
+    await engine.close();
+    expect(time.timers).toEqual([]);
+  }
+  expect(starts).toEqual([...["0 done", "0 done"], ...["0 done", "0 done"], ...["waits", "3 done"]]);
+  const { engine, follow, run, time } = stand({}, { seeds: ["127.0.0.2"] });
+  const abort = new AbortController();
+  const start = follow(engine.start(abort.signal));
+  await run(1000);
+  abort.abort();
+  await turns();
+  expect([start.state, time.timers]).toEqual(["1 ABORTED | starting was aborted", []]);
+});
+
+test("a join contacts each address once, and sixteen at a time", async () => {
+  const { end, engine, notes, swim, waiting } = stand();
+  const targets = Array.from({ length: 20 }, (_, i) => `127.0.1.${i}`);
+  const joining = engine.join([...targets, "127.0.1.0", "127.0.1.1:7946", "a b"]);
+  await turns();
+  expect(waiting).toHaveLength(16);
+  end(3, "it is full");
+  await turns();
+  expect(waiting).toHaveLength(16);
+  while (waiting.length > 0) {
+    end(waiting[0]!);
+    await turns();
+  }
+  const { contacted, failures } = await joining;
+  expect([contacted, failures.map(({ address }) => address)]).toEqual([19, ["a b", "127.0.1.2:7946"]]);
+  expect(failures[1]!.error).toBe("it is full");
+  expect(notes.filter((note) => note === "joined")).toHaveLength(1);
+  // Only a node that returns to its pool asks for the events that it has missed.
+  swim.aliveCount = 2;
+  const again = engine.join(["127.0.1.0"], undefined, "missed");
+  await turns();
+  end(waiting[0]!, "no");
+  expect(await again).toEqual({ contacted: 0, failures: [{ address: "127.0.1.0:7946", error: "no" }] });
+  expect(notes.slice(-1)).toEqual(["0 joins 127.0.1.0:7946 with events"]);
+  const first = stand({ "127.0.0.2": "ok" });
+  await first.engine.join(["127.0.0.2"], undefined, "missed");
+  await first.engine.join(["127.0.0.2"], undefined, true);
+  expect(first.notes).toEqual([
+    ...["0 joins 127.0.0.2:7946", "joined", "0 joins 127.0.0.2:7946 with events", "joined"],
+  ]);
+});
+
+test("the cause of a failed join is named", async () => {
+  const address = "127.0.0.2";
+  const failureOf = async (error: string, streamFailure?: object) => {
+    const { driver, engine } = stand({ [address]: error });
+    driver.streamFailure = streamFailure;
+    return (await engine.join([address])).failures[0]!.error;
+  };
+  expect([
+    await failureOf("it cannot be reached", { reason: "connect", detail: "EHOSTUNREACH" }),
+    await failureOf("it refused the connection", { reason: "refused", detail: "ECONNREFUSED" }),
+    await failureOf("it cannot be reached", { reason: "connect" }),
+    await failureOf("its answer cannot be read (decrypt-failed)"),
+  ]).toEqual([
+    "it cannot be reached (no route to host)",
+    "it refused the connection",
+    "it cannot be reached",
+    "its answer cannot be read (decrypt-failed)",
+  ]);
+  expect(await failureOf("its answer cannot be read (label-mismatch)")).toMatch(
+    /^its answer cannot be read: .+ \(label-mismatch\)$/,
+  );
+});
+
+test("seeds are tried again with growing pauses, and each new error is logged as a warning once", async () => {
+  const answers: Record<string, Answer> = { "127.0.0.2": "no" };
+  const { engine, lines, notes, report, run, swim } = stand(answers, { seeds: ["127.0.0.2"] });
+  expect(engine.joinProblem).toBe("its seeds are being tried");
+  await engine.start();
+  expect(engine.joinProblem).toBe("no");
+  await run(10_000);
+  answers["127.0.0.2"] = "full";
+  await run(6000);
+  const tries = notes.map((note) => Number(note.split(" ")[0]));
+  const pauses = tries.slice(1).map((at, i) => Math.round(at - tries[i]!));
+  // A random part of 1, 2, 4 and 8 s, at least half.
+  expect(pauses).toEqual([1, 2, 3, 6]);
+  const reported = lines.map(({ level, message }) => `${level}: ${message}`);
+  expect(reported).toEqual([
+    "warn: seed 127.0.0.2:7946: no",
+    ...Array(3).fill("debug: seed 127.0.0.2:7946: no"),
+    "warn: seed 127.0.0.2:7946: full",
+  ]);
+  answers["127.0.0.2"] = "ok";
+  swim.aliveCount = 2;
+  report({ type: "member-join" });
+  expect(engine.joinProblem).toBeUndefined();
+  // From now on the seeds are checked every one to two minutes, and at once after the loss of all members.
+  await run(89_000, 500);
+  expect(notes).toHaveLength(5);
+  await run(1500, 500);
+  expect(notes.slice(5)).toEqual([expect.stringContaining("joins 127.0.0.2:7946 with events"), "joined"]);
+  expect(lines.slice(5).map(({ message }) => message)).toEqual([
+    "joined seed 127.0.0.2:7946, which was not in the member list",
+    "joined by way of 1 of the seeds",
+  ]);
+  swim.aliveCount = 1;
+  report({ type: "isolated" });
+  await run(1000);
+  expect([notes.length, engine.joinProblem]).toEqual([9, undefined]);
+  await engine.close();
+});
+
+test("a broadcast ends when it has spread, after its time limit, by its signal, or with the node", async () => {
+  const { engine, follow, report, run, time } = stand();
+  let id = 0;
+  const send = (timeoutMs: number, signal?: AbortSignal) =>
+    follow(engine.broadcast(() => ++id, timeoutMs, "the event", signal));
+  const abort = new AbortController();
+  const calls = [send(5000), send(5000), send(9000, abort.signal), send(9000), send(9000, AbortSignal.abort())];
+  await run(1000);
+  report({ type: "broadcast-done", id: 1 });
+  await run(3900);
+  expect(calls.map(({ state }) => state)).toEqual([
+    ...["1 done", "waits", "waits", "waits", "0 ABORTED | the event was aborted"],
+  ]);
+  await run(200);
+  abort.abort();
+  await turns();
+  await engine.close();
+  await turns();
+  expect(calls.slice(1, 4).map(({ state }) => state.replace(/^[\d.]+ /, ""))).toEqual([
+    "TIMED_OUT | the event was not spread within 5 s; it may still be",
+    "ABORTED | the event was aborted",
+    expect.stringContaining("CLOSED | "),
+  ]);
+  expect([time.timers, id]).toEqual([[], 4]);
+});
+
+test("a node leaves once, accepts no further calls, and can still send until the leave has spread", async () => {
+  const { engine, follow, notes, report } = stand({}, { seeds: ["127.0.0.2"], lazySeeds: true });
+  await expect(engine.leave(Promise.reject(new Error("disk")))).rejects.toThrow("disk");
+  engine.requireOpen();
+  const calls = [follow(engine.leave()), follow(engine.leave())];
+  await turns();
+  expect([notes, calls.map(({ state }) => state)]).toEqual([["leave"], ["waits", "waits"]]);
+  engine.requireCanSend();
+  expect(() => engine.requireOpen()).toThrow(expect.objectContaining({ code: "LEFT" }));
+  await expect(engine.join(["127.0.0.2"])).rejects.toMatchObject({ code: "LEFT" });
+  report({ type: "left-pool" });
+  await turns();
+  expect([engine.left, calls.map(({ state }) => state)]).toEqual([true, ["0 done", "0 done"]]);
+  expect(() => engine.requireCanSend()).toThrow(expect.objectContaining({ code: "LEFT" }));
+  await engine.leave();
+  await engine.close();
+  await engine.close();
+  expect(notes).toEqual(["leave", "close"]);
+});
+
+test("a close ends the joins and the leave that wait", async () => {
+  const { engine, follow, waiting } = stand();
+  const calls = [follow(engine.join(["127.0.0.2"]))];
+  await turns();
+  calls.push(follow(engine.leave()));
+  await turns();
+  expect(waiting).toHaveLength(1);
+  await engine.close();
+  await turns();
+  for (const { state } of calls) expect(state).toContain("CLOSED | ");
+  expect([engine.closed, engine.left]).toEqual([true, false]);
+  expect(() => engine.requireCanSend()).toThrow(expect.objectContaining({ code: "CLOSED" }));
+  await expect(engine.leave()).rejects.toMatchObject({ code: "CLOSED" });
+});

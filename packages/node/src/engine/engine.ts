@@ -1,0 +1,484 @@
+/**
+ * The parts that Serf nodes and raw memberlist nodes share: sockets, driver, seeds, joins, and the promises of pending calls.
+ * `local-port.ts` and `memberlist.ts` pass in their protocol machine and convert its events.
+ */
+
+import {
+  addressBytes,
+  type Endpoint,
+  formatEndpoint,
+  type Machine,
+  mappedBytes,
+  type Swim,
+  type SwimEvent,
+} from "@hearsay/core";
+import type { JoinProgress } from "@hearsay/mesh/first-sync";
+import type { MeshEvent } from "@hearsay/mesh/types";
+import type { JoinResult, Logger, Replay } from "../api/api.ts";
+import { abortable, closedError, leftError, NodeError, throwIfAborted } from "../api/errors.ts";
+import type { PoolSettings } from "../api/settings.ts";
+import { ConditionLog } from "../log/condition-log.ts";
+import { dropText, dropTexts } from "../log/drop-text.ts";
+import { allowedBy } from "../network/address-ranges.ts";
+import type { Binding } from "../network/binding.ts";
+import type { MachineDriver } from "../network/driver.ts";
+import { type ResolveContext, resolveTarget } from "../network/resolve.ts";
+import { systemWords } from "../network/system-words.ts";
+import type { Platform } from "../platform/platform.ts";
+import { MAX_DELAY_MS, type Scheduler } from "../time/scheduler.ts";
+import { AddressWatch } from "./address-watch.ts";
+import { Rejoiner, type RememberedPool } from "./rejoin.ts";
+import { type Joined, SeedRounds } from "./seed-rounds.ts";
+
+export interface EngineOptions<E extends { readonly type: string }> {
+  readonly settings: PoolSettings;
+  readonly binding: Binding;
+  readonly machine: Machine<E>;
+  /** The memberlist layer of the protocol machine, or the protocol machine itself. */
+  readonly swim: Swim;
+  /** Starts a push/pull with this address. Returns the id of the `join-result` event that will follow. */
+  join(to: Endpoint, now: number, replay: boolean): number;
+  /** Called after a set of joins of which at least one has succeeded. */
+  joined(now: number): void;
+  leave(now: number): void;
+  /** Announces a new address of this node. */
+  setAddress(addr: Uint8Array, now: number): void;
+  /** Receives the protocol machine's events in order. Must not throw. */
+  onEvent(event: E): void;
+  /** Called after the protocol machine was drained. Must not throw. */
+  onDrained?(): void;
+  /** Called when seeds were tried: `joinProblem` and `joinProgress` may have changed. */
+  onSeedsTried?(): void;
+  /** Called after the protocol machine has thrown: a bug, so its state cannot be trusted. The engine is closed already. */
+  onFailure(error: unknown): void;
+  /** The members in the snapshot of an earlier run, which this node contacts. */
+  readonly remembered?: RememberedPool;
+  readonly platform: Platform;
+  readonly logger: Logger | undefined;
+}
+
+/** Concurrent push/pulls of one `join` call. */
+const JOIN_WIDTH = 16;
+/** Longest time that a start waits for the seeds: ms. A dead seed can take the whole stream timeout. */
+const FIRST_ROUND_MS = 3000;
+
+type Waiter = { resolve(error: string | undefined): void; reject(error: Error): void };
+
+export class Engine<E extends { readonly type: string }> {
+  readonly driver: MachineDriver<E>;
+  readonly binding: Binding;
+  readonly #options: EngineOptions<E>;
+  readonly #joins = new Map<number, Waiter>();
+  readonly #broadcasts = new Map<number, Waiter>();
+  readonly #leaveWaiters: Waiter[] = [];
+  readonly #seeds: SeedRounds;
+  readonly #rejoiner: Rejoiner | undefined;
+  readonly #address: AddressWatch;
+  /** Aborts DNS queries when the engine closes. */
+  readonly #lifetime = new AbortController();
+  #onFirstSuccess: (() => void) | undefined;
+  /** Whether this node has been in a pool with other members during this run. */
+  #wasMember = false;
+  /** Whether another member has answered a join, or an attempt at the seeds has ended. */
+  #hasJoinResult = false;
+  #joinProblem: string | undefined = "its seeds are being tried";
+  #leaving = false;
+  #left = false;
+  #closing: Promise<void> | undefined;
+
+  constructor(options: EngineOptions<E>) {
+    this.#options = options;
+    this.binding = options.binding;
+    const { platform } = options;
+    const { scheduler } = platform;
+    const conditions = new ConditionLog(options.logger, () => scheduler.time.now());
+    this.driver = options.binding.drive<E>({
+      machine: options.machine,
+      streamTimeoutMs: options.settings.config.streamTimeoutMs,
+      onEvent: this.#onEvent,
+      onDrained: () => {
+        this.#address.tick();
+        options.onDrained?.();
+      },
+      onFailure: this.#onFailure,
+      onSocketError: (error) => conditions.warn("socket", error.message, { err: error }, `socket: ${error.message}`),
+      onConnection: (localAddress) => this.#address.onReached(localAddress),
+      scheduler,
+    });
+    const { swim, binding, settings } = options;
+    const isAllowed = allowedBy(settings.cidrsAllowed);
+    const checkOwnAddress = (address: string) => {
+      if (isAllowed?.(address) ?? true) return;
+      const text = `this node's own address ${address} is not in cidrsAllowed: members with the same ranges refuse this node; add its range`;
+      conditions.warn("address-outside", address, { address }, text);
+    };
+    checkOwnAddress(binding.address);
+    this.#address = new AddressWatch({
+      bound: binding.bound.address,
+      fixed: settings.advertiseHost !== undefined,
+      swim,
+      move: (address) => {
+        checkOwnAddress(address);
+        this.run((now) => options.setAddress(mappedBytes(addressBytes(address)!), now));
+        this.#rejoiner?.catchUp();
+      },
+      conditions,
+      now: () => this.driver.now(),
+    });
+    this.#seeds = new SeedRounds({
+      ...{ swim, platform, logger: options.logger, isLazy: settings.lazySeeds },
+      now: () => this.driver.now(),
+      isEnding: () => this.closed || this.#leaving,
+      isClosed: () => this.closed,
+      ownAddresses: () => this.#ownAddresses(),
+      livingAddresses: () => new Set(this.#living().map(formatEndpoint)),
+      join: (targets, isMerge, wanted) => this.#joinAll(targets, isMerge || this.#isReturning, wanted),
+    });
+    this.setSeeds(settings.seeds);
+    if (options.remembered) this.#rejoiner = this.#makeRejoiner(options.remembered, scheduler);
+  }
+
+  get closed(): boolean {
+    return this.#closing !== undefined;
+  }
+
+  /** Whether the leave has spread. Messages that still arrive are then not passed to the application. */
+  get left(): boolean {
+    return this.#left;
+  }
+
+  /** See `NodePort`. */
+  get joinProblem(): string | undefined {
+    const isNew = !this.#wasMember && this.#options.swim.aliveCount <= 1;
+    return isNew && this.#seeds.targets.length > 0 ? this.#joinProblem : undefined;
+  }
+
+  /** Whether this node has seeds, or members of an earlier run, to join. */
+  get expectsPool(): boolean {
+    return this.#seeds.targets.length > 0 || (this.#rejoiner?.hasMembers ?? false);
+  }
+
+  get joinProgress(): JoinProgress {
+    if (this.joinProblem !== undefined) return "unjoined";
+    // Gossip may name some members before a seed has sent the whole list.
+    if (this.#seeds.targets.length > 0 && !this.#hasJoinResult) return "searching";
+    return this.#rejoiner?.isFirstRound && this.#options.swim.aliveCount <= 1 ? "searching" : "settled";
+  }
+
+  /** See `AddressWatch`. */
+  get isAddressOutdated(): boolean {
+    return this.#address.isOutdated;
+  }
+
+  /** Throws CLOSED or LEFT if the node can no longer send messages. A node that is leaving still can. */
+  requireCanSend(): void {
+    if (this.#left || this.closed) this.requireOpen();
+  }
+
+  /** Throws CLOSED or LEFT if the node accepts no more calls. A node that is leaving accepts none. */
+  requireOpen(): void {
+    // A node that was closed during its leave has not left.
+    if (this.closed && !this.#left) throw closedError();
+    if (this.#left || this.#leaving) throw leftError();
+  }
+
+  /**
+   * Starts the protocol machine and tries the seeds once. Resolves when one seed has answered, when all have failed, or after
+   * `FIRST_ROUND_MS`. A node without other members continues to try.
+   */
+  async start(signal?: AbortSignal): Promise<void> {
+    this.driver.start();
+    this.#rejoiner?.start();
+    if (this.#seeds.targets.length === 0 || this.#options.settings.lazySeeds) return;
+    const deadline = new AbortController();
+    const first = new Promise<void>((resolve) => {
+      this.#onFirstSuccess = resolve;
+      const { time } = this.#options.platform.scheduler;
+      const timer = time.setTimer(resolve, FIRST_ROUND_MS, true);
+      deadline.signal.addEventListener("abort", () => time.clearTimer(timer), { once: true });
+      void this.#seeds.run().then(resolve);
+    });
+    try {
+      await abortable(first, signal, "starting");
+    } finally {
+      deadline.abort();
+      this.#onFirstSuccess = undefined;
+    }
+  }
+
+  /** Replaces the seeds, from the next attempt on. */
+  setSeeds(seeds: readonly string[]): void {
+    this.#seeds.set(seeds);
+  }
+
+  /** Runs a command in the protocol machine, then drains it. */
+  run<T>(command: (now: number) => T): T {
+    return this.driver.run(command);
+  }
+
+  /**
+   * Push/pull with every address of every target.
+   * @throws NodeError ABORTED, CLOSED, LEFT
+   */
+  async join(targets: readonly string[], signal?: AbortSignal, replay: Replay = false): Promise<JoinResult> {
+    this.requireOpen();
+    throwIfAborted(signal, "join");
+    const all = this.#joinAll(targets, replay === "missed" ? this.#isReturning : replay, () => true);
+    const { contacted, failures } = await abortable(all, signal, "join");
+    return { contacted, failures };
+  }
+
+  /**
+   * Runs a command that starts a broadcast and returns its id. Resolves when the broadcast has spread.
+   * @throws NodeError TIMED_OUT, ABORTED, CLOSED, LEFT
+   */
+  async broadcast(
+    command: (now: number) => number,
+    timeoutMs: number,
+    what: string,
+    signal?: AbortSignal,
+  ): Promise<void> {
+    this.requireOpen();
+    throwIfAborted(signal, what);
+    const { time } = this.#options.platform.scheduler;
+    let timer: unknown;
+    let id = 0;
+    const spread = new Promise<string | undefined>((resolve, reject) => {
+      // Registered before the machine is drained: without other members the broadcast is done at once.
+      this.run((now) => {
+        id = command(now);
+        this.#broadcasts.set(id, { resolve, reject });
+      });
+      const expire = () => {
+        const seconds = timeoutMs / 1000;
+        reject(new NodeError("TIMED_OUT", `${what} was not spread within ${seconds} s; it may still be`));
+      };
+      timer = time.setTimer(expire, Math.min(timeoutMs, MAX_DELAY_MS), true);
+    });
+    try {
+      await abortable(spread, signal, what);
+    } finally {
+      if (timer !== undefined) time.clearTimer(timer);
+      this.#broadcasts.delete(id);
+    }
+  }
+
+  /**
+   * Announces that this node leaves. Resolves when that has spread; the caller then closes the engine. Further calls wait for
+   * the same leave.
+   * @param recorded the leave is announced when this promise has resolved
+   */
+  async leave(recorded?: Promise<unknown>): Promise<void> {
+    if (this.#left) return;
+    if (this.closed) throw closedError();
+    if (!this.#leaving) {
+      this.#leaving = true;
+      try {
+        if (recorded) await recorded;
+        if (this.closed) throw closedError();
+        this.run((now) => this.#options.leave(now));
+      } catch (error) {
+        this.#leaving = false;
+        throw error;
+      }
+      this.#seeds.stop();
+      this.#rejoiner?.stop();
+      // Without other members the machine reports at once that it has left.
+      if (this.#left) return;
+      if (this.closed) throw closedError();
+    }
+    await new Promise<string | undefined>((resolve, reject) => this.#leaveWaiters.push({ resolve, reject }));
+  }
+
+  /** Stops at once. Resolves when sockets and streams are closed. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    this.#lifetime.abort();
+    this.#seeds.stop();
+    this.#rejoiner?.stop();
+    this.#address.close();
+    const done = this.driver.close();
+    const waiters = [...this.#joins.values(), ...this.#broadcasts.values(), ...this.#leaveWaiters];
+    this.#joins.clear();
+    this.#broadcasts.clear();
+    this.#leaveWaiters.length = 0;
+    for (const waiter of waiters) waiter.reject(closedError());
+    await done;
+  }
+
+  readonly #onFailure = (error: unknown): void => {
+    void this.close();
+    this.#options.onFailure(error);
+  };
+
+  readonly #onEvent = (event: E): void => {
+    const common = event as unknown as MeshEvent | SwimEvent;
+    switch (common.type) {
+      case "join-result": {
+        const waiter = this.#joins.get(common.id);
+        this.#joins.delete(common.id);
+        if (common.error === undefined) this.#onFirstSuccess?.();
+        waiter?.resolve(common.error === undefined ? undefined : this.#withDetail(common.error));
+        break;
+      }
+      case "evidence": {
+        const { name, evidence } = common;
+        const isOwn = name === this.#options.swim.name && evidence.type === "refuted";
+        // Not counted: claims about an earlier process, which name no suspector, and member lists in which this node is
+        // suspect, which name the node itself.
+        if (isOwn && evidence.from !== "" && evidence.from !== name) this.#address.onSuspected();
+        break;
+      }
+      case "broadcast-done":
+        this.#broadcasts.get(common.id)?.resolve(undefined);
+        break;
+      case "left-pool":
+        this.#left = true;
+        for (const waiter of this.#leaveWaiters.splice(0)) waiter.resolve(undefined);
+        break;
+      case "member-join":
+        this.#rejoiner?.onMembersChanged();
+        this.#seeds.update();
+        break;
+      case "member-leave":
+      case "reconnected":
+        this.#seeds.update();
+        break;
+      case "isolated":
+        this.#wasMember = true;
+        this.#rejoiner?.onMembersChanged();
+        this.#seeds.update();
+        break;
+      default:
+    }
+    this.#options.onEvent(event);
+  };
+
+  /**
+   * Adds the cause to a stream error: `10.0.0.1:7946 cannot be reached (no route to host)`. For a reply that could not be read
+   * it adds the likely cause.
+   */
+  #withDetail(error: string): string {
+    const [, before, reason = ""] = /^(.*) \(([a-z-]+)\)$/.exec(error) ?? [];
+    // For errors of encryption the machine's text has the cause already.
+    const isKnown = Object.hasOwn(dropTexts, reason) && !["not-encrypted", "decrypt-failed"].includes(reason);
+    if (isKnown) return `${before}: ${dropText(reason).cause} (${reason})`;
+    const failure = this.driver.streamFailure;
+    // "Refused" needs no further detail.
+    if (failure?.detail === undefined || failure.reason === "refused") return error;
+    return `${error} (${systemWords(failure.detail)})`;
+  }
+
+  // Joining
+
+  async #joinAll(targets: readonly string[], replay: boolean, wanted: (to: Endpoint) => boolean): Promise<Joined> {
+    const failures: { address: string; error: string }[] = [];
+    const answered: Endpoint[] = [];
+    const endpoints = new Map<string, Endpoint>();
+    const own = this.#ownAddresses();
+    let leadsHere = false;
+    await Promise.all(
+      targets.map(async (target) => {
+        try {
+          for (const to of await resolveTarget(target, this.#resolveContext())) {
+            const text = formatEndpoint(to);
+            leadsHere ||= own.has(text);
+            if (wanted(to)) endpoints.set(text, to);
+          }
+        } catch (error) {
+          if (this.closed) throw closedError();
+          failures.push({ address: target, error: error instanceof Error ? error.message : String(error) });
+        }
+      }),
+    );
+    const queue = [...endpoints.values()];
+    const worker = async () => {
+      for (let to = queue.shift(); to; to = queue.shift()) {
+        const error = await this.#exchange(to, replay);
+        if (error === undefined && !this.#hasJoinResult && !own.has(formatEndpoint(to))) this.#onJoinResult();
+        if (error === undefined) answered.push(to);
+        else failures.push({ address: formatEndpoint(to), error });
+      }
+    };
+    await Promise.all(Array.from({ length: Math.min(JOIN_WIDTH, queue.length) }, worker));
+    if (answered.length > 0 && !this.closed && !this.#leaving) this.run((now) => this.#options.joined(now));
+    this.#wasMember ||= answered.some((to) => !own.has(formatEndpoint(to)));
+    if (targets.some((target) => this.#seeds.targets.includes(target))) {
+      // A name without an address belongs to a member that has never started. An address that does not let this node in belongs
+      // to its pool. If the seeds lead only to this node, it is the first member.
+      const refusal = failures.find(({ address }) => endpoints.has(address)) ?? (leadsHere ? undefined : failures[0]);
+      this.#joinProblem = refusal?.error;
+      this.#onJoinResult();
+    }
+    return { contacted: answered.length, failures, answered };
+  }
+
+  #onJoinResult(): void {
+    this.#hasJoinResult = true;
+    this.#options.onSeedsTried?.();
+  }
+
+  /** One push/pull. Resolves to an error text, or to undefined after a success. Rejects with CLOSED or LEFT. */
+  async #exchange(to: Endpoint, replay: boolean): Promise<string | undefined> {
+    this.requireOpen();
+    await this.#address.beforeJoin(to);
+    this.requireOpen();
+    return new Promise((resolve, reject) => {
+      this.run((now) => {
+        const id = this.#options.join(to, now, replay);
+        this.#joins.set(id, { resolve, reject });
+      });
+    });
+  }
+
+  /**
+   * Whether a join returns this node to a pool that it belonged to, in this run or, by its snapshot, in an earlier one. Only
+   * then does the node request the user events that it has missed; the protocol machine leaves out events that the node has
+   * seen and those from before its first join. A new member receives none from before its join.
+   */
+  get #isReturning(): boolean {
+    return this.#wasMember || (this.#rejoiner?.hasMembers ?? false);
+  }
+
+  #makeRejoiner(pool: RememberedPool, scheduler: Scheduler): Rejoiner {
+    const { settings, swim, logger } = this.#options;
+    const rng = this.#options.platform.newRng();
+    return new Rejoiner({
+      random: () => rng.float(),
+      pool,
+      name: settings.name,
+      ownAddresses: () => this.#ownAddresses(),
+      aliveCount: () => swim.aliveCount,
+      living: () => this.#living(),
+      exchange: (to) => this.#exchange(to, true),
+      giveUpMs: settings.config.reconnectTimeoutMs,
+      scheduler,
+      logger,
+    });
+  }
+
+  /** Addresses of the members that are alive or suspect, this node included. */
+  #living(): readonly Endpoint[] {
+    const alive = this.#options.swim.members().filter(({ state }) => state === "alive" || state === "suspect");
+    return alive.map(({ endpoint }) => endpoint);
+  }
+
+  #resolveContext(): ResolveContext {
+    const { family, address, port } = this.binding.bound;
+    const reach = family === 4 ? 4 : address === "::" ? "both" : 6;
+    return {
+      resolver: this.#options.platform.resolver,
+      defaultPort: port,
+      reach,
+      signal: this.#lifetime.signal,
+    };
+  }
+
+  #ownAddresses(): ReadonlySet<string> {
+    return new Set([formatEndpoint(this.#options.swim.endpoint), formatEndpoint(this.binding.bound)]);
+  }
+}

@@ -1,0 +1,40 @@
+/** Reads encryption keys from options, flags, configuration, keyring files and RPC. No error message contains a key. */
+
+import { types } from "node:util";
+import { NodeError } from "../api/errors.ts";
+
+/** @throws NodeError BAD_KEY */
+export function checkKeys(option: string, keys: unknown): Uint8Array[] {
+  if (!Array.isArray(keys)) {
+    throw new NodeError("BAD_KEY", `${option}: is no list; want keys as bytes or base64, the primary first`, {
+      option,
+    });
+  }
+  return keys.map((key: unknown, i) => checkKey(option, key, `${option}[${i}]`));
+}
+
+/**
+ * As `checkKeys`, for one key.
+ * @param where name of the key in the error message
+ */
+export function checkKey(option: string, key: unknown, where: string = option): Uint8Array {
+  const bytes = keyBytes(option, key, where);
+  if (bytes.length !== 16 && bytes.length !== 24 && bytes.length !== 32) {
+    const message = `${where}: is ${bytes.length} bytes long; want 16, 24 or 32 (AES-128, -192, -256)`;
+    throw new NodeError("BAD_KEY", message, { option });
+  }
+  return bytes;
+}
+
+/**
+ * A copy of a key of any length. Accepts standard and URL-safe base64, with or without padding, and ignores white space in it.
+ */
+export function keyBytes(option: string, key: unknown, where: string = option): Uint8Array {
+  if (types.isUint8Array(key)) return Uint8Array.from(key);
+  const text = typeof key === "string" ? key.replaceAll(/\s/g, "") : undefined;
+  if (text === undefined || !/^[A-Za-z0-9+/_-]*={0,2}$/.test(text)) {
+    const message = `${where}: is neither bytes nor base64; make one with: hearsay keygen`;
+    throw new NodeError("BAD_KEY", message, { option });
+  }
+  return Uint8Array.from(Buffer.from(text, "base64"));
+}

@@ -1,0 +1,44 @@
+/**
+ * Emits process warnings about mistakes that do not make a call fail. Node.js prints them to stderr; `process.on("warning")`
+ * receives them. `code` does not change between releases.
+ */
+
+import type { Conflict, Logger } from "../api/api.ts";
+
+/**
+ * | code | meaning |
+ * | --- | --- |
+ * | `HEARSAY_UNKNOWN_OPTION` | a method was called with an option that it does not have; the option is ignored |
+ * | `HEARSAY_NAME_TAKEN` | another process uses this node's name; only without a logger and a `conflict` listener |
+ * | `HEARSAY_IGNORED_OPTION` | options of signed claims were given without `signedClaims`; only without a logger |
+ */
+export type WarningCode = "HEARSAY_UNKNOWN_OPTION" | "HEARSAY_NAME_TAKEN" | "HEARSAY_IGNORED_OPTION";
+
+/** Largest number of different warnings of one process. */
+const MAX_WARNINGS = 100;
+
+const given = new Set<string>();
+
+/**
+ * Reports a conflict about this node's own name if the program has neither a logger nor a `conflict` listener. The usual cause
+ * is a program that runs twice on one machine, so that both nodes have the host's name.
+ */
+export function warnOfTakenName(
+  node: { listenerCount(event: "conflict"): number },
+  logger: Logger | undefined,
+  { name, own, held, claimed }: Conflict,
+): void {
+  if (!own || logger || node.listenerCount("conflict") > 0) return;
+  warnOnce(
+    "HEARSAY_NAME_TAKEN",
+    `two nodes are named ${JSON.stringify(name)}, at ${held} and at ${claimed}, and only one can be a member; ` +
+      "give each its own name: createNode({ name })",
+  );
+}
+
+/** Emits a warning, once for each text. */
+export function warnOnce(code: WarningCode, message: string): void {
+  if (given.has(message) || given.size >= MAX_WARNINGS) return;
+  given.add(message);
+  process.emitWarning(message, { type: "HearsayWarning", code });
+}

@@ -1,0 +1,441 @@
+/**
+ * Runs one protocol machine on real sockets and time: passes packets, streams and timeouts to the machine, then sends the
+ * packets and opens the streams that it requests. The simulator runs the same machines without this file.
+ *
+ * Invariants:
+ * - The machine is never entered while one of its functions runs. It is drained after the function has returned. A delegate
+ *   that the machine waits for cannot call `run` before it has answered.
+ * - Handling a packet allocates nothing here: no promises, no closures.
+ * - After `close` no socket, timer or listener is left.
+ */
+
+import type { RemoteInfo } from "node:dgram";
+import type {
+  DropReason,
+  Endpoint,
+  Machine,
+  StreamAnswer,
+  StreamFailure,
+  StreamMessage,
+  StreamReply,
+  StreamRequest,
+} from "@hearsay/core";
+import { reentrantError, systemCode } from "../api/errors.ts";
+import type { Scheduler, TimerHandle } from "../time/scheduler.ts";
+import { sharedScheduler } from "../time/scheduler.ts";
+import { defaultInboundLimits, InboundStreams } from "./inbound-streams.ts";
+import { OutboundStreams } from "./outbound-streams.ts";
+import { type SendFailureSink, type SendPool, sharedSendPool } from "./packet-sender.ts";
+import { closeSockets, plainAddress, type Sockets } from "./sockets.ts";
+import { systemWords } from "./system-words.ts";
+
+export interface DriverOptions<E> {
+  readonly machine: Machine<E>;
+  /** The driver closes them. */
+  readonly sockets: Sockets;
+  /** Time limit of accepted streams: ms. */
+  readonly streamTimeoutMs: number;
+  /** Receives the machine's events in order, while the machine is not running. May call `run`; must not throw. */
+  onEvent(event: E): void;
+  /** Called each time the machine has been drained. May call `run`; must not throw. */
+  onDrained?(): void;
+  /** Called after the machine has thrown: a bug, so its state cannot be trusted. The driver no longer calls it. */
+  onFailure(error: unknown): void;
+  /** An error of a socket that continues to work, such as no file descriptor for an accepted connection. */
+  onSocketError?(error: Error): void;
+  /** Called for each accepted connection with the address of this host that the peer has dialled. */
+  onConnection?(localAddress: string): void;
+  readonly scheduler?: Scheduler;
+  readonly pool?: SendPool;
+  readonly maxInboundStreams?: number;
+  readonly maxInboundBytes?: number;
+}
+
+/** The functions of a driver that the rest of a node uses. The driver of a simulated network has them too. */
+export type MachineDriver<E> = Pick<
+  Driver<E>,
+  "counters" | "streamFailure" | "watchers" | "now" | "start" | "run" | "close"
+>;
+
+export interface DriverCounters {
+  packetsSent: number;
+  packetsReceived: number;
+  bytesSent: number;
+  bytesReceived: number;
+  /** Packets that the system refused, or that were dropped because the socket's queue was full. */
+  sendFailures: number;
+  /** Streams that this node opened, and streams that it accepted. */
+  streamsSent: number;
+  streamsReceived: number;
+}
+
+/** The system's error of a failed stream, for the listeners of the events that follow from the failure. */
+export interface StreamFailureDetail {
+  readonly to: Endpoint;
+  readonly reason: StreamFailure | undefined;
+  readonly detail: string | undefined;
+}
+
+export class Driver<E> implements SendFailureSink {
+  readonly machine: Machine<E>;
+  readonly counters: DriverCounters = {
+    packetsSent: 0,
+    packetsReceived: 0,
+    bytesSent: 0,
+    bytesReceived: 0,
+    sendFailures: 0,
+    streamsSent: 0,
+    streamsReceived: 0,
+  };
+  /** Source of the packet or stream being handled; undefined at other times. The object is reused: copy it to keep it. */
+  source: Endpoint | undefined;
+  /** Set while the events of a failed stream are delivered. */
+  streamFailure: StreamFailureDetail | undefined;
+
+  readonly #options: DriverOptions<E>;
+  readonly #sockets: Sockets;
+  readonly #scheduler: Scheduler;
+  readonly #pool: SendPool;
+  readonly #timer: TimerHandle;
+  readonly inbound: InboundStreams;
+  readonly #outbound: OutboundStreams;
+  /** Peers of the streams that this node opened, by id, until the streams end. */
+  readonly #dialled = new Map<number, Endpoint>();
+  /** Whether a function of the machine is running. Each drain or failure resets it. */
+  #busy = false;
+  #draining = false;
+  #drainAgain = false;
+  #closed = false;
+  #closing: Promise<void> | undefined;
+
+  constructor(options: DriverOptions<E>) {
+    this.#options = options;
+    this.machine = options.machine;
+    this.#sockets = options.sockets;
+    this.#scheduler = options.scheduler ?? sharedScheduler();
+    this.#pool = options.pool ?? sharedSendPool();
+    this.#timer = this.#scheduler.add(this.#onTimer);
+    this.inbound = new InboundStreams(
+      options.sockets.tcp,
+      this.machine.codec,
+      { accepts: this.#accepts, request: this.#onRequest, requestError: this.#onRequestError },
+      {
+        maxStreams: options.maxInboundStreams ?? defaultInboundLimits.maxStreams,
+        maxBytes: options.maxInboundBytes ?? defaultInboundLimits.maxBytes,
+        timeoutMs: options.streamTimeoutMs,
+      },
+    );
+    this.#outbound = new OutboundStreams(this.machine.codec, {
+      payload: this.#onPayload,
+      reply: this.#onReply,
+      end: this.#onEnd,
+    });
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  /** Number of peers that watch this process by an open stream. */
+  get watchers(): number {
+    return this.inbound.held.open;
+  }
+
+  /** The machine's clock: monotonic ms. */
+  now(): number {
+    return this.#scheduler.time.now();
+  }
+
+  /** Starts the machine and listens to the sockets. Call it once. */
+  start(): void {
+    const { udp, tcp, early } = this.#sockets;
+    udp.on("message", this.#sockets.family === 6 ? this.#onMessage6 : this.#onMessage);
+    udp.on("error", this.#onSocketError);
+    tcp.on("error", this.#onSocketError);
+    this.#busy = true;
+    try {
+      // Errors here are thrown to the caller: `onFailure` has no listener yet.
+      this.machine.start(this.now());
+      this.#drain();
+    } finally {
+      this.#busy = false;
+    }
+    // A listener may have closed the driver.
+    if (this.#closed) return;
+    this.inbound.start();
+    tcp.on("connection", ({ localAddress }) => {
+      if (localAddress !== undefined && !this.#closed) this.#options.onConnection?.(plainAddress(localAddress));
+    });
+    early.release();
+  }
+
+  /**
+   * Runs a command in the machine, then drains the machine. An exception of the command is thrown to the caller.
+   * @throws NodeError REENTRANT, when called from a function that the machine waits for
+   */
+  run<T>(command: (now: number) => T): T {
+    if (this.#busy) throw reentrantError();
+    this.#busy = true;
+    let result: T;
+    try {
+      result = command(this.now());
+    } finally {
+      this.#busy = false;
+    }
+    try {
+      this.#drain();
+    } catch (error) {
+      this.#fail(error);
+    }
+    return result;
+  }
+
+  /**
+   * Closes sockets and streams at once; the machine is not called any more, except for the notice that peers receive on held
+   * streams. Resolves when all are closed. Further calls return the same promise.
+   */
+  close(): Promise<void> {
+    this.#closing ??= this.#close(true);
+    return this.#closing;
+  }
+
+  /** Called by the send pool. */
+  sendFailed(to: Endpoint, error: Error): void {
+    if (this.#closed) return;
+    this.counters.sendFailures++;
+    this.#busy = true;
+    try {
+      this.machine.handleSendFailure(to, this.now(), systemWords(systemCode(error) ?? error.message));
+      this.#drain();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** @param planned whether peers that watch this process are informed */
+  async #close(planned: boolean): Promise<void> {
+    this.#closed = true;
+    this.#timer.close();
+    const { udp, tcp } = this.#sockets;
+    udp.off("message", this.#onMessage);
+    udp.off("message", this.#onMessage6);
+    this.#outbound.close();
+    this.#dialled.clear();
+    // An abort signal can fire while the machine runs. The machine has returned when this function continues.
+    if (this.#busy) await undefined;
+    this.inbound.close(planned ? (to) => this.#stopNotice(to) : undefined);
+    await closeSockets(this.#sockets);
+    udp.off("error", this.#onSocketError);
+    tcp.off("error", this.#onSocketError);
+  }
+
+  #stopNotice(to: Endpoint): Uint8Array | undefined {
+    try {
+      return this.machine.stopNotice?.(this.now(), to);
+    } catch (error) {
+      this.#options.onFailure(error);
+      return undefined;
+    }
+  }
+
+  readonly #onMessage = (bytes: Buffer, from: RemoteInfo): void => {
+    if (this.#closed) return;
+    this.#scheduler.inputs++;
+    this.counters.packetsReceived++;
+    this.counters.bytesReceived += bytes.length;
+    this.source = from;
+    this.#busy = true;
+    try {
+      const now = this.now();
+      this.machine.handlePacket(from, bytes, now);
+      // The process is awake now, so work that was deferred to share a wake-up need not wait any longer.
+      if (this.#timer.isPutOff(now)) this.machine.handleTimeout(now);
+      this.#drain();
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.source = undefined;
+  };
+
+  readonly #onMessage6 = (bytes: Buffer, from: RemoteInfo): void => {
+    // Node.js creates this object for each call, so it can be changed in place.
+    from.address = plainAddress(from.address);
+    this.#onMessage(bytes, from);
+  };
+
+  readonly #onTimer = (now: number): void => {
+    if (this.#closed) return;
+    this.#busy = true;
+    try {
+      this.machine.handleTimeout(now);
+      this.#drain();
+    } catch (error) {
+      this.#fail(error);
+    }
+  };
+
+  readonly #onSocketError = (error: Error): void => {
+    this.#options.onSocketError?.(error);
+  };
+
+  readonly #accepts = (from: Endpoint): boolean => {
+    if (!this.machine.acceptsStream) return true;
+    if (this.#closed) return false;
+    let accepts = false;
+    this.#busy = true;
+    try {
+      accepts = this.machine.acceptsStream(from, this.now());
+      this.#drain();
+    } catch (error) {
+      this.#fail(error);
+    }
+    return accepts;
+  };
+
+  readonly #onRequest = (from: Endpoint, message: StreamMessage): StreamReply => {
+    if (this.#closed) return noReply;
+    this.#scheduler.inputs++;
+    this.counters.streamsReceived++;
+    this.source = from;
+    let reply = noReply;
+    this.#busy = true;
+    try {
+      reply = this.machine.handleStreamRequest(from, message, this.now());
+      this.#drain();
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.source = undefined;
+    return reply;
+  };
+
+  readonly #onRequestError = (from: Endpoint, reason: DropReason): StreamReply => {
+    if (this.#closed) return noReply;
+    this.source = from;
+    let reply = noReply;
+    this.#busy = true;
+    try {
+      reply = this.machine.handleStreamRequestError(from, reason, this.now());
+      this.#drain();
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.source = undefined;
+    return reply;
+  };
+
+  readonly #onPayload = (id: number): Uint8Array | undefined => {
+    if (this.#closed) return undefined;
+    this.#busy = true;
+    try {
+      const bytes = this.machine.streamPayload(id, this.now());
+      this.#drain();
+      return bytes;
+    } catch (error) {
+      this.#fail(error);
+      return undefined;
+    }
+  };
+
+  readonly #onReply = (id: number, message: StreamMessage): void => {
+    if (this.#closed) return;
+    this.#scheduler.inputs++;
+    this.source = this.#dialled.get(id);
+    this.#dialled.delete(id);
+    this.#busy = true;
+    try {
+      this.machine.handleStreamReply(id, message, this.now());
+      this.#drain();
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.source = undefined;
+  };
+
+  readonly #onEnd = (id: number, reason: StreamFailure | undefined, detail: string | undefined): void => {
+    const to = this.#dialled.get(id);
+    this.#dialled.delete(id);
+    if (this.#closed || !to) return;
+    this.streamFailure = { to, reason, detail };
+    this.#busy = true;
+    try {
+      this.machine.handleStreamEnd(id, reason, this.now());
+      this.#drain();
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.streamFailure = undefined;
+  };
+
+  #fail(error: unknown): void {
+    this.#busy = false;
+    if (this.#closed) return;
+    // The machine is not asked for a notice: its state cannot be trusted.
+    this.#closing = this.#close(false);
+    this.#options.onFailure(error);
+  }
+
+  #drain(): void {
+    this.#busy = false;
+    // An event listener has called the machine: the outer call of `#drain` then repeats its loop.
+    if (this.#draining) {
+      this.#drainAgain = true;
+      return;
+    }
+    this.#draining = true;
+    const { machine } = this;
+    const { onEvent } = this.#options;
+    try {
+      do {
+        this.#drainAgain = false;
+        this.#busy = true;
+        this.#transmitAll();
+        for (let request: StreamRequest | undefined; (request = machine.pollStream()); ) this.#dial(request);
+        for (let id: number | undefined; (id = machine.pollStreamClose?.()) !== undefined; ) this.#closeWatch(id);
+        for (let answer: StreamAnswer | undefined; (answer = machine.pollStreamAnswer?.()); )
+          this.inbound.answer(answer);
+        this.#busy = false;
+        for (let event: E | undefined; !this.#closed && (event = machine.pollEvent()) !== undefined; ) onEvent(event);
+        if (!this.#drainAgain) this.#options.onDrained?.();
+      } while (this.#drainAgain && !this.#closed);
+    } finally {
+      this.#draining = false;
+    }
+    if (!this.#closed) this.#setTimer();
+  }
+
+  #setTimer(): void {
+    const { machine } = this;
+    const deadline = machine.nextDeadline();
+    this.#timer.set(deadline, machine.latestDeadline(), machine.latestDeadlineAlone?.() ?? deadline);
+  }
+
+  #transmitAll(): void {
+    const { machine, counters } = this;
+    const pool = this.#pool;
+    const { udp, family } = this.#sockets;
+    pool.reserve(machine.codec.maxPacketBytes);
+    while (!this.#closed && machine.pollTransmit(pool.packet)) {
+      if (pool.send(udp, family, this)) {
+        counters.packetsSent++;
+        counters.bytesSent += pool.packet.length;
+      } else {
+        counters.sendFailures++;
+      }
+    }
+  }
+
+  #dial(request: StreamRequest): void {
+    if (this.#closed) return;
+    this.counters.streamsSent++;
+    this.#dialled.set(request.id, request.to);
+    this.#outbound.start(request);
+  }
+
+  #closeWatch(id: number): void {
+    this.#dialled.delete(id);
+    this.#outbound.closeWatch(id);
+  }
+}
+
+const noReply: StreamReply = { bytes: undefined };

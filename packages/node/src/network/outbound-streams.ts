@@ -1,0 +1,184 @@
+/**
+ * TCP streams that the protocol machine requests: connect, write, read at most one message, and report the outcome by the id of
+ * the request. Streams of the kind `watch` stay open until the peer sends a message or its process ends.
+ */
+
+import { connect, isIP, type Socket } from "node:net";
+import type { Codec, StreamError, StreamFailure, StreamMessage, StreamRequest } from "@hearsay/core";
+import { systemCode } from "../api/errors.ts";
+
+/** Each request ends with exactly one call of `reply` or `end`. Called from socket events, never from within another call. */
+export interface OutboundHandler {
+  /** The bytes to write, with the present state. Undefined: the stream is no longer needed. */
+  payload(id: number): Uint8Array | undefined;
+  reply(id: number, message: StreamMessage): void;
+  /** `detail`: the system's error code (`ECONNREFUSED`), if there is one. */
+  end(id: number, reason: StreamFailure | undefined, detail: string | undefined): void;
+}
+
+/**
+ * Largest number of open streams; further requests wait. After a partition a node contacts all members at once, and must not
+ * use up the file descriptors.
+ */
+const MAX_DIALLED = 128;
+/** Time without traffic after which the system checks whether the host of a watched peer still answers: ms. */
+const KEEP_ALIVE_MS = 30_000;
+
+export class OutboundStreams {
+  readonly codec: Codec;
+  readonly handler: OutboundHandler;
+  readonly #streams = new Set<OutboundStream>();
+  /** By the id of the request. The machine limits their number. */
+  readonly #watches = new Map<number, OutboundStream>();
+  readonly #waiting: StreamRequest[] = [];
+  #closed = false;
+
+  constructor(codec: Codec, handler: OutboundHandler) {
+    this.codec = codec;
+    this.handler = handler;
+  }
+
+  get open(): number {
+    return this.#streams.size;
+  }
+
+  start(request: StreamRequest): void {
+    if (isIP(request.to.address) === 0 || !(request.to.port >= 1 && request.to.port <= 65535)) {
+      // A peer has announced a member with an invalid address. `connect` would query DNS, throw, or dial the local host.
+      process.nextTick(() => this.#closed || this.handler.end(request.id, "connect", "EINVAL"));
+      return;
+    }
+    if (request.kind === "watch") this.#watches.set(request.id, new OutboundStream(this, request));
+    else if (this.#streams.size >= MAX_DIALLED) this.#waiting.push(request);
+    else this.#streams.add(new OutboundStream(this, request));
+  }
+
+  /** Closes a stream of the kind `watch` without a report. */
+  closeWatch(id: number): void {
+    this.#watches.get(id)?.cut();
+  }
+
+  /** Closes every stream without a report. */
+  close(): void {
+    this.#closed = true;
+    this.#waiting.length = 0;
+    for (const stream of this.#streams) stream.cut();
+    for (const stream of this.#watches.values()) stream.cut();
+  }
+
+  /** Called by a stream that was closed. */
+  forget(stream: OutboundStream, id: number): void {
+    if (this.#watches.delete(id)) return;
+    this.#streams.delete(stream);
+    const next = this.#closed ? undefined : this.#waiting.shift();
+    if (next) this.#streams.add(new OutboundStream(this, next));
+  }
+}
+
+class OutboundStream {
+  readonly #owner: OutboundStreams;
+  readonly #request: StreamRequest;
+  /** Whether the peer may send a message. */
+  readonly #reply: boolean;
+  readonly #socket: Socket;
+  #deadline: NodeJS.Timeout;
+  #connected = false;
+  /** Whether the outcome was reported or is no longer needed. */
+  #settled = false;
+  #reader: ReturnType<Codec["streamReader"]> | undefined;
+
+  constructor(owner: OutboundStreams, request: StreamRequest) {
+    this.#owner = owner;
+    this.#request = request;
+    this.#reply = request.reply || request.kind === "watch";
+    const { address: host, port } = request.to;
+    this.#deadline = setTimeout(this.#onDeadline, request.timeoutMs).unref();
+    this.#socket = connect({ host, port, allowHalfOpen: true, noDelay: true });
+    this.#socket.once("connect", this.#onConnect);
+    this.#socket.on("data", this.#onData);
+    this.#socket.on("end", this.#onEnd);
+    this.#socket.on("error", this.#onError);
+    this.#socket.on("close", this.#onClose);
+    // The node's own sockets decide whether the process stays alive.
+    if (request.kind === "watch") this.#socket.unref();
+  }
+
+  /** Closes the stream without a report. */
+  cut(): void {
+    this.#settled = true;
+    this.#socket.destroy();
+  }
+
+  readonly #onConnect = (): void => {
+    this.#connected = true;
+    const bytes = this.#owner.handler.payload(this.#request.id);
+    if (this.#settled) return;
+    if (!bytes) {
+      this.#end("aborted");
+      return;
+    }
+    // The timeout of a ping covers connecting, writing and reading, because the probe has one deadline. Other exchanges get the
+    // same time again for writing and reading, except for a watch, which has no time limit from here on.
+    const { kind, timeoutMs } = this.#request;
+    if (kind !== "ping") clearTimeout(this.#deadline);
+    if (kind === "watch") this.#socket.setKeepAlive(true, KEEP_ALIVE_MS);
+    else if (kind !== "ping") this.#deadline = setTimeout(this.#onDeadline, timeoutMs).unref();
+    if (this.#reply) {
+      this.#reader = this.#owner.codec.streamReader(false, this.#request.to);
+      this.#socket.write(bytes);
+    } else {
+      // Without a reply the exchange ends when the peer has closed the stream, or when the system has sent all bytes.
+      this.#socket.end(bytes);
+    }
+  };
+
+  readonly #onData = (chunk: Buffer): void => {
+    if (this.#settled || !this.#reader) return;
+    const result = this.#reader.push(chunk);
+    if (result) this.#received(result);
+  };
+
+  readonly #onEnd = (): void => {
+    if (this.#settled) return;
+    if (this.#reader) this.#received(this.#reader.end());
+    else if (this.#reply) this.#end("closed");
+    else this.#socket.end();
+  };
+
+  #received(result: StreamMessage | StreamError): void {
+    if (!("type" in result)) {
+      // A peer refuses an exchange by closing the stream without an answer. A stream that ends within an answer is another
+      // failure.
+      this.#end(result.error === "empty" ? "closed" : result.error);
+      return;
+    }
+    this.#settled = true;
+    this.#socket.destroy();
+    this.#owner.handler.reply(this.#request.id, result);
+  }
+
+  readonly #onDeadline = (): void => {
+    this.#end(this.#reply || !this.#socket.writableFinished ? "timeout" : undefined);
+  };
+
+  readonly #onError = (error: Error): void => {
+    const code = systemCode(error);
+    // To the machine a refused watch means that the peer's process has ended, and only ECONNREFUSED proves that.
+    const refused = code === "ECONNREFUSED" || (code === "ECONNRESET" && this.#request.kind !== "watch");
+    this.#end(this.#connected ? "closed" : refused ? "refused" : "connect", code);
+  };
+
+  readonly #onClose = (): void => {
+    clearTimeout(this.#deadline);
+    this.#owner.forget(this, this.#request.id);
+    const complete = !this.#reply && this.#socket.writableFinished;
+    this.#end(complete ? undefined : "closed");
+  };
+
+  #end(reason: StreamFailure | undefined, detail?: string): void {
+    if (this.#settled) return;
+    this.#settled = true;
+    this.#socket.destroy();
+    this.#owner.handler.end(this.#request.id, reason, detail);
+  }
+}

@@ -1,0 +1,210 @@
+/** Checks the arguments of a node's methods and converts them for the protocol machine. */
+
+import { types } from "node:util";
+import { requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/capabilities";
+import { identityTag } from "@hearsay/mesh/key-tag";
+import type { WideScope } from "@hearsay/mesh/scope-names";
+import { encodeTags, type QueryRequest, SerfError } from "@hearsay/serf";
+import { levelsError, NodeError, optionError } from "../api/errors.ts";
+import type { QueryOptions, Scope } from "../api/serf-api.ts";
+import { callOptions, checkSignal } from "./call-options.ts";
+
+/** Longest timeout of a query: ms. */
+const MAX_QUERY_TIMEOUT_MS = 24 * 3600 * 1000;
+
+const encoder = new TextEncoder();
+/** All public keys have this length. */
+const anyKey = "A".repeat(43);
+
+/**
+ * @param isExtended whether the node also announces its capabilities in a tag
+ * @param isSigning whether it also has its public key in a tag
+ * @throws NodeError TAGS_TOO_LARGE
+ */
+export function checkTagLength(tags: Readonly<Record<string, string>>, isExtended: boolean, isSigning: boolean): void {
+  try {
+    const own = isSigning ? { ...tags, [identityTag]: anyKey } : tags;
+    encodeTags(isExtended ? withCapabilities(own, requiredLetters + (isSigning ? signingLetters : "")) : tags);
+  } catch (error) {
+    if (!(error instanceof SerfError)) throw error;
+    throw new NodeError("TAGS_TOO_LARGE", "tags: encoded they exceed 512 bytes; set fewer or shorter ones", {
+      cause: error,
+      option: "tags",
+    });
+  }
+}
+
+/** @throws NodeError BAD_OPTION */
+export function checkTargets(targets: unknown): readonly string[] {
+  if (!Array.isArray(targets)) throw optionError("targets", targets, "is no list; want texts such as 10.0.0.1:7946");
+  for (const target of targets) {
+    if (typeof target !== "string") throw optionError("targets", target, "is no text; want host[:port]");
+  }
+  return targets as readonly string[];
+}
+
+/** A copy of the payload; null if there is none. Texts are encoded as UTF-8. */
+export function checkPayload(payload: unknown): Uint8Array | null {
+  if (payload === undefined || payload === null) return null;
+  if (typeof payload === "string") return encoder.encode(payload);
+  if (types.isUint8Array(payload)) return new Uint8Array(payload);
+  throw optionError("payload", payload, "is neither bytes (a Uint8Array) nor text");
+}
+
+/** Checks the name of an event or query. Name and payload have one common size limit. */
+export function checkEventName(name: unknown): string {
+  return checkText("name", name, "is no name; want a text");
+}
+
+export interface QueryToSend extends QueryRequest {
+  /** Default "zone". */
+  readonly scope?: Scope;
+}
+
+export function checkQuery(name: unknown, payload: unknown, options: QueryOptions): QueryToSend {
+  const { filterNodes, filterTags, acks, relayFactor, endEarly, uncheckedPatterns, ...rest } = callOptions(
+    "query",
+    options,
+    [
+      "filterNodes",
+      "filterTags",
+      "uncheckedPatterns",
+      "acks",
+      "relayFactor",
+      "timeout",
+      "timeoutMs",
+      "endEarly",
+      "scope",
+      "signal",
+    ],
+  );
+  const scope = checkScope(rest.scope);
+  if (scope !== "zone" && filterNodes !== undefined)
+    throw optionError("filterNodes", filterNodes, `cannot be combined with the scope "${scope}"; use filterTags`);
+  checkFlag("acks", acks);
+  checkFlag("endEarly", endEarly);
+  checkFlag("uncheckedPatterns", uncheckedPatterns);
+  return {
+    name: checkEventName(name),
+    payload: checkPayload(payload),
+    ...(filterNodes === undefined ? {} : { filterNodes: checkNodes(filterNodes) }),
+    ...(filterTags === undefined ? {} : { filterTags: checkTagFilters(filterTags) }),
+    uncheckedPatterns: uncheckedPatterns ?? false,
+    requestAck: acks ?? true,
+    relayFactor: checkNumber("relayFactor", relayFactor ?? 0, 255, Number.isInteger, "a whole number from 0 to 255"),
+    timeoutMs: checkNumber(
+      rest.timeout === undefined && rest.timeoutMs !== undefined ? "timeoutMs" : "timeout",
+      rest.timeout ?? rest.timeoutMs ?? 0,
+      MAX_QUERY_TIMEOUT_MS,
+      Number.isFinite,
+      `milliseconds from 0 (the default for the pool's size) to ${MAX_QUERY_TIMEOUT_MS} (a day)`,
+    ),
+    // The node cannot know when the other zones have answered.
+    endEarly: (endEarly ?? false) && scope === "zone",
+    scope,
+  };
+}
+
+/** @throws NodeError BAD_OPTION */
+export function checkScope(scope: unknown = "zone"): Scope {
+  if (scope === "zone" || scope === "region" || scope === "all") return scope;
+  throw optionError("scope", scope, "is no scope; want zone, region or all");
+}
+
+/** For calls that cannot be limited to a region. @throws NodeError BAD_OPTION */
+export function checkZoneOrAll(scope: unknown): "zone" | "all" {
+  const checked = checkScope(scope);
+  if (checked !== "region") return checked;
+  throw optionError("scope", scope, "is not possible for this call; want zone or all");
+}
+
+/** The signal in a query's options. `checkQuery` reports a wrong value. */
+export function querySignal(options: QueryOptions): AbortSignal | undefined {
+  try {
+    return checkSignal(options?.signal);
+  } catch {
+    return undefined;
+  }
+}
+
+function checkText(option: string, text: unknown, problem: string): string {
+  if (typeof text !== "string") throw optionError(option, text, problem);
+  if (/\p{Surrogate}/u.test(text)) throw optionError(option, text, "is not well-formed Unicode");
+  return text;
+}
+
+function checkNodes(nodes: unknown): string[] {
+  if (!Array.isArray(nodes)) throw optionError("filterNodes", nodes, "is no list; want names of members");
+  // Serf treats an empty list as no filter, so all members would answer: surprising if a program has computed the list.
+  if (nodes.length === 0) throw optionError("filterNodes", nodes, "is empty; leave it out to query all members");
+  return nodes.map((name: unknown, i) => checkText(`filterNodes[${i}]`, name, "is no member's name"));
+}
+
+function checkTagFilters(filters: unknown): Record<string, string> {
+  if (typeof filters !== "object" || filters === null || Array.isArray(filters)) {
+    throw optionError("filterTags", filters, 'is no object; want patterns by tag, such as { role: "web" }');
+  }
+  for (const [tag, pattern] of Object.entries(filters)) {
+    checkText(`filterTags.${tag}`, pattern, "is no pattern; want a text such as ^web$");
+  }
+  return { ...(filters as Record<string, string>) };
+}
+
+/** Checks the key whose owner is requested. An unpaired surrogate has no UTF-8 form to hash. */
+export function checkOwnedKey(key: unknown): string {
+  return checkText("key", key, "is no text");
+}
+
+/** Checks the names from which an owner is chosen. A string is refused, because it is an iterable of its characters. */
+export function checkCandidateNames(names: unknown): readonly string[] {
+  if (typeof names !== "object" || names === null || !(Symbol.iterator in names)) {
+    throw optionError("names", names, "is no list; want names of members");
+  }
+  return Array.from(names as Iterable<unknown>, (name, i) => checkText(`names[${i}]`, name, "is no member's name"));
+}
+
+/** Checks the number of requested owners. */
+export function checkOwnerCount(count: unknown): number {
+  return checkNumber("count", count, Number.MAX_SAFE_INTEGER, Number.isInteger, "a whole number from 0");
+}
+
+/** Checks the tags that members must have. A Map is refused: it has no properties, so it would select every member. */
+export function checkWantedTags(tags: unknown): Readonly<Record<string, string>> {
+  if (typeof tags !== "object" || tags === null || Symbol.iterator in tags) {
+    throw optionError("tags", tags, 'is no object; want values by tag, such as { role: "web" }');
+  }
+  for (const [tag, value] of Object.entries(tags)) checkText(`tags.${tag}`, value, "is no text; tags are texts");
+  return tags as Readonly<Record<string, string>>;
+}
+
+/** Checks a boolean option of a method, which may be undefined. */
+export function checkFlag(option: string, value: unknown): void {
+  if (value !== undefined && typeof value !== "boolean") throw optionError(option, value, "is neither true nor false");
+}
+
+function checkNumber(
+  option: string,
+  value: unknown,
+  greatest: number,
+  isKind: (value: unknown) => boolean,
+  want: string,
+): number {
+  if (typeof value === "number" && isKind(value) && value >= 0 && value <= greatest) return value;
+  throw optionError(option, value, `is out of range; want ${want}`);
+}
+
+/**
+ * Checks that a node can reach the receivers of a scope.
+ * @param place of the node. Undefined: it knows no other zones
+ * @throws NodeError UNSUPPORTED
+ */
+export function requireScope(scope: Scope = "zone", place: { readonly region: string | undefined } | undefined): void {
+  if (scope === "zone") return;
+  if (place === undefined) throw levelsError();
+  if (scope === "region" && place.region === undefined)
+    throw new NodeError("UNSUPPORTED", "this node has no region: set the option levels.region, or -region of an agent");
+}
+
+export function isWide(scope: Scope | undefined): scope is WideScope {
+  return scope === "region" || scope === "all";
+}

@@ -1,0 +1,47 @@
+/** Tests how methods read their options argument. */
+
+import { expect, test, vi } from "vitest";
+import { resultText } from "../testing/plain-text.ts";
+import { callOptions, lenient } from "./call-options.ts";
+
+test("an argument that is no object is refused, unless the method is lenient", () => {
+  expect(callOptions("ready", undefined)).toEqual({});
+  for (const wrong of [5, null] as never[]) {
+    expect(resultText(() => callOptions("ready", wrong))).toBe(`BAD_OPTION options | options: ${wrong} is no object`);
+    expect(callOptions("join", lenient(wrong))).toEqual({});
+  }
+  expect(resultText(() => callOptions("ready", { signal: "x" }))).toBe(
+    'BAD_OPTION signal | signal: "x" is no AbortSignal',
+  );
+});
+
+test("a signal may be of another realm, but must be whole", () => {
+  const other = { aborted: false, addEventListener() {} };
+  expect(callOptions("join", { signal: other } as never)).toEqual({ signal: other });
+  for (const signal of [{ aborted: false }, { addEventListener() {} }, { aborted: 0, addEventListener() {} }]) {
+    expect(() => callOptions("join", { signal } as never)).toThrow("is no AbortSignal");
+  }
+  expect(callOptions("join", { signal: null } as never)).toEqual({ signal: null });
+});
+
+test("an unknown option is ignored with a warning, once", () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  try {
+    const { signal } = new AbortController();
+    for (let i = 0; i < 2; i++) {
+      callOptions("forceLeave", { prun: true, prune: true, signal }, ["prune", "signal"]);
+      callOptions("fetchFile", { zzzzz: 1, version: "1", pin: true, other: undefined }, ["version", "pin", "signal"]);
+      callOptions("alive", { signal }, ["self"]);
+      callOptions("userEvent", { coalesce: true, scope: "zone", signal }, ["coalesce", "scope", "signal"]);
+    }
+    expect(warn.mock.calls).toEqual(
+      [
+        "forceLeave() ignores the unknown option prun; did you mean prune?",
+        "fetchFile() ignores the unknown option zzzzz; it has version, pin, signal",
+        "alive() ignores the unknown option signal; it has self",
+      ].map((text) => [text, { type: "HearsayWarning", code: "HEARSAY_UNKNOWN_OPTION" }]),
+    );
+  } finally {
+    warn.mockRestore();
+  }
+});

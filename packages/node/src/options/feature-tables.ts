@@ -1,0 +1,50 @@
+/** What a feature adds to the tables of a node: options, files, metrics, log texts and health. It is the same for all nodes. */
+
+import type { HealthReason, Logger } from "../api/api.ts";
+import type { NodeSettings } from "../api/settings.ts";
+import type { ConditionLog } from "../log/condition-log.ts";
+import type { DropText } from "../log/drop-text.ts";
+import type { FeatureMetrics } from "../metrics/node-metrics.ts";
+
+export interface FeatureTables extends FeatureMetrics {
+  /** Names of its options of `createNode`. */
+  readonly options?: readonly string[];
+  /**
+   * Checks its options. Returns the fields to add to the settings: plain data, which can be sent to a worker thread.
+   * @param earlier the settings of the frame, and of the features before this one in the list
+   * @throws NodeError BAD_OPTION
+   */
+  settings?(options: object, earlier: NodeSettings): object;
+  /** Warns at the start of options that have no effect. */
+  warn?(options: object, logger: Logger | undefined): void;
+  /** The files that its settings name. */
+  files?(settings: NodeSettings): readonly OptionFile[];
+  /**
+   * Warns of settings that become wrong with time.
+   * @param wallMs ms since 1970
+   * @returns time until the next call: ms
+   */
+  review?(settings: NodeSettings, wallMs: number, conditions: ConditionLog): number;
+  health?(measures: object): readonly HealthReason[];
+  /** Texts for its drop reasons, by the whole reason, such as `name: malformed`. */
+  readonly dropTexts?: Readonly<Record<string, DropText>>;
+  /** Logs its events of the protocol machine. It receives those of all features. */
+  log?(event: { readonly type: string }, log: FeatureLog): void;
+}
+
+export interface OptionFile {
+  readonly option: string;
+  /** Undefined: the option is not set. */
+  readonly path: string | undefined;
+  /** All files that the node writes for this path. Default: the path itself. */
+  taken?(path: string): readonly string[];
+  /** Throws the error with which a start would fail. Changes no file. */
+  check(path: string, logger: Logger | undefined): unknown;
+}
+
+export interface FeatureLog {
+  readonly logger: Logger | undefined;
+  readonly conditions: ConditionLog;
+  /** Reports a dropped message. @param peer `host:port` */
+  drop(reason: string, peer: string): void;
+}

@@ -1,0 +1,250 @@
+/**
+ * Checks the options of `createNode` and `createMemberlist`, and converts them to the settings of a node. An error message
+ * names the option, its value and what is expected. Only the host's name is read; no file is opened and no DNS name resolved.
+ */
+
+import { hostname } from "node:os";
+import { resolve } from "node:path";
+import { profiles, type SwimConfig, swimSettings } from "@hearsay/core";
+import { capabilityTag } from "@hearsay/mesh/capabilities";
+import { identityTag } from "@hearsay/mesh/key-tag";
+import { serfDefaults } from "@hearsay/serf";
+import { NodeError, optionError, show } from "../api/errors.ts";
+import type { BaseOptions, PoolOptions } from "../api/options-api.ts";
+import type { NodeSettings, PoolSettings } from "../api/settings.ts";
+import { checkKeys } from "../keys/encryption-key.ts";
+import { readKeyringFile } from "../keys/keyring-file.ts";
+import { checkRanges } from "../network/address-ranges.ts";
+import { checkFile } from "../snapshot/read-file.ts";
+import { checkAdvertise, checkBind, checkSeeds } from "./address-options.ts";
+import { checkSignal } from "./call-options.ts";
+import type { FeatureTables, OptionFile } from "./feature-tables.ts";
+import { nearest } from "./nearest.ts";
+import { checkBoolean, checkPath, checkSetting } from "./option-checks.ts";
+
+export const DEFAULT_PORT = 7946;
+
+/** Serf's upper limit for the size of an encoded user event: bytes (serf.go `UserEventSizeLimit`). */
+const MAX_USER_EVENT_BYTES = 9216;
+
+const DAY_MS = 86_400_000;
+
+const nodeOptionNames = [
+  "tags",
+  "isolate",
+  "protocol",
+  "broadcastTimeoutMs",
+  "tombstoneTimeoutMs",
+  "keyringFile",
+  "snapshotPath",
+  "rejoinAfterLeave",
+  "userEventSizeLimit",
+  "querySizeLimit",
+  "queryResponseSizeLimit",
+  "coordinates",
+  "beaconIntervalMs",
+];
+
+const poolOptionNames = [
+  "name",
+  "bind",
+  "advertise",
+  "seeds",
+  "lazySeeds",
+  "profile",
+  "config",
+  "keys",
+  "verifyIncoming",
+  "verifyOutgoing",
+  "label",
+  "cidrsAllowed",
+  "compression",
+  "logger",
+  "signal",
+];
+
+/**
+ * The settings of `createNode`.
+ * @throws NodeError BAD_OPTION, BAD_KEY
+ */
+export function nodeSettings(options: BaseOptions, features: readonly FeatureTables[]): NodeSettings {
+  const names = features.flatMap((feature) => feature.options ?? []);
+  refuseUnknown(options, [...poolOptionNames, ...nodeOptionNames, ...names], "createNode");
+  const settings = baseSettings(options);
+  for (const feature of features) Object.assign(settings, feature.settings?.(options, settings));
+  checkTags("tags", settings.tags, settings.isSigning);
+  checkApart(filesOf(settings, features));
+  return settings;
+}
+
+function baseSettings(options: BaseOptions): NodeSettings {
+  for (const name of ["isolate", "rejoinAfterLeave", "coordinates"] as const) checkBoolean(options, name);
+  const least1 = (name: keyof typeof serfDefaults & keyof BaseOptions, whole: boolean) =>
+    Number(checkSetting(name, options[name] ?? serfDefaults[name], [1, Number.MAX_SAFE_INTEGER, whole]));
+  const protocol = Number(checkSetting("protocol", options.protocol ?? 5, [2, 5, true]));
+  const keyringFile = checkPath("keyringFile", options.keyringFile);
+  if (keyringFile !== undefined && (options.keys ?? []).length > 0) {
+    throw optionError("keyringFile", keyringFile, "excludes keys; give the keys in the file, or keys without a file");
+  }
+  return {
+    ...checkedPool(options),
+    tags: checkTags("tags", options.tags ?? {}),
+    protocol,
+    broadcastTimeoutMs: least1("broadcastTimeoutMs", false),
+    tombstoneTimeoutMs: least1("tombstoneTimeoutMs", false),
+    keyringFile,
+    snapshotPath: checkPath("snapshotPath", options.snapshotPath),
+    rejoinAfterLeave: options.rejoinAfterLeave ?? false,
+    userEventSizeLimit: checkEventLimit(options.userEventSizeLimit ?? serfDefaults.userEventSizeLimit),
+    querySizeLimit: least1("querySizeLimit", true),
+    queryResponseSizeLimit: least1("queryResponseSizeLimit", true),
+    coordinates: options.coordinates ?? true,
+    beaconIntervalMs: Number(checkSetting("beaconIntervalMs", options.beaconIntervalMs ?? 0, [0, DAY_MS])),
+    isExtended: false,
+    isSigning: false,
+    place: undefined,
+  };
+}
+
+/** The files that the settings name, in the order of the names of their options. */
+export function filesOf(settings: NodeSettings, features: readonly FeatureTables[]): OptionFile[] {
+  const checkSnapshot: OptionFile["check"] = async (path, logger) => {
+    const warning = await checkFile(path, settings);
+    if (warning) logger?.warn({ file: path }, `snapshotPath: ${path} ${warning}`);
+  };
+  return [
+    { option: "keyringFile", path: settings.keyringFile, check: (path: string) => readKeyringFile(path) },
+    { option: "snapshotPath", path: settings.snapshotPath, check: checkSnapshot },
+    ...features.flatMap((feature) => feature.files?.(settings) ?? []),
+  ].sort((a, b) => (a.option < b.option ? -1 : 1));
+}
+
+/** Refuses options that name the same file: each file is replaced as a whole, which would destroy the other. */
+function checkApart(files: readonly OptionFile[]): void {
+  const options = new Map<string, string>();
+  for (const { option, path, taken } of files.toReversed()) {
+    if (path === undefined) continue;
+    for (const file of taken?.(path) ?? [path]) {
+      const other = options.get(resolve(file));
+      if (other !== undefined) throw optionError(option, path, `is a file of ${other}; give each its own`);
+      options.set(resolve(file), option);
+    }
+  }
+}
+
+/**
+ * The settings of `createMemberlist`, and those that a device has in common with it.
+ * @param more names of the options that the caller checks
+ */
+export function poolSettings(
+  options: PoolOptions,
+  more: readonly string[],
+  caller: "createMemberlist" | "createDevice" = "createMemberlist",
+): PoolSettings {
+  refuseUnknown(options, [...poolOptionNames, ...more], caller);
+  return checkedPool(options);
+}
+
+/**
+ * Checks that tags are an object of texts. `checkTagLength` checks their size.
+ * @param isSigning whether the node signs its claims, and has its public key in a tag
+ */
+export function checkTags(option: string, tags: unknown, isSigning = false): Readonly<Record<string, string>> {
+  if (typeof tags !== "object" || tags === null || Array.isArray(tags)) {
+    throw optionError(option, tags, 'is no object; want texts by name, such as { role: "web" }');
+  }
+  for (const [key, value] of Object.entries(tags)) {
+    if (typeof value !== "string") throw optionError(`${option}.${key}`, value, "is no text; tags are texts");
+    if (key === capabilityTag)
+      throw optionError(`${option}.${key}`, value, "cannot be set: this tag says what the node itself speaks");
+    if (isSigning && key === identityTag)
+      throw optionError(`${option}.${key}`, value, "cannot be set: this tag has the node's public key");
+  }
+  return { ...(tags as Record<string, string>) };
+}
+
+function checkedPool(options: PoolOptions): PoolSettings {
+  for (const name of ["lazySeeds", "verifyIncoming", "verifyOutgoing", "compression"] as const)
+    checkBoolean(options, name);
+  checkSignal(options.signal);
+  const bind = checkBind("bind", options.bind ?? "0.0.0.0", DEFAULT_PORT);
+  const advertise = options.advertise === undefined ? undefined : checkAdvertise("advertise", options.advertise);
+  return {
+    name: checkName(options.name ?? hostname()),
+    bindHost: bind.host,
+    bindPort: bind.port,
+    advertiseHost: advertise?.host,
+    advertisePort: advertise?.port,
+    seeds: checkSeeds("seeds", options.seeds ?? []),
+    lazySeeds: options.lazySeeds ?? false,
+    config: checkConfig(options.profile ?? "lan", options.config ?? {}),
+    keys: checkKeys("keys", options.keys ?? []),
+    verifyIncoming: options.verifyIncoming ?? true,
+    verifyOutgoing: options.verifyOutgoing ?? true,
+    label: checkLabel(options.label ?? ""),
+    cidrsAllowed: checkRanges("cidrsAllowed", options.cidrsAllowed ?? []),
+    compression: options.compression ?? true,
+  };
+}
+
+function refuseUnknown(options: unknown, known: readonly string[], what: string): void {
+  if (typeof options !== "object" || options === null) throw optionError("options", options, "is no object");
+  for (const [name, value] of Object.entries(options)) {
+    if (known.includes(name) || value === undefined) continue;
+    const near = nearest(name, known);
+    throw optionError(name, value, `is no option of ${what}${near ? `; did you mean ${near}?` : ""}`);
+  }
+}
+
+function checkEventLimit(limit: unknown): number {
+  if (typeof limit === "number" && limit > MAX_USER_EVENT_BYTES) {
+    // The end of the message is Serf's.
+    const problem = `is too large: user event size limit exceeds limit of ${MAX_USER_EVENT_BYTES} bytes`;
+    throw optionError("userEventSizeLimit", limit, problem);
+  }
+  return Number(checkSetting("userEventSizeLimit", limit, [1, MAX_USER_EVENT_BYTES, true]));
+}
+
+function checkName(name: unknown): string {
+  if (typeof name !== "string" || name === "")
+    throw optionError("name", name, "is no name; want 1 … 255 bytes of text");
+  const bytes = Buffer.byteLength(name);
+  if (bytes > 255) throw optionError("name", name, `is ${bytes} bytes long; want 1 … 255`);
+  if (/\p{Surrogate}/u.test(name)) throw optionError("name", name, "is not well-formed Unicode");
+  return name;
+}
+
+function checkLabel(label: unknown): string {
+  if (typeof label !== "string") throw optionError("label", label, "is no text");
+  const bytes = Buffer.byteLength(label);
+  if (bytes > 255) throw optionError("label", label, `is ${bytes} bytes long; want at most 255`);
+  return label;
+}
+
+function checkConfig(profile: unknown, overrides: unknown): SwimConfig {
+  const base = typeof profile === "string" && Object.hasOwn(profiles, profile) ? profiles[profile as "lan"] : undefined;
+  if (!base) throw optionError("profile", profile, "is no profile; want lan, wan or local");
+  if (typeof overrides !== "object" || overrides === null) throw optionError("config", overrides, "is no object");
+  const config: Record<string, number | boolean> = { ...base };
+  for (const [key, value] of Object.entries(overrides)) {
+    if (value === undefined) continue;
+    const option = `config.${key}`;
+    if (!Object.hasOwn(swimSettings, key)) {
+      const near = nearest(key, Object.keys(swimSettings));
+      throw optionError(option, value, `is no setting${near ? `; did you mean config.${near}?` : ""}`);
+    }
+    const { kind, min, max } = swimSettings[key as keyof SwimConfig];
+    config[key] = checkSetting(option, value, kind === "switch" ? "boolean" : [min, max, kind === "integer"]);
+  }
+  const checked = config as unknown as SwimConfig;
+  if (checked.probeIntervalMs > 0 && checked.probeTimeoutMs > checked.probeIntervalMs) {
+    const problem = `is longer than config.probeIntervalMs (${checked.probeIntervalMs}); want at most that, better half`;
+    throw optionError("config.probeTimeoutMs", checked.probeTimeoutMs, problem);
+  }
+  return checked;
+}
+
+/** The error for a name of which no member is known. */
+export function unknownMember(name: unknown): NodeError {
+  return new NodeError("UNKNOWN_MEMBER", `no member is named ${show(name)}`);
+}
