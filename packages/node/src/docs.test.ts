@@ -1,6 +1,6 @@
 /** The manual names every option, setting, event and error code of the library. */
 
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { lanConfig, localConfig, wanConfig } from "@hearsay/core";
 import { phiDefaults } from "@hearsay/features/detectors/protocol/phi/phi-config";
 import { stateDefaults } from "@hearsay/features/state/protocol/config/config";
@@ -9,20 +9,24 @@ import { expect, test } from "vitest";
 
 const page = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");
 const source = (name: string) => readFileSync(new URL(name, import.meta.url), "utf8");
+/** The sources of the public types: those of the frame and of all features. */
+const types = ["./api/", "../../features/src/"]
+  .flatMap((folder) =>
+    readdirSync(new URL(folder, import.meta.url), { recursive: true }).map((name) => `${folder}${name}`),
+  )
+  .filter((name) => name.endsWith("api.ts"))
+  .map(source)
+  .join("");
 
 test("options", () => {
   const text = page("options.md") + page("raw-pools.md");
-  const types =
-    source("./api/api.ts") +
-    source("../../features/src/state/node/state-api.ts") +
-    source("../../features/src/identity/node/identity-api.ts");
   const options = types.matchAll(
-    /export interface (?:Pool|Node|StateNode|Memberlist|Identity)Options[^{]*\{(.*?)\n\}/gs,
+    /export interface (?:Pool|Base|Keys|Detector|Gateway|Memberlist|Identity|\w+Node)Options[^{]*\{(.*?)\n\}/gs,
   );
   const names = [...options].flatMap(([, body]) =>
     [...body!.matchAll(/^ {2}readonly (\w+)\?:/gm)].map(([, name]) => name!),
   );
-  expect(names.length).toBeGreaterThan(20);
+  expect(names.length).toBeGreaterThan(45);
   for (const name of [...names, "stateFile"]) expect(text, name).toMatch(new RegExp(`^\\| \`${name}\` `, "m"));
 });
 
@@ -48,9 +52,9 @@ test("settings of replicated state, flow control and phi accrual", () => {
 });
 
 test("events", () => {
-  const body = /export interface NodeEventMap \{(.*?)\n\}/s.exec(source("./api/api.ts"))![1]!;
+  const body = types.match(/export interface (BaseEventMap|\w+Events) \{.*?\n\}/gs)!.join("\n");
   const names = [...body.matchAll(/^ {2}"?([\w-]+)"?: \[/gm)].map(([, name]) => name!);
-  expect(names.length).toBeGreaterThan(12);
+  expect(names.length).toBeGreaterThan(20);
   for (const name of names) expect(page("members.md"), name).toMatch(new RegExp(`^\\| \`${name}\` `, "m"));
 });
 
