@@ -33,7 +33,11 @@ const groups = [
     name: "protocol",
     test: /(core|wire|serf|mesh)\/dist\/\w+|features\/dist\/(?!files|devices|rollouts)[\w-]+\/protocol\//,
   },
-  { name: "node", test: /hearsay\/dist\/node\.js$/ },
+  // All that the library's index exports.
+  {
+    name: "node",
+    test: /hearsay\/dist\/node\.js$|\/create-device\.js$|node\/dist\/(memberlist|rendezvous|metrics\/(register|text))\.js$/,
+  },
   // Short commands and the agent both need the tables of operations.
   {
     name: "client",

@@ -7,7 +7,7 @@ import os from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Device } from "@hearsay/features/devices/node/device-api";
-import { createDevice } from "@hearsay/features/rollouts/node/devices/create-device";
+import { createDevice } from "@hearsay/features/rollouts/node/create-device";
 import type { DeviceOptions } from "@hearsay/features/rollouts/node/rollout-api";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { createNode } from "hearsay/node";

@@ -2,7 +2,7 @@
 
 import { type Endpoint, Rng } from "@hearsay/core";
 import type { Device } from "@hearsay/features/devices/node/device-api";
-import { createDeviceOn } from "@hearsay/features/rollouts/node/devices/create-device";
+import { createDeviceOn } from "@hearsay/features/rollouts/node/create-device";
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import type { Binding } from "@hearsay/node/network/binding";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
@@ -105,8 +105,8 @@ export class MemoryPool implements TestPool {
       import("@hearsay/features/devices/node/running-device"),
       import("@hearsay/features/files/node/file-service"),
       import("@hearsay/features/levels/node/node-levels"),
-      import("@hearsay/features/rollouts/node/devices/device-rollouts"),
-      import("@hearsay/features/rollouts/node/devices/gateway-duty"),
+      import("@hearsay/features/rollouts/node/device-rollouts"),
+      import("@hearsay/features/rollouts/node/gateway-duty"),
       import("@hearsay/features/rollouts/node/parts"),
     ]);
     for (const options of nodes) this.#enter(options);

@@ -1,14 +1,25 @@
 /** The counters of one scope in a node: passes commands to the protocol machine. */
 
-import { abortable } from "@hearsay/node/api/errors";
+import { abortable, NodeError, type NodeErrorCode } from "@hearsay/node/api/errors";
 import type { NodeScope } from "@hearsay/node/feature";
 import type { StateCalls } from "../../state/node/state-calls.ts";
+import { CounterError, type CounterErrorCode } from "../protocol/counter-errors.ts";
 import type { CounterInstances } from "../protocol/counter-instances.ts";
 import type { CounterTable } from "../protocol/counter-table.ts";
 import { Counters } from "../protocol/extension.ts";
 
 /** The counters in this thread, or their mirror. */
 export type CounterPort = Pick<CounterCalls, "name" | "counters" | "add" | "delete">;
+
+const codes: Readonly<Record<CounterErrorCode, NodeErrorCode>> = {
+  "counter-name": "BAD_KEY_NAME",
+  "counter-amount": "BAD_OPTION",
+  "counter-overflow": "COUNTER_OVERFLOW",
+  "counters-full": "TOO_MANY_COUNTERS",
+  "counter-snapshot": "STATE_FILE",
+  "counter-old-member": "OLD_MEMBER",
+  "counter-writer": "INTERNAL",
+};
 
 const noCounters: CounterCalls["counters"] = { names: () => [], value: () => 0n, contribution: () => 0n };
 
@@ -37,12 +48,20 @@ export class CounterCalls {
 
   async add(counter: string, amount: number, ttl: number | undefined, signal?: AbortSignal): Promise<void> {
     // Adding 0 does not create a counter.
-    this.#state.command("counting", signal, Counters, (counters) => amount !== 0 && counters.add(counter, amount, ttl));
+    this.#command("counting", signal, (counters) => amount !== 0 && counters.add(counter, amount, ttl));
     const logged = this.#state.logged();
     if (logged) await abortable(logged, signal, "counting");
   }
 
   async delete(counter: string, signal?: AbortSignal): Promise<boolean> {
-    return this.#state.command("the deletion", signal, Counters, (counters) => counters.delete(counter));
+    return this.#command("the deletion", signal, (counters) => counters.delete(counter));
+  }
+
+  #command<T>(what: string, signal: AbortSignal | undefined, act: (counters: Counters) => T): T {
+    try {
+      return this.#state.command(what, signal, Counters, act);
+    } catch (error) {
+      throw error instanceof CounterError ? new NodeError(codes[error.code], error.message, { cause: error }) : error;
+    }
   }
 }

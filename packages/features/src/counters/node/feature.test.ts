@@ -1,8 +1,10 @@
 /** Tests the public API and the service of counters over protocol machines that note their commands. */
+
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { expect, test } from "vitest";
 import { fakeHost } from "../../../../node/src/testing/fake-host.ts";
 import { StateCalls } from "../../state/node/state-calls.ts";
+import { CounterError, type CounterErrorCode } from "../protocol/counter-errors.ts";
 import { maxCounterNameBytes } from "../protocol/counter-limits.ts";
 import type { CounterApi } from "./counter-api.ts";
 import { CounterCalls } from "./counter-calls.ts";
@@ -64,4 +66,21 @@ test("a name has a longest length, and an amount is any safe whole number", asyn
   for (const amount of [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]) await counter.add(amount);
   for (const amount of [2 ** 53, -(2 ** 53), 0.5, "1", 1n])
     await expect(counter.add(amount as never)).rejects.toMatchObject({ code: "BAD_OPTION" });
+});
+
+test.each<[CounterErrorCode, string]>([
+  ["counter-name", "BAD_KEY_NAME"],
+  ["counter-amount", "BAD_OPTION"],
+  ["counter-overflow", "COUNTER_OVERFLOW"],
+  ["counters-full", "TOO_MANY_COUNTERS"],
+  ["counter-snapshot", "STATE_FILE"],
+  ["counter-old-member", "OLD_MEMBER"],
+])("a program gets the code of %s", async (reason, code) => {
+  const cause = new CounterError(reason, "why");
+  const add = () => {
+    throw cause;
+  };
+  const { host } = fakeHost({ add });
+  const added = new CounterCalls(host.scope, new StateCalls(host, undefined)).add("n", 1, undefined);
+  await expect(added).rejects.toMatchObject({ name: "NodeError", code, message: "why", cause });
 });

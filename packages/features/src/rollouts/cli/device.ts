@@ -37,7 +37,7 @@ export async function run({ flags, io }: Call): Promise<number> {
       const { signal: _, ...part } = commandOptions(() => name, rollout, command, stop.signal, checkTimeoutMs);
       rollouts[rollout] = { ...part, apply: (...given) => noted(installing, part.apply(...given)) };
     }
-    const { createDevice } = await import("../node/devices/create-device.ts");
+    const { createDevice } = await import("../node/create-device.ts");
     await using device = await createDevice({ ...options, rollouts, logger, signal: stop.signal });
     running = device;
     ({ name } = device);

@@ -21,7 +21,7 @@ export const rolloutsFeature: Feature<Service> = {
     };
     const devices = host.service(devicesFeature);
     if (devices) {
-      const code = import("./devices/gateway-duty.ts");
+      const code = import("./gateway-duty.ts");
       devices.loadDuty = async () => (await code).gatewayDuty(host, () => operators);
     }
     return {

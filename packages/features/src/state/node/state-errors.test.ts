@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { CounterError, type CounterErrorCode } from "../../counters/protocol/counter-errors.ts";
 import { StateError, type StateErrorCode } from "../protocol/config/errors.ts";
 import { withStateErrors } from "./state-errors.ts";
 
@@ -13,16 +12,6 @@ test.each<[Error & { code: string }, string]>([
       ["snapshot-invalid", "STATE_FILE"],
     ] as [StateErrorCode, string][]
   ).map(([code, wanted]): [StateError, string] => [new StateError(code, "why"), wanted]),
-  ...(
-    [
-      ["counter-name", "BAD_KEY_NAME"],
-      ["counter-amount", "BAD_OPTION"],
-      ["counter-overflow", "COUNTER_OVERFLOW"],
-      ["counters-full", "TOO_MANY_COUNTERS"],
-      ["counter-snapshot", "STATE_FILE"],
-      ["counter-old-member", "OLD_MEMBER"],
-    ] as [CounterErrorCode, string][]
-  ).map(([code, wanted]): [CounterError, string] => [new CounterError(code, "why"), wanted]),
 ])("a program gets the code of %s", (cause, code) => {
   const fail = () => {
     throw cause;

@@ -1,22 +1,14 @@
-/** Converts errors of replicated state and counters to `NodeError`s. */
+/** Converts errors of replicated state to `NodeError`s. */
 
 import { NodeError, type NodeErrorCode } from "@hearsay/node/api/errors";
-import { CounterError, type CounterErrorCode } from "../../counters/protocol/counter-errors.ts";
 import { StateError, type StateErrorCode } from "../protocol/config/errors.ts";
 
-const codes: Readonly<Record<StateErrorCode | CounterErrorCode, NodeErrorCode>> = {
+const codes: Readonly<Record<StateErrorCode, NodeErrorCode>> = {
   "key-invalid": "BAD_KEY_NAME",
   "value-too-long": "VALUE_TOO_LARGE",
   "too-many-keys": "TOO_MANY_KEYS",
   "ttl-invalid": "BAD_OPTION",
   "snapshot-invalid": "STATE_FILE",
-  "counter-name": "BAD_KEY_NAME",
-  "counter-amount": "BAD_OPTION",
-  "counter-overflow": "COUNTER_OVERFLOW",
-  "counters-full": "TOO_MANY_COUNTERS",
-  "counter-snapshot": "STATE_FILE",
-  "counter-old-member": "OLD_MEMBER",
-  "counter-writer": "INTERNAL",
 };
 
 /** Runs a command. An error of the protocol machine is thrown as a `NodeError`, with the original as its `cause`. */
@@ -24,8 +16,7 @@ export function withStateErrors<T>(command: () => T): T {
   try {
     return command();
   } catch (error) {
-    if (error instanceof StateError || error instanceof CounterError)
-      throw new NodeError(codes[error.code], error.message, { cause: error });
+    if (error instanceof StateError) throw new NodeError(codes[error.code], error.message, { cause: error });
     throw error;
   }
 }

@@ -3,9 +3,9 @@
 import { join } from "node:path";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
-import type { DeviceState } from "../../protocol/device-part.ts";
-import { readReport } from "../../protocol/member.ts";
-import { readSavedJson } from "../saved-json.ts";
+import type { DeviceState } from "../protocol/device-part.ts";
+import { readReport } from "../protocol/member.ts";
+import { readSavedJson } from "./saved-json.ts";
 
 export interface StateFiles {
   /** Undefined if there is no valid state. */

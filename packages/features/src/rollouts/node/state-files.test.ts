@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { expect, test } from "vitest";
-import type { DeviceState } from "../../protocol/device-part.ts";
+import type { DeviceState } from "../protocol/device-part.ts";
 import { stateFiles } from "./state-files.ts";
 
 test("a device finds its state again, and a damaged one counts as none", async () => {

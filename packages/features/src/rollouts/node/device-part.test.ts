@@ -4,12 +4,12 @@
  */
 
 import { expect, test } from "vitest";
-import { turns } from "../../../../../node/src/testing/fake-machine.ts";
-import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
-import { decodeDeviceReport, encodeDeviceOrder } from "../../protocol/device-messages.ts";
-import type { DeviceState } from "../../protocol/device-part.ts";
-import { plainDevice } from "../testing/fake-records.ts";
+import { turns } from "../../../../node/src/testing/fake-machine.ts";
+import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
+import { decodeDeviceReport, encodeDeviceOrder } from "../protocol/device-messages.ts";
+import type { DeviceState } from "../protocol/device-part.ts";
 import { DeviceRollouts } from "./device-rollouts.ts";
+import { plainDevice } from "./testing/fake-records.ts";
 
 interface Behaviour {
   readonly apply?: (version: string) => unknown;

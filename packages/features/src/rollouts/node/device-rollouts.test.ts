@@ -2,15 +2,15 @@
 
 import { realDisk } from "@hearsay/node/disk/disk";
 import { expect, test } from "vitest";
-import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
-import { decodeDeviceReport, encodeDeviceOrder } from "../../protocol/device-messages.ts";
-import { changeRollout, startRollout } from "../operator.ts";
-import type { RolloutStartOptions } from "../rollout-api.ts";
-import { statusOf } from "../status.ts";
-import { type FakeDevice, FakeFleet } from "../testing/fake-fleet.ts";
-import { operatorOf, plainDevice } from "../testing/fake-records.ts";
+import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
+import { decodeDeviceReport, encodeDeviceOrder } from "../protocol/device-messages.ts";
 import { DeviceRollouts } from "./device-rollouts.ts";
+import { changeRollout, startRollout } from "./operator.ts";
+import type { RolloutStartOptions } from "./rollout-api.ts";
 import { stateFiles } from "./state-files.ts";
+import { statusOf } from "./status.ts";
+import { type FakeDevice, FakeFleet } from "./testing/fake-fleet.ts";
+import { operatorOf, plainDevice } from "./testing/fake-records.ts";
 
 const periodMs = 30_000;
 

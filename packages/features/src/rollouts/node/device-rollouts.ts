@@ -3,12 +3,12 @@
 import { join } from "node:path";
 import { optionError } from "@hearsay/node/api/errors";
 import { checkNames } from "@hearsay/node/options/option-checks";
-import type { DeviceDuty, OpenDuty, OrdersContext } from "../../../devices/node/duties.ts";
-import { encodeDeviceReport, isDeviceVersion, maxDeviceVersionBytes } from "../../protocol/device-messages.ts";
-import { Guard } from "../guard.ts";
-import { checkOperators, checkProgram, isRolloutName, warnOfAnyOperator } from "../option-checks.ts";
-import type { RolloutOptions } from "../rollout-api.ts";
+import type { DeviceDuty, OpenDuty, OrdersContext } from "../../devices/node/duties.ts";
+import { encodeDeviceReport, isDeviceVersion, maxDeviceVersionBytes } from "../protocol/device-messages.ts";
 import { type DevicePartContext, DeviceRolloutPart, type PartOptions } from "./device-rollout-part.ts";
+import { Guard } from "./guard.ts";
+import { checkOperators, checkProgram, isRolloutName, warnOfAnyOperator } from "./option-checks.ts";
+import type { RolloutOptions } from "./rollout-api.ts";
 import { stateFiles } from "./state-files.ts";
 
 /**

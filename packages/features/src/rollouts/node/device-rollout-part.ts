@@ -8,13 +8,13 @@
 import type { Logger } from "@hearsay/node/api/api";
 import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
-import type { OrdersContext } from "../../../devices/node/duties.ts";
+import type { OrdersContext } from "../../devices/node/duties.ts";
 import {
   type DeviceOrder,
   decodeDeviceOrder,
   encodeDeviceReport,
   isDeviceVersion,
-} from "../../protocol/device-messages.ts";
+} from "../protocol/device-messages.ts";
 import {
   afterCheck,
   afterFailure,
@@ -28,12 +28,12 @@ import {
   versionToInstall,
   whileInstalling,
   withoutTarget,
-} from "../../protocol/device-part.ts";
-import type { Report } from "../../protocol/member.ts";
-import { versionProblem } from "../../protocol/plan.ts";
-import type { Guard } from "../guard.ts";
-import { LimitError, missingFile, otherVersion, Program, requireHarmless, textOf, timeLeft } from "../program.ts";
-import type { RolloutOptions } from "../rollout-api.ts";
+} from "../protocol/device-part.ts";
+import type { Report } from "../protocol/member.ts";
+import { versionProblem } from "../protocol/plan.ts";
+import type { Guard } from "./guard.ts";
+import { LimitError, missingFile, otherVersion, Program, requireHarmless, textOf, timeLeft } from "./program.ts";
+import type { RolloutOptions } from "./rollout-api.ts";
 import type { StateFiles } from "./state-files.ts";
 
 /** Shortest time between two looks at the time limit of a fetch, which stands still while the device sleeps: ms. */

@@ -1,9 +1,9 @@
 /** `createDevice`: a device whose duty is to take part in roll-outs. */
 
 import { type Platform, systemPlatform } from "@hearsay/node/platform/platform";
-import type { Device } from "../../../devices/node/device-api.ts";
-import { startDevice } from "../../../devices/node/start-device.ts";
-import type { DeviceOptions } from "../rollout-api.ts";
+import type { Device } from "../../devices/node/device-api.ts";
+import { startDevice } from "../../devices/node/start-device.ts";
+import type { DeviceOptions } from "./rollout-api.ts";
 
 /**
  * Starts a device that sleeps most of the time: it wakes up, greets a gateway, fetches files, and sleeps again. Resolves when its folder is

@@ -2,17 +2,17 @@
 
 import { Scheduler } from "@hearsay/node/time/scheduler";
 import { expect, test } from "vitest";
-import { turns } from "../../../../../node/src/testing/fake-machine.ts";
-import { recordingLogger } from "../../../../../node/src/testing/recording-logger.ts";
-import { filePrefix } from "../../../state/node/reserved-keys.ts";
-import type { GatewayCount } from "../../protocol/device-count.ts";
-import { decodeDeviceOrder, encodeDeviceReport } from "../../protocol/device-messages.ts";
-import type { Report } from "../../protocol/member.ts";
-import { changeRollout, startRollout } from "../operator.ts";
-import type { Records } from "../records.ts";
-import type { RolloutStartOptions } from "../rollout-api.ts";
-import { FakeRecords, operatorOf } from "../testing/fake-records.ts";
+import { turns } from "../../../../node/src/testing/fake-machine.ts";
+import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
+import { filePrefix } from "../../state/node/reserved-keys.ts";
+import type { GatewayCount } from "../protocol/device-count.ts";
+import { decodeDeviceOrder, encodeDeviceReport } from "../protocol/device-messages.ts";
+import type { Report } from "../protocol/member.ts";
 import { GatewayRollouts } from "./gateway-rollouts.ts";
+import { changeRollout, startRollout } from "./operator.ts";
+import type { Records } from "./records.ts";
+import type { RolloutStartOptions } from "./rollout-api.ts";
+import { FakeRecords, operatorOf } from "./testing/fake-records.ts";
 
 const healthy: Report = { version: "1", health: "healthy" };
 

@@ -4,21 +4,21 @@
  */
 
 import type { Scheduler, TimerHandle } from "@hearsay/node/time/scheduler";
-import type { GatewayCount } from "../../protocol/device-count.ts";
+import type { GatewayCount } from "../protocol/device-count.ts";
 import {
   type DeviceOrder,
   decodeDeviceReport,
   encodeDeviceOrder,
   isDeviceVersion,
   maxDeviceVersionBytes,
-} from "../../protocol/device-messages.ts";
-import { DeviceReports, type KnownRollout } from "../../protocol/device-reports.ts";
-import { keyPrefix, type Report, wantedVersion } from "../../protocol/member.ts";
-import { applyTimeoutOf, type Plan, phaseOf, versionProblem } from "../../protocol/plan.ts";
-import { shareOf } from "../../protocol/share.ts";
-import type { SignedRollout } from "../../protocol/signed.ts";
-import { isRolloutName } from "../option-checks.ts";
-import { type JudgeContext, StageJudge } from "../stage-judge.ts";
+} from "../protocol/device-messages.ts";
+import { DeviceReports, type KnownRollout } from "../protocol/device-reports.ts";
+import { keyPrefix, type Report, wantedVersion } from "../protocol/member.ts";
+import { applyTimeoutOf, type Plan, phaseOf, versionProblem } from "../protocol/plan.ts";
+import { shareOf } from "../protocol/share.ts";
+import type { SignedRollout } from "../protocol/signed.ts";
+import { isRolloutName } from "./option-checks.ts";
+import { type JudgeContext, StageJudge } from "./stage-judge.ts";
 
 /** Time without a change of a roll-out before devices get its version: ms. The marks may arrive after the plan. */
 const SETTLE_MS = 2000;

@@ -1,14 +1,14 @@
 /** Connects the roll-outs of devices with the node that is their gateway. */
 
 import type { Host } from "@hearsay/node/feature";
-import { aggregatesFeature } from "../../../aggregates/node/feature.ts";
-import type { MakeGatewayDuty } from "../../../devices/node/duties.ts";
-import { homeGateway } from "../../../devices/node/home-gateway.ts";
-import { stateFeature } from "../../../state/node/feature.ts";
-import type { WithState } from "../../../state/node/state-options.ts";
-import { Guard, type GuardContext, guardedRecords } from "../guard.ts";
-import { recordsOf } from "../records.ts";
+import { aggregatesFeature } from "../../aggregates/node/feature.ts";
+import type { MakeGatewayDuty } from "../../devices/node/duties.ts";
+import { homeGateway } from "../../devices/node/home-gateway.ts";
+import { stateFeature } from "../../state/node/feature.ts";
+import type { WithState } from "../../state/node/state-options.ts";
 import { GatewayRollouts } from "./gateway-rollouts.ts";
+import { Guard, type GuardContext, guardedRecords } from "./guard.ts";
+import { recordsOf } from "./records.ts";
 
 export async function gatewayDuty(
   host: Host<WithState>,
