@@ -31,7 +31,7 @@ const groups = [
   { name: "agent-settings", test: /agent\/dist\/config\/config\.js$|features\/dist\/[\w-]+\/agent\/part\.js$/ },
   {
     name: "protocol",
-    test: /(core|wire|serf|mesh)\/dist\/\w+|features\/dist\/(?!files|devices|rollouts)[\w-]+\/protocol\//,
+    test: /(core|wire|serf|mesh)\/dist\/\w+|features\/dist\/(?!files|devices|rollouts)[\w-]+\/protocol\/|\/protocol\/extension\.js$/,
   },
   // All that the library's index exports.
   {
