@@ -9,7 +9,7 @@ await runMain(async () => {
   await build();
   // Node.js 20 does not run TypeScript.
   const { build: bundle } = await import("rolldown");
-  const file = join(root, ".cache/swarm.mjs");
+  const file = join(root, "node_modules/.hearsay-swarm.mjs");
   await bundle({
     input: join(root, "tests/node-swarm/main.ts"),
     platform: "node",
