@@ -32,6 +32,8 @@ export interface Process<Api = HearsayNode> {
   readonly api: Api;
   /** When its start began. */
   readonly startedAt: number;
+  /** Objects of the API that its program holds. The node refers to them from closures, which `tableSizes` does not read. */
+  handles?: readonly object[];
   /** Set when it begins to end. */
   ending?: Ending;
 }

@@ -45,6 +45,7 @@ export class ChannelChecker implements Checker {
       const reader: Reader = { process, scope, isReady: false, received: new Set(), senders: new Map() };
       const subscription = process.api.channel("news", { scope }).subscribe();
       this.#readers.push(reader);
+      process.handles = [...(process.handles ?? []), subscription];
       void this.#run.call(process, `channel.subscribe ${scope}`, subscription.ready).then((result) => {
         reader.isReady = result !== undefined;
       });

@@ -41,8 +41,8 @@ export class MemoryChecker implements Checker {
 
   /** A table leaks if it has grown twice in a row. One increase can be chance, or the first use of the table. */
   measure(): void {
-    const { name, api } = this.#run.started[0]!;
-    this.#sizes.push(tableSizes(api, (value) => shared.test(value.constructor?.name ?? "")));
+    const { name, api, handles } = this.#run.started[0]!;
+    this.#sizes.push(tableSizes([api, handles], (value) => shared.test(value.constructor?.name ?? "")));
     if (this.#sizes.length < 3) return;
     for (const table of this.#sizes.at(-1)!.keys()) {
       const [a, b, c] = this.#sizes.slice(-3).map((sizes) => sizes.get(table) ?? 0) as [number, number, number];
