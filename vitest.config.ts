@@ -35,6 +35,7 @@ export default defineConfig({
       { find: /^@hearsay\/([a-z]+)$/, replacement: `${packages}$1/src/index.ts` },
       { find: /^@hearsay\/([a-z]+)\/(.+)$/, replacement: `${packages}$1/src/$2.ts` },
       { find: /^hearsay$/, replacement: `${packages}hearsay/src/index.ts` },
+      { find: /^hearsay\/testing$/, replacement: `${packages}hearsay/src/test-pool/index.ts` },
       { find: /^hearsay\/(.+)$/, replacement: `${packages}hearsay/src/$1.ts` },
     ],
   },

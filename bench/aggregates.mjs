@@ -10,7 +10,7 @@
  * under churn.
  */
 import { parseArgs } from "node:util";
-import { Rng } from "../packages/core/dist/index.js";
+import { Rng } from "@hearsay/core";
 import { Aggregates } from "../packages/features/dist/aggregates/protocol/aggregates.js";
 
 const { values: flags } = parseArgs({

@@ -12,11 +12,11 @@
  */
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
-import { Rng } from "../packages/core/dist/index.js";
+import { Rng } from "@hearsay/core";
 import { decodeStateMessage } from "../packages/features/dist/state/protocol/codec/decode.js";
 import { ReplicatedState } from "../packages/features/dist/state/protocol/replicated-state.js";
 
-/** @typedef {import("../packages/core/dist/index.js").Endpoint} Endpoint */
+/** @typedef {import("@hearsay/core").Endpoint} Endpoint */
 
 const { values: flags } = parseArgs({
   options: {

@@ -4,16 +4,7 @@
  * their settings has changed since the last successful build. Otherwise the script only compares file times.
  */
 import { createHash } from "node:crypto";
-import {
-  existsSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { bootstrap, isMain, root, run, runMain, SetupError } from "./bootstrap.mjs";
 
@@ -26,18 +17,10 @@ export async function build() {
   if (allBuilt() && existsSync(marker) && readFileSync(marker, "utf8") === wanted) return;
   process.stderr.write("hearsay: building ... ");
   const started = Date.now();
-  const { code, output } = await run(process.execPath, [
-    join(root, "node_modules/typescript/bin/tsc"),
-    "-p",
-    "tsconfig.all.json",
-  ]);
+  const { code, output } = await run(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-b"]);
   if (code !== 0) {
     process.stderr.write("failed\n");
     throw new SetupError(`the build failed:\n${output.trim()}`);
-  }
-  for (const name of packages().filter((name) => name !== "dashboard")) {
-    rmSync(join(root, "packages", name, "dist"), { recursive: true, force: true });
-    renameSync(join(root, "node_modules/.hearsay-compiled", name, "src"), join(root, "packages", name, "dist"));
   }
   const { bundle } = await import("./bundle.mjs");
   await bundle();
@@ -55,14 +38,16 @@ function linkPackage() {
 }
 
 function packages() {
-  return readdirSync(join(root, "packages")).filter((name) => existsSync(join(root, "packages", name, "package.json")));
+  return readdirSync(join(root, "packages")).filter((name) =>
+    existsSync(join(root, "packages", name, "tsconfig.json")),
+  );
 }
 
 function allBuilt() {
   const isBundled = ["index.js", "index.d.ts", "sim.js", "testing.js", "bin.js", "web/lab.html"].every((file) =>
     existsSync(join(root, "dist", file)),
   );
-  return isBundled && existsSync(join(root, "packages/hearsay/dist"));
+  return isBundled && packages().every((name) => existsSync(join(root, "packages", name, "dist/.tsbuildinfo")));
 }
 
 /**

@@ -12,6 +12,8 @@ import { root } from "./bootstrap.mjs";
 import { clientTypes } from "./client-types.mjs";
 
 const entries = join(root, "packages/hearsay/dist");
+/** The compiled file of an entry point, without its extension. @param {string} name */
+const entryOf = (name) => join(entries, name === "testing" ? "test-pool/index" : name);
 const dist = join(root, "dist");
 const comments = { legal: false, annotation: true, jsdoc: false };
 
@@ -53,7 +55,7 @@ const groups = [
 export async function bundle() {
   rmSync(dist, { recursive: true, force: true });
   const input = Object.fromEntries(
-    ["index", "client", "sim", "testing", "bin"].map((name) => [name, join(entries, `${name}.js`)]),
+    ["index", "client", "sim", "testing", "bin"].map((name) => [name, `${entryOf(name)}.js`]),
   );
   const plugins = [workerAsText(await workerText())];
   const build = await rolldown({ input, platform: "node", plugins });
@@ -139,7 +141,7 @@ function commonJs(name, exports) {
  *  the user's own settings may not include. Type parameters of typed arrays are removed for TypeScript before 5.7.
  *  @param {string} name of an entry point */
 async function declarations(name) {
-  const input = { [name]: join(entries, `${name}.d.ts`) };
+  const input = { [name]: `${entryOf(name)}.d.ts` };
   /** @type {import("rolldown").Plugin} */
   const routeTypes = {
     name: "route-types",

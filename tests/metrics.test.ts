@@ -5,7 +5,7 @@ import type { HearsayNode, MetricFamily } from "hearsay";
 import { expect, test } from "vitest";
 import { agentMetricSpecs } from "../packages/agent/src/metrics/agent-metrics.ts";
 import { rolloutMetricSpecs } from "../packages/features/src/rollouts/node/metrics.ts";
-import { createTestPool } from "../packages/hearsay/src/testing.ts";
+import { createTestPool } from "../packages/hearsay/src/test-pool/index.ts";
 import type { MetricSpec } from "../packages/node/src/metrics/metric-table.ts";
 import { nodeMetricSpecs } from "../packages/node/src/metrics/node-metrics.ts";
 import { serfMetricSpecs } from "../packages/node/src/metrics/serf-names.ts";

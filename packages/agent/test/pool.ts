@@ -3,7 +3,7 @@
  * time passes by itself while a call of a node waits, and stands still otherwise.
  */
 import type { ChannelSubscription, HearsayNode, QueryCall, StateValue } from "hearsay";
-import { createTestPool, type TestNodeOptions, type TestPool } from "../../hearsay/src/testing.ts";
+import { createTestPool, type TestNodeOptions, type TestPool } from "../../hearsay/src/test-pool/index.ts";
 
 /** A name, or the options of a node. The first node has the address 10.0.0.1, the second 10.0.0.2, and so on. */
 export type MemberOptions = string | (TestNodeOptions & { readonly hasFailed?: true });

@@ -43,7 +43,7 @@ export interface TestDisk {
   /** While true, writes of the node fail with ENOSPC. */
   isFull: boolean;
   /** Undefined if there is no such file. */
-  read(path: string): Buffer | undefined;
+  read(path: string): Uint8Array | undefined;
   write(path: string, content: string | Uint8Array): void;
   /** Removes a file, or a folder with its files. */
   remove(path: string): void;
