@@ -16,7 +16,7 @@ const PKCS8_HEAD = Buffer.from("302e020100300506032b657004220420", "hex");
 
 type RandomBytes = (length: number) => Uint8Array;
 
-/** A private key is 32 random bytes (RFC 8032, section 5.1.5). */
+/** A private key is 32 random bytes (RFC 8032, section 5.1.5). The export of a key from `generateKeyPairSync` can deadlock Node.js 20. */
 export function newKeyPair(random: RandomBytes = randomBytes): KeyPair {
   const key = createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, random(32)]), format: "der", type: "pkcs8" });
   const { x, d } = key.export({ format: "jwk" });
