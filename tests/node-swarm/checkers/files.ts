@@ -34,7 +34,7 @@ export async function publish(
 }
 
 export const hasContent = (run: Context, machine: Machine, path: string | undefined, content: Uint8Array): boolean =>
-  path !== undefined && run.pool.disk(machine.place!).read(path)?.equals(content) === true;
+  path !== undefined && (run.pool.disk(machine.place!).read(path) as Buffer | undefined)?.equals(content) === true;
 
 export class FileChecker implements Checker {
   readonly #run: Context;

@@ -56,7 +56,7 @@ test("a full disk refuses saves and downloads, and keeps the old files", async (
   pool.disk(1).isFull = false;
   await b.saveState();
   const { path } = await pool.until(b.fetchFile("image"));
-  expect(pool.disk(1).read(path!)?.equals(image)).toBe(true);
+  expect(image.equals(pool.disk(1).read(path!)!)).toBe(true);
   await pool.restart(1);
   expect(pool.disk(1).paths()).toEqual([stateFile, `${stateFile}.log`]);
 });
@@ -96,7 +96,7 @@ test("a device keeps its files across a power cut, and a member its roll-out", a
     rollouts: { app: { version, apply: (_: string, { file }: { file?: string }) => void applied.push(has(file!)) } },
   });
   const device = await pool.addDevice(options("1"));
-  const has = (path: string) => pool.disk(device).read(path)?.equals(image) === true;
+  const has = (path: string) => image.equals(pool.disk(device).read(path) ?? Buffer.alloc(0));
   await pool.advance("1m");
   await pool.until(gateway.rollouts.start("app", "2", { stages: [1] }));
   await pool.until(() => applied.length > 0, "5m");
