@@ -42,6 +42,10 @@ export async function readBody(request: IncomingMessage, schema: v.GenericSchema
 /** The body as it arrives. It ends with an error if the client has not sent all of it. @throws HttpProblem */
 export function bodyBytes(request: IncomingMessage): AsyncIterable<Uint8Array> {
   if (!hasBody(request)) throw new HttpProblem(400, "BAD_REQUEST", "this route needs a body: the content");
+  // A part of the content, or a compressed form, would be taken for the whole (RFC 9110, section 14.5).
+  const { "content-range": range, "content-encoding": coding = "identity" } = request.headers;
+  if (range !== undefined || coding !== "identity")
+    throw new HttpProblem(400, "BAD_REQUEST", "send the whole content, without Content-Range and Content-Encoding");
   return request.iterator({ destroyOnReturn: false });
 }
 

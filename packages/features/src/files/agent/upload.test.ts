@@ -43,6 +43,17 @@ test("the body is published as it is, beyond the limit of JSON bodies, and the a
   expect([await ifNew("text"), await ifNew("new"), uploads()]).toEqual([412, 200, []]);
 });
 
+test("a resumed or compressed upload is not taken for the whole content", async () => {
+  const { url, client } = await start();
+  for (const header of [{ "content-range": "bytes 6-9/10" }, { "content-encoding": "gzip" }]) {
+    const headers = { authorization: "Bearer sesame", ...header };
+    expect((await fetch(`${url}/v1/files/a`, { method: "PUT", headers, body: "6789" })).status).toBe(400);
+  }
+  await expect(client.request("GET /v1/files/{name}", { params: { name: "a" } })).rejects.toMatchObject({
+    status: 404,
+  });
+});
+
 test("an agent without a token takes no file", async () => {
   const { put } = await start("");
   await expect(put("a", "x")).rejects.toMatchObject({ status: 403, code: "READ_ONLY" });
