@@ -166,7 +166,13 @@ export class Agent implements RpcHost, AsyncDisposable {
     const { node, config, log } = this;
     const { signal } = this.#closing;
     try {
-      await part.start?.({ node, config, log, signal, inCompany: () => this.#inCompany() });
+      await part.start?.({
+        node,
+        config,
+        log,
+        signal,
+        seeksPool: () => this.config.retryJoin.length > 0 && !this.#inCompany(),
+      });
     } catch (error) {
       if (!signal.aborted) throw error;
     }

@@ -31,8 +31,8 @@ export interface PartHost<Config, Node> {
   readonly log: Logger;
   /** Aborted when the agent stops. */
   readonly signal: AbortSignal;
-  /** Whether another member is alive. */
-  inCompany(): boolean;
+  /** Whether the agent has addresses to join, and no other member is alive. A reload can change that. */
+  seeksPool(): boolean;
 }
 
 /** The features, and the node that has the same ones. */

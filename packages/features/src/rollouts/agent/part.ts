@@ -39,10 +39,10 @@ export const part: AgentPart<RolloutsConfig, RolloutApi> = {
       "any member of the pool, and any local account that reaches the RPC, can run the commands of -rollout with a version of its choice: list operators with -rollout-operator",
   ],
   omittedOptions: ({ rolloutOperators }) => [rolloutOperators.length === 0 && "rolloutOperators"],
-  async start({ node, config: { rollouts, rolloutCheckTimeoutMs, retryJoin }, log, signal, inCompany }) {
+  async start({ node, config: { rollouts, rolloutCheckTimeoutMs }, log, signal, seeksPool }) {
     if (Object.keys(rollouts).length === 0) return;
     // While an agent looks for its pool, it may have old records from its state file.
-    while (retryJoin.length > 0 && !inCompany()) await sleep(1000, undefined, { signal });
+    while (seeksPool()) await sleep(1000, undefined, { signal });
     const { takePart } = await import("./rollout-handlers.ts");
     takePart(node, rollouts, log, signal, rolloutCheckTimeoutMs);
   },
