@@ -25,12 +25,11 @@ export class ExtensionList {
 
   /** The live peers that hold all kinds of these data. */
   holders(peers: CapablePeers): readonly string[] {
-    const [first, ...others] = this.all.flatMap(({ letter }) => (letter ? [peers.living(letter)] : []));
-    // Members with equal capabilities are in one list.
-    return others.reduce(
-      (some, names) => (some === names ? some : some.filter((name) => names.includes(name))),
-      first ?? [],
-    );
+    const [first, ...others] = this.all.flatMap(({ letter }) => letter ?? []);
+    const names = first ? peers.living(first) : [];
+    // Members with equal capabilities are usually in one list.
+    if (others.every((letter) => peers.living(letter) === names)) return names;
+    return names.filter((name) => others.every((letter) => peers.find(name)!.can.includes(letter)));
   }
 
   find<T>(type: ExtensionClass<T>): T | undefined {
