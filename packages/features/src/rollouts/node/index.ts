@@ -3,7 +3,7 @@
 import { resolve } from "node:path";
 import type { Logger } from "@hearsay/node/api/api";
 import type { CallOptions } from "@hearsay/node/api/cancellation";
-import { NodeError, optionError, show, throwIfAborted } from "@hearsay/node/api/errors";
+import { NodeError, optionError, show, throwIfAborted, unlessAborted } from "@hearsay/node/api/errors";
 import type { MetricFamily } from "@hearsay/node/api/metric-api";
 import type { IncomingQuery } from "@hearsay/node/api/serf-api";
 import type { NodeSettings } from "@hearsay/node/api/settings";
@@ -230,7 +230,8 @@ export class RolloutsImplementation implements ApiPart<RolloutApi> {
         const { signal } = callOptions("rollouts.key", options);
         throwIfAborted(signal, "rollouts.key");
         this.#open();
-        const { key, isKept } = (await this.#files.signAsPublisher(new Uint8Array(0), true))!;
+        const sign = () => this.#files.signAsPublisher(new Uint8Array(0), true);
+        const { key, isKept } = (await unlessAborted(signal, "rollouts.key", sign))!;
         return { publicKey: key, isKept };
       },
       status: async (name, options) => {
