@@ -77,6 +77,20 @@ test("shared keys, counters and the generation are restored", async () => {
   await second.store.close();
 });
 
+test("a start that refuses the saved data leaves the files as they are", async () => {
+  const path = freshPath();
+  const first = await begin(path);
+  first.state.setShared("k", new Uint8Array(600), 5);
+  await first.store.close();
+  const before = readFileSync(path);
+  const settings = { config: {}, file: path, saveIntervalMs: 1000 };
+  const store = (await StateStore.open(settings, undefined, realDisk, systemTime))!;
+  const state = new ReplicatedState({ name: "a", generation: 9, rng: new Rng(1), config: { maxValueBytes: 100 } });
+  await expect(store.begin({ ...machine(), state }, 0)).rejects.toMatchObject({ code: "STATE_FILE" });
+  await store.close();
+  expect(readFileSync(path)).toEqual(before);
+});
+
 test("a clock behind the time of the last save loses no data", async () => {
   const path = freshPath();
   const first = await begin(path);

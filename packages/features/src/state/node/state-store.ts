@@ -122,9 +122,10 @@ export class StateStore {
    * @throws NodeError STATE_FILE
    */
   async begin(machine: StoredMachine, now: number): Promise<void> {
-    this.#machine = machine;
     const { damaged } = this.#savedData!;
     this.#restore(machine, now);
+    // Only a machine with all saved data may replace the file.
+    this.#machine = machine;
     for (const path of damaged) await this.#keepDamaged(path);
     try {
       await this.#beginFiles();
