@@ -53,7 +53,7 @@ import { ShortHeartbeatWriter } from "../../packages/features/src/state/protocol
 import { Section, type StateMessage } from "../../packages/features/src/state/protocol/codec/messages.ts";
 import { decodeSnapshot } from "../../packages/features/src/state/protocol/codec/snapshot.ts";
 import { openEnvelope, Sealer } from "../../packages/mesh/src/envelope.ts";
-import { CoordinateWriter, decodeCoordinate } from "../../packages/serf/src/coordinate-codec.ts";
+import { decodeCoordinate, encodeCoordinate } from "../../packages/serf/src/coordinate-codec.ts";
 import * as serf from "../../packages/serf/src/decode.ts";
 import * as serfEncode from "../../packages/serf/src/encode.ts";
 import { Filters } from "../../packages/serf/src/filters.ts";
@@ -349,9 +349,9 @@ function serfTargets(messages: ReadonlyMap<number, readonly Uint8Array[]>): read
     ),
     decoder(
       "Serf coordinate",
-      [new CoordinateWriter().write({ vec: [1, 2, 3, 4, 5, 6, 7, 8], error: 1, adjustment: 0, height: 1 })],
+      [encodeCoordinate({ vec: [1, 2, 3, 4, 5, 6, 7, 8], error: 1, adjustment: 0, height: 1 })],
       decodeCoordinate,
-      (coordinate) => new CoordinateWriter().write(coordinate),
+      (coordinate) => encodeCoordinate(coordinate),
     ),
   ];
 }

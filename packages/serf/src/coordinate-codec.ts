@@ -22,20 +22,17 @@ const stride = 9;
 
 const fixedBytes: readonly number[] = Array.from(form.keys()).filter((i) => !isFloat(i));
 
-/** Encodes coordinates into a copy of the template. */
-export class CoordinateWriter {
-  readonly #bytes = form.slice();
-  readonly #view = new DataView(this.#bytes.buffer);
+/** Holds a coordinate in the usual form while it is written or read. Only its numbers ever change. */
+const scratch = form.slice();
+const view = new DataView(scratch.buffer);
 
-  /** Returns 130 bytes, which the caller owns. `vec` must have `dimensions` numbers. */
-  write({ vec, error, adjustment, height }: Coordinate): Uint8Array {
-    const view = this.#view;
-    view.setFloat64(adjustmentAt, adjustment);
-    view.setFloat64(errorAt, error);
-    view.setFloat64(heightAt, height);
-    for (let i = 0; i < dimensions; i++) view.setFloat64(vecAt + stride * i, vec[i]!);
-    return this.#bytes.slice();
-  }
+/** Returns 130 bytes, which the caller owns. `vec` must have `dimensions` numbers. */
+export function encodeCoordinate({ vec, error, adjustment, height }: Coordinate): Uint8Array {
+  view.setFloat64(adjustmentAt, adjustment);
+  view.setFloat64(errorAt, error);
+  view.setFloat64(heightAt, height);
+  for (let i = 0; i < dimensions; i++) view.setFloat64(vecAt + stride * i, vec[i]!);
+  return scratch.slice();
 }
 
 /** Undefined if the version is unknown, the payload malformed, or the coordinate invalid (`isSound`). */
@@ -51,7 +48,7 @@ function hasForm(payload: Uint8Array): boolean {
 }
 
 function readForm(payload: Uint8Array): Coordinate {
-  const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
+  scratch.set(payload);
   const vec = [0, 0, 0, 0, 0, 0, 0, 0];
   for (let i = 0; i < dimensions; i++) vec[i] = view.getFloat64(vecAt + stride * i);
   return {

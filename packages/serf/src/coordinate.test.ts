@@ -3,12 +3,11 @@ import { Rng } from "@hearsay/core";
 import { Writer } from "@hearsay/wire";
 import { describe, expect, test } from "vitest";
 import { type Coordinate, distance, distanceMs, freshCoordinate, isSound } from "./coordinate.ts";
-import { CoordinateWriter, decodeCoordinate } from "./coordinate-codec.ts";
+import { decodeCoordinate, encodeCoordinate } from "./coordinate-codec.ts";
 import { fromHex, toHex } from "./testing/vectors.ts";
 
 const maxExtent = 100;
 const vectors = new URL("../../../interop/vectors/", import.meta.url);
-const writer = new CoordinateWriter();
 
 const a: Coordinate = { vec: [0.5, -1.25, 3, 0, 7e-6, -0.001, 2, 9], error: 0.25, adjustment: -0.0125, height: 0.02 };
 
@@ -53,7 +52,7 @@ describe("coordinates of Serf's agents", () => {
       expect(bytes).toHaveLength(130);
       const coordinate = decodeCoordinate(bytes)!;
       expect(coordinate).toEqual(coordinateOf(payload.coordinate));
-      expect(toHex(writer.write(coordinate))).toBe(body.Payload.$raw);
+      expect(toHex(encodeCoordinate(coordinate))).toBe(body.Payload.$raw);
     }
   });
 
@@ -62,7 +61,7 @@ describe("coordinates of Serf's agents", () => {
     const places = (shown as unknown as Shown[]).map(coordinateOf);
     expect(places.length).toBeGreaterThan(1);
     for (const place of places) {
-      expect(decodeCoordinate(writer.write(place))).toEqual(place);
+      expect(decodeCoordinate(encodeCoordinate(place))).toEqual(place);
       expect(distanceMs(place, places[0]!)).toBeLessThan(10);
     }
   });
@@ -131,11 +130,11 @@ describe("a payload", () => {
   });
 
   test("may be followed by other bytes", () => {
-    expect(decodeCoordinate(Uint8Array.of(...writer.write(a), 1, 2, 3))).toEqual(a);
+    expect(decodeCoordinate(Uint8Array.of(...encodeCoordinate(a), 1, 2, 3))).toEqual(a);
   });
 
   test("is refused if truncated or of another version", () => {
-    const bytes = writer.write(a);
+    const bytes = encodeCoordinate(a);
     for (let length = 0; length < bytes.length; length++)
       expect(decodeCoordinate(bytes.slice(0, length))).toBeUndefined();
     expect(decodeCoordinate(Uint8Array.of(2, ...bytes.slice(1)))).toBeUndefined();
@@ -162,7 +161,7 @@ describe("a payload", () => {
       for (let i = 0; i < 8; i++) places.push({ ...a, vec: a.vec.map((y, j) => (i === j ? x : y)) });
       for (const place of places) {
         expect(isSound(place)).toBe(false);
-        expect(decodeCoordinate(writer.write(place))).toBeUndefined();
+        expect(decodeCoordinate(encodeCoordinate(place))).toBeUndefined();
       }
     },
   );
@@ -173,14 +172,14 @@ describe("a payload", () => {
       { ...a, error: -0.1 },
       { ...a, height: -1e-9 },
     ]) {
-      expect(decodeCoordinate(writer.write(place))).toBeUndefined();
+      expect(decodeCoordinate(encodeCoordinate(place))).toBeUndefined();
     }
     for (const place of [
       { ...a, error: 1.5 },
       { ...a, error: 0 },
       { ...a, height: maxExtent },
     ]) {
-      expect(decodeCoordinate(writer.write(place))).toEqual(place);
+      expect(decodeCoordinate(encodeCoordinate(place))).toEqual(place);
     }
   });
 
@@ -188,7 +187,7 @@ describe("a payload", () => {
     const rng = new Rng(5);
     let sound = 0;
     for (let i = 0; i < 20_000; i++) {
-      const bytes = writer.write(a);
+      const bytes = encodeCoordinate(a);
       for (let n = rng.below(4); n >= 0; n--) bytes[rng.below(bytes.length)] = rng.below(256);
       const place = decodeCoordinate(bytes);
       if (!place) continue;
@@ -200,7 +199,7 @@ describe("a payload", () => {
 });
 
 test("an encoded coordinate does not change when another one is encoded", () => {
-  const first = writer.write(a);
-  writer.write(freshCoordinate());
+  const first = encodeCoordinate(a);
+  encodeCoordinate(freshCoordinate());
   expect(decodeCoordinate(first)).toEqual(a);
 });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { type Coordinate, distanceMs, freshCoordinate } from "./coordinate.ts";
-import { CoordinateWriter, decodeCoordinate } from "./coordinate-codec.ts";
+import { decodeCoordinate, encodeCoordinate } from "./coordinate-codec.ts";
 import { Solo } from "./testing/solo.ts";
 
 const there: Coordinate = { vec: [0.02, 0, 0, 0, 0, 0, 0, 0], error: 0.5, adjustment: 0, height: 0.001 };
-const encoded = new CoordinateWriter().write(there);
+const encoded = encodeCoordinate(there);
 
 /** A node that pings its only peer n2 every second. */
 class Pair extends Solo {
@@ -75,7 +75,7 @@ describe("a node with coordinates", () => {
     const before = [pair.serf.coordinate(), pair.serf.coordinateOf("n2")];
     pair.clear();
     for (const payload of [
-      new CoordinateWriter().write({ ...there, height: Number.NaN }),
+      encodeCoordinate({ ...there, height: Number.NaN }),
       Uint8Array.of(2, ...encoded.slice(1)),
       Uint8Array.of(1),
       Uint8Array.of(0xff, 0xff),

@@ -3,7 +3,7 @@
  */
 import type { Rng } from "@hearsay/core";
 import type { Coordinate } from "./coordinate.ts";
-import { CoordinateWriter, decodeCoordinate } from "./coordinate-codec.ts";
+import { decodeCoordinate, encodeCoordinate } from "./coordinate-codec.ts";
 import { LatencyFilter, Vivaldi } from "./vivaldi.ts";
 
 interface Peer {
@@ -17,7 +17,6 @@ export class Coordinates {
   readonly #vivaldi: Vivaldi;
   /** Bounded by the member table: only members are probed, and `forget` removes erased ones. */
   readonly #peers = new Map<string, Peer>();
-  readonly #writer = new CoordinateWriter();
   /** This node's encoded coordinate; undefined after an update. */
   #payload: Uint8Array | undefined;
 
@@ -40,7 +39,7 @@ export class Coordinates {
 
   /** This node's coordinate as ack payload. Shared: callers must not change it; updates create a new array. */
   payload(): Uint8Array {
-    this.#payload ??= this.#writer.write(this.own);
+    this.#payload ??= encodeCoordinate(this.own);
     return this.#payload;
   }
 
