@@ -38,9 +38,17 @@ export function fidelity(name: FidelityName): Fidelity {
 class BytesFidelity implements Fidelity {
   readonly name = "bytes";
   readonly codec = plainCodec();
+  /** Packets share blocks of memory, because allocating one costs much more than copying a packet. */
+  #block = new ArrayBuffer(0);
+  #used = 0;
 
-  take(out: Transmit): Packet {
-    return out.buffer.slice(0, out.length);
+  take({ buffer, length }: Transmit): Packet {
+    if (this.#used + length > this.#block.byteLength)
+      [this.#block, this.#used] = [new ArrayBuffer(Math.max(length, maxPacketBytes)), 0];
+    const packet = new Uint8Array(this.#block, this.#used, length);
+    this.#used += length;
+    for (let i = 0; i < length; i++) packet[i] = buffer[i]!;
+    return packet;
   }
 
   deliver(machine: Machine<unknown>, from: Endpoint, packet: Packet, now: number): void {
