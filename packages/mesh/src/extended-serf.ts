@@ -354,8 +354,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   #onSerfEvent(event: SerfEvent): void {
     const scope = this.#scope;
     const { extensions, now } = scope;
-    let reported = event;
-    for (const extension of extensions) reported = extension.onSerfEvent?.(event, now) ?? reported;
+    const reported = scope.list.onSerfEvent(event, now);
     switch (event.type) {
       case "member-join":
       case "member-leave":

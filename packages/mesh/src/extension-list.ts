@@ -1,11 +1,16 @@
-/** The extensions of one scope. The methods that run on every input visit only the extensions that have them. */
+/**
+ * The extensions of one scope. The methods that run on every input visit only the extensions that have them. The hottest loops are
+ * unrolled for the usual number of extensions: V8 inlines a call only if it meets few classes.
+ */
 import type { Endpoint } from "@hearsay/core";
+import type { SerfEvent } from "@hearsay/serf";
 import type { CapablePeers } from "./capable-peers.ts";
 import type { Extension, ExtensionClass, HeldData, Packet } from "./extension.ts";
 
 export class ExtensionList {
   readonly all: Extension[] = [];
   readonly #listeners: Extension[] = [];
+  readonly #observers: Extension[] = [];
   readonly #timers: Extension[] = [];
   readonly #reviewers: Extension[] = [];
   readonly #senders: Extension[] = [];
@@ -13,6 +18,7 @@ export class ExtensionList {
   add<T extends Extension>(extension: T): T {
     this.all.push(extension);
     if (extension.onInput) this.#listeners.push(extension);
+    if (extension.onSerfEvent) this.#observers.push(extension);
     if (extension.nextDeadline) this.#timers.push(extension);
     if (extension.review) this.#reviewers.push(extension);
     if (extension.pollPacket) this.#senders.push(extension);
@@ -44,7 +50,17 @@ export class ExtensionList {
   }
 
   onInput(now: number, source?: Endpoint, isPacket = false): void {
-    for (const extension of this.#listeners) extension.onInput!(now, source, isPacket);
+    const some = this.#listeners;
+    some[0]?.onInput?.(now, source, isPacket);
+    some[1]?.onInput?.(now, source, isPacket);
+    for (let i = 2; i < some.length; i++) some[i]!.onInput!(now, source, isPacket);
+  }
+
+  /** Returns the event to report. */
+  onSerfEvent(event: SerfEvent, now: number): SerfEvent {
+    let reported = event;
+    for (const extension of this.#observers) reported = extension.onSerfEvent!(event, now) ?? reported;
+    return reported;
   }
 
   handleTimeout(now: number): void {
@@ -52,8 +68,17 @@ export class ExtensionList {
   }
 
   nextDeadline(): number {
+    const some = this.#timers;
     let at = Number.POSITIVE_INFINITY;
-    for (const extension of this.#timers) at = Math.min(at, extension.nextDeadline!());
+    if (some.length > 0) at = Math.min(at, some[0]!.nextDeadline!());
+    if (some.length > 1) at = Math.min(at, some[1]!.nextDeadline!());
+    if (some.length > 2) at = Math.min(at, some[2]!.nextDeadline!());
+    if (some.length > 3) at = Math.min(at, some[3]!.nextDeadline!());
+    if (some.length > 4) at = Math.min(at, some[4]!.nextDeadline!());
+    if (some.length > 5) at = Math.min(at, some[5]!.nextDeadline!());
+    if (some.length > 6) at = Math.min(at, some[6]!.nextDeadline!());
+    if (some.length > 7) at = Math.min(at, some[7]!.nextDeadline!());
+    for (let i = 8; i < some.length; i++) at = Math.min(at, some[i]!.nextDeadline!());
     return at;
   }
 
@@ -64,7 +89,13 @@ export class ExtensionList {
   }
 
   review(now: number): void {
-    for (const extension of this.#reviewers) extension.review!(now);
+    const some = this.#reviewers;
+    some[0]?.review?.(now);
+    some[1]?.review?.(now);
+    some[2]?.review?.(now);
+    some[3]?.review?.(now);
+    some[4]?.review?.(now);
+    for (let i = 5; i < some.length; i++) some[i]!.review!(now);
   }
 
   /**
@@ -72,11 +103,15 @@ export class ExtensionList {
    * @param direct the packets of `Scope.send`. They follow those of the first extension; seeded histories depend on this order
    */
   flush(direct: Packet[], send: (packet: Packet) => void): void {
-    for (const extension of this.#senders) {
-      for (let packet = extension.pollPacket!(); packet; packet = extension.pollPacket!()) send(packet);
-      if (direct.length > 0) direct.splice(0).forEach(send);
+    const some = this.#senders;
+    for (;;) {
+      let packet = some[0]?.pollPacket?.() ?? direct.shift();
+      packet ??= some[1]?.pollPacket?.() ?? some[2]?.pollPacket?.() ?? some[3]?.pollPacket?.();
+      for (let i = 4; !packet && i < some.length; i++) packet = some[i]!.pollPacket!();
+      packet ??= direct.shift();
+      if (!packet) return;
+      send(packet);
     }
-    if (direct.length > 0) direct.splice(0).forEach(send);
   }
 
   /** In the order of the message types. */
