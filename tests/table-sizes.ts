@@ -24,8 +24,13 @@ export const limitedTables = new Set([
 /**
  * The present sizes by class and field, such as `Exchanges.#open`. Tables of several instances are added up.
  * @param isLeftOut whether to ignore an object and what only it refers to
+ * @param readsClosures whether to follow the variables that functions have captured
  */
-export function tableSizes(root: object, isLeftOut: (value: object) => boolean = () => false): Map<string, number> {
+export function tableSizes(
+  root: object,
+  isLeftOut: (value: object) => boolean = () => false,
+  readsClosures = false,
+): Map<string, number> {
   const sizes = new Map<string, number>();
   const seen = new Set<object>();
   const open: [value: unknown, name: string][] = [[root, ""]];
@@ -33,6 +38,10 @@ export function tableSizes(root: object, isLeftOut: (value: object) => boolean =
   const count = (name: string, size: number) => sizes.set(name, (sizes.get(name) ?? 0) + size);
   for (let next = open.pop(); next; next = open.pop()) {
     const [value, name] = next;
+    if (typeof value === "function" && readsClosures && !seen.has(value)) {
+      seen.add(value);
+      for (const [variable, held] of fieldsOf.captured(value)) open.push([held, `closure.${variable}`]);
+    }
     if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || seen.has(value)) continue;
     seen.add(value);
     if (isLeftOut(value)) continue;
@@ -65,17 +74,42 @@ class FieldReader {
   }
 
   read(object: object): [name: string, value: unknown][] {
-    this.#shared.object = object;
-    this.#shared.held = [];
-    const found = this.#post<Runtime.EvaluateReturnType>("Runtime.evaluate", { expression: "fieldReader.object" });
-    const { result, privateProperties = [] } = this.#post<
-      Runtime.GetPropertiesReturnType & { readonly privateProperties?: Runtime.PropertyDescriptor[] }
-    >("Runtime.getProperties", { objectId: found.result.objectId, ownProperties: true });
-    const fields = [...result, ...privateProperties].filter(
-      ({ name, value }) => value?.objectId && name !== "__proto__",
+    const id = this.#idOf(object);
+    const { result, privateProperties = [] } = this.#properties(id);
+    return this.#values(id, [...result, ...privateProperties]);
+  }
+
+  /** The variables of the functions and blocks around a function. */
+  captured(fn: object): [name: string, value: unknown][] {
+    const id = this.#idOf(fn);
+    const list = this.#properties(id).internalProperties?.find(({ name }) => name === "[[Scopes]]")?.value?.objectId;
+    if (!list) return [];
+    const scopes = this.#properties(list).result.filter(({ value }) =>
+      /^(Closure|Block)/.test(value?.description ?? ""),
     );
+    const variables = scopes.map(({ value }) => this.#properties(value!.objectId!).result);
+    // The outermost function is the wrapper of a module. Vitest turns imports into variables.
+    return this.#values(id, variables.slice(0, -1).flat()).filter(([name]) => !name.startsWith("__vite"));
+  }
+
+  #idOf(object: object): string {
+    this.#shared.object = object;
+    return this.#post<Runtime.EvaluateReturnType>("Runtime.evaluate", { expression: "fieldReader.object" }).result
+      .objectId!;
+  }
+
+  #properties(objectId: string) {
+    return this.#post<Runtime.GetPropertiesReturnType & { readonly privateProperties?: Runtime.PropertyDescriptor[] }>(
+      "Runtime.getProperties",
+      { objectId, ownProperties: true },
+    );
+  }
+
+  #values(objectId: string, properties: Runtime.PropertyDescriptor[]): [name: string, value: unknown][] {
+    this.#shared.held = [];
+    const fields = properties.filter(({ name, value }) => value?.objectId && name !== "__proto__");
     this.#post("Runtime.callFunctionOn", {
-      objectId: found.result.objectId,
+      objectId,
       functionDeclaration: "function (...values) { fieldReader.held = values; }",
       arguments: fields.map(({ value }) => ({ objectId: value!.objectId })),
     });

@@ -5,6 +5,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { SeenPeers } from "@hearsay/mesh/capable-peers";
+import { Extensions } from "@hearsay/mesh/extensions";
 import { NameTable, type SerfOptions } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import type { ExtendedSerf } from "@hearsay/sim/facade";
@@ -139,7 +140,13 @@ describe("after calls", () => {
       node.aggregate("load", () => 1, { signal }).close();
       expect(await node.join([`127.0.0.1:${port}`], { signal })).toMatchObject({ contacted: 0 });
     };
-    expect(await growing(() => tableSizes(node, isTimed), call)).toEqual([]);
+    // The node refers to the objects of its features from closures. These also lead to the features' protocol machines.
+    const isMachine = (part: object) => isTimed(part) || part instanceof Extensions || "types" in part;
+    const sizes = () => tableSizes(node, isMachine, true);
+    expect(await growing(sizes, call)).toEqual([]);
+    expect([...sizes().keys()], "the tables of features are reached").toEqual(
+      expect.arrayContaining(["Watches.#all", "OpenAggregates.#open", "ChannelsImplementation.#subscribed"]),
+    );
   });
 
   it("an RPC server and its client", async () => {
