@@ -68,3 +68,38 @@ test("the first bridge corrects its own view after another bridge has sent notic
       { do: "wait", ms: 3000 },
     ],
   }));
+
+test("a key that arrives during a pause expires later by no more than its packet has waited", () =>
+  expectNoViolation({
+    seed: 1204,
+    nodes: [{ name: "n0" }, { name: "n1" }, { name: "n2" }],
+    devices: [],
+    steps: [
+      { do: "pause", on: "n2", ms: 12_000 },
+      { do: "wait", ms: 3000 },
+      { do: "set-own", on: "n1", key: "c", bytes: 1200, ttl: 5000 },
+      { do: "wait", ms: 3000 },
+      { do: "link", on: "n1", blocksUdp: true },
+      { do: "wait", ms: 15_000 },
+    ],
+  }));
+
+test("a member that first hands over the data of all zones confirms no data of its own zone meanwhile", () =>
+  expectNoViolation({
+    seed: 1853,
+    nodes: [
+      { name: "n0", zone: "eu" },
+      { name: "n1", zone: "us" },
+      { name: "n3", zone: "us" },
+      { name: "n4", zone: "eu" },
+    ],
+    devices: [],
+    steps: [
+      { do: "add", on: "n1", scope: "zone", counter: "a" },
+      { do: "wait", ms: 9000 },
+      { do: "add", on: "n1", scope: "all", counter: "a" },
+      { do: "stop", on: "n0", by: "leave" },
+      { do: "stop", on: "n1", by: "leave" },
+      { do: "stop", on: "n3", by: "leave" },
+    ],
+  }));

@@ -13,10 +13,6 @@ export const knownFailures: Readonly<Record<string, readonly number[]>> = {
     80, 160, 240, 280, 480, 600, 640, 720, 800, 960, 1000, 1080, 1160, 1200, 1240, 1280, 1320, 1480, 1520, 1560, 1640,
     1680, 1720, 1760, 1800, 1840, 1880, 1960, 2000,
   ],
-  // A key that arrives while the process is paused lives longer, by the time that its packet has waited.
-  "own keys: ttl": [1204],
-  // All members of a zone leave at the same moment, and only one of them warns that the data may be lost.
-  "shared data: leave": [1853],
 };
 
 export const isKnown = (seed: number, kind: string): boolean => knownFailures[kind]?.includes(seed) === true;

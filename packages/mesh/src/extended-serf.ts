@@ -140,6 +140,12 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     this.run(now, () => this.serf.joined(now));
   }
 
+  /** From now on this node confirms no data to members that leave, because it will not stay. `leave` may follow much later. */
+  prepareLeave(): void {
+    this.#scope.willLeave = true;
+    for (const data of this.#scope.list.data) data.beginLeaving();
+  }
+
   /** See `Serf.leave`. A node with replicated data first hands them over to a member that stays. */
   leave(now: number): void {
     const scope = this.#scope;

@@ -57,6 +57,8 @@ export class Extensions implements ZoneScope {
   announced = "";
   /** Set when this node begins to hand over its data. */
   handoff: Handoff | undefined;
+  /** This node is about to leave: see `ExtendedSerf.prepareLeave`. */
+  willLeave = false;
   readonly #owner: Owner;
   readonly #sealer: Sealer;
   readonly #outbox: Packet[] = [];

@@ -77,7 +77,7 @@ export class FirstSync implements Extension {
 
   onMessage(peer: CapablePeer, body: Uint8Array, now: number): boolean {
     // A member that leaves gives out no data.
-    if (peer.can === "" || this.#scope.handoff) return true;
+    if (peer.can === "" || this.#scope.willLeave || this.#scope.handoff) return true;
     const kind = body[1];
     if (body.length !== 2 || kind! > Readiness.yes) return false;
     if (kind === Readiness.question) this.#send(peer, this.isWaiting ? Readiness.no : Readiness.yes);

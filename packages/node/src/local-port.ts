@@ -327,6 +327,7 @@ export class LocalPort implements NodePort {
   }
 
   #prepareLeave(): Promise<unknown> | undefined {
+    this.#machine.prepareLeave();
     const recorded = this.#parts.recorder?.leave();
     const services = this.#services.all.filter((service) => service.handOver);
     if (services.length === 0) return recorded;

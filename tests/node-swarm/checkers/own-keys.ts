@@ -2,13 +2,28 @@
 import { type Checker, type Context, idOf, type Process, type Violation, valueFor, zoneOf } from "../checker.ts";
 import { type Call, has } from "../history.ts";
 
-/** Longest time that a value travels, by which another member's copy may expire later: ms. */
+/** Longest time that a value travels in the network. A copy may expire later by this, and by its waits at paused processes: ms. */
 const TRANSIT_MS = 50;
+
+/** A pause of a process that lacked a value, during which a packet with the value may have waited. */
+interface Wait {
+  readonly process: Process;
+  readonly from: number;
+  readonly until: number;
+}
+
+/** A value with a time to live. */
+interface Expiring {
+  readonly waits: Wait[];
+  /** The latest end of each copy. It is fixed when the copy arrives: later pauses do not delay it. */
+  readonly ends: Map<Process, number>;
+}
 
 export class OwnKeyChecker implements Checker {
   readonly #run: Context;
   /** By the id of a value: when it expires. */
   readonly #expiries: number[] = [];
+  readonly #expiring = new Map<number, Expiring>();
   /** The ids of each process's values, by key. */
   readonly #written = new Map<Process, Map<string, number>>();
 
@@ -27,6 +42,7 @@ export class OwnKeyChecker implements Checker {
       const { key, ttl, bytes } = call;
       const id = this.#expiries.push(run.pool.now() + (ttl ?? Number.POSITIVE_INFINITY)) - 1;
       written.set(key, id);
+      if (ttl) this.#expiring.set(id, { waits: [], ends: new Map([[process, this.#expiries[id]! + TRANSIT_MS]]) });
       void run.call(
         process,
         `state.set ${key}=${id}`,
@@ -40,16 +56,23 @@ export class OwnKeyChecker implements Checker {
 
   check(): void {
     const { nodes, pool, history } = this.#run;
-    if (has(history, "clock") || !this.#expiries.some(Number.isFinite)) return;
-    for (const { name, api, machine } of nodes) {
-      if (machine.pausedUntil > pool.now()) continue;
+    if (has(history, "clock") || this.#expiring.size === 0) return;
+    const now = pool.now();
+    for (const process of nodes) {
+      const { name, api, machine } = process;
+      const isPaused = machine.pausedUntil > now;
       for (const owner of api.state.members())
-        for (const [key, id] of this.#read(api.state.of(owner)))
-          if (this.#expiries[id]! + TRANSIT_MS < pool.now())
+        for (const [key, id] of this.#read(api.state.of(owner))) {
+          const ends = this.#expiring.get(id)?.ends;
+          if (!ends) continue;
+          if (!ends.has(process)) ends.set(process, this.#latestEnd(id));
+          if (!isPaused && ends.get(process)! < now)
             this.#run.report(
               "own keys: ttl",
-              `${name} has ${key}=${id} of ${owner} ${pool.now() - this.#expiries[id]!} ms after its end`,
+              `${name} has ${key}=${id} of ${owner} ${now - this.#expiries[id]!} ms after its end`,
             );
+        }
+      if (isPaused) this.#notePause(process);
     }
   }
 
@@ -67,6 +90,21 @@ export class OwnKeyChecker implements Checker {
           };
       }
     }
+  }
+
+  #notePause(process: Process): void {
+    const [from, until] = [this.#run.pool.now(), process.machine.pausedUntil];
+    for (const [id, { waits, ends }] of this.#expiring) {
+      const isNoted = waits.some((wait) => wait.process === process && wait.until === until);
+      if (!isNoted && !ends.has(process) && from < this.#latestEnd(id)) waits.push({ process, from, until });
+    }
+  }
+
+  /** For a copy that arrives now, by way of any of the processes that were paused. */
+  #latestEnd(id: number): number {
+    // `pausedUntil` is 1 ms after the end of the pause.
+    const over = this.#expiring.get(id)!.waits.filter(({ until }) => until - 1 <= this.#run.pool.now());
+    return over.reduce((end, { from, until }) => end + until - from, this.#expiries[id]! + TRANSIT_MS);
   }
 
   /** Leaves out the keys of roll-outs. */
