@@ -3,7 +3,7 @@
 //     npm run build && node examples/testing.mjs
 import assert from "node:assert/strict";
 import test from "node:test";
-import { createTestPool } from "hearsay/test-pool/test-pool";
+import { createTestPool } from "hearsay/testing";
 
 /** The service: knows the backends that can take requests, and whether it is cut off from all other members. */
 class Backends {

@@ -1,6 +1,6 @@
 /** The contract between a running history and its checkers. A checker makes the calls of one feature, and holds the docs' promises. */
 import type { Device, HearsayNode, RolloutOptions } from "hearsay";
-import type { TestPool } from "hearsay/test-pool/api";
+import type { TestPool } from "hearsay/testing";
 import type { Call, DeviceSpec, Ending, History, NodeSpec } from "./history.ts";
 
 /** A broken promise. */

@@ -1,8 +1,8 @@
 /** Runs a history in a test pool: makes its calls and faults, ends all faults, and waits until the checkers are satisfied. */
 import { createHash } from "node:crypto";
 import type { Device, HearsayNode, Logger } from "hearsay";
-import type { TestNodeOptions, TestPool } from "hearsay/test-pool/api";
-import { createTestPool } from "hearsay/test-pool/test-pool";
+import type { TestNodeOptions, TestPool } from "hearsay/testing";
+import { createTestPool } from "hearsay/testing";
 import type { Checker, Context, Machine, Process, Violation } from "./checker.ts";
 import { ChannelChecker } from "./checkers/channels.ts";
 import { FileChecker } from "./checkers/files.ts";

@@ -1,5 +1,5 @@
 /** Memory (docs/limits.md): after members have come and gone, the tables of a node return to their size. */
-import type { TestNodeOptions } from "hearsay/test-pool/api";
+import type { TestNodeOptions } from "hearsay/testing";
 import { limitedTables, tableSizes } from "../../table-sizes.ts";
 import type { Checker, Context } from "../checker.ts";
 
