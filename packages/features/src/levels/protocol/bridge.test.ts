@@ -102,8 +102,8 @@ test("the first bridge informs its zone after three seconds, and repeats that ev
   bridge.open(0);
   const lines = run(bridge, 400_000);
   expect(lines.slice(0, 3)).toEqual(["3000 zone 5", "3000 notice to m1,m2", "3000 own notice"]);
-  const times = lines.slice(3).map((line) => Number(line.split(" ")[0]) / 1000);
-  expect(times).toEqual([5, 9, 17, 33, 65, 129, 193, 257, 321, 385]);
+  const times = [5, 9, 17, 33, 65, 129, 193, 257, 321, 385];
+  expect(lines.slice(3)).toEqual(times.flatMap((s) => [`${s}000 notice to m1,m2`, `${s}000 own notice`]));
   expect(notices[0]).toMatchObject({ zones: 1, members: 5, eventTime: 77 });
 });
 
