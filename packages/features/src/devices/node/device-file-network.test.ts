@@ -34,6 +34,7 @@ function stand(awakeMs = 60_000) {
     network,
     time,
     name: "d",
+    platform: {},
     settings: { awakeMs },
     rng: new Rng(2),
     schedule: { wokeAt: time.now() },
