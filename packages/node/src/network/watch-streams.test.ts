@@ -203,7 +203,7 @@ server.listen(0, "127.0.0.1", () => console.log(server.address().port));`;
     expect(a.machine.ends).toEqual([]);
   });
 
-  const built = fileURLToPath(new URL("../../dist/held-streams.js", import.meta.url));
+  const built = fileURLToPath(new URL("../../dist/network/held-streams.js", import.meta.url));
   const stopping = `
 import { createServer } from "node:net";
 import { HeldStreams } from ${JSON.stringify(built)};
