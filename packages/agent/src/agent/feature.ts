@@ -19,7 +19,7 @@ export interface AgentFeature {
 export interface AgentPart<Config extends AgentConfig = AgentConfig, Api = unknown> extends SettingGroup<Config> {
   /** Runs in the background when the agent has started. */
   start?(host: PartHost<Config, BaseNode & Api>): Promise<void>;
-  /** Figures of `stats` by group. Those of several features with one name are added. UNSUPPORTED means that there are none. */
+  /** Figures of `stats` by group. Figures with the same name are summed. The error UNSUPPORTED means no figures. */
   stats?(node: BaseNode & Api, stats: NodeStats): Readonly<Record<string, Readonly<Record<string, number>>>>;
   /** Longest time from a member's answer to a join until the node lists the member: ms. */
   admissionMs?(config: Config): number;
@@ -39,7 +39,7 @@ export interface PartHost<Config, Node> {
 export interface Program {
   readonly features: readonly AgentFeature[];
   createNode(options: BaseOptions): Promise<BaseNode>;
-  /** The errors with which `createNode` would reject, except those of the network. */
+  /** The errors with which `createNode` would reject, except network errors. */
   checkStart(options: BaseOptions): Promise<readonly NodeError[]>;
 }
 

@@ -14,7 +14,7 @@ beforeEach(async () => {
 afterEach(() => stand[Symbol.asyncDispose]());
 
 describe("reachability", () => {
-  /** Lets each query have the records that `more` yields after those of the pool. */
+  /** Appends the records of `more` to the pool's records in each query. */
   function addRecords(more: () => AsyncIterable<QueryRecord> | Iterable<QueryRecord>): void {
     const { query } = stand.node;
     stand.node.query = (...args) => {

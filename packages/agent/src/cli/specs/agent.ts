@@ -1,4 +1,4 @@
-/** The command description of `hearsay agent`. Its flags are those of the settings, and two for configuration files. */
+/** The command description of `hearsay agent`. It has the settings' flags, and two flags for configuration files. */
 import { loadParts, type Program } from "../../agent/feature.ts";
 import type { Groups } from "../groups.ts";
 import type { CommandSpec, FlagSpec } from "../spec.ts";
