@@ -13,6 +13,10 @@ export const streamPushType = 0xe2;
 /** Between zones, without content: the sender leaves, and does not answer the receiver. */
 export const wideRefusalType = 0xe3;
 export const readinessMessageType = 0xe4;
+/** The handshake of a long-lived connection. */
+export const connectionMessageType = 0xe5;
+/** Requests to one member and their replies, as frames of a connection. */
+export const requestMessageType = 0xe6;
 export const counterMessageType = 0xe8;
 export const aggregateMessageType = 0xe9;
 export const clockNoticeType = 0xea;

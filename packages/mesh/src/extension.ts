@@ -7,6 +7,7 @@ import type { Endpoint, NameTable, Rng, StreamFailure, SwimConfig, Zone } from "
 import type { Serf, SerfEvent, SerfOptions, Tags } from "@hearsay/serf";
 import type { Attestor } from "./attestor.ts";
 import type { CapablePeer, CapablePeers } from "./capable-peers.ts";
+import type { Connections, Disconnection } from "./connections/contract.ts";
 import type { OwnZone } from "./own-zone.ts";
 import type { WideScope } from "./scope-names.ts";
 import type { ExtensionDropReason } from "./types.ts";
@@ -27,6 +28,8 @@ export interface Extension {
   /** First bytes of the messages for `onMessage`, and of those for `onRequest`. */
   readonly types?: readonly number[];
   readonly streamTypes?: readonly number[];
+  /** First bytes of the frames for `onFrame`. Other frames go to `onMessage`, like packets. */
+  readonly frameTypes?: readonly number[];
   /** Set if the extension holds replicated data. */
   readonly data?: HeldData;
   /** With `data`: the capability of the peers that hold them, too. */
@@ -44,6 +47,14 @@ export interface Extension {
   onMessage?(from: CapablePeer, body: Uint8Array, now: number, source?: Endpoint): boolean;
   /** Handles the message of an accepted stream. Returns the reply, "later" (`ZoneScope.answer` with `id`), or "hold" to keep it open. */
   onRequest?(from: CapablePeer, body: Uint8Array, now: number, id: number): Uint8Array | "later" | "hold" | undefined;
+  /** Handles a frame of a connection. Returns false if it is malformed. `body` may be kept, but pins up to 256 KiB of other bytes. */
+  onFrame?(from: CapablePeer, body: Uint8Array, now: number): boolean;
+  /** Frames to and from this peer may have been lost, and the queued ones are dropped. Later frames use a new connection. */
+  onDisconnect?(name: string, cause: Disconnection, now: number): void;
+  /** Called before the frames of a turn are written, and when a full connection takes bytes again: the time to build frames. */
+  onTurn?(now: number): void;
+  /** Whether the connection to this peer must stay open although it is idle. */
+  usesConnection?(name: string): boolean;
   /** Called whenever a timer of the scope is due, so also early. */
   handleTimeout?(now: number): void;
   nextDeadline?(): number;
@@ -139,6 +150,8 @@ export interface Scope {
   readonly zone: Zone;
   /** Largest message for `send`: bytes. */
   readonly maxBytes: number;
+  /** Undefined over several zones. */
+  readonly connections?: Connections;
   /** To be forked. */
   readonly rng: Rng;
   /** The wall clock at `now` 0: ms since 1970. */
