@@ -4,7 +4,10 @@ import { expect, test } from "vitest";
 import * as table from "../packages/core/src/extension-types.ts";
 import { SerfType } from "../packages/serf/src/messages.ts";
 
-const { firstExtensionType, ...types } = table;
+const { firstExtensionType, ...others } = table;
+const types = Object.fromEntries(
+  Object.entries(others).flatMap(([name, value]) => (typeof value === "number" ? [[name, value] as const] : [])),
+);
 
 test("no byte has two meanings, and Serf's types lie below those of the extensions", () => {
   const bytes = [...Object.values(SerfType), ...Object.values(types)];

@@ -67,6 +67,105 @@ test.each(features)("the README of %s names the features that it imports", (name
   expect(named.sort()).toEqual((graphOf(featureOf).get(name) ?? []).sort());
 });
 
+describe("names of features", () => {
+  /** Distinctive words of each feature. They are sought in identifiers and strings, in lower case and split into words. */
+  const wordsOf: Readonly<Record<string, string>> = {
+    state:
+      "shared keys?|replicated state|state (file|feature|message)|(wide|region) state|clock (ahead|behind|refused|notices?)",
+    counters: "and counters|many counters|counters? (add|ends|overflow|feature|message)",
+    aggregates: "aggregates?(?! errors)",
+    channels: "channels?",
+    files: "(publish|fetch) file|publishers?|files? (dir|feature|message|prefix|progress|storage)",
+    devices: "devices?(?! tree)|gateways?",
+    rollouts: "roll ?outs?",
+    identity: 'identity(?!")|signed claims|(admission|no) ticket|revoked|revocations?',
+    levels: "(?<!log )levels(?!:? [1=])|bridges?|retry join wan|upper pool",
+    detectors: "phi|damp(ed|ing|able)|cut detector|crash (grace|reports?|message)|has crashed",
+    "broadcast-tree": "broadcast tree|plumtree|tree (extension|feature|message)",
+  };
+
+  /** The files that may name every feature. */
+  const mayNameAll = [
+    /^hearsay\/(features|command-line)\.ts/, // The lists of features.
+    /^hearsay\/(api|index)\.ts|^node\/api\/(api|errors)\.ts/, // The public types, with the error codes.
+    /^core\/extension-types\.ts/, // The table of message types and capability letters.
+    /^(sim|experiments|dashboard|hearsay\/(commands|test-pool))\//, // The simulator with its commands and test pool, and the pages.
+  ];
+
+  /** Files, the words that they may use, and the reason. */
+  const exceptions: readonly (readonly [files: RegExp, words: RegExp, reason: string])[] = [
+    [
+      /^(mesh\/extension|core\/(peer-choice|zoned-peers))\.ts|^features\/channels\//,
+      /^bridge/,
+      "a role in every scope over several zones",
+    ],
+    [/^(mesh|node|agent)\//, /^damp/, "the public field `Member.damped`, and the events that set it"],
+    [
+      /^(core\/(evidence|swim)|serf\/serf|node\/(explain|local-port)|agent\/rpc\/evidence-text)\.ts/,
+      /^(phi|revoked|has crashed)/,
+      "the public type `Evidence`, and its texts",
+    ],
+    [
+      /^mesh\/types\.ts/,
+      /^(revoked|no ticket)/,
+      "the causes of the event `acceptance`, a published type of the simulator",
+    ],
+    [
+      /^(node\/options\/call-checks|agent\/cli\/specs\/messages|features\/channels\/cli\/feature)\.ts/,
+      /^(levels|retry join wan)/,
+      "texts that name the option which a wide scope needs",
+    ],
+    [
+      /^(node\/(health|log\/drop-text)|agent\/http\/openapi)\.ts/,
+      /^(shared keys|and counters|replicated state)/,
+      "texts that use the docs' words for the data of all extensions",
+    ],
+    [
+      /^features\/(state\/(agent\/part|node\/state-(file|tables))|levels\/node\/hand-over)\.ts/,
+      /^(and counters|aggregates|channels)/,
+      "texts that list what one option, file or handoff covers",
+    ],
+    [
+      /^features\/state\/node\/reserved-keys\.ts/,
+      /^(rollout|file prefix)/,
+      "the table of reserved keys, which a node hides even if it lacks their feature",
+    ],
+    [/^features\/levels\//, /^aggregate/, "the reports of a zone have a field for summaries of aggregates"],
+    [/^node\/log\/diagnostics\.ts/, /^channel/, "`node:diagnostics_channel`"],
+  ];
+
+  const graph = graphOf(featureOf);
+  const withDependencies = (name: string): string[] => [name, ...(graph.get(name) ?? []).flatMap(withDependencies)];
+
+  /** The words of features on which the file does not depend. */
+  function foreignWords(path: string, code: string): string[] {
+    if (mayNameAll.some((files) => files.test(path))) return [];
+    const known = withDependencies(featureOf(path) ?? "");
+    const foreign = features.filter((name) => !known.includes(name)).map((name) => wordsOf[name]);
+    const words = code.replace(/(?<=[a-z])(?=[A-Z])|[-_]/g, " ").toLowerCase();
+    return [...new Set(words.match(new RegExp(`\\b(${foreign.join("|")})\\b`, "g")))];
+  }
+
+  const found = allSources.flatMap(({ path, code }) => foreignWords(path, code).map((word) => ({ path, word })));
+  const covers = ([files, words]: (typeof exceptions)[number], { path, word }: (typeof found)[number]) =>
+    files.test(path) && words.test(word);
+
+  test("appear only in the feature, and in the features that depend on it", () => {
+    expect(Object.keys(wordsOf).sort()).toEqual(features.toSorted());
+    expect(found.filter((one) => !exceptions.some((exception) => covers(exception, one)))).toEqual([]);
+  });
+
+  test("each exception is still needed", () => {
+    expect(exceptions.filter((exception) => !found.some((one) => covers(exception, one)))).toEqual([]);
+  });
+
+  test("are found in identifiers and strings", () => {
+    const code = 'if (hasRollouts) fail("CHANNEL_FULL", "state-file")';
+    expect(foreignWords("node/node.ts", code)).toEqual(["rollouts", "channel", "state file"]);
+    expect(foreignWords("features/counters/node/feature.ts", code)).toEqual(["rollouts", "channel"]);
+  });
+});
+
 test("outside core, wire and serf, no folder has over 30 source files", () => {
   const folders = allSources.filter(({ path }) => !serf.includes(layerOf(path))).map(({ path }) => dirname(path));
   expect([...new Set(folders)].filter((folder) => folders.filter((one) => one === folder).length > 30)).toEqual([]);

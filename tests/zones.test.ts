@@ -1,5 +1,5 @@
 /** Members with the tag `zone` in the simulator: pools with Serf nodes, one-way loss between zones, and a move to another zone. */
-import { checkZoneName } from "@hearsay/mesh/scope-names";
+import { checkPlaceName } from "@hearsay/features/levels/protocol/place-name";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
 
@@ -223,8 +223,8 @@ describe("members with the tag zone=auto", () => {
   });
 
   it("cannot connect their zone with others", () => {
-    expect(() => checkZoneName("auto")).toThrow("levels need a name that does not change");
-    expect(() => checkZoneName("eu-west")).not.toThrow();
+    expect(() => checkPlaceName("zone", "auto")).toThrow("levels need a name that does not change");
+    expect(() => checkPlaceName("zone", "eu-west")).not.toThrow();
   });
 
   it("take the name that members near them were given, and stop to learn with another tag", () => {

@@ -1,6 +1,6 @@
 /**
- * The message types of Hearsay's extensions: the first byte of a memberlist user message, or of the body in its envelope. Members of
- * all releases share a pool, so a byte never changes its meaning.
+ * The message types and capability letters of Hearsay's extensions. A type is the first byte of a memberlist user message, or of the
+ * body in its envelope. Members of all releases share a pool, so a byte or letter never changes its meaning.
  */
 
 /** Serf uses no type from here up. */
@@ -29,3 +29,86 @@ export const levelsMessageType = 0xf0;
 export const fileMessageType = 0xf1;
 /** Requests of devices, which are not members, and the replies. No envelope: the device's name is in the message. */
 export const deviceMessageType = 0xf2;
+
+/** The letters of the tag `hs`: see `mesh/src/capabilities.ts`. */
+export const Capability = {
+  state: "s",
+  counters: "c",
+  aggregates: "a",
+  /** Drops counters that are deleted or expired. */
+  counterEnds: "d",
+  /** Understands clock notices. */
+  clockNotices: "w",
+  /**
+   * Needs no heartbeats. Members send heartbeats while a live member lacks this letter: one that uses phi accrual, or one of an
+   * old version, which always expects them.
+   */
+  needsNoHeartbeats: "q",
+  /** Accepts watch streams, and understands reports about ended processes. */
+  crashes: "k",
+  /** Takes part in channels. */
+  channels: "h",
+  /** Forwards messages of channels to subscribers of its zone. Announced only by members with the tag `zone`. */
+  zones: "z",
+  /** Takes part in the broadcast tree. */
+  tree: "t",
+  /** Observes other members for the cut detector, and answers its pings. */
+  cuts: "o",
+  /** Signs its claims, and has its public key in the tag `hk`. */
+  signatures: "i",
+  /** Knows the authority of the pool, and takes its revocations. */
+  revocations: "r",
+  /** Signs its replicated data, and passes on the proofs of others. */
+  proofs: "p",
+  /** Takes notices about other zones. */
+  levels: "l",
+  /** Connects its zone with others if it is chosen. */
+  bridges: "b",
+  /** Takes part in the shared keys and counters of all zones. */
+  wideState: "g",
+  /** Takes part in the shared keys and counters of its region. */
+  regionState: "e",
+  /** Takes part in the channels of all zones. */
+  wideChannels: "u",
+  /** Changes the encryption keys of its zone for other zones, if it is a bridge. */
+  wideKeys: "y",
+  /** Sends chunks of files to other members. */
+  files: "f",
+  /** Answers devices that are no members. */
+  devices: "v",
+  /**
+   * Is always a bridge if it is the first member of its zone with this letter. Some versions know all data of
+   * other zones, but do not do this.
+   */
+  extraBridge: "x",
+} as const;
+
+/** The letters that the receiver of a message type has in addition if it knows other zones. */
+export const wideLetters: Readonly<Record<number, string>> = {
+  [stateMessageType]: Capability.wideState + Capability.regionState,
+  [channelMessageType]: Capability.wideChannels,
+};
+/** Always announced, in this order. The others are optional, because a program's own tags may leave no space for them. */
+export const requiredLetters = [Capability.state, Capability.counters, Capability.aggregates].join("");
+export const signingLetters = Capability.signatures + Capability.proofs;
+/** Added in this order, as long as the tags fit their size limit. */
+export const optionalLetters = [
+  Capability.levels,
+  Capability.bridges,
+  Capability.wideState,
+  Capability.wideChannels,
+  Capability.regionState,
+  Capability.wideKeys,
+  Capability.revocations,
+  Capability.counterEnds,
+  Capability.clockNotices,
+  Capability.needsNoHeartbeats,
+  Capability.crashes,
+  Capability.cuts,
+  Capability.channels,
+  Capability.tree,
+  Capability.files,
+  Capability.devices,
+  Capability.zones,
+  Capability.extraBridge,
+];

@@ -3,31 +3,11 @@
  * may not.
  */
 
-import { isLearning } from "./zone-finder.ts";
-
 /** Receivers in other zones: the zones of this node's region, or all zones. */
 export type WideScope = "region" | "all";
 
-const namePattern = /^[A-Za-z0-9_-]{1,63}$/;
-
-/**
- * Throws RangeError for a zone name that is empty, longer than 63 characters, has others than letters, digits, `-`, `_`, or is learnt.
- */
-export function checkZoneName(zone: string): void {
-  checkName("zone", zone);
-}
-
-/** Throws RangeError for a region name as `checkZoneName`: it becomes the tag `zone` in the upper pool. */
-export function checkRegionName(region: string): void {
-  checkName("region", region);
-}
-
-function checkName(what: string, name: string): void {
-  if (!namePattern.test(name))
-    throw new RangeError(`${what} name ${JSON.stringify(name)}: use 1 to 63 letters, digits, "-" and "_"`);
-  if (isLearning(name))
-    throw new RangeError(`${what} name ${JSON.stringify(name)}: levels need a name that does not change`);
-}
+/** The form of the name of a zone or region. */
+export const namePattern = /^[A-Za-z0-9_-]{1,63}$/;
 
 export function upperName(name: string, zone: string): string {
   return `${name}.${zone}`;

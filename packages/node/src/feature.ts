@@ -34,7 +34,9 @@ export interface Feature<S extends object | undefined = object | undefined, Port
   readonly wideScopes?: readonly WideScope[];
   /** Reads the files of earlier runs and loads code, after the sockets were bound. Leaves nothing open. */
   load?(settings: NodeSettings, platform: Platform, logger: Logger | undefined): Promise<Saved>;
-  /** The protocol machines for a pool. A bridge is in a second pool, for which `saved` may be undefined. */
+  /** Loads the modules that the feature otherwise loads at their first use. For nodes in virtual time. */
+  preload?(): readonly Promise<unknown>[];
+  /** The protocol machines for a pool. A node may be in a second pool, for which `saved` may be undefined. */
   extensions?(settings: NodeSettings, context: MachineContext, saved: Saved | undefined): readonly ExtensionFactory[];
   /** Makes the `Service` for `host.scope`. Returns undefined if the feature is off. */
   open?(host: Host, saved: Saved): S;

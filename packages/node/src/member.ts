@@ -1,7 +1,7 @@
 /** Converts a member of the protocol machine to the public `Member`. */
 
 import { Capability, capabilitiesOf, capabilityTag } from "@hearsay/mesh/capabilities";
-import { identityTag } from "@hearsay/mesh/key-tag";
+import { publicKeyTag } from "@hearsay/mesh/key-tag";
 import type { SerfMember } from "@hearsay/serf";
 import type { Member } from "./api/api.ts";
 import type { WallClock } from "./time/wall-clock.ts";
@@ -34,6 +34,6 @@ function dividedTags(all: Readonly<Record<string, string>>): Pick<Member, "tags"
   if (!Object.hasOwn(all, capabilityTag)) return { tags: all, reservedTags: {} };
   const { [capabilityTag]: value, ...tags } = all;
   if (!capabilitiesOf(all).includes(Capability.signatures)) return { tags, reservedTags: { [capabilityTag]: value! } };
-  const { [identityTag]: key = "", ...rest } = tags;
-  return { tags: rest, reservedTags: { [capabilityTag]: value!, [identityTag]: key } };
+  const { [publicKeyTag]: key = "", ...rest } = tags;
+  return { tags: rest, reservedTags: { [capabilityTag]: value!, [publicKeyTag]: key } };
 }

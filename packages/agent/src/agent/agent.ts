@@ -120,6 +120,7 @@ export class Agent implements RpcHost, AsyncDisposable {
     checkNodeName(config);
     const derived = { keys, tags: await tagsAtStart(config, log.child("agent")), bind: await bindAddress(config) };
     const [parts, operations] = await Promise.all([loadParts(program), loadOperations(program)]);
+    log.conditions.own.push(...parts.flatMap(({ conditions = [] }) => conditions));
     const lifetime = new AbortController();
     const options = { ...nodeOptions(config, derived, log.child("node")), signal: lifetime.signal };
     const node = await program.createNode(options).catch((error: unknown) => {

@@ -17,6 +17,8 @@ export interface AgentFeature {
 
 /** What a feature adds to an agent. Help and completion load it for its flags, so it imports heavy code on demand. */
 export interface AgentPart<Config extends AgentConfig = AgentConfig, Api = unknown> extends SettingGroup<Config> {
+  /** The conditions in the log that concern this agent or its machine. They become warnings of its health. */
+  readonly conditions?: readonly string[];
   /** Runs in the background when the agent has started. */
   start?(host: PartHost<Config, BaseNode & Api>): Promise<void>;
   /** Figures of `stats` by group. Figures with the same name are summed. The error UNSUPPORTED means no figures. */

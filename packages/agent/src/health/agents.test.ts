@@ -19,7 +19,8 @@ test("an agent is ready when it has joined, and not while its pool refuses it", 
     .poll(health)
     .toEqual([3, expect.stringMatching(/^not ready\n {2}joining: .* a key that this node does not have/)]);
   const joined = await agent("-node=c", `-encrypt=${keys[0]}`, `-join=${a.gossip}`);
-  expect(await ok("health", `-rpc-addr=${joined.rpc}`)).toBe("ready\n");
+  // The data of the pool arrive after the join.
+  await expect.poll(() => cli("health", `-rpc-addr=${joined.rpc}`).code).toBe(0);
 });
 
 test("a condition in the log of the agent is a reason", () => {

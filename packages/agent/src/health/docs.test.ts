@@ -2,6 +2,8 @@
 import { readFileSync } from "node:fs";
 import { judge } from "@hearsay/node/health";
 import { expect, test } from "vitest";
+import { parts } from "../../test/composed.ts";
+import { RecentConditions } from "./recent-conditions.ts";
 
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
 const page = read("../../../../docs/health.md");
@@ -16,7 +18,7 @@ test("each reason, and the output of the example", () => {
 });
 
 test("each condition", () => {
-  const conditions = /OWN_CONDITIONS.*?\]\);/s.exec(read("./recent-conditions.ts"))![0].match(/(?<=")[\w-]+(?=")/g)!;
+  const conditions = [...new RecentConditions().own, ...parts.flatMap(({ conditions = [] }) => conditions)];
   expect(conditions.length).toBeGreaterThan(5);
   for (const name of conditions) expect(read("../../../../docs/troubleshooting.md")).toContain(`| \`${name}\` |`);
 });

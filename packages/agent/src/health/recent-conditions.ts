@@ -11,13 +11,14 @@ const RECENT_MS = 180_000;
  * The conditions of this agent and its machine. The others concern other members, clients or single calls, or their messages
  * quote the commands of event handlers.
  */
-const OWN_CONDITIONS: ReadonlySet<string> = new Set([
+const OWN_CONDITIONS = [
   ...["accused", "udp-blocked", "send-failed", "socket", "address-gone", "address-loopback"],
-  ...["clock-ahead", "clock-refused", "snapshot", "state-file", "clients-full", "clients-failed"],
-  ...["clock-behind", "not-synced"],
-]);
+  ...["snapshot", "clients-full", "clients-failed"],
+];
 
 export class RecentConditions {
+  /** The conditions that count. Features add theirs: see `AgentPart.conditions`. */
+  readonly own = [...OWN_CONDITIONS];
   readonly #now: () => number;
   /** The latest line of each condition. */
   readonly #latest = new Map<string, { readonly at: number; readonly message: string }>();
@@ -30,7 +31,7 @@ export class RecentConditions {
   /** @param fields the fields of a log line; its field `condition` names the condition */
   note(fields: object, message: string): void {
     const condition = "condition" in fields ? fields.condition : undefined;
-    if (typeof condition !== "string" || !OWN_CONDITIONS.has(condition)) return;
+    if (typeof condition !== "string" || !this.own.includes(condition)) return;
     this.#latest.set(condition, { at: this.#now(), message });
   }
 

@@ -11,6 +11,7 @@ import { reconfigure } from "@hearsay/node/reconfigure";
 import { addressOf, endpointOf, World } from "@hearsay/sim";
 import { parseDuration } from "@hearsay/sim/scenario/syntax";
 import type { HearsayNode, NodeOptions } from "../api.ts";
+import { features } from "../features.ts";
 import { createNodeOn } from "../node.ts";
 import type {
   TestDeviceOptions,
@@ -100,15 +101,7 @@ export class MemoryPool implements TestPool {
 
   async start(nodes: readonly TestNodeOptions[]): Promise<void> {
     // Code that a node loads later would arrive at a virtual time that depends on this machine.
-    await Promise.all([
-      import("@hearsay/features/devices/node/gateway"),
-      import("@hearsay/features/devices/node/running-device"),
-      import("@hearsay/features/files/node/file-service"),
-      import("@hearsay/features/levels/node/node-levels"),
-      import("@hearsay/features/rollouts/node/device-rollouts"),
-      import("@hearsay/features/rollouts/node/gateway-duty"),
-      import("@hearsay/features/rollouts/node/parts"),
-    ]);
+    await Promise.all(features.flatMap((feature) => feature.preload?.() ?? []));
     for (const options of nodes) this.#enter(options);
     for (const index of nodes.keys()) await this.#boot(index, true);
     for (const index of nodes.keys()) if (this.#zoneMates(index)[0] === index) await this.#beFirst(index);

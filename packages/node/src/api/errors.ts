@@ -152,14 +152,6 @@ export function leftError(): NodeError {
   return new NodeError("LEFT", "the node is leaving or has left the pool");
 }
 
-/** For calls that concern other zones. */
-export function levelsError(): NodeError {
-  return new NodeError(
-    "UNSUPPORTED",
-    "this node knows no other zones: set the option levels, or -retry-join-wan of an agent",
-  );
-}
-
 export function reentrantError(): NodeError {
   return new NodeError(
     "REENTRANT",

@@ -4,7 +4,6 @@
  */
 
 import { type Endpoint, formatEndpoint, type SwimEvent } from "@hearsay/core";
-import { firstSyncLimitMs } from "@hearsay/mesh/first-sync";
 import type { MeshEvent } from "@hearsay/mesh/types";
 import type { NodeSettings } from "../api/settings.ts";
 import { ConditionLog, duration } from "../log/condition-log.ts";
@@ -79,15 +78,6 @@ export class Conditions {
         break;
       case "accused":
         this.#onAccused(event.from, event.dead, event.at);
-        break;
-      case "first-sync":
-        if (event.isComplete) break;
-        this.#log.warn(
-          "not-synced",
-          "",
-          {},
-          `stopped waiting for the data of the pool: no ready member has sent all shared keys and counters within ${duration(firstSyncLimitMs)}; check UDP and TCP to the other members before you restart one of them`,
-        );
         break;
       case "evidence": {
         const { name, evidence } = event;

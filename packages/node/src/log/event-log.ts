@@ -68,16 +68,6 @@ export function logEvent(logger: Logger | undefined, event: MeshEvent): void {
       );
       break;
     }
-    case "not-handed-off": {
-      const why = event.hadPeer
-        ? "no other member confirmed in time that it holds them"
-        : "no other member that replicates them stays in the pool";
-      logger.warn(
-        { event: "not-handed-off" },
-        `left; shared keys and counters of this node may be lost, unless its state file has them: ${why}`,
-      );
-      break;
-    }
     case "events-unsent":
       logger.warn(
         { event: "events-unsent" },

@@ -2,10 +2,10 @@
 
 import { types } from "node:util";
 import { requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/capabilities";
-import { identityTag } from "@hearsay/mesh/key-tag";
+import { publicKeyTag } from "@hearsay/mesh/key-tag";
 import type { WideScope } from "@hearsay/mesh/scope-names";
 import { encodeTags, type QueryRequest, SerfError } from "@hearsay/serf";
-import { levelsError, NodeError, optionError } from "../api/errors.ts";
+import { NodeError, optionError } from "../api/errors.ts";
 import type { QueryOptions, Scope } from "../api/serf-api.ts";
 import { callOptions, checkSignal } from "./call-options.ts";
 
@@ -23,7 +23,7 @@ const anyKey = "A".repeat(43);
  */
 export function checkTagLength(tags: Readonly<Record<string, string>>, isExtended: boolean, isSigning: boolean): void {
   try {
-    const own = isSigning ? { ...tags, [identityTag]: anyKey } : tags;
+    const own = isSigning ? { ...tags, [publicKeyTag]: anyKey } : tags;
     encodeTags(isExtended ? withCapabilities(own, requiredLetters + (isSigning ? signingLetters : "")) : tags);
   } catch (error) {
     if (!(error instanceof SerfError)) throw error;
@@ -200,7 +200,11 @@ function checkNumber(
  */
 export function requireScope(scope: Scope = "zone", place: { readonly region: string | undefined } | undefined): void {
   if (scope === "zone") return;
-  if (place === undefined) throw levelsError();
+  if (place === undefined)
+    throw new NodeError(
+      "UNSUPPORTED",
+      "this node knows no other zones: set the option levels, or -retry-join-wan of an agent",
+    );
   if (scope === "region" && place.region === undefined)
     throw new NodeError("UNSUPPORTED", "this node has no region: set the option levels.region, or -region of an agent");
 }

@@ -7,7 +7,7 @@ import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { profiles, type SwimConfig, swimSettings } from "@hearsay/core";
 import { capabilityTag } from "@hearsay/mesh/capabilities";
-import { identityTag } from "@hearsay/mesh/key-tag";
+import { publicKeyTag } from "@hearsay/mesh/key-tag";
 import { serfDefaults } from "@hearsay/serf";
 import { NodeError, optionError, show } from "../api/errors.ts";
 import type { BaseOptions, PoolOptions } from "../api/options-api.ts";
@@ -133,14 +133,10 @@ function checkApart(files: readonly OptionFile[]): void {
 }
 
 /**
- * The settings of `createMemberlist`, and those that a device has in common with it.
+ * The settings of `createMemberlist`, or of another `caller` that has the same options.
  * @param more names of the options that the caller checks
  */
-export function poolSettings(
-  options: PoolOptions,
-  more: readonly string[],
-  caller: "createMemberlist" | "createDevice" = "createMemberlist",
-): PoolSettings {
+export function poolSettings(options: PoolOptions, more: readonly string[], caller = "createMemberlist"): PoolSettings {
   refuseUnknown(options, [...poolOptionNames, ...more], caller);
   return checkedPool(options);
 }
@@ -157,7 +153,7 @@ export function checkTags(option: string, tags: unknown, isSigning = false): Rea
     if (typeof value !== "string") throw optionError(`${option}.${key}`, value, "is no text; tags are texts");
     if (key === capabilityTag)
       throw optionError(`${option}.${key}`, value, "cannot be set: this tag says what the node itself speaks");
-    if (isSigning && key === identityTag)
+    if (isSigning && key === publicKeyTag)
       throw optionError(`${option}.${key}`, value, "cannot be set: this tag has the node's public key");
   }
   return { ...(tags as Record<string, string>) };

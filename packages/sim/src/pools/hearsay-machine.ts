@@ -22,7 +22,7 @@ import { type StateExtensionEvent, stateExtension } from "@hearsay/features/stat
 import { Capability, requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/capabilities";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { ExtensionFactory } from "@hearsay/mesh/extension";
-import { identityTag } from "@hearsay/mesh/key-tag";
+import { publicKeyTag } from "@hearsay/mesh/key-tag";
 import { zoneIn } from "@hearsay/mesh/own-zone";
 import type { MeshEvent, MeshOptions } from "@hearsay/mesh/types";
 import type { Tags } from "@hearsay/serf";
@@ -108,6 +108,6 @@ export function announcedTags(tags: Tags, settings: Partial<ExtensionSettings>):
     hasLevels && can.levels + can.wideState + can.wideChannels + can.regionState + can.bridges + can.extraBridge,
     zoneIn(tags) !== undefined && can.zones,
   ];
-  const own = identity ? { ...tags, [identityTag]: identity.signer.publicKey } : tags;
+  const own = identity ? { ...tags, [publicKeyTag]: identity.signer.publicKey } : tags;
   return withCapabilities(own, letters.filter(Boolean).join(""));
 }

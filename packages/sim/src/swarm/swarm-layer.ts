@@ -4,7 +4,7 @@
  */
 import { emptyBytes, Swim, type SwimEvent, type SwimOptions } from "@hearsay/core";
 import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
-import { identityTag } from "@hearsay/mesh/key-tag";
+import { publicKeyTag } from "@hearsay/mesh/key-tag";
 import { SerfError } from "@hearsay/serf";
 import type { DetectorLayer } from "../checkers/checkers.ts";
 import { extendedMachines } from "../pools/extended-pool.ts";
@@ -101,7 +101,7 @@ export function serfSwarm(
     statusesOf: (machine) => new Map(machine.serf.members().map(({ name, status }) => [name, status])),
     acceptsKnownMembers: false,
     setMeta: (machine, meta, now) => {
-      const ownBytes = tagBytes + (identityTag in machine.serf.local().tags ? keyTagBytes : 0);
+      const ownBytes = tagBytes + (publicKeyTag in machine.serf.local().tags ? keyTagBytes : 0);
       machine.setTags({ t: "x".repeat(Math.max(0, meta.length - ownBytes)) + ((meta[0] ?? 0) % 10) }, now);
     },
     broadcast: (machine, payload, now) => {

@@ -11,6 +11,7 @@ import { deviceTables, type WithDevices } from "./device-tables.ts";
 export const devicesFeature: Feature<DeviceCalls | undefined> = {
   ...deviceTables,
   name: "devices",
+  preload: () => [import("./gateway.ts"), import("./running-device.ts")],
   extensions: ({ devices }: NodeSettings & WithDevices) => (devices ? [devicesExtension] : []),
   open: (host: Host<WithDevices>) =>
     host.settings.devices

@@ -4,7 +4,7 @@ import { Acceptance } from "@hearsay/mesh/acceptance";
 import { Capability, signingLetters } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, isAble, livingMember } from "@hearsay/mesh/capable-peers";
 import type { Extension, ExtensionFactory, SerfHooks, ZoneScope } from "@hearsay/mesh/extension";
-import { identityTag } from "@hearsay/mesh/key-tag";
+import { publicKeyTag } from "@hearsay/mesh/key-tag";
 import type { Tags } from "@hearsay/serf";
 import { StateExtension } from "../../state/protocol/extension.ts";
 import { DataProofs } from "./data-proofs.ts";
@@ -52,7 +52,7 @@ export class Identity implements Extension {
     const wallNow = () => scope.wallAt(scope.now);
     this.#scope = scope;
     this.#hasAuthority = settings.trust?.authority !== undefined;
-    this.tags = { [identityTag]: settings.signer.publicKey };
+    this.tags = { [publicKeyTag]: settings.signer.publicKey };
     this.claims = new SignedClaims(settings, {
       ...{ name, zone, wallNow },
       rng: scope.rootRng.fork("signed-claims"),
@@ -126,7 +126,7 @@ export class Identity implements Extension {
 
   onMessage(from: CapablePeer, body: Uint8Array, _now: number, source?: Endpoint): boolean {
     return (
-      takeRefusal(this.#scope, from, body, this.tags[identityTag]!) ||
+      takeRefusal(this.#scope, from, body, this.tags[publicKeyTag]!) ||
       this.claims.handleMessage(body, source, from.name)
     );
   }

@@ -13,6 +13,7 @@ import type { LevelsNodeSettings } from "./upper-pool.ts";
 export const levelsFeature: Feature<NodeLevels | undefined, Calls<NodeLevels>, typeof NodeLevels | undefined> = {
   ...levelsTables,
   name: "levels",
+  preload: () => [import("./node-levels.ts")],
   load: async ({ place }) => place && (await import("./node-levels.ts")).NodeLevels,
   extensions: ({ place }, { isEncrypted }) => (place ? [levelsExtension(isEncrypted)] : []),
   open: (host: Host<LevelsNodeSettings>, Levels) => Levels && new Levels(host),

@@ -1,10 +1,10 @@
 /** Checks the option `levels`, and converts it to plain data that can be sent to a worker thread. */
 
-import { checkRegionName, checkZoneName } from "@hearsay/mesh/scope-names";
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import { checkAdvertise, checkBind, checkSeeds } from "@hearsay/node/options/address-options";
 import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
+import { checkPlaceName } from "../protocol/place-name.ts";
 import type { LevelsOptions } from "./levels-api.ts";
 
 /** Default port of bridges for other zones, as Consul's `ports.serf_wan`. */
@@ -47,10 +47,10 @@ export function levelsSettings(option: unknown, own: NodeSettings): LevelsSettin
     const problem = "tags.zone: missing; a pool that is joined to others needs the name of its zone in this tag";
     throw new NodeError("BAD_OPTION", problem, { option: "tags.zone" });
   }
-  inOptionWords("tags.zone", zone, () => checkZoneName(zone));
+  inOptionWords("tags.zone", zone, () => checkPlaceName("zone", zone));
   if (region !== undefined) {
     if (typeof region !== "string") throw optionError("levels.region", region, "is no text");
-    inOptionWords("levels.region", region, () => checkRegionName(region));
+    inOptionWords("levels.region", region, () => checkPlaceName("region", region));
   }
   if (!own.isExtended) throw optionError("levels", option, "needs replicated state, and Serf protocol 3 or more");
   const bytes = Buffer.byteLength(`${own.name}.${zone}`);

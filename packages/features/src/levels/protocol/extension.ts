@@ -1,6 +1,5 @@
 /** The extension of levels in each of a bridge's two pools. It reports their messages as events: `Levels` runs beside both machines. */
-import { levelsMessageType } from "@hearsay/core";
-import { Capability } from "@hearsay/mesh/capabilities";
+import { Capability, levelsMessageType, wideLetters } from "@hearsay/core";
 import type { CapablePeer } from "@hearsay/mesh/capable-peers";
 import type { Extension, ExtensionFactory, ZoneScope } from "@hearsay/mesh/extension";
 
@@ -53,9 +52,9 @@ export class LevelsPort implements Extension {
   }
 
   letters(): string {
-    const { levels, wideState, wideChannels, regionState, bridges, extraBridge, wideKeys } = Capability;
+    const { levels, bridges, extraBridge, wideKeys } = Capability;
     const ofBridge = this.#canBridge ? bridges + extraBridge + (this.#isEncrypted ? wideKeys : "") : "";
-    return levels + wideState + wideChannels + regionState + ofBridge;
+    return levels + this.#scope.extensions.map(({ types }) => wideLetters[types?.[0] ?? 0] ?? "").join("") + ofBridge;
   }
 
   onMessage({ name }: CapablePeer, body: Uint8Array): boolean {

@@ -12,7 +12,7 @@ import type { Rng } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { ExtensionEvent } from "@hearsay/mesh/extension";
-import { checkRegionName, checkZoneName, upperName, type WideScope } from "@hearsay/mesh/scope-names";
+import { upperName, type WideScope } from "@hearsay/mesh/scope-names";
 import {
   type CrossingEvent,
   type EventOrigin,
@@ -29,6 +29,7 @@ import { type Direction, EventRelay } from "./event-relay.ts";
 import { LevelsPort } from "./extension.ts";
 import { Links } from "./links.ts";
 import { type AggregateSummary, decodeNotice, messageKind, type Notice } from "./messages.ts";
+import { checkPlaceName } from "./place-name.ts";
 import { rankOf, scoreOf, senderKeyOf } from "./ranking.ts";
 import { RemoteQueries } from "./remote-queries.ts";
 import { RemoteView } from "./remote-view.ts";
@@ -79,8 +80,8 @@ export class Levels {
 
   /** Throws RangeError for a setting out of range. */
   constructor({ name, zone, region, bridges = defaultBridges, host }: LevelsOptions, rng: Rng) {
-    checkZoneName(zone);
-    if (region !== undefined) checkRegionName(region);
+    checkPlaceName("zone", zone);
+    if (region !== undefined) checkPlaceName("region", region);
     if (!Number.isInteger(bridges) || bridges < 0 || bridges > maxBridges)
       throw new RangeError(`bridges: ${bridges} is not a whole number from 0 to ${maxBridges}`);
     this.zone = zone;

@@ -15,9 +15,9 @@ export type PoolEvent = MeshEvent | LevelsPortEvent | IdentityEvent | StateExten
 export interface LevelsOptions {
   /** Name of this node in the pool of its zone. */
   readonly name: string;
-  /** Name of the zone: see `checkZoneName`. The same on all members of the zone's pool, and on no other pool's. */
+  /** Name of the zone: see `checkPlaceName`. The same on all members of the zone's pool, and on no other pool's. */
   readonly zone: string;
-  /** Name of the region of this zone: see `checkRegionName`. The same on all members of the zone's pool. Default: none. */
+  /** Name of the region of this zone: see `checkPlaceName`. The same on all members of the zone's pool. Default: none. */
   readonly region?: string | undefined;
   /** Number of bridges that a zone chooses: 0 … 16, default 3. The same on all members. 0: only the seeds are bridges. */
   readonly bridges?: number;

@@ -13,6 +13,7 @@ import { rolloutTables, type WithRollouts } from "./rollout-tables.ts";
 export const rolloutsFeature: Feature<Service> = {
   ...rolloutTables,
   name: "rollouts",
+  preload: () => [import("./device-rollouts.ts"), import("./gateway-duty.ts"), import("./parts.ts")],
   open(host: Host<WithRollouts & WithState>) {
     let operators = host.settings.rolloutOperators;
     host.service(filesFeature)!.loadIsNeeded = async () => {

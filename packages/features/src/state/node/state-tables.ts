@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import type { DropReason } from "@hearsay/core";
 import { formatEndpoint } from "@hearsay/core";
+import { firstSyncLimitMs } from "@hearsay/mesh/first-sync";
 import type { MeshEvent } from "@hearsay/mesh/types";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import { realDisk } from "@hearsay/node/disk/disk";
@@ -146,8 +147,27 @@ export const stateTables: FeatureTables = {
     },
   ],
   dropTexts,
-  log(event: MeshEvent | StateExtensionEvent, { conditions, drop }) {
+  log(event: MeshEvent | StateExtensionEvent, { logger, conditions, drop }) {
     switch (event.type) {
+      case "first-sync":
+        if (event.isComplete) break;
+        conditions.warn(
+          "not-synced",
+          "",
+          {},
+          `stopped waiting for the data of the pool: no ready member has sent all shared keys and counters within ${duration(firstSyncLimitMs)}; check UDP and TCP to the other members before you restart one of them`,
+        );
+        break;
+      case "not-handed-off": {
+        const why = event.hadPeer
+          ? "no other member confirmed in time that it holds them"
+          : "no other member that replicates them stays in the pool";
+        logger?.warn(
+          { event: "not-handed-off" },
+          `left; shared keys and counters of this node may be lost, unless its state file has them: ${why}`,
+        );
+        break;
+      }
       case "clock-ahead": {
         const { writer, aheadMs } = event;
         conditions.warn(

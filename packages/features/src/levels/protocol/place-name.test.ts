@@ -1,0 +1,13 @@
+import { expect, test } from "vitest";
+import { checkPlaceName } from "./place-name.ts";
+
+test.each(["zone", "region"] as const)("the name of a %s must be well-formed and not learnt", (what) => {
+  for (const name of ["eu-west", "a", "A_1", "automatic"]) checkPlaceName(what, name);
+  for (const name of ["", "a.b", "a b", "é", "a".repeat(64), "auto", "auto-web-1"])
+    expect(() => checkPlaceName(what, name)).toThrow(RangeError);
+});
+
+test("the error says what is wrong with a name", () => {
+  expect(() => checkPlaceName("zone", "a b")).toThrow('zone name "a b": use 1 to 63 letters, digits, "-" and "_"');
+  expect(() => checkPlaceName("region", "auto")).toThrow('region name "auto": levels need a name that does not change');
+});

@@ -1,0 +1,11 @@
+/** Checks the names of zones and regions. A region's name becomes the tag `zone` in the upper pool, so both have the same form. */
+import { namePattern } from "@hearsay/mesh/scope-names";
+import { isLearning } from "@hearsay/mesh/zone-finder";
+
+/** Throws RangeError for a name that is malformed, or that asks the node to learn its zone. */
+export function checkPlaceName(what: "zone" | "region", name: string): void {
+  if (!namePattern.test(name))
+    throw new RangeError(`${what} name ${JSON.stringify(name)}: use 1 to 63 letters, digits, "-" and "_"`);
+  if (isLearning(name))
+    throw new RangeError(`${what} name ${JSON.stringify(name)}: levels need a name that does not change`);
+}
