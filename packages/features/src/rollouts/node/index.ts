@@ -3,7 +3,7 @@
 import { resolve } from "node:path";
 import type { Logger } from "@hearsay/node/api/api";
 import type { CallOptions } from "@hearsay/node/api/cancellation";
-import { NodeError, optionError, show, throwIfAborted, unlessAborted } from "@hearsay/node/api/errors";
+import { abortable, NodeError, optionError, show, throwIfAborted, unlessAborted } from "@hearsay/node/api/errors";
 import type { MetricFamily } from "@hearsay/node/api/metric-api";
 import type { IncomingQuery } from "@hearsay/node/api/serf-api";
 import type { NodeSettings } from "@hearsay/node/api/settings";
@@ -190,7 +190,8 @@ export class RolloutsImplementation implements ApiPart<RolloutApi> {
       logger: this.#logger,
       checkClock: () => requireRightClock(this.#port, this.#state.name, signal),
       sign: async (bytes) => {
-        const signed = await this.#files.signAsPublisher(bytes, false).catch((error: unknown) => {
+        const signing = abortable(this.#files.signAsPublisher(bytes, false), signal, "signing");
+        const signed = await signing.catch((error: unknown) => {
           if (!(error instanceof NodeError) || error.code !== "FILE_STORAGE") throw error;
           // Pools without operators need no signature.
           this.#logger?.warn({ err: error }, `the change of the roll-out is not signed: ${error.message}`);

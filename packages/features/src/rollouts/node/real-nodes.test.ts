@@ -62,6 +62,27 @@ describe("real nodes", () => {
     await expect.poll(async () => (await finding())?.text).toMatch(/has not begun to apply 2: .* set its clock/);
   });
 
+  test("an abort ends the calls that wait for the key of the node", async () => {
+    let release = () => {};
+    const released = new Promise<void>((resolve) => {
+      release = resolve;
+    });
+    const disk = { ...realDisk, temporaryFolder: () => released.then(realDisk.temporaryFolder) };
+    await using desk = await createNodeOn({ ...systemPlatform(), disk }, { name: "desk", bind: "127.0.0.1:0" });
+    using _ = { [Symbol.dispose]: release };
+    await desk.rollout("app", part);
+    const calls = [
+      (signal: AbortSignal) => desk.rollouts.key({ signal }),
+      (signal: AbortSignal) => desk.rollouts.start("app", "2", { signal }),
+    ];
+    for (const call of calls) {
+      const controller = new AbortController();
+      setImmediate(() => controller.abort());
+      await expect(call(controller.signal)).rejects.toMatchObject({ code: "ABORTED" });
+    }
+    expect(await desk.rollouts.names()).toEqual([]);
+  });
+
   test("a node with a state file keeps the signed plan and its end when the pool has lost them", async () => {
     await using desk = await start("desk", undefined, { files: { folder: join(folder, "desk") } });
     const { publicKey, isKept } = await desk.rollouts.key();

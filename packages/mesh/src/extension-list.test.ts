@@ -1,0 +1,22 @@
+import { expect, test, vi } from "vitest";
+import { CapablePeers } from "./capable-peers.ts";
+import { ExtensionList } from "./extension-list.ts";
+
+test("the holders of all data are found with a few reads for each peer", () => {
+  const [list, peers, count] = [new ExtensionList(), new CapablePeers(), 300];
+  for (const letter of "sc") list.add({ letter });
+  const endpoint = { address: "10.0.0.1", port: 1 };
+  for (let i = 0; i < count; i++) peers.set({ name: `n${i}`, endpoint, can: ["sc", "s", "c"][i % 3]!, alive: true });
+  let reads = 0;
+  const counted = (names: readonly string[]) =>
+    new Proxy(names, {
+      get(target, key) {
+        reads++;
+        return Reflect.get(target, key);
+      },
+    });
+  const lists = new Map([..."sc"].map((letter) => [letter, counted(peers.living(letter))]));
+  vi.spyOn(peers, "living").mockImplementation((letter) => lists.get(letter)!);
+  expect(list.holders(peers)).toEqual(Array.from({ length: count / 3 }, (_, i) => `n${3 * i}`));
+  expect(reads).toBeLessThan(4 * count);
+});
