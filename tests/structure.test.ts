@@ -79,8 +79,10 @@ describe("names of features", () => {
     devices: "devices?(?! tree)|gateways?",
     rollouts: "roll ?outs?",
     identity: 'identity(?!")|signed claims|(admission|no) ticket|revoked|revocations?',
-    levels: "(?<!log )levels(?!:? [1=])|bridges?|retry join wan|upper pool",
+    levels:
+      "(?<=option |has |[./])levels|levels (error|extension|feature|message|need|port)|bridges?|retry join wan|upper pool",
     detectors: "phi|damp(ed|ing|able)|cut detector|crash (grace|reports?|message)|has crashed",
+    requests: "requests? (extension|feature|message)|no handler|handler failed|reply lost",
     "broadcast-tree": "broadcast tree|plumtree|tree (extension|feature|message)",
   };
 
@@ -141,7 +143,7 @@ describe("names of features", () => {
   function foreignWords(path: string, code: string): string[] {
     if (mayNameAll.some((files) => files.test(path))) return [];
     const known = withDependencies(featureOf(path) ?? "");
-    const foreign = features.filter((name) => !known.includes(name)).map((name) => wordsOf[name]);
+    const foreign = features.filter((name) => !known.includes(name)).flatMap((name) => wordsOf[name] ?? []);
     const words = code.replace(/(?<=[a-z])(?=[A-Z])|[-_]/g, " ").toLowerCase();
     return [...new Set(words.match(new RegExp(`\\b(${foreign.join("|")})\\b`, "g")))];
   }
