@@ -54,8 +54,12 @@ export class TestHost implements RpcHost {
     const record = (_fields: object, message: string) => void this.logged.push(message);
     this.log = { trace: record, debug: () => {}, info: record, warn: record, error: record };
   }
-  service<T>(): T {
-    return this.aggregates as T;
+  readonly #services = new Map<unknown, unknown>();
+
+  service<T>(kind: new (node: never) => T): T {
+    if ((kind as unknown) === AgentAggregates) return this.aggregates as T;
+    if (!this.#services.has(kind)) this.#services.set(kind, new kind(this.node as never));
+    return this.#services.get(kind) as T;
   }
   async join(targets: readonly string[]): Promise<JoinResult> {
     await this.gate;

@@ -14,7 +14,10 @@ export function recording<T extends object>(part: T, calls: string[], path = "")
       const name = `${path}${key}`;
       if (typeof value !== "function") return isPart(key, value) ? recording(value, calls, `${name}.`) : value;
       return (...args: unknown[]) => {
-        if (key === "service") return recording(Reflect.apply(value, part, args), calls, "aggregates.");
+        if (key === "service") {
+          const service: object = Reflect.apply(value, part, args);
+          return service.constructor.name === "AgentAggregates" ? recording(service, calls, "aggregates.") : service;
+        }
         if (!OMITTED.has(key)) calls.push(`${name}(${args.map(textOf).join(",")})`);
         const result: unknown = Reflect.apply(value, part, args);
         return isPart(key, result) ? recording(result, calls, `${name}().`) : result;

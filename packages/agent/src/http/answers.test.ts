@@ -29,6 +29,7 @@ const requests: readonly (readonly [route: string, body?: unknown])[] = [
   ["GET /v1/owner/user-7"],
   ["GET /v1/owner/user-7?tag=role=none"],
   ["GET /v1/stats"],
+  ["GET /v1/stats/history"],
   ["GET /v1/health"],
   ["GET /livez"],
   ["GET /readyz"],
@@ -90,6 +91,7 @@ const requests: readonly (readonly [route: string, body?: unknown])[] = [
   ["POST /v1/channels/news", { value: [1, 2] }],
   ["POST /v1/channels/news?scope=all", { value: 1 }],
   ["POST /v1/channels/news", { valueBase64: "AAEC", scope: "all" }],
+  ["GET /v1/channels"],
   ["GET /v1/keys"],
   ["POST /v1/keys", { key: Buffer.alloc(16, 7).toString("base64") }],
   ["POST /v1/keys", { key: "short" }],
@@ -126,7 +128,7 @@ const requests: readonly (readonly [route: string, body?: unknown])[] = [
 afterEach(() => vi.useRealTimers());
 
 test("answers of all routes", async () => {
-  vi.useFakeTimers({ toFake: ["Date", "performance"], now: since });
+  vi.useFakeTimers({ toFake: ["Date", "performance", "setInterval", "clearInterval"], now: since });
   const calls: string[] = [];
   const keys = [Buffer.alloc(32, 1).toString("base64")];
   const members = [

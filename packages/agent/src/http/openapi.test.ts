@@ -52,7 +52,7 @@ const FRACTIONS = [
   /^\/v1\/aggregates\/\{name\} (value|roundMs)$/,
   /^\/v1\/(coordinates|members\/\{name\}\/rtt) .*\b(vec|height|adjustment|error|rttMs)$/,
   /^\/v1\/rollouts(\/\{name\}| rollouts) (stages|healthy|aggregate most)$/,
-  /^\/v1\/stats probes limitsMs$/,
+  /^\/v1\/stats(\/history samples)? probes limitsMs$/,
 ];
 
 test("whole numbers are declared as integers", () => {

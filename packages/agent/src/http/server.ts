@@ -13,6 +13,7 @@ import { EventStream } from "./base/event-stream.ts";
 import { answerFile } from "./base/file-answer.ts";
 import { HttpProblem, type ProblemBody, problemOf } from "./base/problem.ts";
 import { DEFAULT_STREAMS, type Route, type RouteRequest } from "./base/route.ts";
+import { StatsHistory } from "./base/stats-history.ts";
 import { checkAccess } from "./guard.ts";
 import { closeIdleConnections } from "./idle-connections.ts";
 import { answerPage, isPagePath } from "./page.ts";
@@ -69,6 +70,7 @@ export class HttpServer implements AsyncDisposable {
   readonly #server: Server;
   readonly #host: RpcHost;
   readonly #events: EventFeed;
+  readonly #history: StatsHistory;
   readonly #token: string;
   readonly #routes: readonly Route[];
   readonly #router: Router;
@@ -95,6 +97,7 @@ export class HttpServer implements AsyncDisposable {
       host.node,
       host.operations.flatMap(({ events = {} }) => Object.keys(events)),
     );
+    this.#history = new StatsHistory(host.node);
     this.#token = token;
     this.#routes = allRoutes(host.operations);
     this.#router = new Router(this.#routes);
@@ -187,7 +190,7 @@ export class HttpServer implements AsyncDisposable {
     const body = route.bytesField ? { [route.bytesField]: bodyBytes(request) } : await readBody(request, route.body);
     const lastEventId = request.headers["last-event-id"];
     const call = {
-      ...{ host: this.#host, events: this.#events, params, query, body, signal: gone.signal },
+      ...{ host: this.#host, events: this.#events, history: this.#history, params, query, body, signal: gone.signal },
       lastEventId: typeof lastEventId === "string" ? lastEventId : undefined,
       after: (task: () => void) => void (response.closed ? task() : response.once("close", task)),
     } as unknown as RouteRequest<never, never>;
@@ -282,6 +285,7 @@ export class HttpServer implements AsyncDisposable {
 
   async #close(): Promise<void> {
     this.#events.close();
+    this.#history.close();
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     for (const request of this.#requests) request.abort();
     const timer = setTimeout(() => this.#server.closeAllConnections(), CLOSE_GRACE_MS);

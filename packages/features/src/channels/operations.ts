@@ -12,6 +12,7 @@ import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
 import { sentValue, value } from "@hearsay/agent/operations/values";
 import { stateErrors } from "../state/operations.ts";
+import { ChannelUses } from "./agent/channel-uses.ts";
 import type { ChannelApi, SavedPosition } from "./node/channel-api.ts";
 
 /** Time limit of both commands: ms. They wait for other members, and end when a silent one is declared failed. */
@@ -63,16 +64,33 @@ export const CHANNEL_OPERATIONS = {
   statuses: { CHANNEL_FULL: 503 },
   rpcErrors: () => stateErrors("zone"),
   operations: {
+    list: operation({
+      output: s.struct({
+        channels: s.list(
+          s.struct({
+            ...{ name: s.text(), scope: s.choice(["zone", "region", "all"]) },
+            listeners: s.whole("Clients that listen now."),
+            published: s.whole("Messages that clients have published."),
+            delivered: s.whole("Messages passed to clients, counted once for each listener."),
+          }),
+        ),
+      }),
+      http: {
+        route: "GET /v1/channels",
+        summary: "The channels that clients of this agent have used since its start.",
+      },
+      run: ({ service }) => ({ channels: service(ChannelUses).list() }),
+    }),
     /** Answers when all members know of the subscription. A slow client costs no memory: the subscription is a position in a log. */
     listen: recordStream({
       input: { name, position: s.optional(s.text()), scope },
       record,
       rpc: { command: "channel-listen", limitMs },
-      async open({ node, signal }: Context<ChannelApi>, { name, position, scope }) {
+      async open({ node, signal, service }: Context<ChannelApi>, { name, position, scope }) {
         const subscription = node.channel(name, { scope }).subscribe({ signal, ...positionIn(position || undefined) });
         await subscription.ready;
         return (async function* () {
-          for await (const message of subscription) {
+          for await (const message of service(ChannelUses).counted(name, scope, subscription)) {
             const [generation, index] = subscription.position[message.from]!;
             yield { ...message, generation, index };
           }
@@ -88,7 +106,7 @@ export const CHANNEL_OPERATIONS = {
           "Messages of a channel, once and in the order of each sender. Answers when all members know of the subscription.",
         asksMembers: true,
       },
-      async stream({ node, signal }: Context<ChannelApi>, { name, after, scope }, events, id = after) {
+      async stream({ node, signal, service }: Context<ChannelApi>, { name, after, scope }, events, id = after) {
         const start = positionIn(id && Buffer.from(id, "base64url").toString());
         const subscription = node.channel(name, { scope }).subscribe({ signal, ...start });
         await subscription.ready;
@@ -96,7 +114,8 @@ export const CHANNEL_OPERATIONS = {
         events.open();
         let idLength = 0;
         let sinceId = 0;
-        for await (const { from, seq, value, missed, restarted } of subscription) {
+        const messages = service(ChannelUses).counted(name, scope, subscription);
+        for await (const { from, seq, value, missed, restarted } of messages) {
           if (missed > 0)
             await events.send("missed", { reason: `${missed} messages of ${from}: no member keeps them` });
           const data = JSON.stringify(event.json({ from, seq, value, restarted: restarted || undefined }));
@@ -115,8 +134,10 @@ export const CHANNEL_OPERATIONS = {
         summary: "Publishes a message. Answers when a subscriber on another member has it, or when there is none.",
         hasScopeInBody: true,
       },
-      run: ({ node, signal }: Context<ChannelApi>, { name, value, scope }) =>
-        node.channel(name, { scope }).publish(value, { signal }),
+      async run({ node, signal, service }: Context<ChannelApi>, { name, value, scope }) {
+        await node.channel(name, { scope }).publish(value, { signal });
+        service(ChannelUses).of(name, scope).published++;
+      },
     }),
   },
 } satisfies OperationTable;

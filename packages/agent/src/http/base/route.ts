@@ -8,6 +8,7 @@ import type { RpcHost } from "../../operations/host.ts";
 import type { FileContent } from "../../operations/operation.ts";
 import type { EventFeed } from "./event-feed.ts";
 import type { EventStream } from "./event-stream.ts";
+import type { StatsHistory } from "./stats-history.ts";
 
 export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
 
@@ -17,6 +18,7 @@ export type QuerySchema = ObjectSchema<ObjectEntries, undefined>;
 export interface RouteRequest<Query, Body> {
   readonly host: RpcHost;
   readonly events: EventFeed;
+  readonly history: StatsHistory;
   /** Decoded segments of the path: `{name}` in `/v1/members/{name}`. */
   readonly params: Readonly<Record<string, string>>;
   readonly query: Query;

@@ -1,5 +1,5 @@
 /** What the dashboard draws: the counters, and the member that reports a suspicion. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { HttpTest } from "../../../test/http-server.ts";
 import { memberRecord } from "../../../test/members.ts";
 
@@ -15,6 +15,28 @@ test("the round-trip times of probes, as the number in each bucket", async () =>
     status: 200,
     body: { healthScore: 0, probes: { limitsMs: [1, 5, 250], counts: [2, 0, 5, 1] } },
   });
+});
+
+test("the history has the counters of the last three minutes, and ends with the server", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  try {
+    let sent = 0;
+    {
+      await using agent = await HttpTest.start();
+      const stats = agent.node.stats();
+      agent.node.stats = () => ({ ...stats, packetsSent: sent });
+      for (sent = 1; sent <= 100; sent++) vi.advanceTimersByTime(2000);
+      const { samples } = (await agent.ask("GET /v1/stats/history")).body as { samples: { packets: object }[] };
+      expect([samples.length, samples[0]!.packets, samples.at(-1)!.packets]).toMatchObject([
+        91,
+        { sent: 10 },
+        { sent: 100 },
+      ]);
+    }
+    expect(vi.getTimerCount()).toBe(0);
+  } finally {
+    vi.useRealTimers();
+  }
 });
 
 test("a suspicion names the member that has reported it", async () => {

@@ -1,10 +1,25 @@
-/** The route of the agent's counters. The dashboard draws them as charts. */
-import type { BaseNode } from "@hearsay/node/api/api";
+/** The routes of the agent's counters. The dashboard draws them as charts. */
 import * as v from "valibot";
-import { described, integer, whole } from "../base/describe.ts";
+import { described, integer, text, whole } from "../base/describe.ts";
 import { jsonRoute, type Route } from "../base/route.ts";
+import { countersOf } from "../base/stats-history.ts";
 
 const both = v.object({ sent: whole, received: whole });
+
+const counters = {
+  healthScore: integer("Lifeguard's local health score: 0 is healthy."),
+  queues: described(
+    "Broadcasts that wait to be sent.",
+    v.object({ member: whole, intent: whole, event: whole, query: whole }),
+  ),
+  packets: both,
+  bytes: described("Bytes of the packets.", both),
+  streams: both,
+  probes: described(
+    "Round-trip times of answered pings, as a histogram. The last bucket has no upper limit.",
+    v.object({ limitsMs: v.array(v.number()), counts: v.array(whole) }),
+  ),
+};
 
 export const STATS_ROUTES: readonly Route[] = [
   jsonRoute({
@@ -12,44 +27,20 @@ export const STATS_ROUTES: readonly Route[] = [
     path: "/v1/stats",
     summary: "Counters of the agent since its start, and the lengths of its queues.",
     answer: v.object({
-      healthScore: integer("Lifeguard's local health score: 0 is healthy."),
-      queues: described(
-        "Broadcasts that wait to be sent.",
-        v.object({ member: whole, intent: whole, event: whole, query: whole }),
-      ),
-      packets: both,
-      bytes: described("Bytes of the packets.", both),
-      streams: both,
-      probes: described(
-        "Round-trip times of answered pings, as a histogram. The last bucket has no upper limit.",
-        v.object({ limitsMs: v.array(v.number()), counts: v.array(whole) }),
-      ),
+      ...counters,
       encrypted: v.boolean(),
       drops: described("Number of dropped messages by reason.", v.record(v.string(), whole)),
     }),
     run({ host: { node } }) {
-      const stats = node.stats();
-      return {
-        healthScore: stats.healthScore,
-        queues: {
-          ...{ member: stats.memberQueue, intent: stats.intentQueue },
-          ...{ event: stats.eventQueue, query: stats.queryQueue },
-        },
-        packets: { sent: stats.packetsSent, received: stats.packetsReceived },
-        bytes: { sent: stats.bytesSent, received: stats.bytesReceived },
-        streams: { sent: stats.streamsSent, received: stats.streamsReceived },
-        probes: probeTimes(node),
-        encrypted: stats.encrypted,
-        drops: { ...stats.drops },
-      };
+      const { encrypted, drops } = node.stats();
+      return { ...countersOf(node), encrypted, drops: { ...drops } };
     },
   }),
+  jsonRoute({
+    method: "GET",
+    path: "/v1/stats/history",
+    summary: "The counters of the last three minutes, every two seconds, oldest first.",
+    answer: v.object({ samples: v.array(v.object({ time: text("Time of the sample, in ISO 8601."), ...counters })) }),
+    run: ({ history }) => ({ samples: history.samples }),
+  }),
 ];
-
-/** The histogram of the metrics, whose buckets include all smaller ones. */
-function probeTimes(node: BaseNode): { limitsMs: number[]; counts: number[] } {
-  const family = node.metrics().find(({ name }) => name === "hearsay_probe_rtt_seconds");
-  const buckets = family?.samples.filter(({ labels }) => labels.le !== undefined) ?? [];
-  const limits = buckets.map(({ labels }) => 1000 * Number(labels.le)).filter(Number.isFinite);
-  return { limitsMs: limits, counts: buckets.map(({ value }, i) => value - (buckets[i - 1]?.value ?? 0)) };
-}
