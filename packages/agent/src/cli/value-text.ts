@@ -55,7 +55,7 @@ export function cut(line: string, columns: number | undefined): string {
 }
 
 /** Approximate width of a character on a terminal: columns. */
-function widthOf(letter: string): number {
+export function widthOf(letter: string): number {
   if (letter < "\u0300") return 1;
   if (/\p{Mn}/u.test(letter)) return 0;
   return WIDE.test(letter) ? 2 : 1;

@@ -4,7 +4,8 @@ import type { ReadStream, WriteStream } from "node:tty";
 import { afterEach, expect, test } from "vitest";
 import { agent, cli, endAgents, signal } from "../../../test/running-agents.ts";
 import type { MemberRecord } from "../../rpc/messages.ts";
-import { paint } from "../terminal-line.ts";
+import { columnsOf, paint } from "../terminal-line.ts";
+import { Choice } from "./top/choice.ts";
 import { MemberWatch } from "./top/member-watch.ts";
 import { topLines } from "./top/screen.ts";
 import { Terminal } from "./top/terminal.ts";
@@ -25,15 +26,18 @@ const record = (name: string, status: string, isSuspect = false): MemberRecord =
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the sequences that colour a terminal
 const plain = (text: string) => text.replace(/\x1b\[\d+m/g, "");
 
-function screen(watch: MemberWatch, width: number, height: number, scroll = 0): string[] {
-  const view = { watch, agent: "127.0.0.1:7373", now: new Date(2026, 0, 1, 12, 0, 9), problem: undefined, scroll };
+function screen(watch: MemberWatch, width: number, height: number, choice = new Choice()): string[] {
+  const view = { watch, agent: "127.0.0.1:7373", now: new Date(2026, 0, 1, 12, 0, 9), problem: undefined, choice };
   return topLines(view, width, height).map((line) => plain(paint(line, width)));
 }
 
 test("fills the terminal exactly, at any size and with any number of members", () => {
   for (const count of [1, 5, 500]) {
     const watch = new MemberWatch();
-    const members = Array.from({ length: count }, (_, i) => record(`node-${i}`, "alive"));
+    const members = Array.from({ length: count }, (_, i) => ({
+      ...record(`東京の節点-${i}`.repeat(1 + (i % 3)), "alive"),
+      tags: { 役割: "ウェブ".repeat(i) },
+    }));
     watch.update(members, new Date());
     for (const changed of [0, 30]) {
       watch.update(
@@ -47,7 +51,7 @@ test("fills the terminal exactly, at any size and with any number of members", (
       ] as const) {
         const lines = screen(watch, width, height);
         expect(lines.length).toBe(height);
-        expect(Math.max(...lines.map((line) => [...line].length))).toBeLessThanOrEqual(width);
+        expect(Math.max(...lines.map((line) => columnsOf(line)))).toBeLessThanOrEqual(width);
       }
     }
   }
@@ -59,20 +63,24 @@ test("the screen of a long list whose agent does not answer", () => {
   watch.update(members("alive"), new Date(2026, 0, 1, 12, 0, 0));
   watch.update(members("failed"), new Date(2026, 0, 1, 12, 0, 7));
   const now = new Date(2026, 0, 1, 12, 0, 9);
-  const lines = topLines({ watch, agent: "10.0.0.1:7373", now, problem: "It does not answer.", scroll: 0 }, 76, 12);
+  const lines = topLines(
+    { watch, agent: "10.0.0.1:7373", now, problem: "It does not answer.", choice: new Choice() },
+    76,
+    12,
+  );
   expect(lines.map((line) => plain(paint(line, 76)).trimEnd()).join("\n")).toMatchInlineSnapshot(`
     " Hearsay  members as seen by 10.0.0.1:7373                         12:00:09
      It does not answer.
 
        NAME      STATUS   CHANGED   ADDRESS                TAGS
-     ✕ node-8    failed   12:00:07  10.0.0.1:7946          role=web
+    >✕ node-8    failed   12:00:07  10.0.0.1:7946          role=web
      ● node-0    alive              10.0.0.1:7946          role=web
      ● node-1    alive              10.0.0.1:7946          role=web
      ● node-2    alive              10.0.0.1:7946          role=web
      ● node-3    alive              10.0.0.1:7946          role=web
     ── latest changes ──────────────────────────────────────────────────────────
      12:00:07  node-8: alive → failed
-     q quit   ↑ ↓ scroll   4 more below"
+     q quit   ↑ ↓ select   Enter why   / filter   4 more below"
   `);
 });
 
@@ -107,10 +115,22 @@ test("the order of the members, and as many of the latest changes as fit", () =>
   ]);
   // On a small screen, changes take a quarter of the lines.
   expect(screen(watch, 80, 12).filter((line) => line.includes("→"))).toHaveLength(3);
-  // Eight members, scrolled by one.
-  const small = screen(watch, 80, 10, 1);
+  // Eight members, with the third one selected.
+  const small = screen(watch, 80, 10, Object.assign(new Choice(), { name: "a" }));
   expect(small[4]!.trim().slice(2, 3)).toBe("c");
   expect(small.at(-1)).toContain("5 more below");
+});
+
+test("wide names keep the columns aligned, and long evidence keeps its summary and its end", () => {
+  const watch = new MemberWatch();
+  watch.update([record("東京-1", "alive"), record("web-1", "alive")], new Date());
+  const starts = screen(watch, 80, 24)
+    .slice(4, 6)
+    .map((line) => columnsOf(line.split("alive")[0]!));
+  expect(starts).toEqual([13, 13]);
+  const why = ["web-1  failed", "  no answer", "", ...Array.from({ length: 30 }, (_, i) => `step ${i}`)];
+  const lines = screen(watch, 80, 10, Object.assign(new Choice(), { why })).map((line) => line.trim());
+  expect(lines.slice(3)).toEqual(["web-1  failed", "no answer", "", "…", "step 28", "step 29", "q quit   Esc back"]);
 });
 
 test("the latest 100 changes are kept", () => {
@@ -128,11 +148,11 @@ test("the colours of each status", () => {
     [...statuses.map((status) => record(status, status)), record("suspect", "alive", true)],
     new Date(2026, 0, 1),
   );
-  const lines = topLines({ watch, agent: "a", now: new Date(), problem: undefined, scroll: 0 }, 80, 24);
+  const lines = topLines({ watch, agent: "a", now: new Date(), problem: undefined, choice: new Choice() }, 80, 24);
   expect(
     lines.slice(4, 9).map(([[sign, ...style] = [""], [name] = [""]]) => [sign.trim(), name.trim(), ...style]),
   ).toEqual([
-    ["✕", "failed", "red"],
+    [">✕", "failed", "red"],
     ["◐", "suspect", "yellow"],
     ["◌", "leaving", "blue"],
     ["○", "left", "blue"],
@@ -165,7 +185,7 @@ test("members that need attention come first, and control characters do not reac
   const lines = screen(watch, 80, 24);
   expect(lines[1]).toContain("3 members: ● 1 alive   ◐ 1 suspect   ✕ 1 failed");
   expect(lines.slice(4, 7).map((line) => line.trim().split(/\s+/).slice(0, 3))).toEqual([
-    ["✕", "b", "failed"],
+    [">✕", "b", "failed"],
     ["◐", "c\\u001b[2J", "suspect"],
     ["●", "a", "alive"],
   ]);
@@ -216,8 +236,14 @@ test.each(["at its end", "when the process exits before"])("gives the terminal i
   const keys: string[] = [];
   const shown = new Terminal(...streams, (key) => keys.push(key));
   shown.draw([[["members"]]]);
-  for (const key of ["j", "q"]) input.emit("data", Buffer.from(key));
-  expect([seen.isRaw, keys, seen.written.startsWith("\x1b[?1049h\x1b[?25l")]).toEqual([true, ["j", "q"], true]);
+  // Keys that arrive together, and a character that arrives in two parts.
+  const bytes = Buffer.from("j\x1b[B\x1b[6~東q");
+  for (const part of [bytes.subarray(0, 9), bytes.subarray(9)]) input.emit("data", part);
+  expect([seen.isRaw, keys, seen.written.startsWith("\x1b[?1049h\x1b[?25l")]).toEqual([
+    true,
+    ["j", "\x1b[B", "\x1b[6~", "東", "q"],
+    true,
+  ]);
   const atExit = process.listeners("exit").find((listener) => !before.includes(listener))!;
   if (how === "at its end") shown[Symbol.dispose]();
   else atExit.call(process, 1);

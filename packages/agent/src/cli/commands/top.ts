@@ -1,21 +1,20 @@
 /** `hearsay top`: the member list of an agent, live. Without a terminal, it prints each change as a line. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { DEFAULT_RPC_ADDR, withAgent } from "../client/rpc-connection.ts";
 import { printable } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";
+import { Choice } from "./top/choice.ts";
 import { MemberWatch, statusOf } from "./top/member-watch.ts";
-import { changeText, clock, listRows, topLines } from "./top/screen.ts";
+import { changeText, clock, listed, topLines } from "./top/screen.ts";
 import { Terminal } from "./top/terminal.ts";
+import { whyText } from "./why.ts";
 
 const INTERVAL_MS = 1000;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-/** What terminals send for the arrow and page keys: the number of lines to scroll. */
-const SCROLL_KEYS: Readonly<Record<string, number>> = {
-  "\x1b[A": -1,
-  "\x1b[B": 1,
-  "\x1b[5~": -10,
-  "\x1b[6~": 10,
-};
+/** After this time without an answer, the list counts as outdated: ms. */
+const SILENCE_MS = 3000;
+const NO_ANSWER = "The agent does not answer. Trying again; the list is the last known one.";
 
 export async function run(call: Call): Promise<number> {
   const { io } = call;
@@ -36,25 +35,37 @@ async function showScreen(call: Call, ending: AbortController): Promise<void> {
   const agent = call.flags.text("rpc-addr") ?? (env.HEARSAY_RPC_ADDR || env.SERF_RPC_ADDR || DEFAULT_RPC_ADDR);
   const watch = new MemberWatch();
   let problem: string | undefined;
-  let scroll = 0;
+  const choice = new Choice();
   let terminal: Terminal | undefined;
   const draw = () => {
-    if (terminal === undefined) return;
-    const last = Math.max(0, watch.members.length - listRows(watch, terminal.height));
-    scroll = Math.min(Math.max(0, scroll), last);
-    terminal.draw(topLines({ watch, agent, now: new Date(), problem, scroll }, terminal.width, terminal.height));
+    terminal?.draw(topLines({ watch, agent, now: new Date(), problem, choice }, terminal.width, terminal.height));
+  };
+  const explain = async (name: string) => {
+    const text = await withHearsayAgent(call, "Error", "keeps no evidence", (client) =>
+      client.why(name, { signal: ending.signal }),
+    ).then(
+      (explanation) => whyText(explanation, terminal!.width - 1),
+      (error: Error) => printable(error.message),
+    );
+    if (choice.why !== undefined && choice.name === name) choice.why = text.trimEnd().split("\n");
+    draw();
   };
   const onKey = (key: string) => {
-    if (key === "q" || key === "\x03") ending.abort();
-    scroll += SCROLL_KEYS[key] ?? 0;
+    const wish = choice.press(
+      key,
+      listed(watch, choice.filter).map(({ name }) => name),
+    );
+    if (wish === "quit") ending.abort();
+    else if (wish === "why") void explain(choice.name!);
     draw();
   };
   process.stdout.on("resize", draw);
   try {
-    await follow(call, watch, ending.signal, (_changes, reason) => {
+    await follow(call, watch, ending.signal, (changes, reason) => {
       // The screen opens after the first answer, so that an error before it stays visible.
       terminal ??= new Terminal(process.stdin, process.stdout, onKey);
       problem = reason;
+      if (choice.why !== undefined && changes.some(({ name }) => name === choice.name)) void explain(choice.name!);
       draw();
     });
   } finally {
@@ -85,15 +96,18 @@ async function follow(call: Call, watch: MemberWatch, signal: AbortSignal, notif
     try {
       await withAgent(call, "Error retrieving members", async (client) => {
         while (!signal.aborted) {
-          const changes = watch.update(await client.members(), new Date());
+          const silence = setTimeout(() => hasConnected && notify([], NO_ANSWER), SILENCE_MS);
+          const members = await client.members({ signal }).finally(() => clearTimeout(silence));
+          const changes = watch.update(members, new Date());
           hasConnected = true;
           notify(changes, undefined);
           await pause(signal);
         }
       });
     } catch (error) {
+      if (signal.aborted) return;
       if (!hasConnected || !(error instanceof CommandError)) throw error;
-      notify([], "The agent does not answer. Trying again; the list is the last known one.");
+      notify([], NO_ANSWER);
       await pause(signal);
     }
   }

@@ -11,11 +11,11 @@ export async function run(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
   const name = call.args[0]!;
   const explanation = await withHearsayAgent(call, "Error", "keeps no evidence", (client) => client.why(name));
-  call.io.out(format === "json" ? json(jsonExplanation(explanation)) : text(explanation, call.io.columns));
+  call.io.out(format === "json" ? json(jsonExplanation(explanation)) : whyText(explanation, call.io.columns));
   return 0;
 }
 
-function text({ name, summary, member, evidence }: ExplanationRecord, columns: number | undefined): string {
+export function whyText({ name, summary, member, evidence }: ExplanationRecord, columns: number | undefined): string {
   const status = member === undefined ? "forgotten" : member.status;
   const width = columns ?? Number.POSITIVE_INFINITY;
   const lines = [`${printable(name)}  ${status}`, ...wrap(printable(summary), width, "  ")];

@@ -30,7 +30,7 @@ const run = (ownsProcess: boolean) =>
     ...{ out: (text) => void (out += text), err: (text) => void (out += text), env: {}, ownsProcess },
   });
 
-test("keys scroll the list up to its ends, and q gives the terminal back", async () => {
+test("keys move through the list, filter it and show why, and q gives the terminal back", async () => {
   const input = Object.assign(new PassThrough(), { isTTY: true, setRawMode: () => {} });
   const output = Object.assign(new PassThrough(), { isTTY: true, columns: 80, rows: 12 });
   vi.spyOn(process, "stdin", "get").mockReturnValue(input as never);
@@ -46,16 +46,26 @@ test("keys scroll the list up to its ends, and q gives the terminal back", async
   };
   await expect.poll(view).toEqual(["n10", "n16", "23 more below"]);
   const press = async (...keys: string[]) => {
-    for (const key of keys) input.emit("data", Buffer.from(key));
+    input.emit("data", Buffer.from(keys.join("")));
     await new Promise(setImmediate);
     return view();
   };
   const [up, down, pageUp, pageDown] = ["\x1b[A", "\x1b[B", "\x1b[5~", "\x1b[6~"] as const;
-  expect(await press(down, down)).toEqual(["n12", "n18", "21 more below"]);
+  expect(await press(down, down, down, down, down)).toEqual(["n12", "n18", "21 more below"]);
   expect(await press(pageDown, up)).toEqual(["n21", "n27", "12 more below"]);
   expect(await press(pageDown, pageDown, pageDown)).toEqual(["n33", "n39", undefined]);
-  expect(await press(up)).toEqual(["n32", "n38", "1 more below"]);
-  expect(await press(pageUp, pageUp, pageUp, pageUp)).toEqual(["n10", "n16", "23 more below"]);
+  // While a filter is typed, q is a letter.
+  expect(await press("/", "q")).toEqual([undefined, undefined, undefined]);
+  expect(await press("\x7f", "ALIVE n2", "\r")).toEqual(["n20", "n26", "3 more below"]);
+  const why = vi.spyOn(RpcClient.prototype, "why");
+  why.mockImplementation(async (name) => ({ name, summary: `all about ${name}.`, member: undefined, evidence: [] }));
+  await press(down, "\r");
+  await expect.poll(() => written).toContain("all about n21.");
+  why.mockRejectedValue(new Error("Unsupported command"));
+  await press("\r", "\r");
+  await expect.poll(() => written).toContain("this agent keeps no evidence");
+  await press("\x1b", "\x1b");
+  expect(await press(pageUp, pageUp)).toEqual(["n10", "n16", "23 more below"]);
   output.rows = 15;
   output.emit("resize");
   expect(await press()).toEqual(["n10", "n19", "20 more below"]);

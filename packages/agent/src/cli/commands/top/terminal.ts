@@ -1,5 +1,9 @@
 /** The terminal's alternate screen and its keys. However the process ends, the terminal gets its old state back. */
+import { StringDecoder } from "node:string_decoder";
 import { type Line, paint } from "../../terminal-line.ts";
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: a key is an escape sequence (ECMA-48), or one character
+const KEY = /\x1b(?:\[[\d;]*|O)[A-Za-z~]|./gsu;
 
 export class Terminal implements Disposable {
   readonly #in: NodeJS.ReadStream;
@@ -8,11 +12,14 @@ export class Terminal implements Disposable {
   readonly #restore = () => this[Symbol.dispose]();
   #isOpen = true;
 
-  /** @param onKey called with the bytes of each key as text */
+  /** @param onKey called with the bytes of each key as text, also if several keys arrive together */
   constructor(input: NodeJS.ReadStream, output: NodeJS.WriteStream, onKey: (key: string) => void) {
     this.#in = input;
     this.#out = output;
-    this.#onData = (bytes) => onKey(bytes.toString());
+    const decoder = new StringDecoder();
+    this.#onData = (bytes) => {
+      for (const [key] of decoder.write(bytes).matchAll(KEY)) onKey(key);
+    };
     process.on("exit", this.#restore);
     output.write("\x1b[?1049h\x1b[?25l\x1b[2J");
     if (!input.isTTY) return;
