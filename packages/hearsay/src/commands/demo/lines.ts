@@ -7,12 +7,15 @@ import type { DemoView } from "./scenario.ts";
 export class LineView implements DemoView {
   readonly #started = Date.now();
   readonly #write: (text: string) => void;
+  #round = 0;
 
   /** @param lab address of the lab */
   constructor(pool: DemoPool, lab: string, write: (text: string) => void) {
     this.#write = write;
     this.#line(`A larger pool to play with, in your browser: ${lab}`);
     pool.onEvent(({ viewer, member, type }) => {
+      // One step of the story reports the twenty joins of the start.
+      if (this.#round === 0 && type === "member-join") return;
       const [word, status] = EVENT_WORDS[type] ?? [type, undefined];
       this.#line(`    ${viewer.padEnd(6)} ${member} ${word}${status === undefined ? "" : ` (now ${status})`}`);
     });
@@ -23,6 +26,7 @@ export class LineView implements DemoView {
   }
 
   round(number: number): void {
+    this.#round = number;
     this.#line(`round ${number}`);
   }
 

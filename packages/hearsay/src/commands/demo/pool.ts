@@ -6,9 +6,11 @@ import { type AddressInfo, createServer } from "node:net";
 import { createInterface } from "node:readline";
 import type { Status } from "@hearsay/agent/cli/status-words";
 import { RpcClient } from "@hearsay/agent/rpc/client/client";
+import { work } from "./traffic.ts";
 
 const HOST = "127.0.0.1";
 const POLL_MS = 100;
+const ROLES = ["web", "web", "worker", "worker", "db"];
 /** Loaded into each agent: kills it when the demo's process has ended for any reason. */
 const LEASH = `data:text/javascript,${encodeURIComponent(
   'process.on("disconnect", () => process.kill(process.pid, "SIGKILL")); process.channel?.unref();',
@@ -34,6 +36,8 @@ export class DemoAgent {
   rpcPort = 0;
   child: ChildProcess | undefined;
   rpc: RpcClient | undefined;
+  /** Number of polls that its present process has answered. */
+  polls = 0;
   /** The last lines of its output, for the case that it ends while it starts. */
   tail: readonly string[] = [];
 
@@ -87,6 +91,7 @@ export class DemoPool {
       `-node=${agent.name}`,
       `-bind=${HOST}:${agent.gossipPort}`,
       `-rpc-addr=${HOST}:${agent.rpcPort}`,
+      `-tag=role=${ROLES[this.agents.indexOf(agent)]}`,
       "-log-format=json",
       "-log-level=debug",
       "-retry-interval=1s",
@@ -101,6 +106,7 @@ export class DemoPool {
     agent.child = child;
     agent.running = true;
     agent.tail = [];
+    agent.polls = 0;
     for (const stream of [child.stdout, child.stderr]) {
       if (stream) createInterface({ input: stream }).on("line", (line) => this.#read(agent, line));
     }
@@ -159,6 +165,9 @@ export class DemoPool {
       const members = await agent.rpc.members();
       if (agent.child !== child || !agent.running) return;
       agent.members = new Map(members.map(({ name, status }) => [name, status as Status]));
+      const second = (agent.polls++ * POLL_MS) / 1000;
+      // The failure of this work does not concern the story.
+      if (Number.isInteger(second)) work(agent.rpc, this.agents.indexOf(agent), second).catch(() => {});
     } catch {
       // The agent is starting or ending; the next poll asks again.
       agent.rpc = undefined;

@@ -96,6 +96,13 @@ export class ScreenView implements DemoView {
   }
 
   #add({ at, viewer, member, type }: DemoEvent): void {
+    const first = this.#groups[0];
+    // The joins of the start share one line.
+    if (this.#round === 0 && type === "member-join" && first?.type === type) {
+      if (!first.members.includes(member)) first.members.push(member);
+      if (!first.viewers.includes(viewer)) first.viewers.push(viewer);
+      return;
+    }
     const near = this.#groups.filter((group) => group.type === type && at - group.last < GROUP_MS);
     const sameMember = near.findLast(({ members, viewers }) => `${members}` === member && !viewers.includes(viewer));
     const sameViewer = near.findLast(({ members, viewers }) => `${viewers}` === viewer && !members.includes(member));
@@ -185,14 +192,16 @@ export class ScreenView implements DemoView {
 
   #events(count: number): readonly Line[] {
     if (count <= 0) return [];
+    const names = (some: readonly string[]) =>
+      some.length === this.#pool.agents.length ? "all five" : some.join(", ");
     return this.#groups.slice(-count).map(({ at, type, members, viewers }): Line => {
       const [word, status] = EVENT_WORDS[type] ?? [type, undefined];
       const [sign, style] = STATUS_LOOKS[status ?? "none"];
       return [
         [` ${((at - this.#started) / 1000).toFixed(1).padStart(6)} s  `, "grey"],
-        [`${sign} ${members.join(", ")} ${word}`.padEnd(22), style],
+        [`${sign} ${names(members)} ${word}`.padEnd(22), style],
         ["  seen by ", "grey"],
-        [viewers.join(", ")],
+        [names(viewers)],
       ];
     });
   }
