@@ -362,7 +362,7 @@ describe("the capability tag", () => {
   it("is added to the program's tags, and cannot be overridden", () => {
     expect(announcedTags({ role: "web", [capabilityTag]: "9zz" }, {})).toEqual({
       role: "web",
-      [capabilityTag]: `2${all}`,
+      [capabilityTag]: `3${all}`,
     });
   });
 
@@ -370,10 +370,10 @@ describe("the capability tag", () => {
     const tags = { t: "x".repeat(512 - 1 - 1 - 2 - 3 - 8) };
     const used = (value: typeof tags) => announcedTags(value, {})[capabilityTag];
     const long = Array.from({ length: 20 }, (_, i) => ({ t: tags.t + "x".repeat(i) })).filter(
-      (value) => used(value) === "2sca",
+      (value) => used(value) === "3sca",
     );
-    expect(used({ t: "x" })).toBe(`2${all}`);
-    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`2${all.replace("q", "")}`);
+    expect(used({ t: "x" })).toBe(`3${all}`);
+    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`3${all.replace("q", "")}`);
     expect(announcedTags({ t: "x" }, { detector: "cut" })[capabilityTag]).toContain(Capability.cuts);
     expect(long.length).toBeGreaterThan(0);
   });

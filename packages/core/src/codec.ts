@@ -103,6 +103,13 @@ export interface Codec {
   openPacket(bytes: Uint8Array, sink: PacketSink, from?: Endpoint): void;
   /** Encodes one stream message. The connecting side (`initiator`) puts the label header first. */
   encodeStream(message: StreamMessage, initiator: boolean, to?: Endpoint): Uint8Array;
+  /**
+   * Encrypts `bytes[start..end)` of a long-lived connection in place, and appends the tag of 16 bytes. False: messages to this peer
+   * are not encrypted. The caller never repeats a nonce.
+   */
+  sealBatch?(bytes: Uint8Array, start: number, end: number, nonce: Uint8Array, aad: Uint8Array, to: Endpoint): boolean;
+  /** The content of a received batch, which the caller may keep. */
+  openBatch?(batch: Uint8Array, isSealed: boolean, nonce: Uint8Array, aad: Uint8Array): Uint8Array | DropReason;
   /** Reader for the peer's message. The accepting side (`acceptor`) expects a label header if a label is set. */
   streamReader(acceptor: boolean, from?: Endpoint): StreamReader;
 }

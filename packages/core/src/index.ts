@@ -19,7 +19,15 @@ export {
   suspicionMinMs,
   suspicionTotalMs,
 } from "./formulas.ts";
-export type { Machine, StreamAnswer, StreamFailure, StreamReply, StreamRequest } from "./machine.ts";
+export type {
+  ConnectionMachine,
+  ConnectionOutput,
+  Machine,
+  StreamAnswer,
+  StreamFailure,
+  StreamReply,
+  StreamRequest,
+} from "./machine.ts";
 export type { Member } from "./member.ts";
 export type { MemberStore } from "./member-store.ts";
 export * from "./messages.ts";

@@ -20,8 +20,9 @@ export interface StreamRequest {
   /**
    * `watch`: a stream that stays open without a time limit after the payload was written, so that this node notices when the
    * peer's process ends. A message of the peer ends it, like any reply.
+   * `connection`: the handshake of a long-lived connection. After the reply the driver keeps the socket for `Machine.connections`.
    */
-  readonly kind: "push-pull" | "ping" | "user" | "watch";
+  readonly kind: "push-pull" | "ping" | "user" | "watch" | "connection";
   readonly to: Endpoint;
   /** Timeout for connecting, and again for writing and reading together: ms. For a ping, it covers everything. */
   readonly timeoutMs: number;
@@ -50,6 +51,8 @@ export interface StreamReply {
    * for streams.
    */
   readonly later?: number;
+  /** After writing `bytes`, the driver keeps the socket for `Machine.connections`, with this id. */
+  readonly keep?: number;
 }
 
 /** A reply that was announced by `StreamReply.later`. */
@@ -61,8 +64,29 @@ export interface StreamAnswer {
   readonly onEnd?: () => void;
 }
 
+/** The driver's sockets of long-lived connections. */
+export interface ConnectionOutput {
+  /** A buffer of this size for the next `write`. */
+  buffer(bytes: number): Uint8Array;
+  /** Writes the first bytes of that buffer. False: the socket takes no more until `handleDrain`. */
+  write(id: number, length: number): boolean;
+}
+
+/** The part of a machine that has long-lived connections. The driver polls the machine after each call. */
+export interface ConnectionMachine {
+  /** Whether the driver must call `write` at the end of this turn of the event loop. */
+  readonly hasOutput: boolean;
+  write(out: ConnectionOutput, now: number): void;
+  /** The machine may keep `bytes`. */
+  handleBytes(id: number, bytes: Uint8Array, now: number): void;
+  handleDrain(id: number): void;
+  handleClose(id: number, now: number): void;
+}
+
 export interface Machine<Event> {
   readonly codec: Codec;
+  /** Undefined until the machine has a use for a connection. */
+  readonly connections?: ConnectionMachine | undefined;
   /** Adds this node as the first member, and sets the timers. To be called once. */
   start(now: number): void;
   /** Handles a packet. `from` and `bytes` are only used during the call. Never throws, whatever a peer sends. */
@@ -95,7 +119,7 @@ export interface Machine<Event> {
   pollTransmit(out: Transmit): boolean;
   /** The next stream to open, or undefined. */
   pollStream(): StreamRequest | undefined;
-  /** The id of an open `watch` stream that the machine no longer needs, or undefined. The driver closes it without a report. */
+  /** The id of a `watch` stream or a connection that the machine no longer needs, or undefined. The driver closes it without a report. */
   pollStreamClose?(): number | undefined;
   /** The next late reply to an accepted stream, or undefined. */
   pollStreamAnswer?(): StreamAnswer | undefined;

@@ -13,14 +13,14 @@ export { Capability, requiredLetters, signingLetters } from "@hearsay/core";
 export const capabilityTag = "hs";
 
 /** The revision of the protocol that this code speaks. docs/serf.md lists the abilities of each revision. */
-export const protocolRevision = 2;
+export const protocolRevision = 3;
 /** Longest accepted value of the tag: characters. */
 const maxLength = 64;
 
 /** Returns the tags with the capability tag added. The order of `letters` does not matter. */
-export function withCapabilities(tags: Tags, letters: string): Tags {
+export function withCapabilities(tags: Tags, letters: string, revision = protocolRevision): Tags {
   const required = [...requiredLetters, ...signingLetters].filter((letter) => letters.includes(letter));
-  let all: Tags = { ...tags, [capabilityTag]: `${protocolRevision}${required.join("")}` };
+  let all: Tags = { ...tags, [capabilityTag]: `${revision}${required.join("")}` };
   for (const letter of optionalLetters) {
     if (!letters.includes(letter)) continue;
     const more = { ...all, [capabilityTag]: all[capabilityTag] + letter };

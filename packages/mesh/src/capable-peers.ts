@@ -9,6 +9,8 @@ export interface CapablePeer {
   readonly endpoint: Endpoint;
   /** Capability letters, see `Capability`. */
   readonly can: string;
+  /** The revision of the protocol that it speaks. Undefined: not known, as over several zones. */
+  readonly revision?: number;
   readonly alive: boolean;
 }
 
@@ -120,6 +122,7 @@ function isSamePeer(a: CapablePeer, b: CapablePeer): boolean {
   return (
     a.alive === b.alive &&
     a.can === b.can &&
+    a.revision === b.revision &&
     a.endpoint.port === b.endpoint.port &&
     a.endpoint.address === b.endpoint.address
   );

@@ -11,6 +11,7 @@
  */
 import {
   type Codec,
+  type ConnectionMachine,
   type DropReason,
   type Endpoint,
   emptyBytes,
@@ -38,7 +39,7 @@ import {
   type Tags,
 } from "@hearsay/serf";
 import { Acceptance } from "./acceptance.ts";
-import { capabilitiesOf, fits } from "./capabilities.ts";
+import { capabilitiesOf, fits, revisionOf } from "./capabilities.ts";
 import { livingMember, type SeenPeers } from "./capable-peers.ts";
 import type { ExtensionEvent, ExtensionFactory, SerfHooks, ZoneScope } from "./extension.ts";
 import { Extensions } from "./extensions.ts";
@@ -93,6 +94,10 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
 
   get scope(): ZoneScope {
     return this.#scope;
+  }
+
+  get connections(): ConnectionMachine | undefined {
+    return this.#scope.table;
   }
 
   /** See `Serf.hasUnsentUserEvents`. */
@@ -397,7 +402,8 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
 
   #onMember({ name, endpoint, tags, status }: SerfMember): void {
     if (!this.isExtended || name === this.name) return;
-    const peer = { name, endpoint, can: capabilitiesOf(tags), alive: status === "alive" || status === "leaving" };
+    const alive = status === "alive" || status === "leaving";
+    const peer = { name, endpoint, can: capabilitiesOf(tags), revision: revisionOf(tags), alive };
     this.#scope.setPeer(name, peer.can === "" ? undefined : (this.#seenPeers?.shared(peer) ?? peer), this.#scope.now);
   }
 

@@ -44,7 +44,7 @@ export class ExtensionList {
   }
 
   /** The extension for a message with this first byte. */
-  receiver(by: "types" | "streamTypes", type: number | undefined): Extension | undefined {
+  receiver(by: "types" | "streamTypes" | "frameTypes", type: number | undefined): Extension | undefined {
     for (const extension of this.all) if (extension[by]?.includes(type!)) return extension;
     return undefined;
   }

@@ -3,7 +3,7 @@
  * members that it talks to: those of a zone, of a region, or of all zones. A feature is written once, and has an instance for each
  * scope. `now` is monotonic ms everywhere.
  */
-import type { Endpoint, NameTable, Rng, StreamFailure, SwimConfig, Zone } from "@hearsay/core";
+import type { DropReason, Endpoint, NameTable, Rng, StreamFailure, SwimConfig, Zone } from "@hearsay/core";
 import type { Serf, SerfEvent, SerfOptions, Tags } from "@hearsay/serf";
 import type { Attestor } from "./attestor.ts";
 import type { CapablePeer, CapablePeers } from "./capable-peers.ts";
@@ -133,8 +133,8 @@ export interface Stream {
   readonly to: Endpoint;
   /** Time limit for connecting, and again for the reply: ms. */
   readonly timeoutMs: number;
-  /** "watch": the stream stays open until the peer stops. */
-  readonly kind?: "watch";
+  /** "watch": the stream stays open until the peer stops. "connection": the handshake of a connection. */
+  readonly kind?: "watch" | "connection";
   /** The message to write. Undefined: the stream is no longer needed. */
   payload(now: number): Uint8Array | undefined;
   /** Called once, with the reply if there is one. Without this method no reply is expected. */
@@ -179,6 +179,7 @@ export interface Scope {
 /** The scope of a pool, whose extensions can also use Serf. */
 export interface ZoneScope extends Scope {
   readonly zone: OwnZone;
+  readonly connections: Connections;
   /** To be used only within a call of the scope. */
   readonly serf: Serf;
   readonly config: SwimConfig;
@@ -212,5 +213,5 @@ export interface ZoneScope extends Scope {
    * @param onEnd called when the reply was sent, or cannot be
    */
   answer(id: number, body: Uint8Array | undefined, bulk?: Uint8Array, onEnd?: () => void): void;
-  drop(reason: ExtensionDropReason, from: Endpoint | undefined): void;
+  drop(reason: DropReason | ExtensionDropReason, from: Endpoint | undefined): void;
 }

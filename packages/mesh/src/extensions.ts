@@ -3,6 +3,8 @@
  * puts the messages to send into envelopes.
  */
 import {
+  connectionMessageType,
+  type DropReason,
   type Endpoint,
   emptyBytes,
   envelopeType,
@@ -16,8 +18,9 @@ import {
 } from "@hearsay/core";
 import type { Serf, Tags } from "@hearsay/serf";
 import type { Attestor } from "./attestor.ts";
-import { withCapabilities } from "./capabilities.ts";
+import { protocolRevision, withCapabilities } from "./capabilities.ts";
 import { type CapablePeer, CapablePeers } from "./capable-peers.ts";
+import { ConnectionTable } from "./connection-table.ts";
 import { openEnvelope, Sealer } from "./envelope.ts";
 import type { Extension, ExtensionClass, ExtensionEvent, Packet, Stream, ZoneScope } from "./extension.ts";
 import { ExtensionList } from "./extension-list.ts";
@@ -50,6 +53,9 @@ export class Extensions implements ZoneScope {
   readonly list = new ExtensionList();
   readonly streams: ZoneStreams;
   readonly events = new Fifo<ExtensionEvent>();
+  readonly revision: number;
+  /** Made at its first use, because most simulated nodes never need it. */
+  table: ConnectionTable | undefined;
   wallOffsetMs: number;
   now = 0;
   isRunning = false;
@@ -62,8 +68,13 @@ export class Extensions implements ZoneScope {
   readonly #owner: Owner;
   readonly #sealer: Sealer;
   readonly #outbox: Packet[] = [];
+  readonly #randomBytes: MeshOptions["randomBytes"];
+  #nonces: Rng | undefined;
 
-  constructor(owner: Owner, { name, tags = {}, config, codec, rng, names, wallOffsetMs = 0 }: MeshOptions) {
+  constructor(owner: Owner, options: MeshOptions) {
+    const { name, tags = {}, config, codec, rng, names, wallOffsetMs = 0 } = options;
+    this.revision = options.revision ?? protocolRevision;
+    this.#randomBytes = options.randomBytes;
     this.#owner = owner;
     this.name = name;
     this.peers = new CapablePeers(names);
@@ -81,6 +92,11 @@ export class Extensions implements ZoneScope {
 
   get serf(): Serf {
     return this.#owner.serf;
+  }
+
+  get connections(): ConnectionTable {
+    this.table ??= this.list.add(new ConnectionTable(this));
+    return this.table;
   }
 
   get maxBytes(): number {
@@ -142,7 +158,7 @@ export class Extensions implements ZoneScope {
     this.events.push(event);
   }
 
-  drop(reason: ExtensionDropReason, from: Endpoint | undefined): void {
+  drop(reason: DropReason | ExtensionDropReason, from: Endpoint | undefined): void {
     reportDrop(this.serf.swim.counters.drops, this.events, reason, from);
   }
 
@@ -156,7 +172,11 @@ export class Extensions implements ZoneScope {
   tagsWith(tags: Tags): Tags {
     const { all } = this.list;
     const letters = all.map((extension) => extension.letters?.(tags) ?? "").join("");
-    return withCapabilities(Object.assign({ ...tags }, ...all.map((extension) => extension.tags)), letters);
+    return withCapabilities(
+      Object.assign({ ...tags }, ...all.map((extension) => extension.tags)),
+      letters,
+      this.revision,
+    );
   }
 
   /** Adds or replaces a capable member. Undefined: removes it. */
@@ -171,11 +191,32 @@ export class Extensions implements ZoneScope {
     this.traffic.packetsReceived++;
     this.traffic.bytesReceived += bytes.length;
     const message = this.#receive(bytes, source, "packets");
-    if (message === undefined) return;
-    const { from, body, extension } = message;
+    if (message) this.#dispatch(message.from, message.body, message.extension, source, now);
+  }
+
+  #dispatch(
+    from: CapablePeer,
+    body: Uint8Array,
+    extension: Extension | undefined,
+    source: Endpoint | undefined,
+    now: number,
+  ): void {
     this.handoff?.onAnswer(from.name, now);
     if (extension === undefined) this.drop("extension-unknown-type", source);
     else if (!extension.onMessage!(from, body, now, source)) this.drop("extension-malformed", source);
+  }
+
+  /** Handles a frame of a connection. False if it is malformed. */
+  handleFrame(from: CapablePeer, body: Uint8Array, now: number): boolean {
+    const extension = this.list.receiver("frameTypes", body[0]);
+    if (extension) return extension.onFrame!(from, body, now);
+    this.#dispatch(from, body, this.list.receiver("types", body[0]), from.endpoint, now);
+    return true;
+  }
+
+  randomBytes(length: number): Uint8Array {
+    this.#nonces ??= this.rootRng.fork("nonces");
+    return this.#randomBytes?.(length) ?? Uint8Array.from({ length }, () => this.#nonces!.uint32());
   }
 
   /** Handles the message of an accepted stream. Undefined: it is no message of the extensions. */
@@ -186,6 +227,7 @@ export class Extensions implements ZoneScope {
       : this.#receive(bytes, source, "streams");
     if (message === undefined) return { bytes: undefined };
     const { from, body, extension } = message;
+    if (!isBare && body[0] === connectionMessageType) return this.connections.accept(from, body, source);
     if (extension === undefined || isBare !== (extension.strangers === "bare")) {
       if (isBare) return undefined;
       this.drop("extension-unknown-type", source);
@@ -226,7 +268,9 @@ export class Extensions implements ZoneScope {
     if (envelope === undefined) return void this.drop("extension-malformed", source);
     const { sender, body } = envelope;
     const extension = by && this.list.receiver(by === "packets" ? "types" : "streamTypes", body[0]);
-    const from = this.peers.find(sender) ?? (by && extension?.strangers === by ? stranger(sender, source) : undefined);
+    const takesStrangers =
+      by && (extension?.strangers === by || (by === "streams" && body[0] === connectionMessageType));
+    const from = this.peers.find(sender) ?? (takesStrangers ? stranger(sender, source) : undefined);
     return from ? { from, body, extension } : void this.drop("extension-stranger", source);
   }
 }

@@ -7,6 +7,10 @@ export interface MeshOptions extends Omit<SerfOptions, "extensions"> {
   readonly wallOffsetMs?: number;
   /** Several machines of one pool in one process may share it. Default: none. */
   readonly seenPeers?: SeenPeers;
+  /** The revision of the protocol to announce. Below 3 the machine has no connections. Default: `protocolRevision`. */
+  readonly revision?: number;
+  /** A cryptographic source for the nonces of connections. Default: `rng`, which suits only simulations. */
+  readonly randomBytes?: (length: number) => Uint8Array;
 }
 
 /** Reasons for extension messages that were dropped. They are counted together with the other reasons. */

@@ -49,6 +49,7 @@ export function makeMachine({ settings, features, binding, platform, keyring, re
     codec: codecFor(settings, keyring, settings.queryResponseSizeLimit),
     isAllowed: allowedBy(settings.cidrsAllowed),
     rng,
+    randomBytes: platform.randomBytes,
     names: platform.names(),
     seen: platform.seen,
     wallNow: () => time.wallNow(),

@@ -88,7 +88,8 @@ export class Envelope {
     return "decrypt-failed";
   }
 
-  private current(): Cipher[] {
+  /** A cipher for each key, the primary one first. */
+  current(): readonly Cipher[] {
     const { keyring, cipherFactory } = this.options;
     if (this.revision !== keyring.revision) {
       this.ciphers = keyring.keys().map(cipherFactory);

@@ -6,13 +6,22 @@
  * label and keyring can share one. It is not reentrant: a sink must not open another packet.
  */
 
-import type { Codec, Endpoint, PacketMessage, PacketSink, StreamMessage, StreamReader, Transmit } from "@hearsay/core";
-import { copyOf } from "./byte-views.ts";
+import type {
+  Codec,
+  DropReason,
+  Endpoint,
+  PacketMessage,
+  PacketSink,
+  StreamMessage,
+  StreamReader,
+  Transmit,
+} from "@hearsay/core";
+import { copyOf, viewOf } from "./byte-views.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import type { CipherFactory, NonceSource } from "./cipher.ts";
 import { Compressor } from "./compressor.ts";
 import { EncryptingPeers } from "./encrypting-peers.ts";
-import { Envelope, envelopeOverhead } from "./envelope.ts";
+import { Envelope, envelopeOverhead, tagBytes } from "./envelope.ts";
 import type { Keyring } from "./keyring.ts";
 import { Label } from "./label.ts";
 import * as limits from "./limits.ts";
@@ -246,6 +255,21 @@ export class MemberlistCodec implements Codec {
 
   encodeStream(message: StreamMessage, initiator: boolean, to?: Endpoint): Uint8Array {
     return this.streamWriter.write(message, initiator, to);
+  }
+
+  sealBatch(bytes: Uint8Array, start: number, end: number, nonce: Uint8Array, aad: Uint8Array, to: Endpoint): boolean {
+    const cipher = this.envelopeFor(to)?.current()[0];
+    cipher?.seal(nonce, aad, viewOf(bytes, start, end), bytes, start);
+    return cipher !== undefined;
+  }
+
+  openBatch(batch: Uint8Array, isSealed: boolean, nonce: Uint8Array, aad: Uint8Array): Uint8Array | DropReason {
+    if (!isSealed) return this.envelope?.active && this.streamOptions.verifyIncoming ? "not-encrypted" : batch;
+    if (batch.length < tagBytes) return "decrypt-failed";
+    const plain = new Uint8Array(batch.length - tagBytes);
+    return this.envelope?.current().some((cipher) => cipher.open(nonce, aad, batch, plain, 0))
+      ? plain
+      : "decrypt-failed";
   }
 
   streamReader(acceptor: boolean, from?: Endpoint): StreamReader {

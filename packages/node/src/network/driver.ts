@@ -10,7 +10,9 @@
  */
 
 import type { RemoteInfo } from "node:dgram";
+import type { Socket } from "node:net";
 import type {
+  ConnectionMachine,
   DropReason,
   Endpoint,
   Machine,
@@ -23,6 +25,7 @@ import type {
 import { reentrantError, systemCode } from "../api/errors.ts";
 import type { Scheduler, TimerHandle } from "../time/scheduler.ts";
 import { sharedScheduler } from "../time/scheduler.ts";
+import { ConnectionSockets } from "./connection-sockets.ts";
 import { defaultInboundLimits, InboundStreams } from "./inbound-streams.ts";
 import { OutboundStreams } from "./outbound-streams.ts";
 import { type SendFailureSink, type SendPool, sharedSendPool } from "./packet-sender.ts";
@@ -99,6 +102,16 @@ export class Driver<E> implements SendFailureSink {
   readonly #timer: TimerHandle;
   readonly inbound: InboundStreams;
   readonly #outbound: OutboundStreams;
+  readonly #kept = new ConnectionSockets({
+    bytes: (id, bytes) => {
+      this.#scheduler.inputs++;
+      this.#connected((machine, now) => machine.handleBytes(id, bytes, now));
+    },
+    drain: (id) => this.#connected((machine) => machine.handleDrain(id)),
+    close: (id) => this.#connected((machine, now) => machine.handleClose(id, now)),
+  });
+  /** Set while the frames of this turn of the event loop wait for its end. */
+  #turn: NodeJS.Immediate | undefined;
   /** Peers of the streams that this node opened, by id, until the streams end. */
   readonly #dialled = new Map<number, Endpoint>();
   /** Whether a function of the machine is running. Each drain or failure resets it. */
@@ -115,10 +128,11 @@ export class Driver<E> implements SendFailureSink {
     this.#scheduler = options.scheduler ?? sharedScheduler();
     this.#pool = options.pool ?? sharedSendPool();
     this.#timer = this.#scheduler.add(this.#onTimer);
+    const keep = (id: number, socket: Socket) => this.#kept.add(id, socket);
     this.inbound = new InboundStreams(
       options.sockets.tcp,
       this.machine.codec,
-      { accepts: this.#accepts, request: this.#onRequest, requestError: this.#onRequestError },
+      { accepts: this.#accepts, request: this.#onRequest, requestError: this.#onRequestError, keep },
       {
         maxStreams: options.maxInboundStreams ?? defaultInboundLimits.maxStreams,
         maxBytes: options.maxInboundBytes ?? defaultInboundLimits.maxBytes,
@@ -129,6 +143,7 @@ export class Driver<E> implements SendFailureSink {
       payload: this.#onPayload,
       reply: this.#onReply,
       end: this.#onEnd,
+      keep,
     });
   }
 
@@ -223,10 +238,22 @@ export class Driver<E> implements SendFailureSink {
     this.#dialled.clear();
     // An abort signal can fire while the machine runs. The machine has returned when this function continues.
     if (this.#busy) await undefined;
+    clearImmediate(this.#turn);
+    if (planned) this.#writeLast();
+    this.#kept.closeAll();
     this.inbound.close(planned ? (to) => this.#stopNotice(to) : undefined);
     await closeSockets(this.#sockets);
     udp.off("error", this.#onSocketError);
     tcp.off("error", this.#onSocketError);
+  }
+
+  /** Writes the frames of the last turn, such as the reply of a handler that then closes the node. */
+  #writeLast(): void {
+    try {
+      if (this.#turn) this.machine.connections!.write(this.#kept, this.now());
+    } catch (error) {
+      this.#options.onFailure(error);
+    }
   }
 
   #stopNotice(to: Endpoint): Uint8Array | undefined {
@@ -367,6 +394,22 @@ export class Driver<E> implements SendFailureSink {
     this.streamFailure = undefined;
   };
 
+  readonly #onTurn = (): void => {
+    this.#turn = undefined;
+    this.#connected((machine, now) => machine.write(this.#kept, now));
+  };
+
+  #connected(call: (machine: ConnectionMachine, now: number) => void): void {
+    if (this.#closed) return;
+    this.#busy = true;
+    try {
+      call(this.machine.connections!, this.now());
+      this.#drain();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
   #fail(error: unknown): void {
     this.#busy = false;
     if (this.#closed) return;
@@ -394,6 +437,7 @@ export class Driver<E> implements SendFailureSink {
         for (let id: number | undefined; (id = machine.pollStreamClose?.()) !== undefined; ) this.#closeWatch(id);
         for (let answer: StreamAnswer | undefined; (answer = machine.pollStreamAnswer?.()); )
           this.inbound.answer(answer);
+        if (machine.connections?.hasOutput && !this.#closed) this.#turn ??= setImmediate(this.#onTurn);
         this.#busy = false;
         for (let event: E | undefined; !this.#closed && (event = machine.pollEvent()) !== undefined; ) onEvent(event);
         if (!this.#drainAgain) this.#options.onDrained?.();
@@ -435,6 +479,7 @@ export class Driver<E> implements SendFailureSink {
   #closeWatch(id: number): void {
     this.#dialled.delete(id);
     this.#outbound.closeWatch(id);
+    this.#kept.close(id);
   }
 }
 

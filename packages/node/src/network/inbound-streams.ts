@@ -42,6 +42,8 @@ export interface InboundHandler {
   accepts(from: Endpoint): boolean;
   request(from: Endpoint, message: StreamMessage): StreamReply;
   requestError(from: Endpoint, reason: DropReason): StreamReply;
+  /** Takes over the socket of a long-lived connection, see `StreamReply.keep`. */
+  keep(id: number, socket: Socket): void;
 }
 
 export class InboundStreams {
@@ -279,6 +281,12 @@ class InboundStream {
       this.#awaited = reply.later;
       this.#owner.await(reply.later, this);
       this.#setDeadline(Math.max(LATE_MS, this.#owner.limits.timeoutMs));
+      return;
+    }
+    if (reply.keep !== undefined) {
+      this.#release();
+      this.#owner.handler.keep(reply.keep, socket);
+      socket.write(reply.bytes!);
       return;
     }
     if (reply.hold) {

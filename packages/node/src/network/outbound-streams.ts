@@ -12,6 +12,8 @@ export interface OutboundHandler {
   /** The bytes to write, with the present state. Undefined: the stream is no longer needed. */
   payload(id: number): Uint8Array | undefined;
   reply(id: number, message: StreamMessage): void;
+  /** Takes over the socket of a stream of the kind `connection`, before its `reply`. */
+  keep(id: number, socket: Socket): void;
   /** `detail`: the system's error code (`ECONNREFUSED`), if there is one. */
   end(id: number, reason: StreamFailure | undefined, detail: string | undefined): void;
 }
@@ -28,7 +30,7 @@ export class OutboundStreams {
   readonly codec: Codec;
   readonly handler: OutboundHandler;
   readonly #streams = new Set<OutboundStream>();
-  /** By the id of the request. The machine limits their number. */
+  /** Watch streams and handshakes of connections, by the id of the request. The machine limits their number. */
   readonly #watches = new Map<number, OutboundStream>();
   readonly #waiting: StreamRequest[] = [];
   #closed = false;
@@ -48,12 +50,13 @@ export class OutboundStreams {
       process.nextTick(() => this.#closed || this.handler.end(request.id, "connect", "EINVAL"));
       return;
     }
-    if (request.kind === "watch") this.#watches.set(request.id, new OutboundStream(this, request));
+    if (request.kind === "watch" || request.kind === "connection")
+      this.#watches.set(request.id, new OutboundStream(this, request));
     else if (this.#streams.size >= MAX_DIALLED) this.#waiting.push(request);
     else this.#streams.add(new OutboundStream(this, request));
   }
 
-  /** Closes a stream of the kind `watch` without a report. */
+  /** Closes a stream of the kind `watch` or `connection` without a report. */
   closeWatch(id: number): void {
     this.#watches.get(id)?.cut();
   }
@@ -153,8 +156,16 @@ class OutboundStream {
       return;
     }
     this.#settled = true;
-    this.#socket.destroy();
+    if (this.#request.kind === "connection") this.#handOver();
+    else this.#socket.destroy();
     this.#owner.handler.reply(this.#request.id, result);
+  }
+
+  #handOver(): void {
+    const socket = this.#socket;
+    socket.off("data", this.#onData).off("end", this.#onEnd).off("error", this.#onError).off("close", this.#onClose);
+    this.#onClose();
+    this.#owner.handler.keep(this.#request.id, socket);
   }
 
   readonly #onDeadline = (): void => {

@@ -160,12 +160,16 @@ export class Network {
    */
   streamDelay(from: Place, to: Place, bytes: number, now: number): number {
     if (!this.open(from, to)) return Number.POSITIVE_INFINITY;
-    const { bandwidth } = this.#conditions;
-    let delay = this.#delay(from, to);
-    if (bandwidth !== undefined) delay += (bytes * 1000) / bandwidth.bytesPerSecond;
+    const delay = this.#delay(from, to) + this.sendingMs(bytes);
     let waited = 0;
     for (let rto = rtoMs; this.#isLost(from, to, now, waited) && rto < 60_000; rto *= 2) waited += rto;
     return delay + waited;
+  }
+
+  /** Time for which `bytes` bytes occupy a link: ms. */
+  sendingMs(bytes: number): number {
+    const { bandwidth } = this.#conditions;
+    return bandwidth === undefined ? 0 : (bytes * 1000) / bandwidth.bytesPerSecond;
   }
 
   #delay(from: Place, to: Place): number {

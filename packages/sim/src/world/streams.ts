@@ -1,6 +1,7 @@
 /** All streams (TCP connections) between the nodes of a world, and the faults that end them. */
 import type { Endpoint, Machine, StreamAnswer, StreamRequest } from "@hearsay/core";
 import { Connection, type StreamsHost } from "./connection.ts";
+import { type End, KeptConnection } from "./kept-connection.ts";
 import type { SimNode } from "./sim-node.ts";
 import { WatchStream } from "./watch-stream.ts";
 
@@ -12,6 +13,12 @@ export class Streams<M extends Machine<E>, E> {
   /** Open watch streams by the index of the node that opened them, and of the node at the other end. */
   readonly #opened = new Map<number, WatchStream<M, E>[]>();
   readonly #accepted = new Map<number, WatchStream<M, E>[]>();
+  /** Long-lived connections by the index of the node: running handshakes, and sockets by their id. */
+  readonly #handshakes = new Map<number, KeptConnection<M, E>[]>();
+  readonly #ends = new Map<number, Map<number, End<M, E>>>();
+  /** The machines whose turn to write is scheduled. */
+  readonly #writing = new WeakSet<M>();
+  #buffer = new Uint8Array(0);
 
   /** Replies that machines have announced, by the index of the node and the number of the reply. */
   readonly #late = new Map<string, (bytes: Uint8Array | undefined) => void>();
@@ -23,9 +30,31 @@ export class Streams<M extends Machine<E>, E> {
     };
   }
 
-  /** Whether a machine has announced a reply that it has not given yet. */
-  get anyLate(): boolean {
-    return this.#late.size > 0;
+  /** Opens, closes, answers and writes the streams of a machine, as it requests. */
+  drain(index: number, machine: M, nodes: readonly SimNode<M, E>[]): void {
+    for (let request: StreamRequest | undefined; (request = machine.pollStream()); ) this.#open(nodes[index]!, request);
+    if (this.#opened.size > 0 || this.#handshakes.size > 0)
+      for (let id: number | undefined; (id = machine.pollStreamClose?.()) !== undefined; ) this.#close(index, id);
+    if (this.#late.size > 0)
+      for (let answer: StreamAnswer | undefined; (answer = machine.pollStreamAnswer?.()); ) this.answer(index, answer);
+    if (machine.connections?.hasOutput && !this.#writing.has(machine)) {
+      this.#writing.add(machine);
+      this.#host.at(this.#host.now(), () => this.#write(nodes[index]!, machine));
+    }
+  }
+
+  #write(node: SimNode<M, E>, machine: M): void {
+    if (!node.alive || node.machine !== machine) return;
+    const until = Math.max(node.stalledUntil, node.blockedUntil);
+    if (until > this.#host.now()) return void this.#host.at(until, () => this.#write(node, machine));
+    this.#writing.delete(machine);
+    const buffer = (bytes: number) => {
+      if (this.#buffer.length < bytes) this.#buffer = new Uint8Array(bytes);
+      return this.#buffer;
+    };
+    const write = (id: number, length: number) =>
+      this.#ends.get(node.index)?.get(id)?.write(this.#buffer.slice(0, length)) ?? false;
+    this.#host.run(node, (_, now) => machine.connections!.write({ buffer, write }, now));
   }
 
   answer(node: number, { id, bytes, onEnd }: StreamAnswer): void {
@@ -36,13 +65,17 @@ export class Streams<M extends Machine<E>, E> {
     onEnd?.();
   }
 
-  /** Whether any machine has ever opened a watch stream. */
-  get anyWatched(): boolean {
-    return this.#opened.size > 0;
-  }
-
-  open(from: SimNode<M, E>, request: StreamRequest): void {
+  #open(from: SimNode<M, E>, request: StreamRequest): void {
     this.#host.ledger.streamOpened(from.index);
+    if (request.kind === "connection") {
+      const handshake = new KeptConnection(this.#host, from, request, (end) => {
+        const { index } = end.node;
+        this.#ends.set(index, (this.#ends.get(index) ?? new Map()).set(end.id, end));
+      });
+      add(this.#handshakes, from.index, handshake);
+      handshake.connect();
+      return;
+    }
     if (request.kind !== "watch") {
       new Connection(this.#host, from, request).connect();
       return;
@@ -54,23 +87,28 @@ export class Streams<M extends Machine<E>, E> {
     stream.connect();
   }
 
-  /** Closes a watch stream that its opener no longer needs. */
-  close(from: number, id: number): void {
-    this.#opened
-      .get(from)
-      ?.find((stream) => stream.id === id && stream.isOpen)
-      ?.close();
+  /** Closes a watch stream or a connection that the machine no longer needs. */
+  #close(node: number, id: number): void {
+    for (const streams of [this.#opened, this.#handshakes])
+      for (const stream of streams.get(node) ?? []) if (stream.id === id && stream.isOpen) stream.close();
+    this.#ends.get(node)?.get(id)?.close();
+    this.#ends.get(node)?.delete(id);
   }
 
   /** The process of this node has ended. `notice`: what it wrote on held streams before a planned stop. */
   processEnded(node: SimNode<M, E>, notice?: StopNotice): void {
     for (const stream of this.#accepted.get(node.index) ?? []) stream.endByPeer(notice?.(stream.source));
+    for (const end of this.#endsOf(node)) end.close();
+    this.#ends.delete(node.index);
   }
 
   /** A firewall resets the open streams into or from this node. */
   reset(node: SimNode<M, E>, way: "into" | "from"): void {
     const streams = way === "into" ? this.#accepted : this.#opened;
     for (const stream of streams.get(node.index) ?? []) stream.endByPeer();
+    // The side that has dialled has the negative id.
+    for (const end of this.#endsOf(node))
+      if (end.id < 0 === (way === "from")) for (const side of [end, end.peer]) side.reset();
   }
 
   /** The host has another address: nothing more arrives on its open streams. */
@@ -78,6 +116,11 @@ export class Streams<M extends Machine<E>, E> {
     for (const streams of [this.#accepted, this.#opened]) {
       for (const stream of streams.get(node.index) ?? []) stream.lose();
     }
+    for (const end of this.#endsOf(node)) end.lose();
+  }
+
+  #endsOf(node: SimNode<M, E>): End<M, E>[] {
+    return [...(this.#ends.get(node.index)?.values() ?? [])];
   }
 }
 

@@ -469,19 +469,7 @@ export class World<M extends Machine<E>, E> {
     const machine = this.#machines[node]!;
     const out = this.#out;
     while (machine.pollTransmit(out)) this.#send(node, out.to, this.fidelity.take(out), out.length);
-    for (let request = machine.pollStream(); request !== undefined; request = machine.pollStream()) {
-      this.#streams.open(this.nodes[node]!, request);
-    }
-    if (this.#streams.anyWatched && machine.pollStreamClose !== undefined) {
-      for (let id = machine.pollStreamClose(); id !== undefined; id = machine.pollStreamClose()) {
-        this.#streams.close(node, id);
-      }
-    }
-    if (this.#streams.anyLate && machine.pollStreamAnswer !== undefined) {
-      for (let answer = machine.pollStreamAnswer(); answer !== undefined; answer = machine.pollStreamAnswer()) {
-        this.#streams.answer(node, answer);
-      }
-    }
+    this.#streams.drain(node, machine, this.nodes);
     for (let event = machine.pollEvent(); event !== undefined; event = machine.pollEvent()) {
       this.onEvent?.(this.nodes[node]!, event, this.#now);
       if (this.#clocks.anyListener) this.nodes[node]!.onEvent?.(event, this.#now);

@@ -1,0 +1,463 @@
+/**
+ * The connections of a node (`connections/contract.ts`): dials, accepts, writes, and closes them.
+ *
+ * - If both members dial at once, the connection of the smaller name stays. No frame is written before that is settled.
+ * - An idle connection ends with a `bye` and its ack in each direction, so that no frame is lost. Any other end is a loss.
+ * - A member that has read items writes something within a second. A longer silence after a write shows a dead connection.
+ */
+import type { ConnectionMachine, ConnectionOutput, StreamReply } from "@hearsay/core";
+import type { CapablePeer } from "./capable-peers.ts";
+import { Handshake, later, nonceBytes, readHello, readWelcome, Step } from "./connection-handshake.ts";
+import {
+  type Connections,
+  connectionRevision,
+  type Disconnection,
+  type Frame,
+  maxFrameBytes,
+} from "./connections/contract.ts";
+import { FrameQueue, frameCostBytes, QueuedFrame } from "./connections/frame-queue.ts";
+import { batchBytes, Item, Link, type LinkHost } from "./connections/link.ts";
+import type { Extension, ZoneScope } from "./extension.ts";
+import type { ZoneStreams } from "./zone-streams.ts";
+
+const MiB = 1024 * 1024;
+/** docs/limits.md lists these limits. */
+export const connectionLimits = {
+  connections: 512,
+  /** From this number on, each new connection closes the idle one that was used least recently. */
+  crowded: 448,
+  peerQueueBytes: 16 * MiB,
+  allQueuesBytes: 128 * MiB,
+  /** Large frames that have arrived in part. */
+  incomingBytes: 128 * MiB,
+  idleMs: 60_000,
+  openMs: 5000,
+  silenceMs: 10_000,
+} as const;
+const retryMs = 50;
+const answerMs = 1000;
+const maxBackoffMs = 30_000;
+/** Batches for one peer in one turn of the event loop. More would delay probes. */
+const batchesPerTurn = 8;
+const never = Number.POSITIVE_INFINITY;
+
+/** The state towards one peer. Times are monotonic ms. */
+class Pair {
+  readonly name: string;
+  queue = new FrameQueue();
+  link: Link | undefined;
+  /** The connection whose handshake runs: one that this node has dialled, or one that it has accepted. */
+  dial: { readonly id: number; isWritten: boolean } | undefined;
+  accepted: Link | undefined;
+  acceptedUntil = never;
+  dialAt = never;
+  /** When the queued frames are given up, unless a connection is open by then. */
+  giveUpAt = never;
+  failures = 0;
+  backoffUntil = 0;
+  usedAt: number;
+  answerAt = never;
+  /** When the peer counts as silent, and whether it has had a last second since. */
+  silentAt = never;
+  isOverdue = false;
+
+  constructor(name: string, now: number) {
+    this.name = name;
+    this.usedAt = now;
+  }
+}
+
+export interface TableHost extends ZoneScope {
+  readonly streams: ZoneStreams;
+  readonly revision: number;
+  randomBytes(length: number): Uint8Array;
+  /** Passes a frame to its extension. False if it is malformed. */
+  handleFrame(from: CapablePeer, body: Uint8Array, now: number): boolean;
+}
+
+export class ConnectionTable implements Connections, ConnectionMachine, Extension {
+  readonly counters = { opened: 0, lost: 0, bytesSent: 0, bytesReceived: 0, queuedBytes: 0 };
+  hasOutput = false;
+  readonly #scope: TableHost;
+  readonly #linkHost: LinkHost;
+  readonly #pairs = new Map<string, Pair>();
+  readonly #links = new Map<number, Link>();
+  /** The pairs that may have something to write. */
+  #writers = new Set<Pair>();
+  #dials = 0;
+  #incomingBytes = 0;
+  #wakeAt = never;
+
+  constructor(scope: TableHost) {
+    this.#scope = scope;
+    this.#linkHost = {
+      codec: scope.serf.codec,
+      onItem: (link, kind, content) => this.#onItem(link, kind, content),
+      reserve: (bytes) => {
+        if (this.#incomingBytes + bytes > connectionLimits.incomingBytes) return false;
+        this.#incomingBytes += bytes;
+        return true;
+      },
+    };
+  }
+
+  /** Number of sockets, including those whose handshake runs. */
+  get size(): number {
+    return this.#links.size + this.#dials;
+  }
+
+  // For extensions
+
+  supports(name: string): boolean {
+    const peer = this.#scope.peers.find(name);
+    return peer?.alive === true && Math.min(peer.revision ?? 0, this.#scope.revision) >= connectionRevision;
+  }
+
+  reaches(name: string): boolean {
+    return this.supports(name) && (this.#pairs.get(name)?.backoffUntil ?? 0) <= this.#scope.now;
+  }
+
+  isOpen(name: string): boolean {
+    return this.#pairs.get(name)?.link?.isClosing === false;
+  }
+
+  queuedBytes(to: string): number {
+    return this.#pairs.get(to)?.queue.bytes ?? 0;
+  }
+
+  requestTurn(): void {
+    this.hasOutput = true;
+  }
+
+  send(to: string, parts: readonly Uint8Array[]): Frame | undefined {
+    if (!this.supports(to)) return undefined;
+    const frame = new QueuedFrame(parts);
+    if (frame.length === 0 || frame.length > maxFrameBytes) throw new RangeError(`a frame of ${frame.length} bytes`);
+    const cost = frame.length + frameCostBytes;
+    const pair = this.#pair(to);
+    if (pair.queue.bytes + cost > connectionLimits.peerQueueBytes) return undefined;
+    if (this.counters.queuedBytes + cost > connectionLimits.allQueuesBytes) return undefined;
+    pair.queue.push(frame);
+    this.counters.queuedBytes += cost;
+    pair.usedAt = this.#scope.now;
+    if (pair.link) this.#wantWrite(pair);
+    else this.#connect(pair);
+    return frame;
+  }
+
+  // For the scope
+
+  /** Answers the first message of an accepted stream. */
+  accept(from: CapablePeer, body: Uint8Array, source: CapablePeer["endpoint"]): StreamReply {
+    const scope = this.#scope;
+    const hello = readHello(body, scope.name);
+    if (hello === undefined) {
+      scope.drop("extension-malformed", source);
+      return { bytes: undefined };
+    }
+    const handshake = this.#handshake(from.name);
+    const known = this.#pairs.get(from.name);
+    const isBusy = known?.link?.isClosing || (known?.dial?.isWritten && scope.name < from.name);
+    // The news of a member that has just joined, or of its key, may still be on its way.
+    if (isBusy || !this.supports(from.name) || !handshake.accepts(Step.hello, hello) || !this.#makeRoom())
+      return { bytes: scope.streams.reply(source, later) };
+    const pair = this.#pair(from.name);
+    this.#endHandshake(pair);
+    const nonce = scope.randomBytes(nonceBytes);
+    pair.accepted = this.#addLink(scope.streams.nextAccepted++, from, nonce, hello.nonce);
+    pair.acceptedUntil = this.#wake(scope.now + connectionLimits.openMs);
+    return { bytes: scope.streams.reply(source, handshake.welcome(nonce, hello.nonce)), keep: pair.accepted.id };
+  }
+
+  onPeer(name: string, _now: number, before: CapablePeer | undefined): void {
+    const pair = this.#pairs.get(name);
+    if (pair === undefined) return;
+    const { address, port } = this.#scope.peers.find(name)?.endpoint ?? {};
+    const isSupported = this.supports(name);
+    if (isSupported && address === before?.endpoint.address && port === before?.endpoint.port) return;
+    this.#endHandshake(pair);
+    this.#pairs.delete(name);
+    this.#lose(pair, isSupported ? "lost" : "gone");
+  }
+
+  nextDeadline(): number {
+    return this.#wakeAt;
+  }
+
+  handleTimeout(now: number): void {
+    if (now < this.#wakeAt) return;
+    this.#wakeAt = never;
+    for (const pair of [...this.#pairs.values()]) this.#review(pair, now);
+    // With many pairs, their timers share a pass.
+    this.#wakeAt = Math.max(this.#wakeAt, now + retryMs / 2);
+  }
+
+  // For the driver
+
+  write(out: ConnectionOutput, now: number): void {
+    this.#scope.run(now, () => {
+      this.hasOutput = false;
+      if (this.#scope.isRunning) for (const extension of this.#scope.extensions) extension.onTurn?.(now);
+      const writers = this.#writers;
+      this.#writers = new Set();
+      for (const pair of writers) this.#write(pair, out, now);
+    });
+  }
+
+  handleBytes(id: number, bytes: Uint8Array, now: number): void {
+    const link = this.#links.get(id);
+    if (link === undefined || !this.#scope.isRunning) return;
+    const pair = this.#pairs.get(link.peer)!;
+    const source = this.#scope.peers.find(link.peer)!.endpoint;
+    this.counters.bytesReceived += bytes.length;
+    this.#scope.run(now, () => {
+      const result = link.read(bytes);
+      if (typeof result === "string") {
+        this.#scope.drop(result, source);
+        this.#onEnd(link);
+      } else if (link === pair.link) {
+        pair.silentAt = never;
+        if (result && pair.answerAt === never) pair.answerAt = this.#wake(now + answerMs);
+        if (link.isDone) this.#finish(pair);
+        else if (link.isClosing) this.#wantWrite(pair);
+      }
+    });
+  }
+
+  handleDrain(id: number): void {
+    const link = this.#links.get(id);
+    if (link === undefined) return;
+    link.isFull = false;
+    this.#wantWrite(this.#pairs.get(link.peer)!);
+  }
+
+  handleClose(id: number, now: number): void {
+    const link = this.#links.get(id);
+    if (link) this.#scope.run(now, () => this.#onEnd(link));
+  }
+
+  // Opening
+
+  #connect(pair: Pair): void {
+    const scope = this.#scope;
+    if (pair.link || pair.queue.bytes === 0) return;
+    if (pair.giveUpAt === never) pair.giveUpAt = this.#wake(scope.now + connectionLimits.openMs);
+    if (pair.dial || pair.accepted || pair.dialAt !== never) return;
+    if (!this.#makeRoom()) {
+      pair.dialAt = this.#wake(scope.now + retryMs);
+      return;
+    }
+    const peer = scope.peers.find(pair.name)!;
+    const handshake = this.#handshake(pair.name);
+    const nonce = scope.randomBytes(nonceBytes);
+    const id = scope.open({
+      kind: "connection",
+      to: peer.endpoint,
+      timeoutMs: connectionLimits.openMs,
+      payload: () => {
+        pair.dial!.isWritten = true;
+        return handshake.hello(nonce);
+      },
+      onEnd: (reply, now) => {
+        const welcome = reply && readWelcome(reply);
+        pair.dial = undefined;
+        this.#dials--;
+        if (welcome && handshake.accepts(Step.welcome, welcome, nonce)) {
+          const link = this.#addLink(id, peer, nonce, welcome.nonce);
+          link.confirm = handshake.prove(Step.confirm, nonce, welcome.nonce);
+          this.#open(pair, link);
+          return;
+        }
+        scope.close(id);
+        if (reply === undefined) this.#giveUp(pair, now);
+        // Exponential backoff: each attempt doubles the time since the first one.
+        else pair.dialAt = this.#wake(now + retryMs + (now - pair.giveUpAt + connectionLimits.openMs) / 2);
+      },
+    });
+    pair.dial = { id, isWritten: false };
+    this.#dials++;
+  }
+
+  #onItem(link: Link, kind: number, content: Uint8Array): boolean {
+    const scope = this.#scope;
+    const pair = this.#pairs.get(link.peer)!;
+    if (link === pair.link) {
+      pair.usedAt = scope.now;
+      return kind === Item.frame && scope.handleFrame(scope.peers.find(link.peer)!, content, scope.now);
+    }
+    const greeting = { nonce: link.peerNonce, proof: content };
+    if (kind !== Item.confirm || !this.#handshake(link.peer).accepts(Step.confirm, greeting, link.ownNonce))
+      return false;
+    // The peer has given up the earlier connection, or has restarted.
+    if (pair.link) this.#lose(pair, "lost");
+    pair.accepted = undefined;
+    pair.acceptedUntil = never;
+    this.#open(pair, link);
+    return true;
+  }
+
+  #open(pair: Pair, link: Link): void {
+    Object.assign(pair, {
+      link,
+      dialAt: never,
+      giveUpAt: never,
+      failures: 0,
+      backoffUntil: 0,
+      usedAt: this.#scope.now,
+    });
+    this.counters.opened++;
+    this.#wantWrite(pair);
+  }
+
+  /** Returns whether one more connection is allowed now. */
+  #makeRoom(): boolean {
+    if (this.size < connectionLimits.crowded) return true;
+    let oldest: Pair | undefined;
+    for (const pair of this.#pairs.values())
+      if (pair.usedAt < (oldest?.usedAt ?? never) && this.#isIdle(pair)) oldest = pair;
+    if (oldest) this.#retire(oldest);
+    return this.size < connectionLimits.connections;
+  }
+
+  // Writing
+
+  #wantWrite(pair: Pair): void {
+    this.#writers.add(pair);
+    this.hasOutput = true;
+  }
+
+  #write(pair: Pair, out: ConnectionOutput, now: number): void {
+    const { link, queue } = pair;
+    if (link === undefined || link.isFull) return;
+    const before = queue.bytes;
+    for (let count = 0; count < batchesPerTurn && !link.isFull; count++) {
+      const buffer = out.buffer(batchBytes);
+      const end = link.fill(buffer, queue);
+      if (end === 0 && pair.answerAt > now) break;
+      const length = link.seal(buffer, end);
+      link.isFull = !out.write(link.id, length);
+      this.counters.bytesSent += length;
+      pair.answerAt = never;
+      if (end > 0 && pair.silentAt === never) {
+        pair.silentAt = this.#wake(now + connectionLimits.silenceMs);
+        pair.isOverdue = false;
+      }
+    }
+    this.counters.queuedBytes -= before - queue.bytes;
+    if (link.isDone) this.#finish(pair);
+    // The rest of the queue follows in the next turn, with the frames that extensions have held back.
+    else if (before > batchBytes / 4 && !link.isFull && !link.isClosing) this.#wantWrite(pair);
+  }
+
+  // Timers and ends
+
+  #review(pair: Pair, now: number): void {
+    if (now >= pair.acceptedUntil) this.#onEnd(pair.accepted!);
+    if (now >= pair.giveUpAt) this.#giveUp(pair, now);
+    if (now >= pair.dialAt) {
+      pair.dialAt = never;
+      this.#connect(pair);
+    }
+    if (now >= pair.silentAt) {
+      // After a pause of this process, timers fire before its sockets are read.
+      pair.silentAt = now + answerMs;
+      if (pair.isOverdue) this.#onEnd(pair.link!);
+      pair.isOverdue = true;
+    }
+    if (now >= pair.answerAt) this.#wantWrite(pair);
+    else this.#wake(pair.answerAt);
+    if (now >= pair.usedAt + connectionLimits.idleMs) {
+      pair.usedAt = now;
+      if (this.#isIdle(pair)) this.#retire(pair);
+      else if (!pair.link && !pair.accepted && pair.queue.bytes === 0) return void this.#pairs.delete(pair.name);
+    }
+    this.#wake(
+      Math.min(pair.acceptedUntil, pair.giveUpAt, pair.dialAt, pair.silentAt, pair.usedAt + connectionLimits.idleMs),
+    );
+  }
+
+  #isIdle({ name, queue }: Pair): boolean {
+    return this.isOpen(name) && queue.bytes === 0 && !this.#scope.extensions.some((one) => one.usesConnection?.(name));
+  }
+
+  #retire(pair: Pair): void {
+    pair.link!.isClosing = true;
+    this.#wantWrite(pair);
+  }
+
+  /** Ends a connection without a loss. */
+  #finish(pair: Pair): void {
+    this.#dropLink(pair);
+    this.#connect(pair);
+  }
+
+  #onEnd(link: Link): void {
+    const pair = this.#pairs.get(link.peer)!;
+    if (link === pair.link) this.#lose(pair, "lost");
+    else {
+      this.#endHandshake(pair);
+      this.#connect(pair);
+    }
+  }
+
+  #giveUp(pair: Pair, now: number): void {
+    this.#endHandshake(pair);
+    pair.backoffUntil = now + Math.min(maxBackoffMs, 1000 * 2 ** pair.failures++);
+    this.#lose(pair, "unreachable");
+  }
+
+  #lose(pair: Pair, cause: Disconnection): void {
+    if (pair.link && cause === "lost") this.counters.lost++;
+    this.#dropLink(pair);
+    this.counters.queuedBytes -= pair.queue.bytes;
+    Object.assign(pair, { queue: new FrameQueue(), dialAt: never, giveUpAt: never });
+    if (!this.#scope.isRunning) return;
+    for (const extension of this.#scope.extensions) extension.onDisconnect?.(pair.name, cause, this.#scope.now);
+  }
+
+  #dropLink(pair: Pair): void {
+    if (pair.link) this.#close(pair.link);
+    Object.assign(pair, { link: undefined, answerAt: never, silentAt: never });
+  }
+
+  #endHandshake(pair: Pair): void {
+    if (pair.accepted) this.#close(pair.accepted);
+    if (pair.dial) {
+      this.#scope.close(pair.dial.id);
+      this.#dials--;
+    }
+    Object.assign(pair, { dial: undefined, accepted: undefined, acceptedUntil: never });
+  }
+
+  #close(link: Link): void {
+    link.close();
+    this.#links.delete(link.id);
+    this.#scope.close(link.id);
+  }
+
+  #addLink(id: number, peer: CapablePeer, ownNonce: Uint8Array, peerNonce: Uint8Array): Link {
+    const link = new Link(this.#linkHost, id, peer.name, peer.endpoint, ownNonce, peerNonce);
+    this.#links.set(id, link);
+    return link;
+  }
+
+  #pair(name: string): Pair {
+    let pair = this.#pairs.get(name);
+    if (pair === undefined) {
+      pair = new Pair(name, this.#scope.now);
+      this.#pairs.set(name, pair);
+      this.#wake(pair.usedAt + connectionLimits.idleMs);
+    }
+    return pair;
+  }
+
+  #handshake(name: string): Handshake {
+    return new Handshake(this.#scope.name, name, this.#scope.attestor);
+  }
+
+  /** Returns its argument. */
+  #wake(at: number): number {
+    if (at < this.#wakeAt) this.#wakeAt = at;
+    return at;
+  }
+}

@@ -1,0 +1,253 @@
+/**
+ * One TCP connection after its handshake: writes frames in batches, and reads them. A batch is the unit of encryption.
+ *
+ *     batch    1 if encrypted, else 0     length, u24     items, and the tag of AES-GCM if encrypted
+ *     item     kind, u8 (`Item`)          length, u24     content
+ *
+ * The nonce of a batch is the sender's nonce of the handshake, XOR the number of the batch. The receiver's nonce is the associated
+ * data. A batch is therefore valid at one place of one connection only. Each batch uses the present keys of the keyring.
+ */
+import type { Codec, DropReason, Endpoint } from "@hearsay/core";
+import { maxFrameBytes, smallFrameBytes } from "./contract.ts";
+import type { FrameQueue, QueuedFrame } from "./frame-queue.ts";
+
+export const Item = {
+  frame: 0,
+  /** Announces a large frame by its length, and has no content. */
+  large: 1,
+  /** The next bytes of that frame. */
+  piece: 2,
+  /** The sender writes no more frames. */
+  bye: 3,
+  /** The sender has handled all frames up to the `bye`. */
+  byeAck: 4,
+  /** The third message of the handshake, and the first item of the side that has dialled. */
+  confirm: 5,
+} as const;
+
+/** Largest batch: bytes. */
+export const batchBytes = 256 * 1024;
+const headBytes = 4;
+const tagBytes = 16;
+
+export type LinkError = DropReason | "extension-malformed";
+
+export interface LinkHost {
+  readonly codec: Codec;
+  /** Handles a frame or a confirmation. False: it is invalid. */
+  onItem(link: Link, kind: number, content: Uint8Array): boolean;
+  /** Reserves memory for a large frame, or releases it with a negative number. False: the limit is reached. */
+  reserve(bytes: number): boolean;
+}
+
+export class Link {
+  readonly id: number;
+  readonly peer: string;
+  readonly ownNonce: Uint8Array;
+  readonly peerNonce: Uint8Array;
+  /** The content of the confirmation, until it is written. */
+  confirm: Uint8Array | undefined;
+  /** The socket takes no more bytes for now. */
+  isFull = false;
+  /** One side has begun to close the connection. */
+  isClosing = false;
+  isClosed = false;
+  readonly #host: LinkHost;
+  readonly #endpoint: Endpoint;
+  readonly #nonce = new Uint8Array(12);
+  #written = 0;
+  #read = 0;
+  readonly #bye = { isSent: false, isAcked: false };
+  readonly #peerBye = { isSent: false, isAcked: false };
+  /** The head of the batch that is being read, and then its rest. */
+  readonly #head = new Filling(headBytes);
+  #batch: Filling | undefined;
+  #large: Filling | undefined;
+
+  constructor(
+    host: LinkHost,
+    id: number,
+    peer: string,
+    endpoint: Endpoint,
+    ownNonce: Uint8Array,
+    peerNonce: Uint8Array,
+  ) {
+    this.#host = host;
+    this.id = id;
+    this.peer = peer;
+    this.#endpoint = endpoint;
+    this.ownNonce = ownNonce;
+    this.peerNonce = peerNonce;
+  }
+
+  /** Both sides have handled all frames of the other one. */
+  get isDone(): boolean {
+    return this.#bye.isAcked && this.#peerBye.isAcked;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    if (this.#large) this.#host.reserve(-this.#large.bytes.length);
+    this.#large = undefined;
+  }
+
+  /** Writes the items of the next batch. Returns their end, or 0 if there are none. `seal` completes the batch. */
+  fill(out: Uint8Array, queue: FrameQueue): number {
+    // Leaves room for the items that close the connection.
+    const limit = batchBytes - tagBytes - 2 * headBytes;
+    let at = headBytes;
+    if (this.confirm) {
+      at = writeHead(out, at, Item.confirm, this.confirm.length);
+      out.set(this.confirm, at);
+      at += this.confirm.length;
+      this.confirm = undefined;
+    }
+    const smallLimit = queue.large.length > 0 ? limit - smallFrameBytes : limit;
+    for (let frame: QueuedFrame | undefined; (frame = queue.next(queue.small)) && !this.isClosing; at += frame.length) {
+      if (at + headBytes + frame.length > smallLimit) break;
+      at = writeHead(out, at, Item.frame, frame.length);
+      frame.copyTo(out, at, frame.length);
+    }
+    for (let frame: QueuedFrame | undefined; (frame = queue.next(queue.large)) && at + 2 * headBytes < limit; ) {
+      if (frame.offset === 0 && this.isClosing) break;
+      if (frame.offset === 0) at = writeHead(out, at, Item.large, frame.length);
+      const count = Math.min(frame.length - frame.offset, limit - at - headBytes);
+      at = writeHead(out, at, Item.piece, count);
+      frame.copyTo(out, at, count);
+      at += count;
+    }
+    if (this.isClosing && !this.#bye.isSent && !queue.large.first?.offset) {
+      at = writeHead(out, at, Item.bye, 0);
+      this.#bye.isSent = true;
+    }
+    if (this.#peerBye.isSent && !this.#peerBye.isAcked) {
+      at = writeHead(out, at, Item.byeAck, 0);
+      this.#peerBye.isAcked = true;
+    }
+    return at === headBytes ? 0 : at;
+  }
+
+  /** Completes the batch whose items end at `end`; with 0 an empty one. Returns its length. */
+  seal(out: Uint8Array, end: number): number {
+    const plainEnd = end || headBytes;
+    const nonce = this.#nonceOf(this.ownNonce, this.#written++);
+    const isSealed = this.#host.codec.sealBatch?.(out, headBytes, plainEnd, nonce, this.peerNonce, this.#endpoint);
+    const length = plainEnd + (isSealed ? tagBytes : 0);
+    writeHead(out, 0, isSealed ? 1 : 0, length - headBytes);
+    return length;
+  }
+
+  /** Reads bytes, which it may keep. Returns an error, or whether the bytes were more than empty batches. */
+  read(chunk: Uint8Array): LinkError | boolean {
+    const head = this.#head;
+    let hasItems = false;
+    for (let at = 0; at < chunk.length && !this.isClosed; ) {
+      at = head.fill(chunk, at);
+      if (!head.isFull) break;
+      const length = lengthAt(head.bytes, 0);
+      const isSealed = head.bytes[0] === 1;
+      if (head.bytes[0]! > 1) return "extension-malformed";
+      if (length > batchBytes) return "stream-too-large";
+      hasItems ||= length > (isSealed ? tagBytes : 0);
+      let batch: Uint8Array;
+      if (this.#batch === undefined && at + length <= chunk.length) {
+        batch = viewOf(chunk, at, length);
+        at += length;
+      } else {
+        this.#batch ??= new Filling(length);
+        at = this.#batch.fill(chunk, at);
+        if (!this.#batch.isFull) break;
+        batch = this.#batch.bytes;
+        this.#batch = undefined;
+      }
+      head.length = 0;
+      const nonce = this.#nonceOf(this.peerNonce, this.#read++);
+      const items = this.#host.codec.openBatch?.(batch, isSealed, nonce, this.ownNonce) ?? batch;
+      const error = typeof items === "string" ? items : this.#readItems(items);
+      if (error) return error;
+    }
+    return hasItems;
+  }
+
+  #readItems(items: Uint8Array): LinkError | undefined {
+    for (let at = 0; at < items.length && !this.isClosed; ) {
+      const kind = items[at]!;
+      const length = lengthAt(items, at);
+      const size = kind === Item.large ? 0 : length;
+      at += headBytes + size;
+      if (at > items.length) return "extension-malformed";
+      if (kind === Item.large) {
+        if (this.#large || length > maxFrameBytes) return "stream-too-large";
+        if (!this.#host.reserve(length)) return "queue-full";
+        this.#large = new Filling(length);
+      } else if (!this.#readItem(kind, viewOf(items, at - size, size))) return "extension-malformed";
+    }
+    return undefined;
+  }
+
+  #readItem(kind: number, content: Uint8Array): boolean {
+    switch (kind) {
+      case Item.piece: {
+        const large = this.#large;
+        if (large?.fill(content, 0) !== content.length) return false;
+        if (!large.isFull) return true;
+        this.#large = undefined;
+        this.#host.reserve(-large.length);
+        return this.#host.onItem(this, Item.frame, large.bytes);
+      }
+      case Item.bye:
+        this.isClosing = true;
+        this.#peerBye.isSent = true;
+        return true;
+      case Item.byeAck:
+        this.#bye.isAcked = true;
+        return this.#bye.isSent;
+      default:
+        return this.#host.onItem(this, kind, content);
+    }
+  }
+
+  #nonceOf(base: Uint8Array, count: number): Uint8Array {
+    const nonce = this.#nonce;
+    for (let i = 0, rest = count; i < nonce.length; i++, rest = Math.floor(rest / 256))
+      nonce[i] = base[i]! ^ (rest & 255);
+    return nonce;
+  }
+}
+
+/** Bytes of a known length that arrive in parts. */
+class Filling {
+  readonly bytes: Uint8Array;
+  length = 0;
+
+  constructor(size: number) {
+    this.bytes = new Uint8Array(size);
+  }
+
+  get isFull(): boolean {
+    return this.length === this.bytes.length;
+  }
+
+  /** Takes the missing bytes from `chunk` at `at`. Returns the offset after them. */
+  fill(chunk: Uint8Array, at: number): number {
+    const count = Math.min(this.bytes.length - this.length, chunk.length - at);
+    if (count > headBytes) this.bytes.set(viewOf(chunk, at, count), this.length);
+    else for (let i = 0; i < count; i++) this.bytes[this.length + i] = chunk[at + i]!;
+    this.length += count;
+    return at + count;
+  }
+}
+
+function writeHead(out: Uint8Array, at: number, kind: number, length: number): number {
+  out[at] = kind;
+  out[at + 1] = length >>> 16;
+  out[at + 2] = length >>> 8;
+  out[at + 3] = length;
+  return at + headBytes;
+}
+
+const lengthAt = (bytes: Uint8Array, at: number) => (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+
+/** Unlike `subarray`, this gives no Buffer of Node.js, whose `slice` would not copy. */
+const viewOf = (bytes: Uint8Array, at: number, length: number) =>
+  new Uint8Array(bytes.buffer, bytes.byteOffset + at, length);

@@ -1,0 +1,147 @@
+/**
+ * Model of a long-lived TCP connection (`StreamRequest` of kind `connection`): a handshake like any exchange, then bytes in order in
+ * both directions. Bytes on a cut link are sent again with exponential backoff. A host whose process has ended resets the connection.
+ */
+import type { ConnectionMachine, Machine, StreamReply, StreamRequest } from "@hearsay/core";
+import { Connection, type StreamsHost } from "./connection.ts";
+import type { SimNode } from "./sim-node.ts";
+
+/** Bytes that the systems of both ends buffer in one direction. */
+const windowBytes = 1024 * 1024;
+/** First and longest wait before a retransmission: ms. Linux gives up after about 15 minutes. */
+const [firstRetryMs, maxRetryMs] = [200, 120_000];
+
+/** One socket of a connection. */
+export class End<M extends Machine<E>, E> {
+  readonly node: SimNode<M, E>;
+  readonly id: number;
+  peer!: End<M, E>;
+  readonly #host: StreamsHost<M, E>;
+  readonly #generation: number;
+  /** Written chunks that the peer has not read; undefined stands for the end of the stream. */
+  readonly #unread: { readonly bytes: Uint8Array | undefined; at: number }[] = [];
+  #unreadBytes = 0;
+  #linkFreeAt = 0;
+  #isClosed = false;
+  #isLost = false;
+
+  constructor(host: StreamsHost<M, E>, node: SimNode<M, E>, id: number) {
+    this.#host = host;
+    this.node = node;
+    this.id = id;
+    this.#generation = node.generation;
+  }
+
+  get isOpen(): boolean {
+    return !this.#isClosed && this.node.alive && this.node.generation === this.#generation;
+  }
+
+  /** Returns false if the buffers are full. */
+  write(bytes: Uint8Array | undefined): boolean {
+    const host = this.#host;
+    const length = bytes?.length ?? 0;
+    const now = host.now();
+    host.ledger.streamSent(this.node.index, length);
+    host.traffic?.stream(now, this.node.index, this.peer.node.index, length);
+    this.#linkFreeAt = Math.max(now, this.#linkFreeAt) + host.network.sendingMs(length);
+    this.#unread.push({ bytes, at: this.#linkFreeAt + this.#delay() });
+    this.#unreadBytes += length;
+    if (this.#unread.length === 1) this.#deliver(firstRetryMs);
+    return this.#unreadBytes < windowBytes;
+  }
+
+  /** The machine has closed the socket, or its process has ended. */
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    if (this.node.hostUp) this.write(undefined);
+  }
+
+  /** A firewall or the peer's host has reset the connection. */
+  reset(): void {
+    this.#call((machine, now) => {
+      this.#isClosed = true;
+      machine.handleClose(this.id, now);
+    });
+  }
+
+  /** One of the hosts has another address: nothing arrives any more. */
+  lose(): void {
+    this.#isLost = true;
+    this.peer.#isLost = true;
+  }
+
+  #delay(): number {
+    if (this.#isLost || !this.peer.node.hostUp) return Number.POSITIVE_INFINITY;
+    return this.#host.network.streamDelay(this.node, this.peer.node, 0, this.#host.now());
+  }
+
+  #deliver(retryMs: number): void {
+    const host = this.#host;
+    const first = this.#unread[0];
+    if (first === undefined) return;
+    if (first.at !== Number.POSITIVE_INFINITY) host.at(first.at, () => this.#arrive());
+    else if (retryMs < maxRetryMs && this.node.hostUp && this.node.generation === this.#generation) {
+      host.at(host.now() + retryMs, () => {
+        const at = host.now() + this.#delay();
+        for (const chunk of this.#unread) if (chunk.at === Number.POSITIVE_INFINITY) chunk.at = at;
+        this.#deliver(2 * retryMs);
+      });
+    }
+  }
+
+  #arrive(): void {
+    const { peer } = this;
+    const until = Math.max(peer.node.stalledUntil, peer.node.blockedUntil);
+    if (!peer.isOpen) {
+      this.#unread.length = 0;
+      if (peer.#delay() !== Number.POSITIVE_INFINITY && peer.node.hostUp) this.reset();
+    } else if (until > this.#host.now()) this.#host.at(until, () => this.#arrive());
+    else {
+      const { bytes } = this.#unread.shift()!;
+      const wasFull = this.#unreadBytes >= windowBytes;
+      this.#unreadBytes -= bytes?.length ?? 0;
+      this.#deliver(firstRetryMs);
+      if (bytes) peer.#call((machine, now) => machine.handleBytes(peer.id, bytes, now));
+      else peer.reset();
+      if (wasFull && this.#unreadBytes < windowBytes) this.#call((machine) => machine.handleDrain(this.id));
+    }
+  }
+
+  /** Calls the machine as soon as its process runs. */
+  #call(call: (machine: ConnectionMachine, now: number) => void): void {
+    if (!this.isOpen) return;
+    const until = Math.max(this.node.stalledUntil, this.node.blockedUntil);
+    if (until > this.#host.now()) this.#host.at(until, () => this.#call(call));
+    else this.#host.run(this.node, (machine, now) => call(machine.connections!, now));
+  }
+}
+
+/** The handshake. */
+export class KeptConnection<M extends Machine<E>, E> extends Connection<M, E> {
+  readonly #dialling: End<M, E>;
+  readonly #onEnd: (end: End<M, E>) => void;
+
+  /** @param onEnd called for each of the two sockets, if the peer's machine keeps the connection */
+  constructor(host: StreamsHost<M, E>, from: SimNode<M, E>, request: StreamRequest, onEnd: (end: End<M, E>) => void) {
+    super(host, from, request);
+    this.#dialling = new End(host, from, request.id);
+    this.#onEnd = onEnd;
+  }
+
+  get id(): number {
+    return this.request.id;
+  }
+
+  protected override accept(to: SimNode<M, E>, payload: Uint8Array): StreamReply {
+    const reply = super.accept(to, payload);
+    if (reply.keep === undefined) return reply;
+    const end = new End(this.host, to, reply.keep);
+    end.peer = this.#dialling;
+    this.#dialling.peer = end;
+    this.#onEnd(end);
+    if (this.isOpen) this.#onEnd(this.#dialling);
+    else this.#dialling.close();
+    return reply;
+  }
+}

@@ -1,0 +1,115 @@
+/** Long-lived connections between members, on real sockets. */
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { lanConfig, MessageType, Rng } from "@hearsay/core";
+import { Handshake } from "@hearsay/mesh/connection-handshake";
+import { ConnectionTable, connectionLimits } from "@hearsay/mesh/connection-table";
+import { maxFrameBytes } from "@hearsay/mesh/connections/contract";
+import { Sealer } from "@hearsay/mesh/envelope";
+import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { nodeCipher, randomNonces } from "@hearsay/node/keys/cipher";
+import { Driver } from "@hearsay/node/network/driver";
+import { openSockets } from "@hearsay/node/network/sockets";
+import { createCodec, Keyring, type MemberlistCodecOptions } from "@hearsay/wire";
+import { expect, onTestFinished, test } from "vitest";
+import { Recorder, sendFrame } from "./connection-pool.ts";
+
+async function member(name: string, settings: MemberlistCodecOptions) {
+  const sockets = await openSockets("127.0.0.1", 0);
+  const recorder = new Recorder();
+  const codec = createCodec({ cipherFactory: nodeCipher, nonceSource: randomNonces(), ...settings });
+  // No member is declared dead while a test keeps the thread busy.
+  const config = { ...lanConfig, suspicionMult: 100 };
+  const options = {
+    name,
+    addr: Uint8Array.of(127, 0, 0, 1),
+    port: sockets.port,
+    config,
+    codec,
+    rng: new Rng(sockets.port),
+  };
+  const machine = new ExtendedSerf(options, [() => recorder]);
+  const onFailure = (error: unknown) => expect.fail(String(error));
+  const driver = new Driver({ machine, sockets, streamTimeoutMs: 10_000, onEvent: () => {}, onFailure });
+  onTestFinished(() => driver.close());
+  driver.start();
+  const send = (to: string, id: number, length?: number) =>
+    driver.run((now) => machine.run(now, () => sendFrame(machine.scope, to, id, length)));
+  const ids = () => recorder.frames.map(({ id }) => id);
+  return { machine, driver, recorder, send, ids, at: { address: "127.0.0.1", port: sockets.port } };
+}
+
+async function pair(settings: MemberlistCodecOptions = {}) {
+  const [a, b] = [await member("a", settings), await member("b", settings)];
+  a.driver.run((now) => a.machine.join(b.at, now));
+  await expect.poll(() => a.machine.scope.peers.find("b") && b.machine.scope.peers.find("a")).toBeDefined();
+  return { a, b };
+}
+
+test.each([
+  ["plain", {}],
+  ["with a label and a key", { label: "pool", keyring: new Keyring([new Uint8Array(16)]) }],
+])("frames of all sizes cross in both directions on one socket: %s", async (_, settings) => {
+  const { a, b } = await pair(settings);
+  const sizes = [maxFrameBytes, maxFrameBytes, 65_537, ...Array.from({ length: 3000 }, (_, i) => 5 + (i % 2000))];
+  for (const [id, size] of sizes.entries())
+    for (const [from, to] of [
+      [a, "b"],
+      [b, "a"],
+    ] as const)
+      from.send(to, id, size);
+  await expect.poll(() => a.ids().length + b.ids().length).toBe(2 * sizes.length);
+  for (const { ids, recorder, machine } of [a, b]) {
+    expect(ids().filter((id) => id > 2)).toEqual([...sizes.keys()].slice(3));
+    expect(ids().indexOf(3)).toBeLessThan(ids().indexOf(0));
+    expect([recorder.disconnects, machine.scope.get(ConnectionTable).counters.opened]).toEqual([[], 1]);
+  }
+});
+
+test("a node that closes writes its last frames, and its peer sees the end", async () => {
+  const { a, b } = await pair();
+  a.send("b", 1);
+  await expect.poll(b.ids).toEqual([1]);
+  a.send("b", 2);
+  await a.driver.close();
+  await expect.poll(() => b.recorder.disconnects.map(({ cause }) => cause)).toEqual(["lost"]);
+  expect(b.ids()).toEqual([1, 2]);
+});
+
+/** Opens a connection to `to` in the name of member a, as far as the welcome. */
+async function greet(to: Awaited<ReturnType<typeof member>>): Promise<Socket> {
+  const socket = connect(to.at.port, to.at.address).on("error", () => {});
+  onTestFinished(() => void socket.destroy());
+  const payload = new Sealer("a").seal(new Handshake("a", "b", undefined).hello(new Uint8Array(12)));
+  socket.write(createCodec().encodeStream({ type: MessageType.user, payload }, true));
+  await once(socket, "data");
+  return socket;
+}
+
+test("a peer that opens a thousand connections keeps one, and does not disturb the open one", async () => {
+  const { a, b } = await pair();
+  a.send("b", 1);
+  await expect.poll(b.ids).toEqual([1]);
+  const sockets: Socket[] = [];
+  for (let i = 0; i < 10; i++) sockets.push(...(await Promise.all(Array.from({ length: 100 }, () => greet(b)))));
+  await expect.poll(() => sockets.filter(({ destroyed }) => !destroyed).length).toBeLessThanOrEqual(1);
+  a.send("b", 2);
+  await expect.poll(b.ids).toEqual([1, 2]);
+  expect(a.recorder.disconnects).toEqual([]);
+});
+
+test("a peer that never reads fills one bounded queue", async () => {
+  const { b } = await pair();
+  const socket = (await greet(b)).pause();
+  // A batch with the confirmation.
+  socket.write(Uint8Array.of(0, 0, 0, 4, 5, 0, 0, 0));
+  const table = b.machine.scope.get(ConnectionTable);
+  await expect.poll(() => table.isOpen("a")).toBe(true);
+  for (let id = 0; id < 200; id++) {
+    b.send("a", id, 1_000_000);
+    await new Promise(setImmediate);
+  }
+  expect(table.counters.queuedBytes).toBeLessThanOrEqual(connectionLimits.peerQueueBytes);
+  // The rest is in the buffers of the system.
+  expect(table.counters.bytesSent).toBeLessThan(64_000_000);
+});
