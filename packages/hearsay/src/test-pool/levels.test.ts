@@ -53,29 +53,6 @@ test("a bridge that leaves first relays the events of its zone", async () => {
   expect(seen.size).toBe(300);
 });
 
-test("a message for other zones waits while their zone has no bridge, with a warning", async () => {
-  const warnings: string[] = [];
-  const ignore = () => {};
-  const warn = (_: object, text: string) => void (text.includes("channels") && warnings.push(text));
-  const logger = { trace: ignore, debug: ignore, info: ignore, warn, error: ignore };
-  // Only the first node of each zone can be a bridge.
-  const [bridge, other] = zoneOf("eu", 2, 0) as [TestNodeOptions, TestNodeOptions];
-  const pool = await createTestPool({ nodes: [bridge, { ...other, logger }, ...zoneOf("us", 1)] });
-  await pool.advance("10s");
-  pool.crash(0);
-  await pool.advance("10s");
-  const channel = pool.nodes[1]!.channel("news", { scope: "all" });
-  let published = 0;
-  const both = Promise.all([1, 2].map((value) => channel.publish(value).then(() => published++)));
-  await pool.advance("40s");
-  const warning = "2 messages to channels of other zones wait: no bridge of this zone has taken any for 15 s";
-  expect([published, warnings]).toEqual([0, [warning]]);
-  await pool.restart(0);
-  await pool.until(both, "1m");
-  await pool.advance("2m");
-  expect(warnings).toHaveLength(1);
-});
-
 test("a query reaches the members of all zones", async () => {
   const pool = await createTestPool({ nodes: [...zoneOf("eu", 3), ...zoneOf("us", 2), ...zoneOf("asia", 1)] });
   for (const node of pool.nodes) node.on("query", (query) => void query.respond(query.name));

@@ -16,11 +16,12 @@ describe("start and stop", () => {
     const b = await agent("-node=b", `-join=${a.gossip}`);
     expect(b.out).toContain("Join completed. Synced with 1 initial agents");
     await expect.poll(() => ok("members", `-rpc-addr=${a.rpc}`)).toContain("b");
-    expect(await ok("members", `-rpc-addr=${b.rpc}`)).toBe(
-      `a  ${a.gossip}  alive  dc=x,hs=3scadwqkht,role=web\nb  ${b.gossip}  alive  hs=3scadwqkht\n`,
-    );
+    const members = await ok("members", `-rpc-addr=${b.rpc}`);
+    // The letters depend on the list of features.
+    const [hs] = /hs=\d[a-z]+/.exec(members)!;
+    expect(members).toBe(`a  ${a.gossip}  alive  dc=x,${hs},role=web\nb  ${b.gossip}  alive  ${hs}\n`);
     expect(await ok("members", "-rpc-addr", a.rpc, "-detailed", "-name=b")).toBe(
-      `b  ${b.gossip}  alive  hs=3scadwqkht  Protocol Version: 5  Available Protocol Range: [2, 5]\n`,
+      `b  ${b.gossip}  alive  ${hs}  Protocol Version: 5  Available Protocol Range: [2, 5]\n`,
     );
     expect(JSON.parse(await ok("members", `--rpc-addr=${a.rpc}`, "-format=json", "-tag=role=w.*"))).toEqual({
       members: [
@@ -28,7 +29,7 @@ describe("start and stop", () => {
           name: "a",
           addr: a.gossip,
           port: Number(a.gossip.split(":")[1]),
-          tags: { dc: "x", hs: "3scadwqkht", role: "web" },
+          tags: { dc: "x", hs: expect.any(String), role: "web" },
           status: "alive",
           protocol: { max: 5, min: 2, version: 5 },
         },
@@ -45,7 +46,7 @@ describe("start and stop", () => {
     expect(await failure("why", "nobody", `-rpc-addr=${b.rpc}`)).toBe('Error: no member is or was called "nobody"');
     expect(await ok("leave", `-rpc-addr=${b.rpc}`)).toBe("Graceful leave complete\n");
     expect(await b.code).toBe(0);
-    await expect.poll(() => ok("members", `-rpc-addr=${a.rpc}`)).toMatch(/^b .* left +hs=3scadwqkht$/m);
+    await expect.poll(() => ok("members", `-rpc-addr=${a.rpc}`)).toMatch(/^b .* left +hs=\w+$/m);
     expect(a.out).toMatch(/\[INFO\] serf: EventMemberJoin: b 127\.0\.0\.1\n/);
     expect(a.out).toMatch(/\[INFO\] serf: EventMemberLeave: b 127\.0\.0\.1\n/);
   });
@@ -91,14 +92,14 @@ describe("start and stop", () => {
     await expect
       .poll(() => ok("info", `-rpc-addr=${a.rpc}`))
       .toContain("event_handlers:\n\tmember-join[role=web]: = z\n\tquery: = y\n");
-    await expect.poll(() => ok("members", `-rpc-addr=${a.rpc}`)).toContain("alive  b=2,hs=3scadwqkht\n");
+    await expect.poll(() => ok("members", `-rpc-addr=${a.rpc}`)).toMatch(/alive {2}b=2,hs=\w+\n/);
     await expect.poll(() => a.out).toContain("[INFO] agent: configuration reloaded");
     // An invalid handler changes nothing.
     config.write({ event_handlers: ["bogus=x"], tags: {} });
     signal("SIGHUP");
     await expect.poll(() => a.out).toContain("Invalid event script: Event 'bogus' invoking 'x'");
     expect(await ok("info", `-rpc-addr=${a.rpc}`)).toContain("member-join[role=web]: = z");
-    expect(await ok("members", `-rpc-addr=${a.rpc}`)).toContain("alive  b=2,hs=3scadwqkht\n");
+    expect(await ok("members", `-rpc-addr=${a.rpc}`)).toMatch(/alive {2}b=2,hs=\w+\n/);
     config.remove();
   });
 

@@ -45,27 +45,6 @@ describe.each(variants)("$where", (variant) => {
     expect(await outcome(() => eu.setTags({ zone: "us" }))).toBe("BAD_OPTION");
   });
 
-  here("a channel of all zones is another one than that of the zone, and continues at a saved position", async () => {
-    const [eu, us] = (await startZones(["eu", "us"])) as [HearsayNode, HearsayNode];
-    await connected([eu, us]);
-    const wide = us.channel<number>("x", { scope: "all" });
-    const [messages, others] = [wide.subscribe(), us.channel("x").subscribe()];
-    await Promise.all([messages.ready, others.ready]);
-    const numbers = Array.from({ length: 600 }, (_, i) => i);
-    await Promise.all(numbers.map((i) => eu.channel("x", { scope: "all" }).publish(i)));
-    const received: number[] = [];
-    for await (const { from, value, missed } of messages) {
-      expect([from, missed]).toEqual(["web-1.eu", 0]);
-      if (received.push(value) === 300) break;
-    }
-    const later = wide.subscribe({ position: messages.position });
-    for await (const { value } of later) if (received.push(value) === 600) break;
-    expect(received).toEqual(numbers);
-    await us.channel("x").publish("here");
-    expect((await others.next()).value).toMatchObject({ from: "web-1", value: "here", seq: 1 });
-    expect(await outcome(async () => eu.channel("x", { scope: "region" }))).toBe("UNSUPPORTED");
-  });
-
   here("a ticket for name.zone admits a member in all zones, and a revocation reaches them", async () => {
     const folder = mkdtempSync(join(tmpdir(), "hearsay-levels-"));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

@@ -118,7 +118,7 @@ describe("agents of other kinds", () => {
     ]) {
       expect(await failure(...words, at(b))).toMatch(/: Replicated state is off on this agent$/);
     }
-    expect(await ok("members", at(b))).toMatch(/^a .* alive {2}hs=3scadwqkht\nb .* alive\n$/);
+    expect(await ok("members", at(b))).toMatch(/^a .* alive {2}hs=\dsca[a-z]*\nb .* alive\n$/);
   });
 
   test("-detector=phi: the same commands", async () => {

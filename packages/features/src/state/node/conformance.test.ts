@@ -325,14 +325,15 @@ describe.each(variants)("$where", (variant) => {
     // The tag `hs` shows which members use phi.
     await until(() => a.members().every(({ capabilities }) => !capabilities.includes("q")), "the tags");
     expect(a.member("b")?.phi).toBeGreaterThanOrEqual(0);
+    const letters = expect.stringMatching(/^scadwk[a-z]*$/);
     expect(a.members().map((member) => [member.capabilities, member.tags, "phi" in member])).toEqual([
-      ["scadwkht", { role: "a" }, true],
-      ["scadwkht", { role: "b" }, true],
+      [letters, { role: "a" }, true],
+      [letters, { role: "b" }, true],
       ["", { role: "c" }, false],
     ]);
     await a.setTags({ role: "new" });
     await until(() => b.member("a")?.tags.role === "new", "the tag");
-    expect(b.member("a")).toMatchObject({ capabilities: "scadwkht", tags: { role: "new" } });
+    expect(b.member("a")).toMatchObject({ capabilities: letters, tags: { role: "new" } });
     expect(await outcome(() => a.setTags({ hs: "1" }))).toBe("BAD_OPTION");
     expect(await outcome(() => start("d", { tags: { hs: "1" } }))).toBe("BAD_OPTION");
     expect(await outcome(() => a.setTags({ big: "x".repeat(502) }))).toBe("TAGS_TOO_LARGE");

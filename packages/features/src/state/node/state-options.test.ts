@@ -9,7 +9,7 @@ test("without options, a node has state and writes no file", () => {
   const defaults = { config: {}, saveIntervalMs: 10_000, file: undefined };
   const states = [{}, { protocol: 3 }, { protocol: 2 }, { state: false }].map((options) => settingsOf(options).state);
   expect(states).toEqual([defaults, defaults, undefined, undefined]);
-  const given = { state: { syncNodes: 2 }, phi: { raisePhi: 2 }, channels: { maxMessages: 5 } };
+  const given = { state: { syncNodes: 2 }, phi: { raisePhi: 2 } };
   expect(settingsOf(given)).toMatchObject({ ...given, state: { config: given.state } });
 });
 
@@ -22,12 +22,6 @@ const wrong: [StateNodeOptions, option: string][] = [
   [{ crashGraceMs: -1 }, "crashGraceMs"],
   [{ state: { syncNodes: 0 } }, "state"],
   [{ phi: { raisePhi: -1 } }, "phi"],
-  [{ channels: { maxMessages: 0 } }, "channels.maxMessages"],
-  [{ channels: { maxMessages: 1.5 } }, "channels.maxMessages"],
-  [{ channels: { maxMessages: 1_000_001 } }, "channels.maxMessages"],
-  [{ channels: { maxBytes: 1023 } }, "channels.maxBytes"],
-  [{ channels: { maxAgeMs: 999 } }, "channels.maxAgeMs"],
-  [{ channels: { maxTotalBytes: 1023 } }, "channels.maxTotalBytes"],
 ];
 
 test.each(wrong)("%o is refused", (options, option) => {

@@ -1,8 +1,8 @@
 /** Channels of two zones with one bridge each. Whole pools are in `sim/src/wide-channels.test.ts`. */
 import { beforeEach, expect, test } from "vitest";
-import type { ChannelEvent } from "../../channels/protocol/channels.ts";
-import { type LinkedMember, LinkedZones } from "./testing/linked-zones.ts";
-import { channelsIn, type WideChannels } from "./testing/scope-calls.ts";
+import { type LinkedMember, LinkedZones } from "../../levels/protocol/testing/linked-zones.ts";
+import { channelsIn, type WideChannels } from "../../levels/protocol/testing/scope-calls.ts";
+import type { ChannelEvent } from "./channels.ts";
 
 type Member = LinkedMember<WideChannels>;
 

@@ -1,0 +1,61 @@
+/** Channels of all zones, in whole nodes. */
+
+import { createTestPool } from "hearsay/testing";
+import { afterEach, describe, expect, test } from "vitest";
+import { freePort, loopback } from "../../../../../tests/loopback.ts";
+import { Nodes, outcome, variants } from "../../../../node/src/testing/variants.ts";
+
+test("a message for other zones waits while their zone has no bridge, with a warning", async () => {
+  const warnings: string[] = [];
+  const ignore = () => {};
+  const warn = (_: object, text: string) => void (text.includes("channels") && warnings.push(text));
+  const logger = { trace: ignore, debug: ignore, info: ignore, warn, error: ignore };
+  // Only the first node of each zone can be a bridge.
+  const inZone = (zone: string, i: number) => ({ name: `${zone}-${i}`, tags: { zone }, levels: { bridges: 0 } });
+  const pool = await createTestPool({
+    nodes: [inZone("eu", 0), { ...inZone("eu", 1), logger }, { ...inZone("us", 0), levels: {} }],
+  });
+  await pool.advance("10s");
+  pool.crash(0);
+  await pool.advance("10s");
+  const channel = pool.nodes[1]!.channel("news", { scope: "all" });
+  let published = 0;
+  const both = Promise.all([1, 2].map((value) => channel.publish(value).then(() => published++)));
+  await pool.advance("40s");
+  const warning = "2 messages to channels of other zones wait: no bridge of this zone has taken any for 15 s";
+  expect([published, warnings]).toEqual([0, [warning]]);
+  await pool.restart(0);
+  await pool.until(both, "1m");
+  await pool.advance("2m");
+  expect(warnings).toHaveLength(1);
+});
+
+describe.each(variants)("$where", (variant) => {
+  const here = test.skipIf(variant.missing);
+  const nodes = new Nodes(variant);
+  afterEach(() => nodes.close());
+
+  here("a channel of all zones is another one than that of the zone, and continues at a saved position", async () => {
+    const seeds = [`${loopback}:${await freePort()}`, `${loopback}:${await freePort()}`];
+    const start = (zone: string, i: number) =>
+      nodes.start("web-1", { tags: { zone }, levels: { bind: seeds[i]!, seeds } });
+    const [eu, us] = await Promise.all([start("eu", 0), start("us", 1)]);
+    for (const node of [eu, us]) await expect.poll(async () => (await node.zones()).bridges).toHaveLength(2);
+    const wide = us.channel<number>("x", { scope: "all" });
+    const [messages, others] = [wide.subscribe(), us.channel("x").subscribe()];
+    await Promise.all([messages.ready, others.ready]);
+    const numbers = Array.from({ length: 600 }, (_, i) => i);
+    await Promise.all(numbers.map((i) => eu.channel("x", { scope: "all" }).publish(i)));
+    const received: number[] = [];
+    for await (const { from, value, missed } of messages) {
+      expect([from, missed]).toEqual(["web-1.eu", 0]);
+      if (received.push(value) === 300) break;
+    }
+    const later = wide.subscribe({ position: messages.position });
+    for await (const { value } of later) if (received.push(value) === 600) break;
+    expect(received).toEqual(numbers);
+    await us.channel("x").publish("here");
+    expect((await others.next()).value).toMatchObject({ from: "web-1", value: "here", seq: 1 });
+    expect(await outcome(async () => eu.channel("x", { scope: "region" }))).toBe("UNSUPPORTED");
+  });
+});
