@@ -1,11 +1,14 @@
 /** Long-lived connections between members, in the simulator. */
 import { Rng } from "@hearsay/core";
+import { identityExtension } from "@hearsay/features/identity/protocol/extension";
+import { Step } from "@hearsay/mesh/connection-handshake";
 import { ConnectionTable, connectionLimits } from "@hearsay/mesh/connection-table";
 import { type Frame, maxFrameBytes, smallFrameBytes } from "@hearsay/mesh/connections/contract";
 import { nodeCipher, randomNonces } from "@hearsay/node/keys/cipher";
 import { createCodec, Keyring } from "@hearsay/wire";
 import { describe, expect, test } from "vitest";
 import { causesAt, FramePool, idsAt, recorderOf } from "./connection-pool.ts";
+import { identities } from "./identities.ts";
 
 type Node = FramePool["nodes"][number];
 const tableOf = (node: Node) => node.machine.scope.get(ConnectionTable);
@@ -262,6 +265,42 @@ describe("with encryption", () => {
     pool.send(a, b, 3);
     world.run(10);
     expect([idsAt(b), dropsOf(b)[reason], causesAt(b)]).toEqual([ids, 1, ["lost"]]);
+  });
+});
+
+describe("in the mode enforce", () => {
+  function signing() {
+    const identityOf = identities();
+    const pool = new FramePool({}, (name) => ({ before: [identityExtension(identityOf(name).identity)] }));
+    const [a, b, c] = [pool.add(), pool.add(), pool.add()];
+    for (const node of [b, c]) pool.join(node, a);
+    pool.world.run(5000);
+    return { pool, world: pool.world, a, b, c };
+  }
+
+  test("signing members connect", () => {
+    const { pool, world, a, b } = signing();
+    pool.send(a, b, 1);
+    world.run(10);
+    expect(idsAt(b)).toEqual([1]);
+  });
+
+  test.each([
+    ["hello", "a", Step.hello],
+    ["welcome", "b", Step.welcome],
+    ["confirmation", "a", Step.confirm],
+  ] as const)("a %s with the signature of another member opens no connection", (_, signer, step) => {
+    const started = signing();
+    const { pool, world, a, b, c } = started;
+    const attestor = started[signer].machine.scope.attestor!;
+    const prove = attestor.prove.bind(attestor);
+    const other = c.machine.scope.attestor!;
+    // The step follows the prefix of the statement.
+    attestor.prove = (statement) => (statement[20] === step ? other.prove(statement) : prove(statement));
+    pool.send(a, b, 1);
+    world.run(6000);
+    expect([idsAt(b), causesAt(a).length]).toEqual([[], 1]);
+    expect(Object.keys((signer === "a" ? b : a).machine.scope.drops()).join()).toContain("data-invalid");
   });
 });
 

@@ -45,6 +45,7 @@ import type { ExtensionEvent, ExtensionFactory, SerfHooks, ZoneScope } from "./e
 import { Extensions } from "./extensions.ts";
 import { FirstSync } from "./first-sync.ts";
 import { Handoff } from "./handoff.ts";
+import { PacketDetour } from "./packet-detour.ts";
 import type { MeshEvent, MeshOptions } from "./types.ts";
 import { isLearning, ZoneFinder } from "./zone-finder.ts";
 
@@ -377,6 +378,9 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
           for (const extension of extensions) extension.onZoneChanged?.(event.member.name, now);
         break;
       }
+      case "stream-only":
+        if (this.isExtended && !scope.find(PacketDetour)) scope.detour.onSerfEvent(event, now);
+        break;
       case "ping-complete":
         this.#zoneFinder?.onPing(event.member.name, event.rttMs);
         break;

@@ -28,8 +28,10 @@ export interface Extension {
   /** First bytes of the messages for `onMessage`, and of those for `onRequest`. */
   readonly types?: readonly number[];
   readonly streamTypes?: readonly number[];
-  /** First bytes of the frames for `onFrame`. Other frames go to `onMessage`, like packets. */
+  /** First bytes of the frames for `onFrame`. */
   readonly frameTypes?: readonly number[];
+  /** Whether the messages for `onMessage` travel by connection where packets do not arrive (`packet-detour.ts`). */
+  readonly mayDetour?: boolean;
   /** Set if the extension holds replicated data. */
   readonly data?: HeldData;
   /** With `data`: the capability of the peers that hold them, too. */
@@ -187,7 +189,7 @@ export interface ZoneScope extends Scope {
   readonly names: NameTable | undefined;
   /** The generator that `rng` is forked from. */
   readonly rootRng: Rng;
-  /** Largest message that fits a packet of the configured size: bytes. `maxBytes` is at least 512. */
+  /** Largest message that fits a packet of the configured size: bytes. `maxBytes` is at least 512, and also fits an MTU of 1,280. */
   readonly fittingBytes: number;
   /** Time of the present call. */
   readonly now: number;

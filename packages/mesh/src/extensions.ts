@@ -9,6 +9,7 @@ import {
   emptyBytes,
   envelopeType,
   Fifo,
+  lanConfig,
   type NameTable,
   type Rng,
   reportDrop,
@@ -26,11 +27,14 @@ import type { Extension, ExtensionClass, ExtensionEvent, Packet, Stream, ZoneSco
 import { ExtensionList } from "./extension-list.ts";
 import type { Handoff } from "./handoff.ts";
 import { OwnZone } from "./own-zone.ts";
+import { PacketDetour } from "./packet-detour.ts";
 import type { ExtensionDropReason, MeshOptions } from "./types.ts";
 import { ZoneStreams } from "./zone-streams.ts";
 
 /** Overhead of a user message in a packet: the message type, a checksum, and a reserve. */
 const framingBytes = 16;
+/** The payload of a UDP packet at the smallest MTU of IPv6, 1,280, which many tunnels have: bytes. */
+const narrowPacketBytes = 1232;
 
 /** The machine that drives the scope. */
 interface Owner {
@@ -49,6 +53,7 @@ export class Extensions implements ZoneScope {
   readonly names: NameTable | undefined;
   readonly rootRng: Rng;
   readonly fittingBytes: number;
+  readonly maxBytes: number;
   readonly traffic = { packetsSent: 0, bytesSent: 0, packetsReceived: 0, bytesReceived: 0 };
   readonly list = new ExtensionList();
   readonly streams: ZoneStreams;
@@ -70,6 +75,7 @@ export class Extensions implements ZoneScope {
   readonly #outbox: Packet[] = [];
   readonly #randomBytes: MeshOptions["randomBytes"];
   #nonces: Rng | undefined;
+  #detour: PacketDetour | undefined;
 
   constructor(owner: Owner, options: MeshOptions) {
     const { name, tags = {}, config, codec, rng, names, wallOffsetMs = 0 } = options;
@@ -86,6 +92,9 @@ export class Extensions implements ZoneScope {
     this.#sealer = new Sealer(name);
     this.streams = new ZoneStreams(codec, this.#sealer);
     this.fittingBytes = config.maxPacketBytes - codec.packetOverhead() - framingBytes - this.#sealer.overhead;
+    // A size above the default says that the network carries such packets.
+    const surplus = config.maxPacketBytes > lanConfig.maxPacketBytes ? 0 : config.maxPacketBytes - narrowPacketBytes;
+    this.maxBytes = Math.max(512, this.fittingBytes - Math.max(0, surplus));
   }
 
   // For extensions and their callers
@@ -99,8 +108,10 @@ export class Extensions implements ZoneScope {
     return this.table;
   }
 
-  get maxBytes(): number {
-    return Math.max(512, this.fittingBytes);
+  /** Made at the first sign that packets do not arrive. */
+  get detour(): PacketDetour {
+    this.#detour ??= this.list.add(new PacketDetour(this));
+    return this.#detour;
   }
 
   get rng(): Rng {
@@ -208,10 +219,15 @@ export class Extensions implements ZoneScope {
 
   /** Handles a frame of a connection. False if it is malformed. */
   handleFrame(from: CapablePeer, body: Uint8Array, now: number): boolean {
+    if (body[0] === connectionMessageType) {
+      const message = this.detour.unwrap(from, body, now);
+      const extension = this.list.receiver("types", message[0]);
+      this.#dispatch(from, message, extension?.mayDetour ? extension : undefined, from.endpoint, now);
+      return true;
+    }
     const extension = this.list.receiver("frameTypes", body[0]);
-    if (extension) return extension.onFrame!(from, body, now);
-    this.#dispatch(from, body, this.list.receiver("types", body[0]), from.endpoint, now);
-    return true;
+    if (extension === undefined) this.drop("extension-unknown-type", from.endpoint);
+    return extension?.onFrame?.(from, body, now) ?? true;
   }
 
   randomBytes(length: number): Uint8Array {
@@ -253,7 +269,9 @@ export class Extensions implements ZoneScope {
     this.list.flush(this.#outbox, this.#transmit);
   }
 
-  readonly #transmit = ({ to, bytes }: Packet): void => {
+  readonly #transmit = (packet: Packet): void => {
+    const { to, bytes } = packet;
+    if (this.#detour && this.list.receiver("types", bytes[0])?.mayDetour && this.#detour.take(packet, this.now)) return;
     const endpoint = typeof to === "string" ? this.peers.find(to)?.endpoint : to;
     if (endpoint === undefined) return;
     const sealed = this.#sealer.seal(bytes);

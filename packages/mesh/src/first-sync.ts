@@ -42,6 +42,7 @@ interface Source {
 
 export class FirstSync implements Extension {
   readonly types = types;
+  readonly mayDetour = true;
   /** A new member asks before gossip has made it known, and asks again. */
   readonly strangers = "packets";
   readonly #scope: Extensions;

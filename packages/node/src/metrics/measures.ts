@@ -4,6 +4,7 @@
  */
 
 import type { Swim, SwimCounters } from "@hearsay/core";
+import { ConnectionTable } from "@hearsay/mesh/connection-table";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { Member, NodeStats } from "../api/api.ts";
 import type { MemberlistStats } from "../api/memberlist-api.ts";
@@ -50,6 +51,12 @@ const measureNames = [
   "queryQueueAgeMs",
   /** Members that were asked to acknowledge a beacon. */
   "beaconReceivers",
+  /** Long-lived connections. */
+  "connections",
+  "connectionsLost",
+  "connectionBytesSent",
+  "connectionBytesReceived",
+  "connectionQueueBytes",
 ] as const;
 
 type MeasureName = (typeof measureNames)[number];
@@ -109,8 +116,12 @@ export function measuresOf({ machine, events, beacons, loopDelay }: MeasuredPart
   const { serf, swim } = machine;
   const ages = serf.queueAgesMs(now);
   const recentlyLeft = swim.leftCount;
+  const table = machine.scope.find(ConnectionTable);
+  const { lost = 0, bytesSent = 0, bytesReceived = 0, queuedBytes = 0 } = table?.counters ?? {};
   return {
     ...poolMeasuresOf(swim, events, loopDelay, now),
+    ...{ connections: table?.size ?? 0, connectionsLost: lost, connectionQueueBytes: queuedBytes },
+    ...{ connectionBytesSent: bytesSent, connectionBytesReceived: bytesReceived },
     recentlyDead: swim.memberCount - swim.aliveCount - recentlyLeft,
     recentlyLeft,
     flaps: serf.stats().flaps,

@@ -158,6 +158,23 @@ export function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
       read: ({ members }) => zoneCounts(members()),
     },
     gauge("hearsay_watchers", "watchers", "Members that watch this process by an idle connection."),
+    gauge(
+      "hearsay_connections",
+      "connections",
+      "Long-lived TCP connections to members, including those whose handshake runs.",
+    ),
+    counter(
+      "hearsay_connections_lost_total",
+      "connectionsLost",
+      "Long-lived connections that were cut off or fell silent.",
+    ),
+    counter("hearsay_connection_sent_bytes_total", "connectionBytesSent", "Bytes written to long-lived connections."),
+    counter(
+      "hearsay_connection_received_bytes_total",
+      "connectionBytesReceived",
+      "Bytes read from long-lived connections.",
+    ),
+    gauge("hearsay_connection_queue_bytes", "connectionQueueBytes", "Bytes that wait for a long-lived connection."),
     {
       name: "hearsay_queue_length",
       type: "gauge",

@@ -26,6 +26,7 @@ export function countersExtension(generation: number, settings: CounterSettings 
 export class Counters extends EndingCounters implements Extension {
   readonly label = "counters";
   readonly types = types;
+  readonly mayDetour = true;
   readonly letter: string;
   readonly table: CounterTable;
   readonly #scope: Scope;

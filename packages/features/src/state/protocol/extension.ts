@@ -42,6 +42,7 @@ export class StateExtension implements Extension, HeldData {
   readonly label = "state";
   readonly types: readonly number[];
   readonly streamTypes = streamTypes;
+  readonly mayDetour = true;
   readonly letter: string;
   /** Its commands belong in `Scope.run`. A wall clock that is set here holds only until the next input. */
   readonly replica: ReplicatedState;
