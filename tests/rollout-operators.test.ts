@@ -15,7 +15,7 @@ async function complete(fleet: Fleet, version: string): Promise<void> {
   await fleet.run(10);
 }
 
-/** Makes the pool's keys those of an earlier moment. */
+/** Restores the pool's keys to an earlier moment. */
 async function replay(fleet: Fleet, keys: ReadonlyMap<string, Uint8Array>): Promise<void> {
   for (const key of fleet.keys().keys()) if (!keys.has(key)) await fleet.forge(key, undefined);
   for (const [key, value] of keys) await fleet.forge(key, value);

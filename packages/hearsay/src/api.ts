@@ -1,4 +1,4 @@
-/** The public types of a node, composed of those of the frame and of each feature. `createNode` returns a `HearsayNode`. */
+/** The public types of a node, composed of the types of the frame and of each feature. `createNode` returns a `HearsayNode`. */
 
 import type { AggregateApi } from "@hearsay/features/aggregates/node/aggregate-api";
 import type { ChannelApi, ChannelNodeOptions } from "@hearsay/features/channels/node/channel-api";

@@ -100,7 +100,7 @@ export class ExtensionList {
 
   /**
    * Empties the queues of packets.
-   * @param direct the packets of `Scope.send`. They follow those of the first extension; seeded histories depend on this order
+   * @param direct the packets of `Scope.send`. They follow the first extension's packets; seeded histories depend on this order
    */
   flush(direct: Packet[], send: (packet: Packet) => void): void {
     const some = this.#senders;

@@ -179,7 +179,7 @@ export class Extensions implements ZoneScope {
 
   // For the owner
 
-  /** The tags with those of the extensions, and with their capabilities. */
+  /** Adds the tags and the capabilities of the extensions. */
   tagsWith(tags: Tags): Tags {
     const { all } = this.list;
     const letters = all.map((extension) => extension.letters?.(tags) ?? "").join("");

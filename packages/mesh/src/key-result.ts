@@ -24,7 +24,7 @@ export interface KeyResult {
   /** `list` only: number of members that encrypt with each key, by the key in base64. */
   readonly primaryKeys: Readonly<Record<string, number>>;
   /**
-   * With the scope `"all"`: the result of each zone, that of this node first. The fields above then have the sums, members of other zones are
+   * With the scope `"all"`: the result of each zone, this node's zone first. The fields above then have the sums, members of other zones are
    * called `name.zone`, and at most 100 of each zone are named.
    */
   readonly zones?: readonly KeyResultOfZone[];

@@ -14,7 +14,7 @@ export class ZoneStreams {
   readonly #waiting = new Map<number, { readonly to: Endpoint; readonly isBare: boolean }>();
   /** The number for the next accepted stream that is answered later. */
   nextAccepted = 1;
-  /** Number of the last opened stream: negative, while those of Serf are positive. */
+  /** Number of the last opened stream. It is negative, because Serf's streams have the positive numbers. */
   #lastId = 0;
 
   constructor(codec: Codec, sealer: Sealer) {

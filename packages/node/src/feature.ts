@@ -40,7 +40,7 @@ export interface Feature<S extends object | undefined = object | undefined, Port
   extensions?(settings: NodeSettings, context: MachineContext, saved: Saved | undefined): readonly ExtensionFactory[];
   /** Makes the `Service` for `host.scope`. Returns undefined if the feature is off. */
   open?(host: Host, saved: Saved): S;
-  /** @param port that of the zone */
+  /** @param port the port of the zone's service */
   api?(host: ApiHost, port: Port): ApiPart;
   /** Needed only if the port has synchronous methods. Loaded only with `isolate`. */
   mirror?(): Promise<Mirroring<NonNullable<S>, Port>>;
@@ -90,7 +90,7 @@ export interface Service {
   /** Called after `stop`, when the last events were delivered. */
   close?(): void | Promise<void>;
   keepProcess?(keeps: boolean): void;
-  /** Number of dropped messages by reason, in addition to those of the zone's scope. */
+  /** Number of dropped messages by reason, in addition to the drops of the zone's scope. */
   drops?(): Readonly<Record<string, number>>;
   measures?(): Measures | undefined;
   /** Further fields of a member. After a change, call `Host.onChanged`. */

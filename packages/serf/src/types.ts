@@ -14,7 +14,7 @@ export interface SerfOptions extends Omit<SwimOptions, "meta" | "delegateVersion
   readonly serfConfig?: Partial<SerfConfig>;
   /** The keyring that key queries change. Without one this node answers them as a node without encryption. */
   readonly keyring?: KeyringPort;
-  /** Signs the key queries of this node, and judges those of others. Default: all are obeyed. */
+  /** Signs the key queries of this node, and judges the key queries of other members. Default: the node obeys all key queries. */
   readonly keyGuard?: KeyGuard | undefined;
   /**
    * The clocks and seen events from a snapshot. Queries up to the restored time are not delivered, nor are the user events in

@@ -109,7 +109,7 @@ export class RolloutChecker implements Checker {
     return problems;
   }
 
-  /** Whether the counts are those of these machines, and of at most so many others. */
+  /** Whether the counts include these machines, and at most the given number of other machines. */
   #isTrue(
     counts: readonly { version: string; count: number; healthy: number }[],
     machines: readonly Machine[],

@@ -1,6 +1,6 @@
 /**
  * The settings of the agent, each described once. Configuration files, flags with their help and completion, the merging of
- * sources, the node's options and its error texts all read one table: these settings and those of the features. A test compares it with
+ * sources, the node's options and its error texts all read one table: these settings and the features' settings. A test compares it with
  * docs/agent.md.
  *
  * The default decides how a setting of several sources is merged: lists are appended, objects are merged by key, and a switch

@@ -34,7 +34,7 @@ export interface Context<Node> {
 export interface RpcCommand {
   /** With a field `scope` in the input, there are also commands with `-region` and `-all` at the end. */
   readonly command: string;
-  /** Time for which the client waits: ms. Default: that of its connection. */
+  /** Time for which the client waits: ms. Default: the timeout of its connection. */
   readonly limitMs?: number;
 }
 

@@ -4,7 +4,7 @@
  * `tests/firmware.test.ts` holds the model against real devices.
  *
  * - Each device is awake for a part of each period, and then checks in at the gateway. The times are spread evenly.
- * - Devices on mains power send the chunks that they have. A device knows those of them that are awake.
+ * - Devices on mains power send the chunks that they have. A device knows which of them are awake.
  * - The gateway sends only chunks that none of these has: each once a minute, and any to a device that gets none from others.
  */
 
@@ -84,7 +84,7 @@ export class Fleet {
   /** By slot: the arrival of its chunk, or its next attempt. */
   readonly #wakes = new WakeQueue();
   readonly #copies: Uint16Array;
-  /** The chunks of the device that makes a request, with those on their way, and those of its peers too. */
+  /** The chunks that the requesting device has or expects; and the same together with the chunks of its peers. */
   readonly #known: Uint8Array;
   readonly #all: Uint8Array;
   readonly publisher: Publisher;
@@ -251,7 +251,7 @@ export class Fleet {
     const { awakeMs } = this.#options;
     const { publisher, now } = this;
     const isPowered = this.isPowered(device);
-    // The last wake-up may be that of this device.
+    // This device may be the last one that woke up.
     const isAlone = now - this.#poweredWakeUps[isPowered ? 0 : 1]! > awakeMs;
     const isStarving = isAlone || now - this.#fedAt[device]! > Math.min(longestPatienceMs, awakeMs / 4);
     const known = this.#known;

@@ -10,7 +10,7 @@ export const maxUploads = 8;
 
 export class Publisher {
   readonly source: ChunkSource;
-  /** Bytes on the network: all that were sent, those of chunks among them, and all that were received. */
+  /** Bytes on the network: all sent bytes, the sent bytes of chunks, and all received bytes. */
   sentBytes = 0;
   chunkBytes = 0;
   receivedBytes = 0;

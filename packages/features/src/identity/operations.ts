@@ -25,7 +25,7 @@ export const IDENTITY_OPERATIONS = {
       output: s.struct({
         name: s.text(),
         publicKey: s.text(),
-        start: s.whole("Number of this start. It is higher than those of all earlier starts with the same key."),
+        start: s.whole("Number of this start. Each start with the same key has a higher number."),
         signedClaims: s.choice(["observe", "enforce"], undefined, () => "observe"),
         ticketUntil,
         authorityKey: s.optional(s.text("Public key of the authority that admits members."), ""),

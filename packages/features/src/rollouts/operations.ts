@@ -96,7 +96,7 @@ const status = s.struct({
   devices: s.optional(
     s.struct(
       { ...stage, away: s.whole(), ...deviceLists, isLearning: s.flag() },
-      "Devices that take part: those of the present stage, and the versions of all.",
+      "The devices in the present stage, and the versions of all devices that take part.",
     ),
   ),
 });

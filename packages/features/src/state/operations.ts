@@ -27,7 +27,7 @@ type Change = Watched<StateChange> | Watched<SharedChange>;
 /** Of shared keys, and of other data that is made of replicated state. */
 export const scope = s.scope(
   ["zone", "region", "all"],
-  "`zone`: those of the agent's pool. `region`: those of all zones in its region. `all`: those of all zones.",
+  "The data of the agent's pool (`zone`), of its region (`region`), or of all zones (`all`).",
 );
 
 /** In a wider scope, the error can also mean that the agent knows no other zones. */

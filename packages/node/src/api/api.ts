@@ -320,7 +320,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    * Sends an event to all members, this node included: they emit `user-event`. Resolves when the event is in the queue of
    * outgoing events. While the queue is full the call waits, at most 30 s. `payload` is copied.
    * @param options `coalesce`: only the latest event of this name matters, so Serf agents may skip earlier ones; default false.
-   * `scope`: `"zone"`, the members of this pool; with `levels` also `"region"`, those of all zones in its region, and `"all"`, those of
+   * `scope`: `"zone"`, the members of this pool; with `levels` also `"region"`, the members of its region, and `"all"`, the members of
    * all zones; default `"zone"`
    * @throws NodeError EVENT_TOO_LARGE (over `userEventSizeLimit`, or it fits no packet), EVENT_QUEUE_FULL, UNSUPPORTED (`"all"`
    * without `levels`, `"region"` without `levels.region`), ABORTED, LEFT, CLOSED
@@ -335,7 +335,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   readonly keys: PoolKeys;
   /**
    * Estimated round-trip time between two members: ms. Undefined if this node does not know the coordinate of one of them; it
-   * knows its own and those of members that it has probed.
+   * knows its own coordinate, and the coordinates of members that it has probed.
    * @param b default: this node
    */
   rtt(a: string, b?: string): number | undefined;

@@ -128,7 +128,7 @@ export interface Memberlist extends TypedEmitter<MemberlistEventMap>, AsyncDispo
   /** As `HearsayNode.why`. */
   why(name: string): (Omit<Explanation, "member"> & { readonly member: RawMember | undefined }) | undefined;
   stats(): MemberlistStats;
-  /** As `HearsayNode.metrics`, without those of Serf's layer and of replicated state. */
+  /** As `HearsayNode.metrics`, without the metrics of Serf's layer and of replicated state. */
   metrics(): readonly MetricFamily[];
   /** As `HearsayNode.events`. */
   events(options?: CallOptions): AsyncIterable<RawMemberEvent & { readonly dropped: number }>;

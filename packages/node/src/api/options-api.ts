@@ -1,4 +1,4 @@
-/** The public options of a node, without those of its features. */
+/** The public options of a node, without the options of its features. */
 
 import type { SwimConfig } from "@hearsay/core";
 import type { Logger } from "./api.ts";

@@ -83,7 +83,7 @@ export interface QueryOptions extends CallOptions {
    */
   readonly endEarly?: boolean;
   /**
-   * `"zone"`, the members of this pool; with `levels` also `"region"`, those of all zones in its region, and `"all"`, those of all zones.
+   * `"zone"`, the members of this pool; with `levels` also `"region"`, the members of its region, and `"all"`, the members of all zones.
    * Default `"zone"`. Answers from other zones come from `name.zone`. Their members send no acknowledgements, and `filterNodes` is not
    * allowed.
    */
@@ -126,7 +126,7 @@ export interface QueryCall extends AsyncIterable<QueryAnswer>, Disposable {
 
 export interface KeyOptions extends CallOptions {
   /**
-   * `"zone"`, the members of this pool, or with `levels` also `"all"`, those of all zones. Default `"zone"`.
+   * `"zone"`, the members of this pool, or with `levels` also `"all"`, the members of all zones. Default `"zone"`.
    *
    * With `"all"`, a change begins only if all members of all zones answer, and then goes from zone to zone until one fails. `use` needs
    * that all of them have the key, and `remove` that none encrypts with it.

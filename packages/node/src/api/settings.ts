@@ -42,6 +42,6 @@ export interface NodeSettings extends PoolSettings {
   readonly isExtended: boolean;
   /** Whether it also has its public key in a tag. */
   readonly isSigning: boolean;
-  /** Undefined: the pool is not joined to those of other zones. */
+  /** Undefined: the pool is not joined to the pools of other zones. */
   readonly place: { readonly zone: string; readonly region: string | undefined } | undefined;
 }

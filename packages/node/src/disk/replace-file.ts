@@ -15,7 +15,7 @@ type AnyDisk = Disk | SyncDisk;
 type OpenFile = DiskFile | SyncFile;
 
 export interface ReplaceOptions {
-  /** Default: that of this machine. */
+  /** Default: the disk of this machine. */
   readonly disk?: Disk;
   /** Permissions if there is no old file. Default 0o600. */
   readonly mode?: number;

@@ -133,7 +133,7 @@ export function measuresOf({ machine, events, beacons, loopDelay }: MeasuredPart
   };
 }
 
-/** All measures of a node that has measured nothing. Their order is that of the packed form. */
+/** All measures of a node that has measured nothing. The packed form has the same order. */
 export function initialMeasures(features: readonly { readonly measures?: Measures }[]): NodeMeasures {
   return Object.assign(
     Object.fromEntries(measureNames.map((name) => [name, 0])),

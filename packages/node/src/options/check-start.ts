@@ -8,7 +8,7 @@ import type { FeatureTables } from "./feature-tables.ts";
 import { filesOf, nodeSettings } from "./options.ts";
 
 /**
- * The errors with which `createNode` would reject, except those of the network. Options that are valid alone and not together
+ * The errors with which `createNode` would reject, except network errors. Options that are valid alone and not together
  * give one error at a time. The logger of the options receives the warnings about files.
  */
 export async function checkStart(
@@ -16,7 +16,7 @@ export async function checkStart(
   features: readonly FeatureTables[],
 ): Promise<readonly NodeError[]> {
   const { name, tags, logger } = options;
-  // The default name is that of the host, which may be invalid. Some options need the tag `zone`.
+  // The default name is the host name, which may be invalid. Some options need the tag `zone`.
   const common = {
     ...(name === undefined ? {} : { name }),
     ...(tags?.zone === undefined ? {} : { tags: { zone: String(tags.zone) } }),

@@ -28,7 +28,7 @@ export interface FeatureTables extends FeatureMetrics {
   health?(measures: object): readonly HealthReason[];
   /** Texts for its drop reasons, by the whole reason, such as `name: malformed`. */
   readonly dropTexts?: Readonly<Record<string, DropText>>;
-  /** Logs its events of the protocol machine. It receives those of all features. */
+  /** Logs its events of the protocol machine. It receives the events of all features. */
   log?(event: { readonly type: string }, log: FeatureLog): void;
 }
 

@@ -32,7 +32,7 @@ export interface SnapshotOptions {
    * later one.
    */
   readonly rejoinAfterLeave: boolean;
-  /** Default: those of this machine. */
+  /** Default: the disk and the clock of this machine. */
   readonly disk?: Disk;
   readonly time?: TimeSource;
   /** For tests: size from which the file is compacted: bytes. Default: Serf's threshold. */

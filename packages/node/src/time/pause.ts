@@ -18,7 +18,7 @@ export function pause(time: TimeSource, ms: number, signal: AbortSignal): Promis
 }
 
 /**
- * The result of `work`, or that of `late` if the work takes longer than `ms`.
+ * The result of `work`, or the result of `late` if the work takes longer than `ms`.
  * @param keepsProcess see `TimeSource.setTimer`
  */
 export function within<T>(

@@ -20,7 +20,7 @@ bytes. Flags must stand before the name: all text after it is payload, even if i
           "-coalesce=false turns it off.",
       },
       scopeFlag(
-        "zone (the default): the members of the agent's pool. region: those of all zones in its region. all: those of all zones. See -retry-join-wan and -region of the agent.",
+        "zone (the default): the members of the agent's pool. region: the members of its region. all: the members of all zones. See -retry-join-wan and -region of the agent.",
       ),
       ...RPC_FLAGS,
     ],
@@ -39,7 +39,7 @@ code is 0 only if all live members have succeeded.`,
       { name: "remove", value: "KEY", help: "Remove a key. The primary key cannot be removed." },
       { name: "list", help: "List the keys and the number of members that have each." },
       scopeFlag(
-        "zone (the default): the members of the agent's pool. all: those of all zones, one zone after another. Nothing is changed unless all zones are ready.",
+        "zone (the default): the members of the agent's pool. all: the members of all zones, one zone after another. Nothing is changed unless all zones are ready.",
       ),
       {
         name: "format",
@@ -84,7 +84,7 @@ a dash. Ctrl-C ends the query and keeps the answers received.`,
         help: "Number of other members that relay a copy of each answer, 0 to 255. Default 0.",
       },
       scopeFlag(
-        "zone (the default): the members of the agent's pool. region: those of all zones in its region. all: those of all zones. Other zones answer as NAME.ZONE and send no acks.",
+        "zone (the default): the members of the agent's pool. region: the members of its region. all: the members of all zones. Other zones answer as NAME.ZONE and send no acks.",
       ),
       FORMAT,
       ...RPC_FLAGS,

@@ -108,7 +108,7 @@ const routesFor = (types: Readonly<Record<string, v.GenericSchema>>): readonly R
       ),
       scope: v.optional(
         described(
-          "`zone`: the members of the agent's pool. `region`: those of all zones in its region. `all`: those of all zones.",
+          "`zone`: the members of the agent's pool. `region`: the members of its region. `all`: the members of all zones.",
           v.picklist(["zone", "region", "all"]),
         ),
         "zone",

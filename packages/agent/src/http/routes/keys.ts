@@ -30,7 +30,7 @@ const resultEntries = {
 
 const scopeQuery = v.object({
   scope: v.optional(
-    described("`zone`: the members of the agent's pool. `all`: those of all zones.", v.picklist(["zone", "all"])),
+    described("`zone`: the members of the agent's pool. `all`: the members of all zones.", v.picklist(["zone", "all"])),
     "zone",
   ),
 });

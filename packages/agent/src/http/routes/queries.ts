@@ -30,7 +30,7 @@ export const QUERY_ROUTES: readonly Route[] = [
       relayFactor: v.optional(described("Number of other members that also forward each answer.", count(0, 255)), 0),
       scope: v.optional(
         described(
-          "`zone`: the members of the agent's pool. `region`: those of all zones in its region. `all`: those of all zones.",
+          "`zone`: the members of the agent's pool. `region`: the members of its region. `all`: the members of all zones.",
           v.picklist(["zone", "region", "all"]),
         ),
         "zone",

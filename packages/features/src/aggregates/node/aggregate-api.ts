@@ -21,8 +21,8 @@ export interface AggregateOptions {
   /** Largest possible value, such as 1 for a share. Default: no limit. */
   readonly greatest?: number;
   /**
-   * `"zone"`: over the members of this pool. With `levels` also `"region"`, over those of all zones in its region, and `"all"`, over
-   * those of all zones. The estimate is then some seconds older, and has no quantiles. Default `"zone"`.
+   * `"zone"`: over the members of this pool. With `levels` also `"region"`, over the members of its region, and `"all"`, over
+   * the members of all zones. The estimate is then some seconds older, and has no quantiles. Default `"zone"`.
    */
   readonly scope?: Scope;
   /** Closes the aggregate. */

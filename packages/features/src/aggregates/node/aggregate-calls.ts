@@ -1,4 +1,4 @@
-/** Opens and reads the aggregates of a node in its protocol machine. Bridges combine those of several zones. */
+/** Opens and reads the aggregates of a node in its protocol machine. Bridges combine the estimates of several zones. */
 
 import type { Scope } from "@hearsay/node/api/serf-api";
 import type { Host } from "@hearsay/node/feature";

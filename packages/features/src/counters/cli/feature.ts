@@ -5,7 +5,7 @@ import type { CommandSpec } from "@hearsay/agent/cli/spec";
 import { FORMAT, family, scopeFlag } from "@hearsay/agent/cli/specs/shared";
 
 const COUNTER_SCOPE = scopeFlag(
-  "zone (the default): the counters of the agent's pool. region, all: those of all zones in its region, or of all zones.",
+  "zone (the default): the counters of the agent's pool. region: the counters of its region. all: the counters of all zones.",
 );
 
 const COUNTER_VERBS: readonly CommandSpec[] = [

@@ -49,7 +49,7 @@ export interface KnownMemberKey {
 export interface IdentityInfo {
   readonly name: string;
   readonly publicKey: string;
-  /** Number of this start. It is higher than those of all earlier starts with the same key. */
+  /** Number of this start. Each start with the same key has a higher number. */
   readonly start: number;
   readonly signedClaims: "observe" | "enforce";
   /** End of the validity of `admissionTicket`. */

@@ -33,7 +33,7 @@ export function identityExtension(settings: IdentitySettings | undefined): Exten
   });
 }
 
-/** Its commands, and those of `claims`, belong in `Scope.run`. */
+/** Call its commands, and the commands of `claims`, within `Scope.run`. */
 export class Identity implements Extension {
   readonly label = "claims";
   readonly types = types;

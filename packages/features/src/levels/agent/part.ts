@@ -1,4 +1,4 @@
-/** The settings that join an agent's pool to those of other zones. */
+/** The settings that join an agent's pool to the pools of other zones. */
 import type { AgentPart } from "@hearsay/agent/agent/feature";
 import type { AgentConfig, Values } from "@hearsay/agent/config/config";
 import { settingsFor } from "@hearsay/agent/config/settings";
@@ -9,7 +9,7 @@ const settings = {
   retryJoinWan: list("retry_join_wan", [], {
     flag: ["retry-join-wan", "ADDRESS"],
     option: "levels.seeds",
-    help: "Join this pool to those of other zones, through this bridge. Give all agents of all zones the same addresses, one or two of each zone, and -tag zone=NAME. May be repeated.",
+    help: "Join this pool to the pools of other zones, through this bridge. Give all agents of all zones the same addresses, one or two of each zone, and -tag zone=NAME. May be repeated.",
   }),
   bindWan: text("bind_wan", undefined, {
     flag: ["bind-wan", "HOST[:PORT]"],
@@ -19,7 +19,7 @@ const settings = {
   advertiseWan: text("advertise_wan", undefined, {
     flag: ["advertise-wan", "HOST[:PORT]"],
     option: "levels.advertise",
-    help: "Address at which bridges of other zones reach this agent, if not that of -bind-wan.",
+    help: "Address at which bridges of other zones reach this agent. Default: the address of -bind-wan.",
   }),
   bridges: ofKind("count")("bridges", 3, {
     flag: ["bridges", "N"],

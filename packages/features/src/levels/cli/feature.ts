@@ -7,7 +7,7 @@ import { FORMAT } from "@hearsay/agent/cli/specs/shared";
 const ZONES_SPEC: CommandSpec = {
   name: "zones",
   summary: "Lists the zones that bridges connect",
-  about: `Lists the zones that bridges connect with that of the agent, and the number of their living members. An agent
+  about: `Lists the zones that bridges connect with the agent's zone, and the number of their living members. An agent
 that is a bridge also lists all bridges. Needs an agent with -retry-join-wan.`,
   flags: [FORMAT, ...RPC_FLAGS],
   load: () => import("./zones.ts"),

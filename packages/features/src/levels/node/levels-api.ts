@@ -65,7 +65,7 @@ export interface RemoteMember {
 /** Options of `createNode` for levels. */
 export interface LevelsNodeOptions {
   /**
-   * Joins this node's pool, which is one zone, to those of other zones: some nodes of each zone are bridges. Needs the tag `zone`
+   * Joins this node's pool, which is one zone, to the pools of other zones: some nodes of each zone are bridges. Needs the tag `zone`
    * and replicated state. Default: none. See [levels.md](../../../../../docs/levels.md).
    */
   readonly levels?: LevelsOptions;

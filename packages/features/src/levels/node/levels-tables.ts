@@ -21,7 +21,7 @@ const noLevels = {
   lostZones: 0,
   /** Living members of all zones. */
   allMembers: 0,
-  /** Regions, and living members in that of this node. 0 without one. */
+  /** Number of regions, and of living members in this node's region. 0 without a region. */
   regions: 0,
   regionMembers: 0,
   /** 1 or 0. */

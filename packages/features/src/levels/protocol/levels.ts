@@ -65,7 +65,7 @@ export class Levels {
   readonly #view: RemoteView;
   readonly #queries: RemoteQueries;
   readonly #rng: Rng;
-  /** The scopes that are in use: that of all zones first. */
+  /** The scopes that are in use. The scope of all zones is first. */
   #scopes: readonly Links[] = [];
   #refusesData = false;
   /** The member that has sent the latest notice: a bridge. */
@@ -203,7 +203,7 @@ export class Levels {
   }
 
   /**
-   * Combines an aggregate that is open in this zone with those of the other zones in the scope. Every member should do so, because only
+   * Combines an aggregate that is open in this zone with its estimates in the scope's other zones. Every member should do so, because only
    * members that did can report it to other zones.
    */
   addAggregate(name: string, scope: WideScope, estimate: Estimator): void {

@@ -1,5 +1,5 @@
 /**
- * The scope of all zones. Its peers are the members of this node's zone, and on a bridge also those of the upper pool. An extension of
+ * The scope of all zones. Its peers are the members of this node's zone, and on a bridge also the upper pool's members. An extension of
  * the zone gets an instance here at its first use, by this node or by a peer.
  * A protocol in which every member passes on what it has received reaches all zones by these links. A bridge is then an ordinary
  * member with more peers, and its failure only removes links.
@@ -30,7 +30,7 @@ import { type LevelsHost, runIn } from "./types.ts";
 export interface LinksOptions extends Pick<HandoverScope, "name" | "rng" | "bridge" | "hasOtherZones"> {
   readonly zone: string;
   readonly host: LevelsHost;
-  /** Only members of this region. Undefined: those of all zones. */
+  /** Only members of this region. Undefined: members of all zones. */
   readonly region?: string | undefined;
   /** Number of living bridges of this zone, if this node is one. */
   bridges(): number;
@@ -304,7 +304,7 @@ export class Links implements HandoverScope {
   #update(name: string, now: number): void {
     const before = this.peers.find(name);
     if (!this.#review(name)) return;
-    // Only in the own zone: bridges of other zones leave the upper pool while they live on.
+    // Only in this node's zone: bridges of other zones leave the upper pool while they live on.
     const isReaped = this.peers.find(name) === undefined && this.zone.has(name);
     this.#each(now, (extension) => {
       extension.onPeer?.(name, now, before);

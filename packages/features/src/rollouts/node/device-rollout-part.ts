@@ -58,7 +58,7 @@ export interface DevicePartContext {
   readonly fetch: (name: string, version: string, signal: AbortSignal) => Promise<string>;
 }
 
-/** As those of a member, without a signal: they end with the device. */
+/** The options of a member's roll-out, without a signal: the roll-out ends with the device. */
 export type PartOptions = Omit<RolloutOptions, "signal">;
 
 interface Work {

@@ -1,4 +1,4 @@
-/** Staged roll-outs in a node. Those of members run in the main thread, and those of devices beside the protocol machine. */
+/** Staged roll-outs in a node. Roll-outs to members run in the main thread, and roll-outs to devices beside the protocol machine. */
 
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { ApiHost, ApiPart, Feature, Host, Service } from "@hearsay/node/feature";

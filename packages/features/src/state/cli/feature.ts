@@ -4,7 +4,7 @@ import { RPC_FLAGS } from "@hearsay/agent/cli/client/rpc-connection";
 import type { CommandSpec, FlagSpec } from "@hearsay/agent/cli/spec";
 import { FORMAT, family, scopeFlag } from "@hearsay/agent/cli/specs/shared";
 
-const SHARED: FlagSpec = { name: "shared", help: "Use the keys that all members share, not those of one member." };
+const SHARED: FlagSpec = { name: "shared", help: "Use the keys that all members share, not one member's own keys." };
 const SCOPE = scopeFlag(
   "zone (the default): the keys of the agent's pool. region, all: the shared keys of all zones in its region, or of all zones.",
 );

@@ -35,7 +35,7 @@ export interface SetOptions extends CallOptions {
 /** Selects shared keys and counters. */
 export interface ScopeOptions {
   /**
-   * `"zone"`: those of this pool. With `levels` also `"region"`: those of all zones in this node's region, and `"all"`: those of all zones.
+   * `"zone"`: the data of this pool. With `levels` also `"region"`: the data of its region, and `"all"`: the data of all zones.
    * Default `"zone"`.
    */
   readonly scope?: Scope;

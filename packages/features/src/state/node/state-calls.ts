@@ -30,7 +30,7 @@ export class StateCalls implements StatePort, Service {
   #store: StateStore | Promise<StateStore | undefined> | undefined;
   #isClosed = false;
 
-  /** @param store that of the zone, which is read before the machine is made */
+  /** @param store the zone's store, which is read before the machine is made */
   constructor(host: Host<WithState>, store: StateStore | undefined) {
     const { time } = host.platform.scheduler;
     const wallNow = () => time.wallNow();

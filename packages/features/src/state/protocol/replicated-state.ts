@@ -199,7 +199,7 @@ export class ReplicatedState {
     return this.#parts.maps.find(owner)?.maxVersion ?? 0;
   }
 
-  /** Generation of this node's map. It begins with that of the process. */
+  /** Generation of this node's map. Its first value is the generation of the process. */
   get generation(): number {
     return this.#parts.maps.own.generation;
   }

@@ -17,7 +17,7 @@ export class CrashExtension extends CrashDetector implements Extension {
   /** A new member may watch this node before gossip has made it known. */
   readonly strangers = "streams";
   readonly #scope: ZoneScope;
-  /** The scope's numbers of the open streams, by those of the detector. */
+  /** Maps the detector's number of each open stream to the scope's number. */
   readonly #opened = new Map<number, number>();
 
   constructor(scope: ZoneScope, graceMs: number) {
