@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
+import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 const root = fileURLToPath(new URL("./", import.meta.url));
 const packages = `${root}packages/`;
@@ -9,15 +10,40 @@ const packages = `${root}packages/`;
 const unitTests = ["packages/*/src/**/*.test.ts", "tests/**/*.test.ts"];
 /**
  * What a file must not share its context for. `vi.mock` has no effect on a module that an earlier file has loaded. All nodes of a thread
- * share one timer, which the fake timers of another file could stop.
+ * share one timer, which the fake timers of another file could stop. A forced garbage collection has to visit all that
+ * earlier files have left.
  */
-const isolating = /vi\.mock\(|\bcreate(Node|Memberlist|Device)\(|running-agents|systemPlatform|testing\/variants/;
+const isolating =
+  /vi\.mock\(|\bcreate(Node|Memberlist|Device)\(|running-agents|systemPlatform|testing\/variants|expose-gc/;
 const isolatedTests = ["packages", "tests"]
   .flatMap((folder) =>
     readdirSync(root + folder, { recursive: true, encoding: "utf8" }).map((name) => `${folder}/${name}`),
   )
   .filter((name) => /^(packages\/[a-z]+\/src|tests)\/.*\.test\.ts$/.test(name))
   .filter((name) => isolating.test(readFileSync(root + name, "utf8")));
+
+const interopTests = ["interop/**/*.test.ts"];
+/** Interop tests that compile and bundle, and start no pool. */
+const computingTests = ["interop/{install,public-types}.test.ts"];
+/** Interop tests that keep a core busy and also depend on real time: those under load, and all that use a browser. */
+const heavyTests = [
+  "interop/{channels,state-cluster,*-load}.test.ts",
+  ...readdirSync(`${root}interop`)
+    .map((name) => `interop/${name}`)
+    .filter((name) => name.endsWith(".test.ts") && readFileSync(root + name, "utf8").includes('"./browser.ts"')),
+];
+/** Patterns for `include`. `exclude` would undo the one of the command line. */
+const without = (names: readonly string[]) => names.map((name) => `!${name}`);
+
+/** Starts the files that take a minute or more first, so that no worker begins one when the others are done. */
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const long =
+      /\/(interop\/(install|rollout-faults|commands|serf-pool|levels-versions)|node-swarm\/seeds)\.test\.ts$/;
+    const rank = ({ moduleId }: TestSpecification) => (long.test(moduleId) ? 0 : 1);
+    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
+  }
+}
 
 const common = {
   // For tests that hang: nothing that they assert depends on how busy the machine is.
@@ -27,6 +53,8 @@ const common = {
   // Vitest's own choice leaves one core idle: on two cores that is one worker.
   maxWorkers: Math.max(2, availableParallelism() - 1),
 };
+/** For tests that mostly wait for real timers. More workers would delay the agents of other tests. */
+const waiting = { ...common, maxWorkers: Math.max(3, common.maxWorkers) };
 
 export default defineConfig({
   resolve: {
@@ -42,30 +70,33 @@ export default defineConfig({
   test: {
     // Keeps compiled modules between runs: most of the time of a run of a few files.
     experimental: { fsModuleCache: true },
+    sequence: { sequencer: LongestFirst },
     projects: [
       // All unit tests, for work on a few files: npm test -- --project unit packages/core
       { extends: true, test: { ...common, name: "unit", include: unitTests } },
-      // The same tests in two parts, for whole runs: one context in each worker spares loading all packages again for every file.
-      // `!` and not `exclude`, which would undo the one of the command line.
+      // After the unit tests, which leave no time to the agents.
+      { extends: true, test: { ...common, name: "interop", include: interopTests, sequence: { groupOrder: 1 } } },
+      // The same tests in parts, for whole runs: see `lanes` in scripts/test.mjs.
       {
         extends: true,
         test: {
           ...common,
           name: "unit-shared",
-          include: [...unitTests, ...isolatedTests.map((name) => `!${name}`)],
+          include: [...unitTests, ...without(isolatedTests)],
+          // One context in each worker spares loading all packages again for every file.
           isolate: false,
           setupFiles: ["tests/new-timers.ts"],
         },
       },
-      { extends: true, test: { ...common, name: "unit-isolated", include: isolatedTests } },
+      { extends: true, test: { ...waiting, name: "unit-isolated", include: isolatedTests } },
+      { extends: true, test: { ...common, name: "interop-computing", include: computingTests } },
+      { extends: true, test: { ...common, name: "interop-heavy", include: heavyTests, maxWorkers: 1 } },
       {
         extends: true,
         test: {
-          ...common,
-          name: "interop",
-          include: ["interop/**/*.test.ts"],
-          // After the unit tests, which leave no time to the agents.
-          sequence: { groupOrder: 1 },
+          ...waiting,
+          name: "interop-waiting",
+          include: [...interopTests, ...without([...computingTests, ...heavyTests])],
         },
       },
       // Minutes each; by hand: npm test -- --project long

@@ -4,11 +4,11 @@
  * `CI=true` it also runs the tests in `leftOut`, and a test that cannot run counts as failed. With arguments (`npm test --
  * --project unit packages/core`) it only runs vitest with them.
  *
- * The last lines name the tests that did not run, with the reason, and then `N passed, N failed`, as counted by vitest.
+ * The last lines name the tests that failed or did not run, and then `N passed, N failed`, as counted by vitest.
  */
 import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { constants, tmpdir } from "node:os";
+import { constants, getPriority, setPriority, tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { root, run, runMain } from "./bootstrap.mjs";
 import { build } from "./build.mjs";
@@ -30,6 +30,7 @@ const leftOut = [
     files: [
       "packages/node/src/{coming-back,conformance*,isolate/isolated-node}.test.ts",
       "packages/features/src/*/node/conformance*.test.ts",
+      "packages/features/src/rollouts/node/real-nodes.test.ts",
       "tests/{counter-ends,fidelity,join-rush,programs,rest,serf-dissemination}.test.ts",
     ],
   },
@@ -38,7 +39,8 @@ const leftOut = [
     files: [
       "tests/{checkers,explore,extended-pool,leave,scenarios,story,swarm-seeds}.test.ts",
       "tests/node-swarm/{planted,seeds}.test.ts",
-      "tests/{serf-asking,serf-pool,state-troubles}.test.ts",
+      "tests/{range-ends,serf-asking,serf-pool,state-troubles}.test.ts",
+      "tests/{crash,cut-detector,false-claims,firmware,flap-damping,rollout-operators,rollout-status,zones}.test.ts",
       "packages/sim/src/plan/**",
       "packages/experiments/src/{registry.test.ts,{data,membership,spread,strategies,zones}/**}",
       "packages/sim/src/*/{latency,phi-pool,examples,state-pool}.test.ts",
@@ -49,39 +51,61 @@ const leftOut = [
   {
     what: "long runs of random input",
     files: [
-      "packages/features/src/**/{aggregate-lies,counter-lies,laws}.test.ts",
-      "packages/{wire/src/robustness,agent/src/rpc/state-fuzz}.test.ts",
+      "packages/features/src/**/{aggregate-lies,counter-lies,laws,state-fuzz}.test.ts",
+      "packages/wire/src/robustness.test.ts",
+      "tests/signed-swarm.test.ts",
     ],
   },
 ];
 
+/**
+ * A whole run starts one vitest for each lane, all at once: tests that compute use the time in which the others wait. Their lower
+ * priority (`nice`) keeps them from delaying real agents. The projects are defined in vitest.config.ts.
+ */
+const lanes = [
+  { projects: ["unit-shared", "interop-computing"], nice: 5 },
+  { projects: ["unit-isolated", "interop-waiting"], nice: 0 },
+  { projects: ["interop-heavy"], nice: 0 },
+];
+
 async function main() {
   await build();
-  const checks = whole ? await Promise.all([check("types", tsc()), check("biome", biome())]) : [];
+  const checks = whole ? Object.entries({ types: tsc(), biome: biome() }) : [];
   const environment = { ...markedEnvironment(), PATH: toolPath, ...(await peerEnvironment()) };
-  const result = await vitest(selection(), environment);
+  const results = await Promise.all(selections().map(({ selected, nice }) => vitest(selected, nice, environment)));
   const leftovers = await endLeftovers(environment);
+  const passed = results.reduce((sum, result) => sum + result.passed, 0);
+  const failed = results.flatMap((result) => result.failed);
+  const notRun = results.flatMap((result) => result.notRun);
 
-  const problems = checks.filter((name) => name !== undefined).map((name) => `${name}: failed, see above`);
+  const problems = failed.map((name) => `failed: ${name}`);
+  for (const [name, running] of checks) {
+    const { code, output } = await running;
+    if (code !== 0) problems.push(`${output.trim()}\n${name}: failed, see above`);
+  }
+  for (const { code, selected } of results)
+    if (whole && code !== 0) problems.push(`vitest ${selected.slice(0, 2).join(" ")} ended with ${code}, see above`);
   for (const command of leftovers) problems.push(`still running after the tests: ${command}`);
   for (const problem of problems) console.log(problem);
-  if (whole) await tellWhatDidNotRun(result.notRun);
-  console.log(`${result.passed} passed, ${result.failed} failed`);
+  if (whole) await tellWhatDidNotRun(notRun);
+  console.log(`${passed} passed, ${failed.length} failed`);
 
-  const sound = problems.length === 0 && result.failed === 0 && !(whole && inCi && result.notRun.length > 0);
-  return result.code !== 0 ? result.code : sound ? 0 : 1;
+  const sound = problems.length === 0 && !(whole && inCi && notRun.length > 0);
+  return results.find(({ code }) => code !== 0)?.code ?? (sound ? 0 : 1);
 }
 
-/** The arguments for vitest. */
-function selection() {
+/** The arguments and the priority of each vitest. */
+function selections() {
   if (!whole) {
-    // Without a project, every unit test would run twice, see vitest.config.ts.
+    // Without a project, every test would run twice, see vitest.config.ts.
     const named = args.some((arg) => arg.startsWith("--project"));
-    return named ? args : ["--project", "unit", "--project", "interop", ...args];
+    return [{ selected: named ? args : ["--project", "unit", "--project", "interop", ...args], nice: 0 }];
   }
-  const unit = ["--project", "unit-*"];
-  if (inCi) return [...unit, "--project", "interop"];
-  return [...unit, ...leftOut.flatMap(({ files }) => files.flatMap((glob) => ["--exclude", glob]))];
+  const excluded = inCi ? [] : leftOut.flatMap(({ files }) => files.flatMap((glob) => ["--exclude", glob]));
+  return lanes.flatMap(({ projects, nice }) => {
+    const wanted = projects.filter((name) => inCi || name.startsWith("unit-")).flatMap((name) => ["--project", name]);
+    return wanted.length === 0 ? [] : [{ selected: [...wanted, ...excluded], nice }];
+  });
 }
 
 /** Tells the interop tests where their peers are. Only a CI run may install them. */
@@ -121,19 +145,10 @@ function biome() {
   return run(process.execPath, [bin, "check", "--error-on-warnings", "."]);
 }
 
-/** Waits for a step. If it has failed, prints its output and returns its name.
- *  @param {string} name
- *  @param {Promise<{ code: number, output: string }>} running */
-async function check(name, running) {
-  const { code, output } = await running;
-  if (code === 0) return undefined;
-  console.log(`${name}:\n${output.trim()}\n`);
-  return name;
-}
-
 /** @param {readonly string[]} selected
+ *  @param {number} nice how far its priority is lowered
  *  @param {Record<string, string>} environment */
-async function vitest(selected, environment) {
+async function vitest(selected, nice, environment) {
   const dir = mkdtempSync(join(tmpdir(), "hearsay-test-"));
   const report = join(dir, "report.json");
   const bin = join(root, "node_modules/vitest/vitest.mjs");
@@ -141,9 +156,12 @@ async function vitest(selected, environment) {
   try {
     const child = spawn(process.execPath, [bin, "run", ...reporters, ...selected], {
       cwd: root,
-      stdio: "inherit",
+      // Through a pipe, vitest prints plain lines. On a terminal, each lane would draw its progress over the others.
+      stdio: ["inherit", whole ? "pipe" : "inherit", "inherit"],
       env: { ...process.env, ...environment },
     });
+    child.stdout?.on("data", (chunk) => process.stdout.write(chunk));
+    if (nice > 0 && child.pid !== undefined) setPriority(child.pid, Math.min(19, getPriority() + nice));
     // Ctrl-C in a terminal reaches the child directly. Signals sent only to this process are forwarded.
     const forward = () => child.kill("SIGTERM");
     process.on("SIGTERM", forward).on("SIGINT", () => {});
@@ -152,7 +170,7 @@ async function vitest(selected, environment) {
       child.on("error", () => resolve(127));
       child.on("exit", (status, signal) => resolve(status ?? 128 + (signal ? constants.signals[signal] : 0)));
     });
-    return { code, ...summary(report) };
+    return { code, selected, ...summary(report) };
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
@@ -164,15 +182,16 @@ function summary(path) {
   try {
     report = JSON.parse(readFileSync(path, "utf8"));
   } catch {
-    return { passed: 0, failed: 1, notRun: [] }; // it ended before it could report
+    return { passed: 0, failed: ["vitest ended without a report"], notRun: [] };
   }
-  let failed = report.numFailedTests;
+  const failed = [];
   const notRun = [];
   for (const file of report.testResults) {
     const name = relative(root, file.name);
     const states = file.assertionResults.map((/** @type {{ status: string }} */ test) => test.status);
     // A file that cannot be loaded contains no tests, but counts as a failure.
-    if (file.status === "failed" && !states.includes("failed")) failed++;
+    if (file.status === "failed" && !states.includes("failed")) failed.push(name);
+    for (const test of file.assertionResults) if (test.status === "failed") failed.push(`${name} > ${test.fullName}`);
     const skipped = states.filter((/** @type {string} */ state) => state !== "passed" && state !== "failed").length;
     if (skipped > 0) notRun.push(`${name} (${skipped === states.length ? "all" : skipped} of ${states.length} tests)`);
   }
