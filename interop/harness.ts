@@ -346,9 +346,11 @@ export async function waitFor(
 ): Promise<number> {
   const started = performance.now();
   for (;;) {
+    const asked = performance.now();
     if (await predicate()) return performance.now() - started;
     if (performance.now() - started > ms) throw new Error(`not within ${ms} ms. ${explain()}`);
-    await sleep(200);
+    // A predicate that runs a command would otherwise keep half a core busy.
+    await sleep(Math.min(1000, Math.max(200, 3 * (performance.now() - asked))));
   }
 }
 

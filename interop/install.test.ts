@@ -3,7 +3,7 @@
  * oldest and newest supported versions of Node.js and in bundled programs. Also runs publint and attw.
  */
 import { execFile } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -23,11 +23,13 @@ const tools =
   "publint@0.3.25 @arethetypeswrong/cli@0.18.5 esbuild@0.28.2 rollup@4 @rollup/plugin-node-resolve@16 webpack@5";
 
 let tarball = "";
+let packedTypes: Record<string, string>;
 
 beforeAll(async () => {
   // Only the last commit: npm clones this clone again, with all that it contains.
   await run(work, "git", "clone", "--quiet", "--depth=1", pathToFileURL(root).href, clone);
   await run(clone, "npm", "pack", "--pack-destination", work);
+  packedTypes = declarations(clone);
   tarball = join(work, readdirSync(work).find((name) => name.endsWith(".tgz")) ?? "no tarball");
 }, limitMs);
 
@@ -64,7 +66,10 @@ describe.each([
       const files = resolution === "node10" ? ["types.cts"] : ["types.cts", "types.mts"];
       const flags = ["--noEmit", "--strict", "--target", "es2022", "--moduleResolution", resolution, ...modules];
       const tsc = join(root, "node_modules/typescript-5.4/bin/tsc");
-      expect(await run(folder, process.execPath, tsc, ...flags, "--skipLibCheck", "false", ...files)).toBe("");
+      // The declarations themselves are equal in all installations, so checking those of the tarball is enough.
+      expect(declarations(join(folder, "node_modules/hearsay"))).toEqual(packedTypes);
+      const libraries = [kind === "tarball" ? "--skipDefaultLibCheck" : "--skipLibCheck"];
+      expect(await run(folder, process.execPath, tsc, ...flags, ...libraries, ...files)).toBe("");
     } finally {
       rmSync(types);
     }
@@ -132,7 +137,7 @@ const bundlerScripts = {
   esbuild: `
     import { build } from "esbuild";
     const [, , input, out, format] = process.argv;
-    await build({ entryPoints: [input], outfile: out + "/worker.js", bundle: true, platform: "node", format, logLevel: "error" });`,
+    await build({ entryPoints: [input], outfile: out + "/worker.js", bundle: true, platform: "node", format, minify: format === "cjs", logLevel: "error" });`,
   rollup: `
     import { nodeResolve } from "@rollup/plugin-node-resolve";
     import { rollup } from "rollup";
@@ -149,10 +154,18 @@ const bundlerScripts = {
     const [, , input, out, format] = process.argv;
     const esm = format === "esm" ? { experiments: { outputModule: true } } : {};
     const output = { path: out, filename: "worker.js", ...(format === "esm" ? { module: true, chunkFormat: "module" } : {}) };
-    webpack({ entry: input, target: "node20", mode: "production", output, ...esm }, (error, stats) => {
+    // Its minifier takes most of the time. esbuild minifies the other format.
+    const optimization = { minimize: format === "esm" };
+    webpack({ entry: input, target: "node20", mode: "production", optimization, output, ...esm }, (error, stats) => {
       if (error || stats.hasErrors()) throw error ?? new Error(stats.toString("errors-only"));
     });`,
 };
+
+/** The text of each declaration file of a package, by its name. */
+function declarations(folder: string): Record<string, string> {
+  const names = readdirSync(join(folder, "dist")).filter((name) => /\.d\.c?ts$/.test(name));
+  return Object.fromEntries(names.map((name) => [name, readFileSync(join(folder, "dist", name), "utf8")]));
+}
 
 async function installIn(folder: string, ...packages: readonly string[]): Promise<void> {
   mkdirSync(folder, { recursive: true });
