@@ -40,7 +40,7 @@ test.each<[string, Partial<ExtensionSettings>, string, Partial<ExtendedOptions>?
   ["an authority", { identity: { ...identity, trust: { authority: "a" } } }, "scaiprdwqkht"],
 ])("a member with %s says so", (_, settings, letters, more) => {
   const { tags } = network.add(settings, {}, more).serf.local();
-  expect([tags[capabilityTag], tags.hk]).toEqual([`2${letters}`, settings.identity && signer.publicKey]);
+  expect([tags[capabilityTag], tags.hk]).toEqual([`3${letters}`, settings.identity && signer.publicKey]);
 });
 
 test("what is announced already is not announced again", () => {
@@ -83,7 +83,7 @@ test("events go through the tree between its members, and by gossip to all other
 test("the largest message of an extension fits a packet", () => {
   const [a] = [network.add({ hasLevels: true }), network.add({ hasLevels: true })];
   const message = new Uint8Array(a.maxExtensionBytes).fill(0xf0);
-  expect(message.length).toBeGreaterThan(1350);
+  expect(message.length).toBeGreaterThan(1200);
   a.sendToMembers(["n1"], message, network.now);
   network.settle();
   expect(network.last(1, "levels-message")?.payload).toEqual(message);

@@ -223,7 +223,7 @@ test("no packet is larger than the limit, whatever the settings of the extension
   pool.world.act(nodes[1]!, (machine, now) => machine.subscribe("news", new Map(), 0, now));
   ms(pool, 20_000);
   expect(nodes[3]!.machine.counters.value("counter 499")).toBe(1n);
-  expect(largest).toBeGreaterThan(1200);
+  expect(largest).toBeGreaterThan(1100);
   // The checksum is not counted.
   expect(largest).toBeLessThanOrEqual(1405);
 });

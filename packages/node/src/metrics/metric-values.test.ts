@@ -78,6 +78,7 @@ test("measures are the same after they were packed for another thread", () => {
       exchangedAt: 400,
       suspectCount: 3,
     }),
+    scope: { find: () => undefined },
     serf: { stats: () => ({ flaps: 9 }), queueAgesMs: (now: number) => numbered({ intentQueue: now }) },
   };
   const events = { counts: { joins: 5, queries: 6 }, probeRtt: histograms.probeRtt };
