@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import type { HearsayNode, MetricFamily } from "hearsay";
 import { expect, test } from "vitest";
 import { agentMetricSpecs } from "../packages/agent/src/metrics/agent-metrics.ts";
+import { requestMetricSpecs } from "../packages/features/src/requests/node/feature.ts";
 import { rolloutMetricSpecs } from "../packages/features/src/rollouts/node/metrics.ts";
 import { createTestPool } from "../packages/hearsay/src/test-pool/index.ts";
 import type { MetricSpec } from "../packages/node/src/metrics/metric-table.ts";
@@ -12,7 +13,12 @@ import { serfMetricSpecs } from "../packages/node/src/metrics/serf-names.ts";
 import { features } from "../packages/node/src/testing/all-features.ts";
 
 const file = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
-const specs: readonly MetricSpec<never>[] = [...nodeMetricSpecs(features), ...rolloutMetricSpecs, ...agentMetricSpecs];
+const specs: readonly MetricSpec<never>[] = [
+  ...nodeMetricSpecs(features),
+  ...rolloutMetricSpecs,
+  ...requestMetricSpecs,
+  ...agentMetricSpecs,
+];
 
 /** The values of all samples by name, and by the value of their label if they have one. */
 function valuesOf(families: readonly MetricFamily[]): Readonly<Record<string, number>> {

@@ -78,7 +78,22 @@ export function drawHistory(seed: number): History {
   const faults = dice.some(Object.values(faultsOf(dice, nodes, devices)), 45);
   const steps = mix(dice, 10 + dice.below(15), calls, faults);
   if (nodes !== residents) steps.splice(dice.below(steps.length), 0, { do: "start", on: "g0" });
-  return { ...pool, nodes, devices, steps };
+  return { ...pool, nodes, devices, steps: withRequests(new Dice(-seed), nodes, steps) };
+}
+
+/** Most requests come just before a fault, so that it meets them under way. */
+function withRequests(dice: Dice, nodes: readonly NodeSpec[], steps: readonly Step[]): readonly Step[] {
+  if (dice.chance(50)) return steps;
+  return steps.flatMap((step): Step[] => {
+    if (!dice.chance(["stop", "start", "pause", "partition", "link"].includes(step.do) ? 70 : 15)) return [step];
+    const [on, to] = [dice.pick(nodes).name, dice.pick(nodes).name];
+    const size = {
+      count: dice.pick([1, 3]),
+      bytes: dice.pick([0, 0, 2000, 100_000]),
+      ms: dice.pick([0, 0, 500, 12_000]),
+    };
+    return [{ do: "request", on, to, ...size }, { do: "wait", ms: dice.pick([0, 1, 30]) }, step];
+  });
 }
 
 /** Calls and faults, with pauses between them. A fault ends some steps later, or with the history. */

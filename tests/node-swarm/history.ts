@@ -34,6 +34,8 @@ export type Call = { readonly on: string } & (
   | { readonly do: "reset"; readonly scope: Scope }
   | { readonly do: "save" }
   | { readonly do: "publish"; readonly scope: Scope; readonly count: number; readonly bytes: number }
+  // The handler takes `ms`.
+  | { readonly do: "request"; readonly to: string; readonly count: number; readonly bytes: number; readonly ms: number }
   | { readonly do: "publish-file"; readonly file: string; readonly scope: Scope; readonly bytes: number }
   | { readonly do: "fetch"; readonly file: string }
   // A version that ends in `-sick` fails its checks. One that ends in `-broken` cannot be installed.

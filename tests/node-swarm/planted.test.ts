@@ -63,6 +63,30 @@ const cases: [kind: string, plant: Plant, history: History][] = [
     (node) => patch(node.state, "set", (real) => (key: string, value: Uint8Array) => real(key, value, { ttl: 8000 })),
     historyOf([{ do: "set-own", on: "n0", key: "a", bytes: 0, ttl: 5000 }, wait(9000)]),
   ],
+  [
+    "requests: twice",
+    (node) =>
+      patch(
+        node,
+        "request",
+        (real) =>
+          (...args: Parameters<typeof real>) =>
+            real(...args).catch(() => real(...args)),
+      ),
+    historyOf([{ do: "request", on: "n0", to: "n1", count: 1, bytes: 0, ms: 12_000 }, wait(20_000)]),
+  ],
+  [
+    "requests: false code",
+    (node) =>
+      patch(
+        node,
+        "request",
+        (real) =>
+          (...args: Parameters<typeof real>) =>
+            real(...args).catch((error) => Promise.reject(Object.assign(error, { code: "UNREACHABLE" }))),
+      ),
+    historyOf([{ do: "request", on: "n0", to: "n1", count: 1, bytes: 0, ms: 500 }, wait(100), ...restart("n1")]),
+  ],
   ["shared data: lost", (node) => patch(node.shared, "set", () => async () => {}), historyOf([set("n0")])],
   [
     "shared data: differ",

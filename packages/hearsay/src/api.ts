@@ -8,13 +8,22 @@ import type { GatewayOptions } from "@hearsay/features/devices/node/device-api";
 import type { FileApi, FileEvents, FileNodeOptions } from "@hearsay/features/files/node/file-api";
 import type { IdentityApi, IdentityOptions } from "@hearsay/features/identity/node/identity-api";
 import type { LevelsApi, LevelsEvents, LevelsNodeOptions } from "@hearsay/features/levels/node/levels-api";
+import type { RequestApi } from "@hearsay/features/requests/node/request-api";
 import type { RolloutApi, RolloutNodeOptions } from "@hearsay/features/rollouts/node/rollout-api";
 import type { KeysApi, KeysOptions, StateEvents } from "@hearsay/features/state/node/state-api";
 import type { BaseEventMap, BaseNode } from "@hearsay/node/api/api";
 import type { BaseOptions } from "@hearsay/node/api/options-api";
 
 /** A member of a pool: Serf's functions and replicated state. See `SerfNode` for errors. */
-export interface HearsayNode extends SerfNode, StateApi, FileApi, RolloutApi, IdentityApi, LevelsApi, ChannelApi {}
+export interface HearsayNode
+  extends SerfNode,
+    StateApi,
+    FileApi,
+    RolloutApi,
+    IdentityApi,
+    LevelsApi,
+    ChannelApi,
+    RequestApi {}
 
 /**
  * The functions that a node shares with Serf. All errors are `NodeError`s with a stable `code`. After an error nothing was

@@ -9,6 +9,7 @@ import { devicesFeature } from "@hearsay/features/devices/node/feature";
 import { filesFeature } from "@hearsay/features/files/node/feature";
 import { identityFeature } from "@hearsay/features/identity/node/feature";
 import { levelsFeature } from "@hearsay/features/levels/node/feature";
+import { requestsFeature } from "@hearsay/features/requests/node/feature";
 import { rolloutsFeature } from "@hearsay/features/rollouts/node/feature";
 import { stateFeature } from "@hearsay/features/state/node/feature";
 import type { Feature } from "@hearsay/node/feature";
@@ -26,4 +27,5 @@ export const features: readonly Feature[] = [
   filesFeature,
   devicesFeature,
   rolloutsFeature,
+  requestsFeature,
 ];

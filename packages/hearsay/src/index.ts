@@ -26,6 +26,12 @@ export type {
 } from "@hearsay/features/files/node/file-api";
 export type { IdentityInfo, KnownMemberKey, NodeIdentity } from "@hearsay/features/identity/node/identity-api";
 export type { LevelsOptions, RemoteMember, ZoneOverview } from "@hearsay/features/levels/node/levels-api";
+export type {
+  HandlerRegistration,
+  RequestContext,
+  RequestHandler,
+  RequestOptions,
+} from "@hearsay/features/requests/node/request-api";
 export { createDevice } from "@hearsay/features/rollouts/node/create-device";
 export type {
   DeviceOptions,

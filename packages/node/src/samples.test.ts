@@ -77,6 +77,7 @@ const pages = [
   "members.md",
   "queries.md",
   "channels.md",
+  "requests.md",
   "keys.md",
   "errors.md",
   "many-nodes.md",

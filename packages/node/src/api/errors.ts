@@ -39,7 +39,7 @@ import { types } from "node:util";
  * | `TOO_MANY_COUNTERS` | the pool has as many counters as it can hold | |
  * | `OLD_MEMBER` | a living member has a version that does not know this call; the message names it | |
  * | `COUNTER_OVERFLOW` | the additions of this process to a counter would exceed 2^53 - 1 | |
- * | `ALREADY_OPEN` | this node takes part in the aggregate already | |
+ * | `ALREADY_OPEN` | this node takes part in the aggregate already, or has a handler with this name | |
  * | `TOO_MANY_AGGREGATES` | this node takes part in 256 aggregates, or in 8 over all zones | |
  * | `CHANNEL_FULL` | too many messages of this node wait for a subscriber, or it or its zone uses too many channels | publish fewer a second |
  * | `ROLLOUT` | the roll-out does not exist, or its phase does not allow the change | |
@@ -49,7 +49,13 @@ import { types } from "node:util";
  * | `FILE_EXISTS` | the version of the file was published with another content | choose another version |
  * | `NOT_PUBLISHER` | a file cannot be withdrawn, because this node's key is not in `files.publishers` | withdraw it on a publisher |
  * | `FILE_STORAGE` | a file cannot be read, or the folder of files is full or cannot be written | what was fetched stays, and the next call continues |
- * | `TIMED_OUT` | a change has not spread in time | it may still spread |
+ * | `MEMBER_GONE` | the member of a request has failed, is leaving or has left | |
+ * | `UNREACHABLE` | the member of a request cannot be reached by TCP | |
+ * | `NO_HANDLER` | the member of a request has no handler with this name | |
+ * | `OVERLOADED` | this node or the member has too many open requests | try again later |
+ * | `HANDLER_FAILED` | the handler of a request threw; `cause` has its message and code | the handler has run |
+ * | `REPLY_LOST` | a request was sent, and its reply cannot arrive | the handler may have run |
+ * | `TIMED_OUT` | a change has not spread in time, or a request has no reply | it may still spread; the handler may have run |
  * | `CLOSED` | the node was closed before or during the call | a call under way may have taken effect |
  * | `LEFT` | the node is leaving or has left the pool | |
  * | `REENTRANT` | the call came from an aggregate's source, or in a raw pool from `localState` or `acceptMerge` | call it later |
@@ -97,6 +103,12 @@ export type NodeErrorCode =
   | "FILE_EXISTS"
   | "NOT_PUBLISHER"
   | "FILE_STORAGE"
+  | "MEMBER_GONE"
+  | "UNREACHABLE"
+  | "NO_HANDLER"
+  | "OVERLOADED"
+  | "HANDLER_FAILED"
+  | "REPLY_LOST"
   | "TIMED_OUT"
   | "CLOSED"
   | "LEFT"

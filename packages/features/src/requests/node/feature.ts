@@ -1,0 +1,44 @@
+/** Requests to one member in a node. */
+
+import type { ApiHost, ApiPart, Feature } from "@hearsay/node/feature";
+import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
+import { Requests } from "../protocol/requests.ts";
+import { NodeRequests } from "./node-requests.ts";
+import type { RequestApi } from "./request-api.ts";
+import { type RequestPort, RequestService } from "./request-service.ts";
+
+export const requestMetricSpecs: readonly MetricSpec<ReturnType<NodeRequests["numbers"]>>[] = [
+  counter("hearsay_request_replies_total", "replies", "Requests of this node that got their reply."),
+  {
+    ...{ name: "hearsay_request_errors_total", type: "counter", help: "Requests of this node that were rejected." },
+    label: "code",
+    read: ({ stats }) => stats.errors,
+  },
+  gauge("hearsay_requests_open", "open", "Requests of this node that wait for their reply."),
+  counter("hearsay_requests_handled_total", "handled", "Requests that this node gave to a handler."),
+  gauge("hearsay_request_handlers_running", "running", "Handlers of this node that are running."),
+];
+
+const byHost = new WeakMap<ApiHost, NodeRequests>();
+
+/** The requests of a node, for the features after this one. */
+export const requestsOf = (host: ApiHost): NodeRequests => byHost.get(host)!;
+
+export const requestsFeature: Feature<RequestService | undefined, RequestPort | undefined> = {
+  name: "requests",
+  extensions: ({ isExtended }) => (isExtended ? [(scope) => new Requests(scope)] : []),
+  open: (host) => (host.settings.isExtended ? new RequestService(host) : undefined),
+  mirror: () => import("./mirror.ts"),
+  api(host, port): ApiPart<RequestApi> {
+    const requests = new NodeRequests(host.node, port);
+    byHost.set(host, requests);
+    return {
+      members: {
+        handle: (name, handler) => requests.handle(name, handler as never),
+        request: (member, name, value, options) => requests.request(member, name, value, options) as never,
+      },
+      metrics: () => (requests.isUsed ? readMetrics(requestMetricSpecs, requests.numbers()) : []),
+      end: () => requests.end(),
+    };
+  },
+};

@@ -1,0 +1,38 @@
+/** Requests with `isolate`. No notice is dropped: the machine's limits bound their number. */
+
+import type { Collector, Copy, Link } from "@hearsay/node/feature";
+import type { Command, Notice } from "../protocol/requests.ts";
+import type { RequestPort } from "./request-service.ts";
+
+/** A message between threads would carry the whole buffer of which a value is a part. */
+const detached = <T extends Command | Notice>(item: T): T =>
+  item[2] ? (Object.assign([...item], { 2: new Uint8Array(item[2]) }) as never) : item;
+
+export function collect(service: RequestPort): Collector<Notice[]> {
+  const waiting: Notice[] = [];
+  service.onNotices = (notices) => {
+    for (const notice of notices) waiting.push(detached(notice));
+  };
+  return {
+    onMessage: (commands: Command[]) => service.submit(commands),
+    isDue: () => waiting.length > 0,
+    take: () => waiting.splice(0),
+  };
+}
+
+export function copy(link: Link): (RequestPort & Copy<readonly Notice[]>) | undefined {
+  if (!link.settings.isExtended) return undefined;
+  let received: readonly Notice[] = [];
+  return {
+    submit: (commands) => link.tell(commands.map(detached)),
+    onNotices() {},
+    apply(notices) {
+      received = notices;
+    },
+    report() {
+      const notices = received;
+      received = [];
+      this.onNotices(notices);
+    },
+  };
+}

@@ -1,0 +1,209 @@
+/** Requests in the main thread: the promises of calls, and the handlers. The commands of one task go to the machine together. */
+
+import { emptyBytes } from "@hearsay/core";
+import { abortedError, NodeError, optionError, show, throwIfAborted } from "@hearsay/node/api/errors";
+import type { NodePort } from "@hearsay/node/node-port";
+import { callOptions } from "@hearsay/node/options/call-options";
+import { checkSetting } from "@hearsay/node/options/option-checks";
+import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
+import type { Command, Notice } from "../protocol/requests.ts";
+import type { HandlerRegistration, RequestContext, RequestHandler, RequestOptions } from "./request-api.ts";
+import { checkHandlerName, describeThrown, encodeLimited, failureOf } from "./request-errors.ts";
+import type { RequestPort } from "./request-service.ts";
+import { decodeValue } from "./value-codec.ts";
+
+const DEFAULT_TIMEOUT_MS = 10_000;
+const stopCodes = { aborted: "ABORTED", "timed-out": "TIMED_OUT", lost: "REPLY_LOST" } as const;
+
+interface Call {
+  readonly to: string;
+  readonly name: string;
+  readonly signal: AbortSignal | undefined;
+  resolve(reply: unknown): void;
+  reject(error: unknown): void;
+}
+
+/** Most handlers never read `signal`, and creating one takes longer than a request. */
+class Job implements RequestContext {
+  readonly from: string;
+  #controller: AbortController | undefined;
+  #reason: unknown;
+
+  constructor(from: string) {
+    this.from = from;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#reason) this.#controller.abort(this.#reason);
+    return this.#controller.signal;
+  }
+
+  static stop(job: Job | undefined, reason: unknown): void {
+    if (job) job.#reason ??= reason;
+    if (job) job.#controller?.abort(reason);
+  }
+
+  static isStopped = (job: Job) => job.#reason !== undefined;
+}
+
+/** @throws NodeError BAD_OPTION */
+export function requestOptions(method: string, options: RequestOptions | undefined) {
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = callOptions(method, options, ["timeoutMs", "signal"]);
+  return { timeoutMs: Math.ceil(Number(checkSetting("timeoutMs", timeoutMs, [1, MAX_DELAY_MS]))), signal };
+}
+
+export class NodeRequests {
+  readonly handlers = new Map<string, RequestHandler>();
+  readonly #calls = new Map<number, Call>();
+  readonly #jobs = new Map<string, Job>();
+  readonly #counts = { replies: 0, handled: 0, errors: {} as Record<string, number> };
+  readonly #node: NodePort;
+  readonly #port: RequestPort | undefined;
+  /** The calls of each signal. They share one listener, because Node.js warns of more than ten. */
+  readonly #bySignal = new Map<AbortSignal, { readonly calls: Set<number>; readonly abort: () => void }>();
+  #commands: Command[] = [];
+  #lastCall = 0;
+
+  /** @param port undefined if the node has no extensions */
+  constructor(node: NodePort, port: RequestPort | undefined) {
+    this.#node = node;
+    this.#port = port;
+    if (port) port.onNotices = (notices) => this.#onNotices(notices);
+  }
+
+  get isUsed(): boolean {
+    return this.#lastCall > 0 || this.handlers.size > 0 || this.#counts.handled > 0;
+  }
+
+  numbers() {
+    return { stats: this.#counts, measures: { open: this.#calls.size, running: this.#jobs.size } };
+  }
+
+  requireOpen(): void {
+    if (!this.#port) throw new NodeError("UNSUPPORTED", "requests are off, because the option state is false");
+    this.#node.requireOpen();
+  }
+
+  handle(name: string, handler: RequestHandler): HandlerRegistration {
+    checkHandlerName(name);
+    if (typeof handler !== "function") throw optionError("handler", handler, "is no function");
+    this.requireOpen();
+    if (this.handlers.has(name))
+      throw new NodeError("ALREADY_OPEN", `this node has a handler ${show(name)} already; close that one first`);
+    this.handlers.set(name, handler);
+    let isOpen = true;
+    const close = () => {
+      if (isOpen) this.handlers.delete(name);
+      isOpen = false;
+    };
+    return { close, [Symbol.dispose]: close };
+  }
+
+  request(to: string, name: string, value: unknown, options?: RequestOptions): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const { timeoutMs, signal } = requestOptions("request", options);
+      if (typeof to !== "string") throw optionError("member", to, "is no member's name");
+      checkHandlerName(name);
+      const bytes = encodeLimited(value);
+      this.requireOpen();
+      throwIfAborted(signal, "the request");
+      const number = ++this.#lastCall;
+      this.#calls.set(number, { to, name, signal, resolve, reject });
+      if (signal) this.#callsOf(signal).add(number);
+      this.#submit(["call", number, bytes, to, name, timeoutMs]);
+    });
+  }
+
+  end(): void {
+    try {
+      this.#node.requireOpen();
+    } catch (error) {
+      for (const number of this.#calls.keys()) this.#reject(this.#take(number)!, error as NodeError);
+      for (const job of this.#jobs.values()) Job.stop(job, error);
+    }
+    this.handlers.clear();
+  }
+
+  #callsOf(signal: AbortSignal): Set<number> {
+    const known = this.#bySignal.get(signal);
+    if (known) return known.calls;
+    const calls = new Set<number>();
+    const abort = () => {
+      for (const number of calls) {
+        this.#reject(this.#take(number)!, abortedError(signal, "the request"));
+        this.#submit(["abort", number]);
+      }
+    };
+    signal.addEventListener("abort", abort);
+    this.#bySignal.set(signal, { calls, abort });
+    return calls;
+  }
+
+  #take(number: number): Call | undefined {
+    const call = this.#calls.get(number);
+    this.#calls.delete(number);
+    const shared = call?.signal && this.#bySignal.get(call.signal);
+    if (shared?.calls.delete(number) && shared.calls.size === 0) {
+      call!.signal!.removeEventListener("abort", shared.abort);
+      this.#bySignal.delete(call!.signal!);
+    }
+    return call;
+  }
+
+  #reject(call: Call, error: NodeError): void {
+    this.#counts.errors[error.code] = (this.#counts.errors[error.code] ?? 0) + 1;
+    call.reject(error);
+  }
+
+  #submit(command: Command): void {
+    if (this.#commands.push(command) === 1) void Promise.resolve().then(this.#flush);
+  }
+
+  readonly #flush = (): void => {
+    const commands = this.#commands;
+    this.#commands = [];
+    this.#port!.submit(commands);
+  };
+
+  #onNotices(notices: readonly Notice[]): void {
+    for (const notice of notices) {
+      if (notice[0] === "end") this.#settle(notice);
+      else if (notice[0] === "run") this.#jobs.set(notice[1], new Job(notice[3]));
+      else Job.stop(this.#jobs.get(notice[1]), new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
+    }
+    // A request that arrives together with its cancellation, as after a pause, runs no handler.
+    for (const notice of notices) if (notice[0] === "run") void this.#run(notice);
+  }
+
+  #settle([, number, value, outcome]: Notice & { 0: "end" }): void {
+    const call = this.#take(number);
+    if (!call) return;
+    try {
+      if (outcome !== "replied") throw failureOf(outcome, call.to, call.name, decodeValue(value));
+      call.resolve(decodeValue(value));
+      this.#counts.replies++;
+    } catch (error) {
+      // BAD_VALUE would tell the program that nothing was sent.
+      const isMalformed = (error as NodeError).code === "BAD_VALUE";
+      this.#reject(
+        call,
+        isMalformed ? failureOf("threw", call.to, call.name, ["malformed reply"]) : (error as NodeError),
+      );
+    }
+  }
+
+  async #run([, key, value, , name]: Notice & { 0: "run" }): Promise<void> {
+    const handler = this.handlers.get(name);
+    const job = this.#jobs.get(key)!;
+    try {
+      if (!handler || Job.isStopped(job)) return this.#submit(["answer", key, emptyBytes, "no-handler"]);
+      this.#counts.handled++;
+      this.#submit(["answer", key, encodeLimited(await handler(decodeValue(value), job)), "replied"]);
+    } catch (error) {
+      this.#submit(["answer", key, encodeLimited(describeThrown(error)), "threw"]);
+    } finally {
+      this.#jobs.delete(key);
+    }
+  }
+}

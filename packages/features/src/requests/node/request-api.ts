@@ -1,0 +1,38 @@
+/** The public types of requests. */
+
+import type { CallOptions } from "@hearsay/node/api/api";
+
+export interface RequestOptions extends CallOptions {
+  /** Time limit for the reply: ms. Default 10,000. */
+  readonly timeoutMs?: number;
+}
+
+export interface RequestContext {
+  /** Name of the calling member. */
+  readonly from: string;
+  /** Fires when the caller aborts or is lost, when its time limit has passed, and when this node closes. */
+  readonly signal: AbortSignal;
+}
+
+/** Returns the reply, or a promise of it. */
+export type RequestHandler<T = unknown> = (value: T, context: RequestContext) => unknown;
+
+export interface HandlerRegistration extends Disposable {
+  /** Removes the handler. Its running calls continue. */
+  close(): void;
+}
+
+/** Values are JSON with bytes at any depth, up to 4 MiB. They are copied, and their types are not checked. */
+export interface RequestApi {
+  /**
+   * Registers the handler for the requests with this name.
+   * @throws NodeError ALREADY_OPEN, BAD_KEY_NAME, UNSUPPORTED, LEFT, CLOSED
+   */
+  handle<T = unknown>(name: string, handler: RequestHandler<T>): HandlerRegistration;
+  /**
+   * Runs a handler of a member, or of this node, at most once. Resolves to its reply.
+   * @throws NodeError UNKNOWN_MEMBER, MEMBER_GONE, OLD_MEMBER, UNREACHABLE, NO_HANDLER, OVERLOADED, BAD_KEY_NAME, BAD_VALUE,
+   * VALUE_TOO_LARGE, UNSUPPORTED: no handler has run. HANDLER_FAILED. REPLY_LOST, TIMED_OUT, ABORTED, LEFT, CLOSED: it may have run
+   */
+  request<R = unknown>(member: string, name: string, value?: unknown, options?: RequestOptions): Promise<R>;
+}

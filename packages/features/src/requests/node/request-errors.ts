@@ -1,0 +1,53 @@
+/** The checks of requests, and the errors of their outcomes. */
+
+import { NodeError, type NodeErrorCode, show } from "@hearsay/node/api/errors";
+import type { Outcome } from "../protocol/requests.ts";
+import { encodeValue } from "./value-codec.ts";
+
+const MAX_NAME_BYTES = 255;
+const MAX_VALUE_BYTES = 4 * 1024 * 1024;
+/** Space for the codec's own bytes, so that a `Buffer` of 4 MiB fits. */
+const CODEC_BYTES = 1024;
+
+export const failures: Readonly<Record<Exclude<Outcome, "replied">, readonly [NodeErrorCode, string]>> = {
+  unknown: ["UNKNOWN_MEMBER", "no member has this name"],
+  gone: ["MEMBER_GONE", "the member has failed or left"],
+  leaving: ["MEMBER_GONE", "the member is leaving"],
+  old: ["OLD_MEMBER", "the member takes no requests: it has an older version or state: false, or is a Serf agent"],
+  unreachable: ["UNREACHABLE", "the member cannot be reached by TCP on its gossip port"],
+  "no-handler": ["NO_HANDLER", "the member has no handler with this name"],
+  overloaded: ["OVERLOADED", "too many handlers of the member are running; try again later"],
+  full: ["OVERLOADED", "this node has too many open requests, unsent bytes or connections; try again later"],
+  threw: ["HANDLER_FAILED", "the handler threw"],
+  lost: ["REPLY_LOST", "the connection has ended; the handler may have run"],
+  "reply-dropped": ["REPLY_LOST", "the handler has run, but too many replies of the member wait to be sent"],
+  "timed-out": ["TIMED_OUT", "no reply came within timeoutMs; the handler may have run"],
+};
+
+/** @param thrown the result of `describeThrown`, as it has arrived */
+export function failureOf(outcome: keyof typeof failures, to: string, name: string, thrown?: unknown): NodeError {
+  const [code, text] = failures[outcome];
+  const message = `request ${show(name)} to ${show(to)}: ${text}`;
+  if (!Array.isArray(thrown)) return new NodeError(code, message);
+  const [reason, ownCode] = thrown.map((part) => (typeof part === "string" ? part : undefined));
+  const cause = Object.assign(new Error(reason), ownCode && { code: ownCode });
+  return new NodeError(code, `${message}: ${cause.message.split("\n", 1)[0]}`, { cause });
+}
+
+/** The message and the code of a handler's error. Its stack stays in its process. */
+export function describeThrown(error: unknown): (string | undefined)[] {
+  const { message = typeof error === "string" ? error : show(error), code } = Object(error);
+  return [message, code].map((part) => (typeof part === "string" ? part.slice(0, 1024) : undefined));
+}
+
+export function checkHandlerName(name: unknown): void {
+  if (typeof name === "string" && name !== "" && Buffer.byteLength(name) <= MAX_NAME_BYTES) return;
+  throw new NodeError("BAD_KEY_NAME", `handler ${show(name)}: want a name of 1 to ${MAX_NAME_BYTES} bytes`);
+}
+
+/** @throws NodeError BAD_VALUE, VALUE_TOO_LARGE */
+export function encodeLimited(value: unknown): Uint8Array {
+  const bytes = encodeValue(value);
+  if (bytes.length <= MAX_VALUE_BYTES + CODEC_BYTES) return bytes;
+  throw new NodeError("VALUE_TOO_LARGE", `the value has ${bytes.length} bytes; want at most 4 MiB`);
+}

@@ -1,0 +1,50 @@
+/** Passes batches of commands to the machine of requests, and its notices back. */
+
+import type { ExtensionEvent } from "@hearsay/mesh/extension";
+import type { Host, Service } from "@hearsay/node/feature";
+import { pause } from "@hearsay/node/time/pause";
+import { type Command, type Notice, Requests } from "../protocol/requests.ts";
+
+/** Longest time that a leave waits for open requests, and the interval at which it checks them: ms. */
+const LEAVE_WAIT_MS = 500;
+const LEAVE_POLL_MS = 5;
+
+export type RequestPort = Pick<RequestService, "submit" | "onNotices">;
+
+export class RequestService implements Service {
+  /** Until the API replaces it, the node has no handlers. */
+  onNotices = (notices: readonly Notice[]): void => {
+    const runs = notices.filter((notice) => notice[0] === "run");
+    this.submit(runs.map(([, job]) => ["answer", job, new Uint8Array(0), "no-handler"]));
+  };
+  readonly #host: Host;
+  readonly #stopped = new AbortController();
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  submit(commands: readonly Command[]): void {
+    if (this.#stopped.signal.aborted) return;
+    this.#host.scope.run(Requests, (machine, now) => {
+      for (const command of commands) machine.carryOut(command, now);
+    });
+  }
+
+  onEvent({ type }: ExtensionEvent): void {
+    if (type === "requests") this.onNotices(this.#host.scope.find(Requests)!.takeNotices());
+  }
+
+  async handOver(): Promise<void> {
+    const machine = this.#host.scope.find(Requests)!;
+    const { time } = this.#host.platform.scheduler;
+    const { signal } = this.#stopped;
+    machine.isLeaving = true;
+    for (const end = time.now() + LEAVE_WAIT_MS; machine.isBusy && time.now() < end && !signal.aborted; )
+      await pause(time, LEAVE_POLL_MS, signal);
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+  }
+}

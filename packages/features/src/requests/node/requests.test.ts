@@ -1,0 +1,231 @@
+/** Requests through the public API, in the test pool. */
+import type { HearsayNode, NodeError, RequestContext } from "hearsay";
+import { createTestPool, type TestNodeOptions } from "hearsay/testing";
+import { expect, onTestFinished, test } from "vitest";
+
+const MiB = 1024 * 1024;
+const codeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => "resolved",
+    (error: NodeError) => error.code,
+  );
+const tally = (codes: string[]) =>
+  Object.fromEntries([...new Set(codes)].map((code) => [code, codes.filter((one) => one === code).length]));
+
+/** `b` has the handlers `echo`, and `hold`, which replies when the test says so. */
+async function setUp(options: TestNodeOptions = {}) {
+  const pool = await createTestPool({ disk: "memory", nodes: ["a", "b", "c"].map((name) => ({ ...options, name })) });
+  onTestFinished(() => pool.close());
+  const [a, b] = pool.nodes as [HearsayNode, HearsayNode];
+  const held: { context: RequestContext; reply(value?: unknown): void }[] = [];
+  b.handle("echo", (value) => value);
+  b.handle("hold", (_, context) => new Promise((reply) => held.push({ context, reply })));
+  /** Resolves to the code of the call's end, and the time until then. */
+  const end = async (call: Promise<unknown>) => {
+    const began = pool.now();
+    return { code: await pool.until(codeOf(call)), ms: pool.now() - began };
+  };
+  const holding = (count = 1) => pool.until(() => held.length === count);
+  return { pool, a, b, held, end, holding };
+}
+
+test.each([
+  ["an open network", {}, {}],
+  ["an MTU of 1,280", {}, { mtu: 1280 }],
+  ["TCP only", {}, { blocksUdp: true }],
+  ["encryption and signed claims", { keys: [new Uint8Array(16)], signedClaims: "enforce" }, {}],
+] as const)("values of all sizes arrive with %s", async (_, options, link) => {
+  const { pool, a, b } = await setUp(options);
+  pool.setLink(1, link);
+  await pool.advance("15s");
+  b.handle("who", (_, { from }) => from);
+  expect(await pool.until(a.request("b", "who"))).toBe("a");
+  for (const value of [undefined, null, "é".repeat(2000), { deep: [{ bytes: Buffer.from("x") }] }])
+    expect(await pool.until(a.request("b", "echo", value))).toEqual(value);
+  const large = Buffer.alloc(4 * MiB, "abc");
+  expect(large.equals(await pool.until(a.request<Buffer>("b", "echo", large)))).toBe(true);
+});
+
+test("each refusal has its code, and comes at once", async () => {
+  const { pool, a, b, end } = await setUp();
+  await pool.add({ name: "plain", state: false });
+  await pool.until(pool.nodes[2]!.leave());
+  await pool.until(() => a.member("plain") !== undefined && a.member("c")?.status === "left");
+  b.handle("cycle", () => globalThis);
+  b.handle("huge", () => Buffer.alloc(5 * MiB));
+  b.handle("closed", () => 1).close();
+  const calls: [string, Parameters<HearsayNode["request"]>][] = [
+    ["UNKNOWN_MEMBER", ["nobody", "echo"]],
+    ["MEMBER_GONE", ["c", "echo"]],
+    ["OLD_MEMBER", ["plain", "echo"]],
+    ["NO_HANDLER", ["b", "closed"]],
+    ["NO_HANDLER", ["b", "constructor"]],
+    ["HANDLER_FAILED", ["b", "cycle"]],
+    ["HANDLER_FAILED", ["b", "huge"]],
+    ["BAD_VALUE", ["b", "echo", 1n]],
+    ["VALUE_TOO_LARGE", ["b", "echo", Buffer.alloc(5 * MiB)]],
+    ["BAD_KEY_NAME", ["b", "é".repeat(128)]],
+    ["BAD_OPTION", ["b", "echo", 1, { timeoutMs: 0 }]],
+    ["BAD_OPTION", [a.local() as never, "echo"]],
+    ["ABORTED", ["b", "echo", 1, { signal: AbortSignal.abort() }]],
+  ];
+  for (const [code, args] of calls) {
+    const ended = await end(a.request(...args));
+    expect([ended.code, ended.ms < 50]).toEqual([code, true]);
+  }
+  expect(await codeOf(pool.nodes[3]!.request("b", "echo"))).toBe("UNSUPPORTED");
+  expect(() => b.handle("echo", () => {})).toThrow(expect.objectContaining({ code: "ALREADY_OPEN" }));
+  const errors = a.metrics().find(({ name }) => name === "hearsay_request_errors_total")!;
+  expect(errors.samples).toContainEqual(expect.objectContaining({ labels: { code: "NO_HANDLER" }, value: 2 }));
+});
+
+test("the error of a handler arrives as the cause, also that of a nested request", async () => {
+  const { pool, a, b } = await setUp();
+  b.handle("nested", () => b.request("c", "missing"));
+  b.handle("odd", () => Promise.reject(null));
+  await expect(pool.until(a.request("b", "nested"))).rejects.toMatchObject({
+    code: "HANDLER_FAILED",
+    message: expect.stringMatching(/^request "nested" to "b": the handler threw: request "missing" to "c": /),
+    cause: { code: "NO_HANDLER" },
+  });
+  await expect(pool.until(a.request("b", "odd"))).rejects.toMatchObject({ cause: { message: "null" } });
+});
+
+test("a request to the node itself copies its values", async () => {
+  const { pool, b } = await setUp();
+  const value = { list: [Buffer.of(1)] };
+  const call = b.request("b", "echo", value);
+  value.list[0]!.fill(2);
+  expect(await pool.until(call)).toEqual({ list: [Buffer.of(1)] });
+});
+
+test.each([0, 1])("an abort and the time limit end the call, and reach the handler (caller %i)", async (caller) => {
+  const { pool, held, end, holding } = await setUp();
+  const node = pool.nodes[caller]!;
+  const controller = new AbortController();
+  const aborted = [1, 2].map(() => codeOf(node.request("b", "hold", 1, { signal: controller.signal })));
+  await holding(2);
+  const signals = held.map(({ context }) => context.signal);
+  controller.abort();
+  expect(await Promise.all(aborted)).toEqual(["ABORTED", "ABORTED"]);
+  await pool.until(() => signals.every((signal) => signal.reason?.code === "ABORTED"), 200);
+  const { code, ms } = await end(node.request("b", "hold", 1, { timeoutMs: 3000 }));
+  expect([code, Math.round(ms / 200)]).toEqual(["TIMED_OUT", 15]);
+  await pool.advance(100);
+  expect(held[2]!.context.signal.aborted).toBe(true);
+});
+
+test("the time limit reaches the handler although the caller is cut off", async () => {
+  const { pool, a, held, holding } = await setUp();
+  void codeOf(a.request("b", "hold", 1, { timeoutMs: 500 }));
+  await holding();
+  pool.partition([0]);
+  await pool.advance(700);
+  expect(held[0]!.context.signal.reason).toMatchObject({ code: "TIMED_OUT" });
+});
+
+test("the abort of a large request does not overtake it", async () => {
+  const { pool, a, held } = await setUp();
+  await pool.until(a.request("b", "echo"));
+  pool.pause(1, 500);
+  const controller = new AbortController();
+  void codeOf(a.request("b", "hold", Buffer.alloc(4 * MiB), { signal: controller.signal }));
+  await pool.advance(1);
+  controller.abort();
+  await pool.advance("2s");
+  expect(held.filter(({ context }) => !context.signal.aborted)).toEqual([]);
+});
+
+test("after a crash, sent requests are lost, and later ones have run no handler", async () => {
+  const { pool, a, end, holding } = await setUp();
+  const call = a.request("b", "hold");
+  await holding();
+  pool.crash(1);
+  expect(await end(call)).toEqual({ code: "REPLY_LOST", ms: expect.closeTo(0, -2) });
+  expect((await end(a.request("b", "echo"))).code).toBe("UNREACHABLE");
+  await pool.until(() => a.member("b")?.status === "failed");
+  expect(await end(a.request("b", "echo"))).toEqual({ code: "MEMBER_GONE", ms: 0 });
+  (await pool.restart(1)).handle("echo", () => "new");
+  await pool.until(() => a.member("b")?.status === "alive");
+  expect(await pool.until(a.request("b", "echo"))).toBe("new");
+});
+
+test("a power cut ends the call when the member fails, long before its time limit", async () => {
+  const { pool, a, end, holding } = await setUp();
+  const call = a.request("b", "hold", 1, { timeoutMs: 600_000 });
+  await holding();
+  pool.crash(1, { powerCut: true });
+  expect((await end(call)).code).toBe("REPLY_LOST");
+});
+
+test("a reply to an earlier process of the caller answers no new request", async () => {
+  const { pool, a, held, holding } = await setUp();
+  void codeOf(a.request("b", "hold"));
+  await holding();
+  pool.crash(0, { powerCut: true });
+  const call = (await pool.restart(0)).request("b", "hold");
+  await holding(2);
+  expect(held.map(({ context }) => context.signal.reason?.code)).toEqual(["REPLY_LOST", undefined]);
+  held[0]!.reply("old");
+  await pool.advance(100);
+  held[1]!.reply("new");
+  expect(await pool.until(call)).toBe("new");
+});
+
+test("a short pause delays a request, and a slow handler keeps its connection", async () => {
+  const { pool, a, held, holding } = await setUp();
+  pool.pause(1, "1s");
+  const call = a.request("b", "hold", 1, { timeoutMs: 200_000 });
+  await holding();
+  await pool.advance("150s");
+  held[0]!.reply("late");
+  expect([await pool.until(call), held.length]).toEqual(["late", 1]);
+});
+
+test("a leave waits briefly for open requests, and refuses new ones", async () => {
+  const { pool, a, b, held, end, holding } = await setUp();
+  const [quick, slow] = [a.request("b", "hold"), codeOf(a.request("b", "hold"))];
+  await holding(2);
+  const left = b.leave();
+  await pool.advance(300);
+  expect((await end(a.request("b", "echo"))).code).toBe("MEMBER_GONE");
+  expect(await codeOf(b.request("a", "echo"))).toBe("LEFT");
+  held[0]!.reply("done");
+  expect(await pool.until(quick)).toBe("done");
+  await pool.until(left);
+  expect([await pool.until(slow), held[1]!.context.signal.aborted]).toEqual(["REPLY_LOST", true]);
+});
+
+test("a close ends calls and handlers", async () => {
+  const { pool, b, held, holding } = await setUp();
+  const calls = [b.request("b", "hold")];
+  await holding();
+  calls.push(b.request("a", "echo"));
+  const codes = Promise.all(calls.map(codeOf));
+  await pool.until(b.close());
+  held[0]!.reply();
+  expect([await codes, held[0]!.context.signal.reason.code]).toEqual([["CLOSED", "CLOSED"], "CLOSED"]);
+});
+
+test("open calls and running handlers are bounded, also after their callers have given up", async () => {
+  const { pool, a, held, end } = await setUp();
+  const calls = Array.from({ length: 16_385 }, () => codeOf(a.request("b", "hold", 1, { timeoutMs: 1000 })));
+  expect(tally(await pool.until(Promise.all(calls)))).toEqual({ TIMED_OUT: 16_384, OVERLOADED: 1 });
+  expect((await end(a.request("b", "echo"))).code).toBe("OVERLOADED");
+  held[0]!.reply();
+  expect((await end(a.request("b", "echo"))).code).toBe("resolved");
+});
+
+test("large replies wait for a full connection, within a bound on bytes", async () => {
+  const { pool, a, b, end, holding } = await setUp();
+  const large = Buffer.alloc(4 * MiB - 100);
+  b.handle("large", () => large);
+  // Three fit the queue of the connection, and sixteen wait.
+  const calls = Array.from({ length: 22 }, () => codeOf(a.request("b", "large")));
+  expect(tally(await pool.until(Promise.all(calls)))).toEqual({ resolved: 19, REPLY_LOST: 3 });
+  for (let i = 1; i <= 16; i++) {
+    void codeOf(a.request("b", "hold", large));
+    await holding(i);
+  }
+  expect((await end(a.request("b", "echo", large))).code).toBe("OVERLOADED");
+});

@@ -1,0 +1,58 @@
+/** The machine of requests among simulated members: with an older member, and with frames that no correct member sends. */
+import { headOf, readMessage, requestHead } from "@hearsay/features/requests/protocol/messages";
+import { Requests } from "@hearsay/features/requests/protocol/requests";
+import { expect, test } from "vitest";
+import { FramePool } from "./connection-pool.ts";
+
+const none = new Uint8Array(0);
+
+function setUp() {
+  const before = [(scope: ConstructorParameters<typeof Requests>[0]) => new Requests(scope)];
+  const pool = new FramePool({}, (name) => ({ before, revision: name === "d" ? 2 : 3 }));
+  pool.addConverged(4);
+  const act = (
+    i: number,
+    command: (scope: (typeof pool.nodes)[number]["machine"]["scope"], now: number) => unknown,
+  ) => {
+    pool.world.act(pool.nodes[i]!, (machine, now) => machine.run(now, () => command(machine.scope, now)));
+    pool.world.run(100);
+  };
+  return {
+    call: (i: number, to: string) =>
+      act(i, (scope, now) => scope.get(Requests).carryOut(["call", 1, none, to, "x", 9000], now)),
+    send: (i: number, to: string, frame: Uint8Array) => act(i, (scope) => scope.connections.send(to, [frame])),
+    notices: (i: number) => pool.nodes[i]!.machine.scope.get(Requests).takeNotices(),
+  };
+}
+
+test("a member of revision 2 gets no request", () => {
+  const { call, notices } = setUp();
+  call(0, "d");
+  expect([notices(0), notices(3)]).toEqual([[["end", 1, none, "old"]], []]);
+});
+
+test("only the callee's reply with the id of this process ends a call", () => {
+  const { call, send, notices } = setUp();
+  call(0, "b");
+  call(2, "b");
+  const [id, foreignId] = notices(1).map(([, job]) => Number.parseInt(String(job), 10));
+  send(1, "a", headOf("replied", foreignId!));
+  send(2, "a", headOf("replied", id!));
+  expect(notices(0)).toEqual([]);
+  send(1, "a", headOf("replied", id!));
+  expect(notices(0)).toMatchObject([{ 0: "end", 1: 1, 3: "replied" }]);
+});
+
+test("a repeated request starts no second job", () => {
+  const { send, notices } = setUp();
+  for (const _ of [1, 2]) send(0, "b", requestHead(7, "x", 9000));
+  expect(notices(1)).toHaveLength(1);
+});
+
+test("the bytes of a request are fixed, and a shortened or unknown frame is malformed", () => {
+  const head = requestHead(2 ** 40 + 2, "é", 258);
+  expect(Buffer.from(head).toString("hex")).toBe("e6000100000000020000010202c3a9");
+  expect(readMessage(head)).toEqual({ kind: "request", id: 2 ** 40 + 2, name: "é", timeoutMs: 258, value: none });
+  const wrong = [...head.keys()].map((length) => head.subarray(0, length));
+  expect([...wrong, head.with(1, 8), head.with(14, 0)].filter(readMessage)).toEqual([]);
+});
