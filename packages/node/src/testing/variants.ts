@@ -4,6 +4,7 @@
  */
 
 import { existsSync } from "node:fs";
+import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { createNode } from "hearsay/node";
@@ -13,9 +14,11 @@ import { until } from "./fake-machine.ts";
 
 type Create = typeof createNode;
 
-const built = fileURLToPath(new URL("../../../hearsay/dist/index.js", import.meta.url));
+/** The bundle, whose worker starts much sooner than one that loads each compiled module. */
+const built = fileURLToPath(new URL("../../../../dist/index.cjs", import.meta.url));
 const createBuilt: Create = async (options) => {
-  const { createNode: create } = (await import(built)) as { createNode: Create };
+  // With `import`, vitest would compile the bundle again.
+  const { createNode: create } = createRequire(import.meta.url)(built) as { createNode: Create };
   return create(options);
 };
 
