@@ -28,10 +28,10 @@ const leftOut = [
   {
     what: "pools of real nodes on loopback",
     files: [
-      "packages/node/src/{coming-back,conformance*,isolate/isolated-node}.test.ts",
+      "packages/node/src/{coming-back,conformance*,conventions,isolate/isolated-node,leftovers,samples}.test.ts",
       "packages/features/src/*/node/conformance*.test.ts",
-      "packages/features/src/rollouts/node/real-nodes.test.ts",
-      "tests/{counter-ends,fidelity,join-rush,programs,rest,serf-dissemination}.test.ts",
+      "packages/features/src/{devices/node/device,rollouts/{cli/device,node/real-nodes},state/cli/agents}.test.ts",
+      "tests/{counter-ends,fidelity,join-rush,pools-apart,programs,rest,serf-dissemination}.test.ts",
     ],
   },
   {
@@ -39,7 +39,7 @@ const leftOut = [
     files: [
       "tests/{checkers,explore,extended-pool,leave,scenarios,story,swarm-seeds}.test.ts",
       "tests/node-swarm/{planted,seeds}.test.ts",
-      "tests/{range-ends,serf-asking,serf-pool,state-troubles}.test.ts",
+      "tests/{amplification,range-ends,serf-asking,serf-pool,signed-claims,state-troubles}.test.ts",
       "tests/{crash,cut-detector,false-claims,firmware,flap-damping,rollout-operators,rollout-status,zones}.test.ts",
       "packages/sim/src/plan/**",
       "packages/experiments/src/{registry.test.ts,{data,membership,spread,strategies,zones}/**}",

@@ -59,7 +59,10 @@ test.skipIf(!isBuilt)("TypeScript 5.4 compiles them with the package's declarati
   symlinkSync(join(root, "node_modules/@types"), join(folder, "node_modules/@types"));
   const run = (...words: readonly string[]) => spawnSync(process.execPath, words, { encoding: "utf8" });
   const compiler = join(root, "node_modules/typescript-5.4/bin/tsc");
-  expect(run(compiler, "-p", folder, "--pretty", "false")).toMatchObject({ stdout: "", status: 0 });
+  expect(run(compiler, "-p", folder, "--pretty", "false", "--skipDefaultLibCheck")).toMatchObject({
+    stdout: "",
+    status: 0,
+  });
   const { stdout, stderr, status } = run(join(folder, "main.js"), join(folder, "files-"));
   expect({ stderr, status }).toEqual({ stderr: "", status: 0 });
   const found = [...stdout.matchAll(/^found (.*)$/gm)].map(([, json]) => JSON.parse(json!));

@@ -99,7 +99,8 @@ describe("many joins at once", () => {
     const nodes = [seed];
     for (let i = 2; i <= count; i++) nodes.push(pool.add(`n${i}`, { tags: { role: "web" } }));
     for (const node of nodes.slice(1)) pool.join(node, seed);
-    expect(pool.until(nodes, (node) => node.machine.stats().alive === count, 10_000)).toBeDefined();
+    const seeAll = () => nodes.every((node) => node.machine.stats().alive === count);
+    expect(pool.world.runUntil(seeAll, 10_000, 50)).toBeDefined();
     pool.world.run(30_000);
     const view = pool.view(seed).join();
     for (const node of nodes) {
