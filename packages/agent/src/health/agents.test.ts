@@ -1,6 +1,8 @@
 /** The health of real agents: a join that is refused, one that succeeds, and warnings from the log. */
 import { afterEach, expect, test } from "vitest";
+import { DEFAULT_CONFIG, program } from "../../test/composed.ts";
 import { agent, cli, endAgents, ok } from "../../test/running-agents.ts";
+import { Agent } from "../agent/agent.ts";
 import { AgentLog } from "../log/agent-log.ts";
 
 afterEach(endAgents);
@@ -27,4 +29,12 @@ test("a condition in the log of the agent is a reason", () => {
   const log = new AgentLog({ level: "ERR", format: "text", write() {} });
   log.child("node").warn({ condition: "snapshot" }, "snapshot: the disk is full");
   expect(log.conditions.reasons()).toMatchObject([{ code: "snapshot", message: "snapshot: the disk is full" }]);
+});
+
+test("a feature adds its conditions", async () => {
+  const log = new AgentLog({ level: "ERR", format: "text", write() {} });
+  const config = { ...DEFAULT_CONFIG, bind: "127.0.0.1:0", rpcAddr: "127.0.0.1:0" };
+  await (await Agent.start(config, [], log, program)).close();
+  log.child("node").warn({ condition: "state-file" }, "the disk is full");
+  expect(log.conditions.reasons()).toMatchObject([{ code: "state-file" }]);
 });
