@@ -207,6 +207,7 @@ describe("with encryption", () => {
     const handle = table.handleBytes.bind(table);
     table.handleBytes = (id, bytes, now) => {
       for (const chunk of change(bytes)) handle(id, chunk, now);
+      return true;
     };
   }
 

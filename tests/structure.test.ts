@@ -134,6 +134,7 @@ describe("names of features", () => {
     ],
     [/^features\/levels\//, /^aggregate/, "the reports of a zone have a field for summaries of aggregates"],
     [/^node\/log\/diagnostics\.ts/, /^channel/, "`node:diagnostics_channel`"],
+    [/^node\/network\/free-buffer\.ts/, /^channel/, "`MessageChannel`"],
   ];
 
   const graph = graphOf(featureOf);

@@ -77,8 +77,8 @@ export interface ConnectionMachine {
   /** Whether the driver must call `write` at the end of this turn of the event loop. */
   readonly hasOutput: boolean;
   write(out: ConnectionOutput, now: number): void;
-  /** The machine may keep `bytes`. */
-  handleBytes(id: number, bytes: Uint8Array, now: number): void;
+  /** Returns whether the machine may have kept `bytes`. */
+  handleBytes(id: number, bytes: Uint8Array, now: number): boolean;
   handleDrain(id: number): void;
   handleClose(id: number, now: number): void;
 }

@@ -204,9 +204,9 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     });
   }
 
-  handleBytes(id: number, bytes: Uint8Array, now: number): void {
+  handleBytes(id: number, bytes: Uint8Array, now: number): boolean {
     const link = this.#links.get(id);
-    if (link === undefined || !this.#scope.isRunning) return;
+    if (link === undefined || !this.#scope.isRunning) return false;
     const pair = this.#pairs.get(link.peer)!;
     const source = this.#scope.peers.find(link.peer)!.endpoint;
     this.counters.bytesReceived += bytes.length;
@@ -222,6 +222,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
         else if (link.isClosing) this.#wantWrite(pair);
       }
     });
+    return link.hasLentChunk;
   }
 
   handleDrain(id: number): void {

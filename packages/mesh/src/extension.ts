@@ -49,7 +49,10 @@ export interface Extension {
   onMessage?(from: CapablePeer, body: Uint8Array, now: number, source?: Endpoint): boolean;
   /** Handles the message of an accepted stream. Returns the reply, "later" (`ZoneScope.answer` with `id`), or "hold" to keep it open. */
   onRequest?(from: CapablePeer, body: Uint8Array, now: number, id: number): Uint8Array | "later" | "hold" | undefined;
-  /** Handles a frame of a connection. Returns false if it is malformed. `body` may be kept, but pins up to 256 KiB of other bytes. */
+  /**
+   * Handles a frame of a connection. Returns false if it is malformed. `body` may be kept. A small frame pins up to 256 KiB of other
+   * bytes; a large one has a buffer of its own.
+   */
   onFrame?(from: CapablePeer, body: Uint8Array, now: number): boolean;
   /** Frames to and from this peer may have been lost, and the queued ones are dropped. Later frames use a new connection. */
   onDisconnect?(name: string, cause: Disconnection, now: number): void;

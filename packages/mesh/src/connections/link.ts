@@ -30,6 +30,9 @@ export const batchBytes = 256 * 1024;
 const headBytes = 4;
 const tagBytes = 16;
 
+/** The buffer of a full batch whose content has been copied. Each new one brings the next full garbage collection closer. */
+const spareBatch: ArrayBufferLike[] = [];
+
 export type LinkError = DropReason | "extension-malformed";
 
 export interface LinkHost {
@@ -52,6 +55,8 @@ export class Link {
   /** One side has begun to close the connection. */
   isClosing = false;
   isClosed = false;
+  /** Whether the host has got a view of the bytes of the last `read`. */
+  hasLentChunk = false;
   readonly #host: LinkHost;
   readonly #endpoint: Endpoint;
   readonly #nonce = new Uint8Array(12);
@@ -63,6 +68,8 @@ export class Link {
   readonly #head = new Filling(headBytes);
   #batch: Filling | undefined;
   #large: Filling | undefined;
+  /** Whether the host has got a view of the present batch. */
+  #isLent = false;
 
   constructor(
     host: LinkHost,
@@ -141,6 +148,7 @@ export class Link {
   read(chunk: Uint8Array): LinkError | boolean {
     const head = this.#head;
     let hasItems = false;
+    this.hasLentChunk = false;
     for (let at = 0; at < chunk.length && !this.isClosed; ) {
       at = head.fill(chunk, at);
       if (!head.isFull) break;
@@ -150,20 +158,24 @@ export class Link {
       if (length > batchBytes) return "stream-too-large";
       hasItems ||= length > (isSealed ? tagBytes : 0);
       let batch: Uint8Array;
+      let own: Uint8Array | undefined;
       if (this.#batch === undefined && at + length <= chunk.length) {
         batch = viewOf(chunk, at, length);
         at += length;
       } else {
-        this.#batch ??= new Filling(length);
+        this.#batch ??= new Filling(length, length > batchBytes / 2);
         at = this.#batch.fill(chunk, at);
         if (!this.#batch.isFull) break;
-        batch = this.#batch.bytes;
+        batch = own = this.#batch.bytes;
         this.#batch = undefined;
       }
       head.length = 0;
       const nonce = this.#nonceOf(this.peerNonce, this.#read++);
       const items = this.#host.codec.openBatch?.(batch, isSealed, nonce, this.ownNonce) ?? batch;
+      this.#isLent = false;
       const error = typeof items === "string" ? items : this.#readItems(items);
+      if (this.#isLent && items === batch) this.hasLentChunk ||= own === undefined;
+      else if (own?.buffer.byteLength === batchBytes) spareBatch[0] = own.buffer;
       if (error) return error;
     }
     return hasItems;
@@ -203,6 +215,7 @@ export class Link {
         this.#bye.isAcked = true;
         return this.#bye.isSent;
       default:
+        this.#isLent = true;
         return this.#host.onItem(this, kind, content);
     }
   }
@@ -220,8 +233,10 @@ class Filling {
   readonly bytes: Uint8Array;
   length = 0;
 
-  constructor(size: number) {
-    this.bytes = new Uint8Array(size);
+  constructor(size: number, isReused = false) {
+    this.bytes = isReused
+      ? new Uint8Array(spareBatch.pop() ?? new ArrayBuffer(batchBytes), 0, size)
+      : new Uint8Array(size);
   }
 
   get isFull(): boolean {

@@ -26,6 +26,7 @@ import { reentrantError, systemCode } from "../api/errors.ts";
 import type { Scheduler, TimerHandle } from "../time/scheduler.ts";
 import { sharedScheduler } from "../time/scheduler.ts";
 import { ConnectionSockets } from "./connection-sockets.ts";
+import { freeBuffer } from "./free-buffer.ts";
 import { defaultInboundLimits, InboundStreams } from "./inbound-streams.ts";
 import { OutboundStreams } from "./outbound-streams.ts";
 import { type SendFailureSink, type SendPool, sharedSendPool } from "./packet-sender.ts";
@@ -105,7 +106,7 @@ export class Driver<E> implements SendFailureSink {
   readonly #kept = new ConnectionSockets({
     bytes: (id, bytes) => {
       this.#scheduler.inputs++;
-      this.#connected((machine, now) => machine.handleBytes(id, bytes, now));
+      this.#connected((machine, now) => machine.handleBytes(id, bytes, now) || freeBuffer(bytes));
     },
     drain: (id) => this.#connected((machine) => machine.handleDrain(id)),
     close: (id) => this.#connected((machine, now) => machine.handleClose(id, now)),
