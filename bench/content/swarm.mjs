@@ -105,7 +105,7 @@ export async function digestOf(path) {
   return hash.digest("hex");
 }
 
-/** Bytes that a process has written, to files and sockets. Linux only. @param {Member} member */
+/** Bytes that a process has written, to files and sockets. Linux only. @param {Pick<Member, "process">} member */
 export async function writtenBy({ process: { pid } }) {
   const text = await readFile(`/proc/${pid}/io`, "utf8").catch(() => "");
   return Number(/^wchar: (\d+)/m.exec(text)?.[1] ?? Number.NaN);

@@ -197,11 +197,12 @@ test("a paused download stores what arrives, and requests nothing more until it 
   download.resume();
   download.resume();
   await run(0);
-  expect(asked).toHaveLength(4);
+  // The chunk has come at once, so four requests are open.
+  expect(asked).toHaveLength(6);
   download.stop(new Error("enough"));
   late.pop()!(chunk(Number(asked.at(-1)!.split(" ").at(-1))));
   await run(10 * second);
-  expect([asked.length, time.timers, notes.filter((one) => one.startsWith("write")).length]).toEqual([4, [], 1]);
+  expect([asked.length, time.timers, notes.filter((one) => one.startsWith("write")).length]).toEqual([6, [], 1]);
   expect(notes.at(-1)).toBe("failed: enough");
 });
 

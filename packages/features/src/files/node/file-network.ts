@@ -26,8 +26,10 @@ export interface FileNetwork {
   isNear(member: string): boolean;
   /** Undefined if the member has not replied. */
   request(member: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined>;
-  /** Replies to a request. Undefined: no reply. `data` follows the head. Resolves when the reply was sent, or cannot be. */
-  answer(id: number, head: Uint8Array | undefined, data: Uint8Array): Promise<void>;
+  /** Takes back a reply whose bytes are no longer used. */
+  release?(reply: Uint8Array): void;
+  /** Replies to a request. Undefined: no reply. `data` follows the head. Resolves as `SendReply`. */
+  answer(id: number, head: Uint8Array | undefined, data: Uint8Array): Promise<unknown>;
   /** Whether members of all zones have this key of a published file. */
   isWide?(key: string): boolean;
   /** Whether a member of this zone has written this key for all zones. */

@@ -333,6 +333,7 @@ export class FileService {
     const download = new RunningDownload(file, this.#network, {
       maxRequests: this.#settings.maxRequests,
       pacer: this.#downloadPacer,
+      versions: () => this.#store.files().filter((other) => other !== file && other.manifest.name === manifest.name),
       onProgress: () => this.#report(manifest, progressMs),
       onPeer: (peer) => this.#peersOf(file).note(peer, this.#network.time.now()),
       makeSpace: (bytes) => this.#store.makeSpace(bytes),

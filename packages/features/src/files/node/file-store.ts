@@ -6,9 +6,10 @@ import { NodeError, systemCode } from "@hearsay/node/api/errors";
 import { type Disk, type DiskFile, exact } from "@hearsay/node/disk/disk";
 import { type FolderLock, lockName } from "@hearsay/node/disk/folder-lock";
 import { chunkBytesFor, chunkLength, type Manifest, maxFileBytes } from "../protocol/manifest.ts";
-import { hashBytes, leafHash, merkleRoot } from "../protocol/merkle.ts";
+import { leafHash, merkleRoot } from "../protocol/merkle.ts";
 import { sha256 } from "./hash.ts";
 import { isScratch, scratchFile } from "./leftovers.ts";
+import { readAll } from "./shared-reader.ts";
 import { idOf, StoredFile } from "./stored-file.ts";
 import { changedError, requireUnchanged } from "./true-content.ts";
 
@@ -283,11 +284,7 @@ async function copyFile(
     for (let at = 0; at < size || hashes.length === 0; at += chunkBytes) {
       signal?.throwIfAborted();
       const chunk = Buffer.allocUnsafe(chunkLength({ size, chunkBytes }, hashes.length));
-      for (let filled = 0; filled < chunk.length; ) {
-        const { bytesRead } = await source.read(chunk, filled, chunk.length - filled, at + filled);
-        if (bytesRead === 0) throw changedError(path);
-        filled += bytesRead;
-      }
+      if (!(await readAll(source, chunk, at))) throw changedError(path);
       hashes.push(leafHash(chunk, sha256));
       await target.writeFile(chunk);
     }
@@ -295,8 +292,7 @@ async function copyFile(
   } finally {
     await target.close();
   }
-  const all = new Uint8Array(hashes.length * hashBytes);
-  for (const [i, hash] of hashes.entries()) all.set(hash, i * hashBytes);
+  const all = new Uint8Array(Buffer.concat(hashes));
   return { content: { size, chunkBytes, root: merkleRoot(all, sha256) }, hashes: all };
 }
 

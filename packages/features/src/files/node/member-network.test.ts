@@ -15,11 +15,13 @@ function fakePool(names: readonly string[]) {
     scope: {
       peers: { living: () => names },
       zone: { has: (name: string) => !name.includes(".") },
-      get: () => ({ request: (name: string) => (names.includes(name) ? asked.push(name) : undefined) }),
-      answer: (id: number, _head: unknown, _data: unknown, done: () => void) => {
-        asked.push(`answer ${id}`);
-        done();
-      },
+      get: () => ({
+        request: (name: string) => (names.includes(name) ? asked.push(name) : undefined),
+        answer: (id: number, _head: unknown, _data: unknown, done: () => void) => {
+          asked.push(`answer ${id}`);
+          done();
+        },
+      }),
     },
   };
   return { machine: machine as never, asked, run: <T>(command: (now: number) => T) => command(0) };

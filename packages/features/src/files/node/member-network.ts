@@ -5,10 +5,12 @@
 
 import { join } from "node:path";
 import { Capability } from "@hearsay/mesh/capabilities";
+import { smallFrameBytes } from "@hearsay/mesh/connections/contract";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { zoneOf } from "@hearsay/mesh/scope-names";
 import type { Logger } from "@hearsay/node/api/api";
 import type { Disk } from "@hearsay/node/disk/disk";
+import { freeBuffer } from "@hearsay/node/network/free-buffer";
 import type { Platform } from "@hearsay/node/platform/platform";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
@@ -59,6 +61,8 @@ export class MemberNetwork implements FileNetwork {
   readonly #options: MemberNetworkOptions;
   readonly #zone: FilePool;
   readonly #requests = new Map<string, OpenRequest>();
+  /** Replies that are large frames, and so have a buffer of their own. */
+  readonly #frames = new WeakSet<Uint8Array>();
   #isClosed = false;
 
   constructor(options: MemberNetworkOptions) {
@@ -103,7 +107,11 @@ export class MemberNetwork implements FileNetwork {
     });
   }
 
-  answer(id: number, head: Uint8Array | undefined, data: Uint8Array): Promise<void> {
+  release(reply: Uint8Array): void {
+    if (this.#frames.delete(reply)) freeBuffer(reply);
+  }
+
+  answer(id: number, head: Uint8Array | undefined, data: Uint8Array): ReturnType<SendReply> {
     return this.answerIn(this.#zone, id)(head, data);
   }
 
@@ -111,12 +119,14 @@ export class MemberNetwork implements FileNetwork {
   answerIn(pool: FilePool, id: number): SendReply {
     return (head, data) =>
       new Promise((resolve) => {
-        if (this.#isClosed || this.#options.commands.closed) resolve();
-        else pool.run(() => pool.machine.scope.answer(id, head, data, resolve));
+        const { machine } = pool;
+        if (this.#isClosed || this.#options.commands.closed) resolve(false);
+        else pool.run((now) => machine.run(now, () => machine.scope.get(FileStreams).answer(id, head, data, resolve)));
       });
   }
 
   onReply({ id, body }: Extract<FileStreamEvent, { readonly type: "file-reply" }>, pool = this.#zone): void {
+    if (id > 0 && body && body.length > smallFrameBytes) this.#frames.add(body);
     this.#settle(this.#keyOf(pool, id), body);
   }
 

@@ -7,10 +7,13 @@ import { chunkLength } from "../protocol/manifest.ts";
 import { type ChunkReply, decodeReply, encodeRequest } from "../protocol/messages.ts";
 import type { Pacer } from "../protocol/pacer.ts";
 import type { FileNetwork } from "./file-network.ts";
+import { commonChunks } from "./reuse-chunks.ts";
 import type { StoredFile } from "./stored-file.ts";
 
 /** Time limit for connecting to a peer, and again for its reply: ms. */
 const requestMs = 30_000;
+/** A peer counts as fast while its chunks arrive within this time: ms. */
+const fastMs = 50;
 /** Interval between looks for further peers: ms. */
 const searchMs = 2000;
 /** Further peers are looked for while fewer are known. */
@@ -29,6 +32,8 @@ export interface DownloadHooks {
   readonly maxRequests: number;
   /** Shared by all downloads. */
   readonly pacer: Pacer;
+  /** The other versions of the file that this node has. */
+  versions?(): readonly StoredFile[];
   /** Called after each stored chunk. */
   onProgress(): void;
   /** Called for each member that has replied. */
@@ -57,6 +62,9 @@ export class RunningDownload {
   #warnedAt: number;
   #ended = false;
   #isPaused = false;
+  /** Chunks are copied from other versions once. No request is sent meanwhile. */
+  #copying: "due" | "running" | "done" = "due";
+  readonly #fast = new Set<string>();
   /** Chunks that are being written. */
   readonly #writing = new Set<number>();
 
@@ -73,6 +81,7 @@ export class RunningDownload {
       hasHashes: file.hashes !== undefined,
       rng: this.#rng,
       isNear: (peer) => network.isNear(peer),
+      isFast: (peer) => this.#fast.has(peer),
       maxRequests: hooks.maxRequests,
       ...(network.maxRefreshMs && { maxRefreshMs: network.maxRefreshMs }),
     });
@@ -88,7 +97,8 @@ export class RunningDownload {
   }
 
   start(): void {
-    this.#pump();
+    if (this.#file.hashes === undefined) this.#pump();
+    else void this.#advance(this.#copy());
   }
 
   /** Requests nothing more until `resume`. What is on its way is still stored. */
@@ -140,7 +150,7 @@ export class RunningDownload {
 
   /** Sends all requests that are possible now. */
   #pump(): void {
-    if (this.#ended || this.#isPaused) return;
+    if (this.#ended || this.#isPaused || this.#copying === "running") return;
     const { time } = this.#network;
     const now = time.now();
     if (now - this.#searchedAt >= searchMs) this.#search(now);
@@ -204,8 +214,16 @@ export class RunningDownload {
     if (wants === "chunk" && reply?.status !== "ok") {
       this.#hooks.pacer.take(-chunkLength(this.#file.manifest, chunk), this.#network.time.now());
     }
+    if (wants === "chunk" && reply?.status === "ok" && this.#network.time.now() - sentAt < fastMs) this.#fast.add(peer);
+    else this.#fast.delete(peer);
+    await this.#advance(this.#onReply(wanted, reply, bytes !== undefined));
+    if (bytes && wants === "chunk") this.#network.release?.(bytes);
+  }
+
+  /** Waits for a step of the download. Then finishes the file, or sends the next requests. */
+  async #advance(step: Promise<void>): Promise<void> {
     try {
-      await this.#onReply(wanted, reply, bytes !== undefined);
+      await step;
       if (this.#download.isComplete && !this.#ended) {
         this.#end();
         await this.#file.finish();
@@ -253,6 +271,18 @@ export class RunningDownload {
     }
     this.#download.onAnswer(wanted);
     this.#download.setHashes();
+    if (this.#copying === "due") await this.#copy();
+  }
+
+  async #copy(): Promise<void> {
+    this.#copying = "running";
+    for await (const { chunk, data } of commonChunks(this.#file, this.#hooks.versions?.() ?? [])) {
+      if (!this.#ended) await this.#store(chunk, data);
+      if (this.#ended) break;
+      this.#download.onCopied(chunk);
+      this.#onProgress();
+    }
+    this.#copying = "done";
   }
 
   async #onChunk(wanted: WantedRequest, data: Uint8Array): Promise<void> {
@@ -260,18 +290,25 @@ export class RunningDownload {
     // Another peer was faster. A second write could end after the file was finished. The chunk still counts as requested, or it would be
     // fetched again and again while the disk is slow.
     if (this.#writing.has(chunk)) return this.#download.onAnswer(wanted);
-    if (!hasChunk(this.#file.have, chunk)) {
-      this.#writing.add(chunk);
-      try {
-        await this.#file.write(chunk, data);
-      } catch {
-        await this.#hooks.makeSpace(data.length);
-        await this.#file.write(chunk, data);
-      } finally {
-        this.#writing.delete(chunk);
-      }
-    }
+    this.#writing.add(chunk);
+    if (!hasChunk(this.#file.have, chunk)) await this.#store(chunk, data);
+    // The next download of the file may have counted the chunk as missing.
+    if (this.#ended) return;
     this.#download.onChunk(wanted);
+    this.#writing.delete(chunk);
+    this.#onProgress();
+  }
+
+  async #store(chunk: number, data: Uint8Array): Promise<void> {
+    try {
+      await this.#file.write(chunk, data);
+    } catch {
+      await this.#hooks.makeSpace(data.length);
+      await this.#file.write(chunk, data);
+    }
+  }
+
+  #onProgress(): void {
     this.#progressAt = this.#network.time.now();
     this.#hooks.onProgress();
   }

@@ -15,10 +15,16 @@ import { join } from "node:path";
 import { systemCode } from "@hearsay/node/api/errors";
 import type { Disk, DiskFile } from "@hearsay/node/disk/disk";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
-import { addChunk, allChunks, chunkSetBytes, countChunks, deleteChunk, hasChunk } from "../protocol/chunk-set.ts";
+import { addChunk, allChunks, chunkSetBytes, countChunks, hasChunk } from "../protocol/chunk-set.ts";
 import { chunkCount, chunkLength, decodeManifest, encodeManifest, type Manifest } from "../protocol/manifest.ts";
 import { hashBytes, leafHash, merkleRoot } from "../protocol/merkle.ts";
 import { sha256 } from "./hash.ts";
+import { SharedReader } from "./shared-reader.ts";
+
+/** Chunks that a check reads at the same time, so that the disk works while one is hashed. */
+const checkedAtOnce = 4;
+/** A download syncs in the background after this number of chunks, so that little is left to sync at its end. */
+const chunksPerSync = 64;
 
 interface Record {
   manifest: string;
@@ -50,10 +56,12 @@ export class StoredFile {
   readonly #disk: Disk;
   readonly #base: string;
   readonly #record: Record;
-  #content: Promise<DiskFile> | undefined;
-  #listHandle: Promise<DiskFile> | undefined;
+  readonly #handles = new Map<string, Promise<DiskFile>>();
   /** Number of chunks in the list. */
   #listed = 0;
+  #reading: SharedReader | undefined;
+  /** The sync in the background. One that has failed stays here until `finish` reports it: the system reports an error only once. */
+  #syncing: Promise<void> | undefined;
 
   private constructor(folder: string, manifest: Manifest, record: Record, usedAt: number, disk: Disk) {
     this.#disk = disk;
@@ -149,36 +157,51 @@ export class StoredFile {
    */
   async write(chunk: number, data: Uint8Array): Promise<void> {
     if (this.#isClosed || this.isComplete) throw new Error(`${this.path} is closed`);
-    const content = await this.#open();
+    const [content, list] = await Promise.all([this.#open("part"), this.#open("have")]);
     await writeAll(content, data, chunk * this.manifest.chunkBytes);
     const number = Buffer.alloc(4);
     number.writeUInt32BE(chunk);
     const position = 4 * this.#listed++;
-    await writeAll(await this.#list(), number, position);
+    await writeAll(list, number, position);
+    if (position % (4 * chunksPerSync) > 0 || position === 0 || this.#syncing || this.#isClosed) return;
+    this.#syncing = content.sync().then(() => (this.#syncing = undefined));
+    this.#syncing.catch(() => {});
+  }
+
+  /** Lets the following reads share a handle, until the returned function is called. */
+  keepOpen(): () => Promise<void> {
+    return this.#reader().hold();
   }
 
   /**
    * Reads and checks a chunk. Undefined if it is damaged, or the file was deleted.
+   * @param buffer receives the chunk. Default: a new one
    * @throws the system's error if it cannot be read now: too many files are open, for example
    */
-  async chunk(chunk: number): Promise<Uint8Array | undefined> {
+  async chunk(chunk: number, buffer?: Uint8Array): Promise<Uint8Array | undefined> {
+    const length = chunkLength(this.manifest, chunk);
+    const data = buffer?.subarray(0, length) ?? Buffer.allocUnsafe(length);
     // The second attempt is for a file that was finished, and so renamed, during the first one.
     for (let attempt = 0; attempt < 2; attempt++) {
-      const data = await this.#read(chunk).catch((error: unknown) => {
+      const read = this.#reader().read(data, chunk * this.manifest.chunkBytes);
+      const isRead = await read.catch((error: unknown) => {
         if (systemCode(error) !== "ENOENT") throw error;
       });
-      if (data && this.isChunk(chunk, data)) return data;
+      if (isRead && this.isChunk(chunk, data)) return data;
     }
     return undefined;
   }
 
   /** @throws the system's error; the file is then unfinished as before */
   async finish(): Promise<void> {
-    await (await this.#open()).sync();
+    await this.#syncing?.finally(() => (this.#syncing = undefined));
+    await (await this.#open("part")).sync();
     await this.#closeHandles();
     await this.#disk.rename(`${this.#base}.part`, `${this.#base}.data`);
     this.isComplete = true;
     await this.#disk.rm(`${this.#base}.have`, { force: true });
+    // This syncs the folder, and with it the new name.
+    await this.#save();
   }
 
   /**
@@ -211,12 +234,23 @@ export class StoredFile {
 
   async #check(): Promise<boolean> {
     const sound: number[] = [];
-    for (let chunk = 0; chunk < this.chunks && !this.#isClosed; chunk++) {
-      const data = await this.chunk(chunk).catch((error: unknown) => {
-        if (systemCode(error) !== "EIO") throw error;
-      });
-      if (data) sound.push(chunk);
-    }
+    // An open handle may belong to a file that was replaced or deleted.
+    this.#reading = undefined;
+    let next = 0;
+    const checkSome = async () => {
+      const buffer = Buffer.allocUnsafe(chunkLength(this.manifest, 0));
+      while (next < this.chunks && !this.#isClosed) {
+        const chunk = next++;
+        const data = await this.chunk(chunk, buffer).catch((error: unknown) => {
+          if (systemCode(error) === "EIO") return;
+          next = this.chunks;
+          throw error;
+        });
+        if (data) sound.push(chunk);
+      }
+    };
+    const release = this.keepOpen();
+    await Promise.all(Array.from({ length: Math.min(checkedAtOnce, this.chunks) }, checkSome)).finally(release);
     const size = (await this.#disk.stat(this.path).catch(() => undefined))?.size;
     if (sound.length === this.chunks && Number(size) === this.manifest.size) return true;
     if (!this.#isClosed) await this.#inTurn(() => this.#reopen(sound));
@@ -239,6 +273,7 @@ export class StoredFile {
     await replaceFile(`${this.#base}.have`, [list], { disk: this.#disk });
     await (isOwn ? this.#disk.rename(this.path, `${this.#base}.part`) : this.#disk.rm(this.path, { force: true }));
     this.isComplete = false;
+    this.#reading = undefined;
     this.#listed = kept.length;
     this.have.fill(0);
     for (const chunk of kept) addChunk(this.have, chunk);
@@ -256,10 +291,10 @@ export class StoredFile {
   }
 
   async #closeHandles(): Promise<void> {
-    const handles = [this.#content, this.#listHandle];
-    this.#content = undefined;
-    this.#listHandle = undefined;
-    for (const handle of handles) await handle?.then((one) => one.close()).catch(() => {});
+    const handles = [...this.#handles.values()];
+    this.#handles.clear();
+    this.#reading = undefined;
+    for (const handle of handles) await handle.then((one) => one.close()).catch(() => {});
   }
 
   async remove(): Promise<void> {
@@ -286,9 +321,7 @@ export class StoredFile {
     for (let at = 0; at + 4 <= listed.length; at += 4) {
       const chunk = listed.readUInt32BE(at);
       if (chunk >= this.chunks || hasChunk(this.have, chunk)) continue;
-      addChunk(this.have, chunk);
-      const content = await this.#read(chunk).catch(() => undefined);
-      if (content === undefined || !this.isChunk(chunk, content)) deleteChunk(this.have, chunk);
+      if (await this.chunk(chunk).catch(() => undefined)) addChunk(this.have, chunk);
     }
   }
 
@@ -297,41 +330,20 @@ export class StoredFile {
     return Buffer.compare(merkleRoot(hashes, sha256), this.manifest.root) === 0;
   }
 
-  async #read(chunk: number): Promise<Uint8Array | undefined> {
-    const length = chunkLength(this.manifest, chunk);
-    const buffer = Buffer.allocUnsafe(length);
-    const content = await this.#disk.open(this.path, "r");
-    try {
-      for (let at = 0; at < length; ) {
-        const { bytesRead } = await content.read(buffer, at, length - at, chunk * this.manifest.chunkBytes + at);
-        if (bytesRead === 0) return undefined;
-        at += bytesRead;
-      }
-      return buffer;
-    } finally {
-      await content.close();
-    }
+  #reader(): SharedReader {
+    if (this.#reading?.path !== this.path) this.#reading = new SharedReader(this.path, this.#disk);
+    return this.#reading;
   }
 
-  /** The unfinished file, for writing. */
-  #open(): Promise<DiskFile> {
-    if (this.#content === undefined) {
-      this.#content = openForWriting(this.path, this.#disk);
-      this.#content.catch(() => {
-        this.#content = undefined;
-      });
+  /** A part of the unfinished file, for writing. Unlike the flag `w`, keeps the content of the file; unlike `r+`, creates it. */
+  #open(part: "part" | "have"): Promise<DiskFile> {
+    let handle = this.#handles.get(part);
+    if (handle === undefined) {
+      handle = this.#disk.open(`${this.#base}.${part}`, constants.O_WRONLY | constants.O_CREAT, 0o600);
+      this.#handles.set(part, handle);
+      handle.catch(() => this.#handles.delete(part));
     }
-    return this.#content;
-  }
-
-  #list(): Promise<DiskFile> {
-    if (this.#listHandle === undefined) {
-      this.#listHandle = openForWriting(`${this.#base}.have`, this.#disk);
-      this.#listHandle.catch(() => {
-        this.#listHandle = undefined;
-      });
-    }
-    return this.#listHandle;
+    return handle;
   }
 
   #save(): Promise<void> {
@@ -349,11 +361,6 @@ export class StoredFile {
 }
 
 const textOf = (manifest: Manifest) => Buffer.from(encodeManifest(manifest)).toString("base64");
-
-/** Unlike the flag `w`, keeps the content of the file; unlike `r+`, creates it. */
-function openForWriting(path: string, disk: Disk): Promise<DiskFile> {
-  return disk.open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
-}
 
 async function writeAll(file: DiskFile, data: Uint8Array, position: number): Promise<void> {
   for (let at = 0; at < data.length; ) {

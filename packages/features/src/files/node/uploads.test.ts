@@ -22,6 +22,7 @@ function stand(options: object = {}, changes: object = {}) {
     chunks: 10,
     hashes: Uint8Array.of(7, 7),
     have: allChunks(10),
+    keepOpen: () => async () => {},
     chunk: async (chunk: number) => (chunk === 8 ? undefined : new Uint8Array(chunkBytes).fill(chunk)),
     ...changes,
   } as unknown as StoredFile;

@@ -30,15 +30,17 @@ export interface UploadFiles {
   onLost(file: StoredFile, chunk: number): void;
 }
 
-/** Sends a reply. Undefined: there is none. Resolves when it was sent, or cannot be. */
-export type SendReply = (head: Uint8Array | undefined, data: Uint8Array) => Promise<void>;
+/** Sends a reply. Undefined: there is none. Resolves when it was sent, or cannot be: to true if `data` may be changed. */
+export type SendReply = (head: Uint8Array | undefined, data: Uint8Array) => Promise<unknown>;
 
 export class Uploads {
   readonly #network: FileNetwork;
   readonly #maxUploads: number;
   readonly #pacer: Pacer;
-  /** Times at which the open uploads may begin, by request. */
-  readonly #open = new Map<Uint8Array, number>();
+  /** The open uploads by request. `since`: when one may begin. `release`: see `StoredFile.keepOpen`. */
+  readonly #open = new Map<Uint8Array, { since: number; buffer: Uint8Array; release(): Promise<void> }>();
+  /** Buffers of ended uploads. A new one for each chunk would cost more in page faults and garbage collection than its hash. */
+  readonly #spare: WeakRef<Uint8Array>[] = [];
   /** How long the last upload took: ms. */
   #lastMs = 0;
 
@@ -59,11 +61,13 @@ export class Uploads {
       this.#network.logger?.warn({ err: error }, `sending a part of a file to ${from}: ${String(error)}`);
     }
     // A chunk counts until the member has it. Otherwise a slow link would collect more chunks in memory than it can send in time.
-    await send(reply && encodeReplyHead(reply), reply?.data ?? nothing).catch(() => {});
-    const since = this.#open.get(body);
-    if (since === undefined) return;
+    const isFree = await send(reply && encodeReplyHead(reply), reply?.data ?? nothing).catch(() => false);
+    const upload = this.#open.get(body);
+    if (upload === undefined) return;
     this.#open.delete(body);
-    this.#lastMs = this.#network.time.now() - since;
+    this.#lastMs = this.#network.time.now() - upload.since;
+    if (isFree === true) this.#spare.push(new WeakRef(upload.buffer));
+    await upload.release();
   }
 
   async #replyTo(from: string, body: Uint8Array, files: UploadFiles): Promise<ChunkReply | undefined> {
@@ -85,11 +89,14 @@ export class Uploads {
     if (this.#open.size >= this.#maxUploads)
       return reply("busy", nothing, Math.max(busyMs, Math.min(this.#lastMs, longestBusyMs)));
     if (!files.grant(file, chunk)) return reply("missing");
-    this.#pacer.take(chunkLength(file.manifest, chunk), time.now());
-    this.#open.set(body, time.now() + waitMs);
+    const length = chunkLength(file.manifest, chunk);
+    this.#pacer.take(length, time.now());
+    const spare = this.#spare.pop()?.deref();
+    const buffer = spare && spare.length >= length ? spare : Buffer.allocUnsafe(length);
+    this.#open.set(body, { since: time.now() + waitMs, buffer, release: file.keepOpen() });
     if (waitMs > 0) await new Promise<void>((resolve) => time.setTimer(resolve, Math.ceil(waitMs)));
     if (!hasChunk(file.have, chunk)) return reply("missing");
-    const data = await file.chunk(chunk);
+    const data = await file.chunk(chunk, buffer);
     if (data) return reply("ok", data);
     files.onLost(file, chunk);
     return reply("missing");

@@ -23,6 +23,8 @@ export interface DownloadOptions {
   readonly maxRequests?: number;
   /** Longest time until the have-map of a peer that has nothing new is asked for again: ms. It may change. Default 1000. */
   maxRefreshMs?(peer: string): number;
+  /** Whether a peer sends chunks so fast that more requests must be open to keep it busy. It may change. Default: no. */
+  isFast?(peer: string): boolean;
 }
 
 /** `chunk` is 0 unless a chunk is wanted. */
@@ -53,6 +55,7 @@ interface OpenChunk {
 
 /** Open requests to one peer. With two, the peer reads the next chunk while it sends the last one. */
 const maxRequestsPerPeer = 2;
+const maxRequestsPerFastPeer = 4;
 const maxPeers = 64;
 /** Failures in a row after which a peer is given up. */
 const maxFailures = 5;
@@ -62,6 +65,7 @@ const banMs = 60_000;
 const maxPauseMs = 10_000;
 /** Time after which the have-map of a peer that has nothing new is asked for again, for the first time: ms. */
 const refreshMs = 1000;
+const fastRefreshMs = 100;
 /** Age of a request after which its chunk may be requested from a second peer: ms. */
 const slowMs = 3000;
 
@@ -151,7 +155,8 @@ export class Download {
   next(now: number): WantedRequest | undefined {
     if (this.isComplete || this.#requests >= Math.floor(this.#limit)) return undefined;
     const free = [...this.#peers.values()].filter(
-      ({ requests, freeAt }) => requests < maxRequestsPerPeer && freeAt <= now,
+      ({ name, requests, freeAt }) =>
+        requests < (this.#options.isFast?.(name) ? maxRequestsPerFastPeer : maxRequestsPerPeer) && freeAt <= now,
     );
     const request = this.#hasHashes ? this.#nextChunk(free, now) : this.#nextHashes(free, now);
     const wanted = request ?? this.#nextMap(free, now);
@@ -179,9 +184,15 @@ export class Download {
     this.#recovered(peer);
     this.#close(chunk, undefined);
     if (hasChunk(this.#options.own, chunk)) return;
+    this.onCopied(chunk);
+    this.#limit = Math.min(this.#maxRequests, this.#limit + 1 / this.#limit);
+  }
+
+  /** A chunk was stored that no peer was asked for. */
+  onCopied(chunk: number): void {
+    if (hasChunk(this.#options.own, chunk)) return;
     addChunk(this.#options.own, chunk);
     this.#missing--;
-    this.#limit = Math.min(this.#maxRequests, this.#limit + 1 / this.#limit);
   }
 
   /** The data of the peer was wrong. */
@@ -299,7 +310,8 @@ export class Download {
   }
 
   #refreshMs({ name, refreshMs: wantedMs }: Peer): number {
-    return Math.min(wantedMs, this.#options.maxRefreshMs?.(name) ?? refreshMs);
+    const { isFast, maxRefreshMs } = this.#options;
+    return Math.min(wantedMs, isFast?.(name) ? fastRefreshMs : (maxRefreshMs?.(name) ?? refreshMs));
   }
 
   #recovered(name: string): void {

@@ -1,16 +1,36 @@
-/** Requests for chunks of files as an extension. They are answered outside the machine, which has no disk, so the reply comes later. */
+/**
+ * Requests for chunks of files as an extension. They are answered outside the machine, which has no disk, so the reply comes later.
+ * Streams carry maps and hashes, so that a search for peers opens no lasting connections. Chunks travel as frames if possible:
+ *
+ *     0xf1   kind, u8 (`Kind`)   number of the request, u32   message of `messages.ts`
+ *
+ * A reply without a message is a refusal. The requester confirms each reply by a receipt, which ends the upload.
+ */
 import { fileMessageType } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, isAble } from "@hearsay/mesh/capable-peers";
 import type { Extension, ExtensionFactory, ZoneScope } from "@hearsay/mesh/extension";
+import { decodeRequest } from "./messages.ts";
 
 export type FileStreamEvent =
-  /** A member requests a chunk. To be answered with `ZoneScope.answer`, not before the listener has returned. */
+  /** A member requests a chunk. To be answered with `FileStreams.answer`, not before the listener has returned. */
   | { readonly type: "file-request"; readonly id: number; readonly from: string; readonly body: Uint8Array }
-  /** The reply to `FileStreams.request`. Undefined: the member has not replied. */
+  /** The reply to `FileStreams.request`. Undefined: the member has not replied. `id` is positive for a frame. */
   | { readonly type: "file-reply"; readonly id: number; readonly body: Uint8Array | undefined };
 
 const types = [fileMessageType];
+const Kind = { request: 0, reply: 1, receipt: 2 } as const;
+const headBytes = 6;
+/** Longest request, with the have-map of the largest file: bytes. */
+const maxRequestBytes = 64 + 8192;
+/** Requests by frame that wait for their answer. Further ones are refused. */
+const maxAccepted = 512;
+/** Requests are refused while their connection has more bytes to write, so that the frames of other features find space. */
+const maxQueuedBytes = 8 * 1024 * 1024;
+/** Time from a reply to its receipt: ms. */
+const receiptMs = 30_000;
+
+type OnFrame = (body: Uint8Array | undefined) => void;
 
 /** @param serves from the start, and not only after `FileStreams.serve` */
 export function filesExtension(serves = false): ExtensionFactory {
@@ -19,8 +39,15 @@ export function filesExtension(serves = false): ExtensionFactory {
 
 /** Its commands belong in `Scope.run`. */
 export class FileStreams implements Extension {
+  readonly frameTypes = types;
   readonly #scope: ZoneScope;
   #serves: boolean;
+  /** The replies and receipts that are due, by kind, number and peer. */
+  readonly #awaited = new Map<string, { readonly peer: string; readonly until: number; readonly onEnd: OnFrame }>();
+  /** By a negative number, unlike that of an accepted stream. */
+  readonly #accepted = new Map<number, { readonly peer: string; readonly number: number }>();
+  #lastId = 0;
+  #deadline = Number.POSITIVE_INFINITY;
 
   constructor(scope: ZoneScope, serves: boolean) {
     this.#scope = scope;
@@ -42,8 +69,28 @@ export class FileStreams implements Extension {
     const peer = this.#scope.peers.find(member);
     if (!isAble(peer, Capability.files)) return undefined;
     const onEnd = (reply?: Uint8Array) => this.#scope.emit<FileStreamEvent>({ type: "file-reply", id, body: reply });
-    const id: number = this.#scope.open({ to: peer.endpoint, timeoutMs, payload: () => body, onEnd });
+    const isFrame = decodeRequest(body)?.wants === "chunk" && this.#scope.connections?.reaches(member);
+    let id = this.#nextId();
+    if (isFrame && this.#send(member, Kind.request, id, body)) this.#await(member, Kind.reply, id, timeoutMs, onEnd);
+    else id = this.#scope.open({ to: peer.endpoint, timeoutMs, payload: () => body, onEnd });
     return id;
+  }
+
+  /**
+   * Replies to a `file-request`, as `ZoneScope.answer` does.
+   * @param onEnd only after true may `data` be changed
+   */
+  answer(id: number, head: Uint8Array | undefined, data: Uint8Array, onEnd: (isWritten?: boolean) => void): void {
+    const asked = this.#accepted.get(id);
+    this.#accepted.delete(id);
+    const frame = asked && this.#send(asked.peer, Kind.reply, asked.number, ...(head ? [head, data] : []));
+    if (id > 0) this.#scope.answer(id, head, data, onEnd);
+    else if (!frame || data.length === 0) onEnd();
+    else
+      this.#await(asked.peer, Kind.receipt, asked.number, receiptMs, () => {
+        frame.cancel();
+        onEnd(frame.isSent);
+      });
   }
 
   get streamTypes(): readonly number[] {
@@ -57,5 +104,63 @@ export class FileStreams implements Extension {
   onRequest({ name }: CapablePeer, body: Uint8Array, _now: number, id: number): "later" {
     this.#scope.emit<FileStreamEvent>({ type: "file-request", id, from: name, body });
     return "later";
+  }
+
+  onFrame({ name: peer }: CapablePeer, frame: Uint8Array): boolean {
+    const [kind, body] = [frame[1]!, frame.subarray(headBytes)];
+    if (frame.length < headBytes || kind > Kind.receipt) return false;
+    const number = new DataView(frame.buffer, frame.byteOffset).getUint32(2);
+    if (kind === Kind.reply) this.#send(peer, Kind.receipt, number);
+    if (kind !== Kind.request) this.#end(`${kind} ${number} ${peer}`, body.length > 0 ? body : undefined);
+    else if (body.length > maxRequestBytes || decodeRequest(body)?.wants !== "chunk") return false;
+    else if (!this.#serves || this.#isFull(peer)) this.#send(peer, Kind.reply, number);
+    else {
+      const id = -this.#nextId();
+      this.#accepted.set(id, { peer, number });
+      this.#scope.emit<FileStreamEvent>({ type: "file-request", id, from: peer, body: new Uint8Array(body) });
+    }
+    return true;
+  }
+
+  onDisconnect(name: string): void {
+    for (const [id, { peer }] of this.#accepted) if (peer === name) this.#accepted.delete(id);
+    for (const [key, { peer }] of this.#awaited) if (peer === name) this.#end(key);
+  }
+
+  nextDeadline(): number {
+    return this.#deadline;
+  }
+
+  handleTimeout(now: number): void {
+    if (now < this.#deadline) return;
+    for (const [key, { until }] of this.#awaited) if (until <= now) this.#end(key);
+    this.#deadline = Math.min(...Array.from(this.#awaited.values(), ({ until }) => until));
+  }
+
+  #isFull(peer: string): boolean {
+    return this.#accepted.size >= maxAccepted || this.#scope.connections!.queuedBytes(peer) > maxQueuedBytes;
+  }
+
+  #nextId(): number {
+    return (this.#lastId = (this.#lastId % 0xffff_ffff) + 1);
+  }
+
+  #send(peer: string, kind: number, number: number, ...parts: Uint8Array[]) {
+    const head = Uint8Array.of(fileMessageType, kind, number >>> 24, number >>> 16, number >>> 8, number);
+    return this.#scope.connections?.send(peer, [head, ...parts]);
+  }
+
+  #await(peer: string, kind: number, number: number, limitMs: number, onEnd: OnFrame): void {
+    const [key, until] = [`${kind} ${number} ${peer}`, this.#scope.now + limitMs];
+    // A faulty peer may use a number twice.
+    this.#end(key);
+    this.#awaited.set(key, { peer, until, onEnd });
+    this.#deadline = Math.min(this.#deadline, until);
+  }
+
+  #end(key: string, body?: Uint8Array): void {
+    const awaited = this.#awaited.get(key);
+    this.#awaited.delete(key);
+    awaited?.onEnd(body);
   }
 }
