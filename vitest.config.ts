@@ -8,19 +8,25 @@ const root = fileURLToPath(new URL("./", import.meta.url));
 const packages = `${root}packages/`;
 
 const unitTests = ["packages/*/src/**/*.test.ts", "tests/**/*.test.ts"];
-/**
- * What a file must not share its context for. `vi.mock` has no effect on a module that an earlier file has loaded. All nodes of a thread
- * share one timer, which the fake timers of another file could stop. A forced garbage collection has to visit all that
- * earlier files have left.
- */
-const isolating =
-  /vi\.mock\(|\bcreate(Node|Memberlist|Device)\(|running-agents|systemPlatform|testing\/variants|expose-gc/;
-const isolatedTests = ["packages", "tests"]
+const unitFiles = ["packages", "tests"]
   .flatMap((folder) =>
     readdirSync(root + folder, { recursive: true, encoding: "utf8" }).map((name) => `${folder}/${name}`),
   )
-  .filter((name) => /^(packages\/[a-z]+\/src|tests)\/.*\.test\.ts$/.test(name))
-  .filter((name) => isolating.test(readFileSync(root + name, "utf8")));
+  .filter((name) => /^(packages\/[a-z]+\/src|tests)\/.*\.test\.ts$/.test(name));
+const contains = (name: string, pattern: RegExp) => pattern.test(readFileSync(root + name, "utf8"));
+/** Marks tests with real nodes. All nodes of a thread share one timer, which the fake timers of another file could stop. */
+const realNodes = /\bcreate(Node|Memberlist|Device)\(|running-agents|systemPlatform|testing\/variants/;
+/** Tests with real nodes that replace nothing and do not use the process. They share a context only with each other. */
+const nodeTests = unitFiles.filter(
+  (name) => contains(name, realNodes) && !contains(name, /\b(vi|process)\.\w|expose-gc/),
+);
+/**
+ * Tests that need a context of their own: the other ones with real nodes; those with `vi.mock`, which has no effect on a module that an
+ * earlier file has loaded; and those that force garbage collections, which would visit all that earlier files have left.
+ */
+const isolatedTests = unitFiles.filter(
+  (name) => !nodeTests.includes(name) && (contains(name, realNodes) || contains(name, /vi\.mock\(|expose-gc/)),
+);
 
 const interopTests = ["interop/**/*.test.ts"];
 /** Interop tests that compile and bundle, and start no pool. */
@@ -30,7 +36,7 @@ const heavyTests = [
   "interop/{channels,state-cluster,*-load}.test.ts",
   ...readdirSync(`${root}interop`)
     .map((name) => `interop/${name}`)
-    .filter((name) => name.endsWith(".test.ts") && readFileSync(root + name, "utf8").includes('"./browser.ts"')),
+    .filter((name) => name.endsWith(".test.ts") && contains(name, /"\.\/browser\.ts"/)),
 ];
 /** Patterns for `include`. `exclude` would undo the one of the command line. */
 const without = (names: readonly string[]) => names.map((name) => `!${name}`);
@@ -55,6 +61,8 @@ const common = {
 };
 /** For tests that mostly wait for real timers. More workers would delay the agents of other tests. */
 const waiting = { ...common, maxWorkers: Math.max(3, common.maxWorkers) };
+/** One context in each worker spares loading all packages again for every file. */
+const sharing = { isolate: false, setupFiles: ["tests/new-timers.ts"] };
 
 export default defineConfig({
   resolve: {
@@ -81,13 +89,12 @@ export default defineConfig({
         extends: true,
         test: {
           ...common,
+          ...sharing,
           name: "unit-shared",
-          include: [...unitTests, ...without(isolatedTests)],
-          // One context in each worker spares loading all packages again for every file.
-          isolate: false,
-          setupFiles: ["tests/new-timers.ts"],
+          include: [...unitTests, ...without([...nodeTests, ...isolatedTests])],
         },
       },
+      { extends: true, test: { ...waiting, ...sharing, name: "unit-nodes", include: nodeTests } },
       { extends: true, test: { ...waiting, name: "unit-isolated", include: isolatedTests } },
       { extends: true, test: { ...common, name: "interop-computing", include: computingTests } },
       { extends: true, test: { ...common, name: "interop-heavy", include: heavyTests, maxWorkers: 1 } },

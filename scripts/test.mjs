@@ -64,7 +64,7 @@ const leftOut = [
  */
 const lanes = [
   { projects: ["unit-shared", "interop-computing"], nice: 5 },
-  { projects: ["unit-isolated", "interop-waiting"], nice: 0 },
+  { projects: ["unit-isolated", "unit-nodes", "interop-waiting"], nice: 0 },
   { projects: ["interop-heavy"], nice: 0 },
 ];
 
