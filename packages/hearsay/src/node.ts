@@ -2,7 +2,8 @@
 
 import { LocalPort } from "@hearsay/node/local-port";
 import { startNode } from "@hearsay/node/node";
-import type { Platform } from "@hearsay/node/platform/platform";
+import { onFreePort } from "@hearsay/node/options/port-range";
+import { type Platform, systemPlatform } from "@hearsay/node/platform/platform";
 import type { HearsayNode, NodeOptions } from "./api.ts";
 import { features } from "./features.ts";
 
@@ -14,8 +15,14 @@ import { features } from "./features.ts";
  * SNAPSHOT, STATE_FILE, UNSUPPORTED (Node.js is too old), ABORTED
  */
 export async function createNode(options: NodeOptions = {}): Promise<HearsayNode> {
+  return onFreePort(options, (ofPort) => startOnPort(ofPort, ofPort !== options));
+}
+
+function startOnPort(options: NodeOptions, isInRange: boolean): Promise<HearsayNode> {
   return startNode<HearsayNode>(features, options, async (settings, context) => {
     if (!options.isolate) return LocalPort.open(features, settings, context);
+    // No thread is started for a port that is in use.
+    if (isInRange) await (await systemPlatform().bind(settings, context.signal)).close();
     const { WorkerPort } = await import("@hearsay/node/isolate/worker-port");
     const { workerProgram } = await import("./worker-program.ts");
     return WorkerPort.open(features, await workerProgram(), settings, context);

@@ -53,7 +53,7 @@ export class LocalPort implements NodePort {
   static async open(
     features: readonly Feature[],
     settings: NodeSettings,
-    { logger, signal }: PortContext,
+    { logger, signal, findSeeds }: PortContext,
     platform: Platform = systemPlatform(),
   ): Promise<(listener: NodeListener) => LocalPort> {
     const { keyringFile, keys } = settings;
@@ -67,7 +67,7 @@ export class LocalPort implements NodePort {
       for (const feature of features)
         if (feature.load) saved.set(feature.name, await feature.load(settings, platform, logger));
       recorder = await SnapshotRecorder.open(settings, logger, platform);
-      const parts = { settings, features, binding, platform, logger, keyring, recorder, saved };
+      const parts = { settings, features, binding, platform, logger, keyring, recorder, saved, findSeeds };
       const machine = makeMachine(parts);
       return (listener) => new LocalPort(parts, machine, listener);
     } catch (error) {

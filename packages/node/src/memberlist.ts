@@ -42,6 +42,7 @@ import { Observable } from "./observable.ts";
 import { checkFlag, checkOwnedKey, checkOwnerCount, checkTargets } from "./options/call-checks.ts";
 import { callOptions, lenient } from "./options/call-options.ts";
 import { poolSettings, unknownMember } from "./options/options.ts";
+import { onFreePort } from "./options/port-range.ts";
 import { type Platform, systemPlatform } from "./platform/platform.ts";
 import { codecFor, keyringOf } from "./platform/shared-parts.ts";
 import type { HistogramValues } from "./time/histogram.ts";
@@ -64,11 +65,13 @@ const MAX_WAITING_BROADCASTS = 4096;
  */
 export async function createMemberlist(options: MemberlistOptions = {}): Promise<Memberlist> {
   requireSupportedNode();
-  const settings = poolSettings(options, ["meta", "delegateVersions", "delegate"]);
-  checkMeta(options.meta ?? emptyBytes);
-  checkVersions(options.delegateVersions ?? [0, 0, 0]);
-  throwIfAborted(options.signal, "starting");
-  return RawNode.start(settings, options, systemPlatform());
+  return onFreePort(options, (options) => {
+    const settings = poolSettings(options, ["meta", "delegateVersions", "delegate"]);
+    checkMeta(options.meta ?? emptyBytes);
+    checkVersions(options.delegateVersions ?? [0, 0, 0]);
+    throwIfAborted(options.signal, "starting");
+    return RawNode.start(settings, options, systemPlatform());
+  });
 }
 
 class RawNode extends Observable<MemberlistEventMap, RawMemberEvent> implements Memberlist {
@@ -146,6 +149,7 @@ class RawNode extends Observable<MemberlistEventMap, RawMemberEvent> implements 
       setAddress: (addr, now) => this.#swim.setAddress(addr, now),
       onEvent: this.#onEvent,
       onFailure: this.#onFailure,
+      findSeeds: typeof options.seeds === "function" ? options.seeds : undefined,
       platform,
       logger: this.#logger,
     });

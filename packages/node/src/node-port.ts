@@ -10,6 +10,7 @@ import type { NodeError } from "./api/errors.ts";
 import type { Coordinate, IncomingQuery, KeyResult, QueryCall, Scope } from "./api/serf-api.ts";
 import type { NodeSettings } from "./api/settings.ts";
 import type { Disk } from "./disk/disk.ts";
+import type { FindSeeds } from "./engine/join-targets.ts";
 import type { NodeMeasures } from "./metrics/measures.ts";
 import type { Scheduler } from "./time/scheduler.ts";
 import type { EventToSend } from "./waiting-events.ts";
@@ -94,6 +95,7 @@ export interface NodeListener {
 export interface PortContext {
   readonly logger?: Logger | undefined;
   readonly signal?: AbortSignal | undefined;
+  readonly findSeeds?: FindSeeds | undefined;
 }
 
 /** Creates a port. It does nothing until it is started. */

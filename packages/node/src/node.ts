@@ -70,7 +70,9 @@ export async function startNode<Node>(
   requireSupportedNode();
   const settings = nodeSettings(options, features);
   checkTagLength(settings.tags, settings.isExtended, settings.isSigning);
-  const context = { logger: quietLogger(options.logger ?? debugLogger(settings.name)), signal: options.signal };
+  const logger = quietLogger(options.logger ?? debugLogger(settings.name));
+  const findSeeds = typeof options.seeds === "function" ? options.seeds : undefined;
+  const context = { logger, signal: options.signal, findSeeds };
   throwIfAborted(context.signal, "starting");
   for (const feature of features) feature.warn?.(options, context.logger);
   return (await PublicNode.start(features, settings, await open(settings, context), context)) as Node;

@@ -8,6 +8,7 @@ import type { Logger } from "./api/api.ts";
 import type { NodeSettings } from "./api/settings.ts";
 import { Conditions, type ConditionsOptions } from "./engine/conditions.ts";
 import { Engine, type EngineOptions } from "./engine/engine.ts";
+import type { FindSeeds } from "./engine/join-targets.ts";
 import type { SnapshotRecorder } from "./engine/snapshot-recorder.ts";
 import type { Feature } from "./feature.ts";
 import { writeKeyringFile } from "./keys/keyring-file.ts";
@@ -31,6 +32,7 @@ export interface Parts {
   /** The keyring that the codec uses. Undefined: the node never encrypts. */
   readonly keyring: Keyring | undefined;
   readonly recorder?: SnapshotRecorder | undefined;
+  readonly findSeeds?: FindSeeds | undefined;
   /** The results of `Feature.load`, by feature. */
   readonly saved: ReadonlyMap<string, unknown>;
 }
@@ -76,9 +78,9 @@ export interface PoolHooks
 
 /** Makes the engine of a machine. It logs the machine's events and the conditions of the pool. */
 export function makeEngine(parts: Parts, machine: PoolMachine, hooks: PoolHooks): Engine<MeshEvent> {
-  const { settings, features, binding, platform, logger, keyring, recorder } = parts;
+  const { settings, features, binding, platform, logger, keyring, recorder, findSeeds } = parts;
   const engine: Engine<MeshEvent> = new Engine<MeshEvent>({
-    ...{ ...hooks, settings, binding, machine, platform, logger },
+    ...{ ...hooks, settings, binding, machine, platform, logger, findSeeds },
     swim: machine.swim,
     join: (to, now, replay) => machine.join(to, now, { ignoreOldEvents: hooks.ignoreOldEvents && !replay }),
     joined: (now) => machine.joined(now),

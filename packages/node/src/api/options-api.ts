@@ -5,11 +5,12 @@ import type { Logger } from "./api.ts";
 
 /** Options that `createNode` and `createMemberlist` share. */
 export interface PoolOptions {
-  /** Name of this node, unique in the pool: 1 to 255 bytes of UTF-8. Default: the host's name. */
+  /** Name of this node, unique in the pool: 1 to 255 bytes of UTF-8. Default: the host's name; with a range in `bind`, `host:port`. */
   readonly name?: string;
   /**
    * Address of the UDP and the TCP socket: `host:port`, `host` or `:port`, with IPv6 addresses in brackets. Default
-   * `0.0.0.0:7946`. `[::]` accepts IPv4 and IPv6. Port 0 picks a port that is free for UDP and TCP.
+   * `0.0.0.0:7946`. `[::]` accepts IPv4 and IPv6. Port 0 picks a port that is free for UDP and TCP. A range such as
+   * `:7946-7961` takes its first free port, for several processes on a host.
    */
   readonly bind?: string;
   /**
@@ -18,10 +19,10 @@ export interface PoolOptions {
    */
   readonly advertise?: string;
   /**
-   * Addresses of some members, through which the node finds the pool: `host[:port]` or `srv:_service._proto.domain`. Names are
-   * looked up again for each attempt. Default: none.
+   * Addresses of some members, through which the node finds the pool: `host[:port]`, `host:port-port` or
+   * `srv:_service._proto.domain`. For each attempt, names are looked up again and a function is called again. Default: none.
    */
-  readonly seeds?: readonly string[];
+  readonly seeds?: readonly string[] | (() => readonly string[] | Promise<readonly string[]>);
   /**
    * True: do not contact the seeds at the start, but only after the node has lost all other members. For programs that call
    * `join` themselves. Default false.

@@ -22,11 +22,11 @@ import { dropText, dropTexts } from "../log/drop-text.ts";
 import { allowedBy } from "../network/address-ranges.ts";
 import type { Binding } from "../network/binding.ts";
 import type { MachineDriver } from "../network/driver.ts";
-import { type ResolveContext, resolveTarget } from "../network/resolve.ts";
 import { systemWords } from "../network/system-words.ts";
 import type { Platform } from "../platform/platform.ts";
 import { MAX_DELAY_MS, type Scheduler } from "../time/scheduler.ts";
 import { AddressWatch } from "./address-watch.ts";
+import { type FindSeeds, JoinTargets, type TargetContext } from "./join-targets.ts";
 import { Rejoiner, type RememberedPool } from "./rejoin.ts";
 import { type Joined, SeedRounds } from "./seed-rounds.ts";
 
@@ -53,6 +53,7 @@ export interface EngineOptions<E extends { readonly type: string }> {
   onFailure(error: unknown): void;
   /** The members in the snapshot of an earlier run, which this node contacts. */
   readonly remembered?: RememberedPool;
+  readonly findSeeds?: FindSeeds | undefined;
   readonly platform: Platform;
   readonly logger: Logger | undefined;
 }
@@ -376,32 +377,18 @@ export class Engine<E extends { readonly type: string }> {
   // Joining
 
   async #joinAll(targets: readonly string[], replay: boolean, wanted: (to: Endpoint) => boolean): Promise<Joined> {
-    const failures: { address: string; error: string }[] = [];
     const answered: Endpoint[] = [];
-    const endpoints = new Map<string, Endpoint>();
     const own = this.#ownAddresses();
-    let leadsHere = false;
-    await Promise.all(
-      targets.map(async (target) => {
-        try {
-          for (const to of await resolveTarget(target, this.#resolveContext())) {
-            const text = formatEndpoint(to);
-            leadsHere ||= own.has(text);
-            if (wanted(to)) endpoints.set(text, to);
-          }
-        } catch (error) {
-          if (this.closed) throw closedError();
-          failures.push({ address: target, error: error instanceof Error ? error.message : String(error) });
-        }
-      }),
-    );
-    const queue = [...endpoints.values()];
+    const all = new JoinTargets();
+    const { failures } = all;
+    const queue = await all.resolve(targets, this.#resolveContext(), wanted);
+    if (this.closed) throw closedError();
     const worker = async () => {
       for (let to = queue.shift(); to; to = queue.shift()) {
         const error = await this.#exchange(to, replay);
         if (error === undefined && !this.#hasJoinResult && !own.has(formatEndpoint(to))) this.#onJoinResult();
         if (error === undefined) answered.push(to);
-        else failures.push({ address: formatEndpoint(to), error });
+        else all.onFailed(to, error);
       }
     };
     await Promise.all(Array.from({ length: Math.min(JOIN_WIDTH, queue.length) }, worker));
@@ -410,8 +397,8 @@ export class Engine<E extends { readonly type: string }> {
     if (targets.some((target) => this.#seeds.targets.includes(target))) {
       // A name without an address belongs to a member that has never started. An address that does not let this node in belongs
       // to its pool. If the seeds lead only to this node, it is the first member.
-      const refusal = failures.find(({ address }) => endpoints.has(address)) ?? (leadsHere ? undefined : failures[0]);
-      this.#joinProblem = refusal?.error;
+      const leadsHere = [...own].some((address) => all.found.has(address));
+      this.#joinProblem = all.refusal ?? (leadsHere ? undefined : failures[0]?.error);
       this.#onJoinResult();
     }
     return { contacted: answered.length, failures, answered };
@@ -467,11 +454,13 @@ export class Engine<E extends { readonly type: string }> {
     return alive.map(({ endpoint }) => endpoint);
   }
 
-  #resolveContext(): ResolveContext {
+  #resolveContext(): TargetContext {
     const { family, address, port } = this.binding.bound;
     const reach = family === 4 ? 4 : address === "::" ? "both" : 6;
     return {
       resolver: this.#options.platform.resolver,
+      findSeeds: this.#options.findSeeds,
+      time: this.#options.platform.scheduler.time,
       defaultPort: port,
       reach,
       signal: this.#lifetime.signal,

@@ -43,6 +43,8 @@ export type ToWorker =
       readonly hasSignal?: boolean;
     }
   | { readonly type: "abort"; readonly id: number }
+  /** The result of the program's seed function, or the text of its error. */
+  | { readonly type: "seeds"; readonly id: number; readonly result: readonly string[] | string }
   /** The main thread has read the last batch and accepts the next one. */
   | { readonly type: "taken" };
 
@@ -80,6 +82,7 @@ export type ToMain =
   | { readonly type: "refusal"; readonly id: number; readonly error: PlainError }
   | { readonly type: "record"; readonly query: number; readonly record: QueryRecord }
   | { readonly type: "query-over"; readonly query: number; readonly error: PlainError | undefined }
+  | { readonly type: "find-seeds"; readonly id: number }
   | { readonly type: "stopped"; readonly error: PlainError };
 
 /** The numbers of `NodeStats`, in the order of the shared array. */

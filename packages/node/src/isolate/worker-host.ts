@@ -49,6 +49,8 @@ export class WorkerHost implements NodeListener {
   /** The last compared status, state and incarnation of each member. */
   readonly #reported = new Map<string, string>();
   #node: LocalPort | undefined;
+  /** The latest call of the seed function. Earlier ones have ended, or have taken too long. */
+  #seeds = { id: 0, settle: (_result: readonly string[] | string) => {} };
   /** Whether the main thread has read the last batch. */
   #mayNotify = false;
   #flushing = false;
@@ -108,6 +110,9 @@ export class WorkerHost implements NodeListener {
       case "abort":
         this.#calls.get(message.id)?.abort();
         break;
+      case "seeds":
+        if (message.id === this.#seeds.id) this.#seeds.settle(message.result);
+        break;
       case "taken":
         this.#mayNotify = true;
         this.#flushSoon();
@@ -158,7 +163,7 @@ export class WorkerHost implements NodeListener {
   /** Returns the advertised port. */
   async #startNode(signal: AbortSignal | undefined): Promise<number> {
     const { settings, logging } = this.#start;
-    const context = { logger: logging ? this.#logger() : undefined, signal };
+    const context = { logger: logging ? this.#logger() : undefined, signal, findSeeds: this.#findSeeds };
     const mirrors = await Promise.all(this.#features.map((feature) => feature.mirror?.()));
     const node = (await LocalPort.open(this.#features, settings, context))(this);
     try {
@@ -178,6 +183,13 @@ export class WorkerHost implements NodeListener {
     this.#mirror.coordinate(settings.name);
     return node.port;
   }
+
+  readonly #findSeeds = () =>
+    new Promise((resolve, reject) => {
+      const id = this.#seeds.id + 1;
+      this.#seeds = { id, settle: (result) => (typeof result === "string" ? reject(result) : resolve(result)) };
+      this.#post({ type: "find-seeds", id });
+    });
 
   #query(node: LocalPort, id: number, request: QueryRequest): QueryCall["started"] {
     const call = node.query(() => request, undefined);

@@ -19,6 +19,7 @@ import {
   unpackMeasures,
 } from "../metrics/measures.ts";
 import type { MakePort, NodeCalls, NodeListener, NodePort, PortContext } from "../node-port.ts";
+import { checkSeeds } from "../options/address-options.ts";
 import { type QueryStart, RunningQuery } from "../query-call.ts";
 import { type Scheduler, sharedScheduler } from "../time/scheduler.ts";
 import { EvidenceMirror } from "./evidence-mirror.ts";
@@ -80,6 +81,7 @@ export class WorkerPort implements NodePort {
   readonly #copies = new Map<string, Copy>();
   readonly #pending = new Map<number, Pending>();
   #phase: "starting" | "open" | "leaving" | "left" | "closed" = "starting";
+  #findSeeds: PortContext["findSeeds"];
   #port = 0;
   #membersVersion = 0;
   #drops: Readonly<Record<string, number>> = {};
@@ -91,7 +93,7 @@ export class WorkerPort implements NodePort {
     features: readonly Feature[],
     program: WorkerProgram,
     settings: NodeSettings,
-    { logger }: PortContext,
+    { logger, findSeeds }: PortContext,
     start: StartWorker = startWorker,
   ): Promise<MakePort> {
     const mirrors = await Promise.all(features.map((feature) => feature.mirror?.()));
@@ -103,6 +105,7 @@ export class WorkerPort implements NodePort {
         listener,
         logger,
       );
+      port.#findSeeds = findSeeds;
       for (const [i, feature] of features.entries())
         for (const scope of scopesOf(feature, settings)) port.#connect(feature.name, scope, mirrors[i], settings);
       return port;
@@ -345,10 +348,21 @@ export class WorkerPort implements NodePort {
         if (call) this.#queryOver(message.query, call, message.error && reviveError(message.error));
         break;
       }
+      case "find-seeds":
+        void this.#seeds().then((result) => this.#post({ type: "seeds", id: message.id, result }));
+        break;
       case "stopped":
         this.#stop(reviveError(message.error));
     }
   };
+
+  async #seeds(): Promise<string[] | string> {
+    try {
+      return checkSeeds("result", await this.#findSeeds?.());
+    } catch (error) {
+      return error instanceof Error ? error.message : String(error);
+    }
+  }
 
   /** The worker has thrown, and its state is lost. */
   readonly #onWorkerError = (cause: Error): void => {

@@ -1,14 +1,26 @@
 /**
- * Parses the addresses that users write: `[name/]host[:port]`, `srv:_service._proto.domain`, and bind addresses. `resolve.ts`
+ * Parses the addresses that users write: `[name/]host[:port[-port]]`, `srv:_service._proto.domain`, and bind addresses. `resolve.ts`
  * looks up their names.
  */
 
 import { addressBytes, addressText } from "@hearsay/core";
 
 export type Target =
-  | { readonly kind: "address"; readonly text: string; readonly address: string; readonly port: number | undefined }
-  | { readonly kind: "host"; readonly text: string; readonly host: string; readonly port: number | undefined }
+  | ({ readonly kind: "address"; readonly text: string; readonly address: string } & Ports)
+  | ({ readonly kind: "host"; readonly text: string; readonly host: string } & Ports)
   | { readonly kind: "srv"; readonly text: string; readonly service: string };
+
+interface Ports {
+  readonly port: number | undefined;
+  /** Of a range, which begins at `port`. */
+  readonly lastPort?: number;
+}
+
+/** Stands for the program's function in a list of seeds. It is no valid target. */
+export const seedFunction = "function()";
+
+/** Most ports of a range. */
+const MAX_RANGE = 256;
 
 /** Describes why a text is wrong. A clause for the end of an error message. */
 export interface TargetProblem {
@@ -30,16 +42,28 @@ export function parseTarget(text: string): Target | TargetProblem {
     if (!hostPattern.test(service)) return { problem: "is no SRV name; want srv:_service._proto.domain" };
     return { kind: "srv", text, service };
   }
-  const split = splitHostPort(rest);
+  const range = splitRange(rest);
+  if ("problem" in range) return range;
+  const last = range.last === undefined ? {} : { lastPort: range.last };
+  const split = splitHostPort(range.first === undefined ? rest : `${range.host}:${range.first}`);
   if ("problem" in split) return split;
   const { host, port } = split;
   if (host === "") return { problem: "has no host; want host[:port]" };
   if (port === 0) return { problem: "has port 0; want 1 … 65535" };
   const bytes = addressBytes(host);
-  if (bytes) return { kind: "address", text, address: addressText(bytes), port };
+  if (bytes) return { kind: "address", text, address: addressText(bytes), port, ...last };
   if (/^[\d.]+$/.test(host) || host.includes(":")) return { problem: "is no IP address" };
   if (!hostPattern.test(host)) return { problem: "is neither an IP address nor a host name" };
-  return { kind: "host", text, host, port };
+  return { kind: "host", text, host, port, ...last };
+}
+
+/** Splits `host:first-last`. Any other text is returned as `host`. */
+export function splitRange(text: string): { host: string; first?: number; last?: number } | TargetProblem {
+  const [, host, ...ports] = /^(\[.*\]|[^:]*):(\d+)-(\d+)$/.exec(text) ?? [];
+  if (host === undefined) return { host: text };
+  const [first, last] = ports.map(Number) as [number, number];
+  if (first >= 1 && first <= last && last <= 65535 && last - first < MAX_RANGE) return { host, first, last };
+  return { problem: `has the ports ${ports.join("-")}; want at most ${MAX_RANGE} of 1 … 65535, such as 7946-7961` };
 }
 
 /**

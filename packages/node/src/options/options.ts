@@ -15,6 +15,7 @@ import type { NodeSettings, PoolSettings } from "../api/settings.ts";
 import { checkKeys } from "../keys/encryption-key.ts";
 import { readKeyringFile } from "../keys/keyring-file.ts";
 import { checkRanges } from "../network/address-ranges.ts";
+import { seedFunction } from "../network/target.ts";
 import { checkFile } from "../snapshot/read-file.ts";
 import { checkAdvertise, checkBind, checkSeeds } from "./address-options.ts";
 import { checkSignal } from "./call-options.ts";
@@ -171,7 +172,7 @@ function checkedPool(options: PoolOptions): PoolSettings {
     bindPort: bind.port,
     advertiseHost: advertise?.host,
     advertisePort: advertise?.port,
-    seeds: checkSeeds("seeds", options.seeds ?? []),
+    seeds: typeof options.seeds === "function" ? [seedFunction] : checkSeeds("seeds", options.seeds ?? []),
     lazySeeds: options.lazySeeds ?? false,
     config: checkConfig(options.profile ?? "lan", options.config ?? {}),
     keys: checkKeys("keys", options.keys ?? []),

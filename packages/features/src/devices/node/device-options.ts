@@ -2,6 +2,7 @@
 
 import { optionError } from "@hearsay/node/api/errors";
 import type { PoolSettings } from "@hearsay/node/api/settings";
+import { parseTarget, seedFunction } from "@hearsay/node/network/target";
 import { checkSetting } from "@hearsay/node/options/option-checks";
 import { poolSettings } from "@hearsay/node/options/options";
 import type { FileSettings } from "../../files/node/file-options.ts";
@@ -26,6 +27,8 @@ const maxRequests = 2;
 export function deviceSettings(options: BaseDeviceOptions): DeviceSettings {
   const { files, awakeMs = 60_000, periodMs = 600_000, power = "mains", ...others } = options;
   const pool = poolSettings({ bind: "0.0.0.0:0", ...others }, [], "createDevice");
+  if (pool.seeds.some((seed) => seed === seedFunction || "lastPort" in parseTarget(seed)))
+    throw optionError("seeds", options.seeds, "is a function or has a range of ports; want a list of gateways");
   if (pool.seeds.length === 0) throw optionError("seeds", options.seeds, "names no gateway; want one address at least");
   return {
     ...pool,

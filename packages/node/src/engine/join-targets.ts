@@ -1,0 +1,93 @@
+/** The addresses of one join, and its failures. A target is an address, a name, a range of ports, or the program's seed function. */
+
+import { type Endpoint, formatEndpoint } from "@hearsay/core";
+import type { JoinResult } from "../api/api.ts";
+import { type ResolveContext, resolveTarget } from "../network/resolve.ts";
+import { parseTarget, seedFunction } from "../network/target.ts";
+import { checkSeeds } from "../options/address-options.ts";
+import { pause } from "../time/pause.ts";
+import type { TimeSource } from "../time/scheduler.ts";
+
+/** Calls the function in the option `seeds`. */
+export type FindSeeds = () => unknown;
+
+export interface TargetContext extends ResolveContext {
+  readonly findSeeds: FindSeeds | undefined;
+  readonly time: TimeSource;
+  readonly signal: AbortSignal;
+}
+
+/** Longest wait for the seed function: ms. */
+const SEED_FUNCTION_MS = 10_000;
+
+/** The ports of a range at one address. */
+interface Range {
+  readonly text: string;
+  readonly first: number;
+  /** Ports that have not refused the connection. */
+  left: number;
+}
+
+export class JoinTargets {
+  readonly failures: JoinResult["failures"][number][] = [];
+  /** Every address of the targets, as text. */
+  readonly found = new Set<string>();
+  /** The first failure of an address that was dialled. */
+  refusal: string | undefined;
+  readonly #endpoints = new Map<string, Endpoint>();
+  readonly #ranges = new Map<Endpoint, Range>();
+
+  /** Resolves the targets, and returns the wanted addresses. The first ports of all ranges come first, because a host may be silent. */
+  async resolve(targets: readonly string[], context: TargetContext, wanted: (to: Endpoint) => boolean) {
+    const add = async (target: string): Promise<unknown> => {
+      try {
+        if (target !== seedFunction) return this.#add(target, await resolveTarget(target, context), wanted);
+        return await Promise.all(checkSeeds("result", await callSeeds(context)).map(add));
+      } catch (error) {
+        return this.failures.push({ address: target, error: error instanceof Error ? error.message : String(error) });
+      }
+    };
+    await Promise.all(targets.map(add));
+    const rank = (to: Endpoint) => to.port - (this.#ranges.get(to)?.first ?? to.port);
+    return [...this.#endpoints.values()].sort((a, b) => rank(a) - rank(b));
+  }
+
+  /** A free port of a range is no failure. A range is one failure if all of its ports are free. */
+  onFailed(to: Endpoint, error: string): void {
+    const range = error.endsWith("(connection refused)") ? this.#ranges.get(to) : undefined;
+    if (range && --range.left > 0) return;
+    const address = range?.text ?? formatEndpoint(to);
+    const text = error.replace(formatEndpoint(to), address);
+    this.failures.push({ address, error: text });
+    this.refusal ??= text;
+  }
+
+  #add(text: string, endpoints: readonly Endpoint[], wanted: (to: Endpoint) => boolean): void {
+    const target = parseTarget(text);
+    const last = "lastPort" in target ? target.lastPort : undefined;
+    for (const { address, port: first } of endpoints) {
+      const range = { text: `${formatEndpoint({ address, port: first })}-${last}`, first, left: 0 };
+      for (let port = first; port <= (last ?? first); port++) {
+        const to = { address, port };
+        const key = formatEndpoint(to);
+        this.found.add(key);
+        range.left++;
+        if (last !== undefined) this.#ranges.set(to, range);
+        if (wanted(to)) this.#endpoints.set(key, to);
+      }
+    }
+  }
+}
+
+async function callSeeds({ findSeeds, time, signal }: TargetContext): Promise<unknown> {
+  const done = new AbortController();
+  const late = async () => {
+    await pause(time, SEED_FUNCTION_MS, AbortSignal.any([signal, done.signal]));
+    throw new Error(`the function has not returned within ${SEED_FUNCTION_MS / 1000} s`);
+  };
+  try {
+    return await Promise.race([findSeeds?.(), late()]);
+  } finally {
+    done.abort();
+  }
+}

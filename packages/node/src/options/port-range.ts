@@ -1,0 +1,43 @@
+/** A range of ports in the option `bind`: several processes on a host start with equal options, and each takes the first free port. */
+
+import { hostname } from "node:os";
+import { NodeError, optionError } from "../api/errors.ts";
+import type { PoolOptions } from "../api/options-api.ts";
+import { parseTarget, splitRange } from "../network/target.ts";
+import { checkAdvertise } from "./address-options.ts";
+
+/**
+ * Calls `start` with the options for each port of the range, until the port is free. Without a range the options are unchanged.
+ * @throws NodeError BAD_OPTION, ADDRESS_IN_USE, and the errors of `start`
+ */
+export async function onFreePort<O extends PoolOptions, T>(options: O, start: (options: O) => Promise<T>): Promise<T> {
+  if (typeof options?.bind !== "string") return start(options);
+  const { bind, advertise, seeds, name } = options;
+  const range = splitRange(bind.trim());
+  if ("problem" in range) throw optionError("bind", bind, range.problem);
+  const { host, first, last } = range;
+  if (first === undefined) return start(options);
+  if (advertise !== undefined && checkAdvertise("advertise", advertise).port !== undefined)
+    throw optionError("advertise", advertise, "has a port, but bind has a range; want only the host");
+  // Wrong seeds pass unchanged, and are refused later.
+  const widen = (list: readonly string[] | undefined) =>
+    Array.isArray(list) ? list.map((seed) => withPorts(seed, `${first}-${last}`)) : list;
+  const wide = typeof seeds === "function" ? async () => widen(await seeds()) : widen(seeds);
+  for (let port = first; ; port++) {
+    try {
+      return await start({ ...options, seeds: wide, bind: `${host}:${port}`, name: name ?? `${hostname()}:${port}` });
+    } catch (cause) {
+      if (!(cause instanceof NodeError) || cause.code !== "ADDRESS_IN_USE") throw cause;
+      const text = `bind: all ports of ${bind} are in use; widen the range`;
+      if (port === last) throw new NodeError("ADDRESS_IN_USE", text, { cause, option: "bind" });
+    }
+  }
+}
+
+/** Adds the ports to a seed that has none. */
+function withPorts(seed: string, ports: string): string {
+  const target = typeof seed === "string" ? parseTarget(seed) : undefined;
+  if (!target || "problem" in target || target.kind === "srv" || target.port !== undefined) return seed;
+  const host = target.kind === "host" ? target.host : target.address;
+  return `${host.includes(":") ? `[${host}]` : host}:${ports}`;
+}
