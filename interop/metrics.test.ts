@@ -37,7 +37,12 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
       const { name, address } = pool.place("agent");
       const flags = [`-http-addr=${address}:${httpPort}`, "-beacon-interval=500ms", "-profile=local"];
       // Some metrics are about bridges to other zones.
-      flags.push("-tag=zone=eu", "-region=europe", `-retry-join-wan=${seed?.address ?? address}`);
+      flags.push(
+        "-tag=zone=eu",
+        `-tag=metrics.port=${httpPort}`,
+        "-region=europe",
+        `-retry-join-wan=${seed?.address ?? address}`,
+      );
       return pool.hearsay({ name, address, flags, ...(seed ? { join: seed } : {}) });
     };
     const first = await start();
@@ -58,9 +63,13 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
 
   async function startPrometheus(): Promise<string> {
     const config = join(folder, "prometheus.json");
-    const targets = agents.map(({ address }) => `${address}:${httpPort}`);
+    const url = `http://${agents[0]!.address}:${httpPort}/v1/targets?port-tag=metrics.port&tag=zone=eu`;
+    const labels = {
+      source_labels: ["__meta_hearsay_name", "__meta_hearsay_tag_metrics_port"],
+      target_label: "member",
+    };
     // YAML contains JSON.
-    const job = { job_name: "hearsay", static_configs: [{ targets }] };
+    const job = { job_name: "hearsay", http_sd_configs: [{ url }], relabel_configs: [labels] };
     writeFileSync(config, JSON.stringify({ global: { scrape_interval: "1s" }, scrape_configs: [job] }));
     const address = `127.0.0.1:${await freePort("127.0.0.1")}`;
     const child = pool.run([
@@ -105,6 +114,13 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
 
   const page = async ({ address }: Agent, more = "") =>
     (await fetch(`http://${address}:${httpPort}/metrics${more}`)).text();
+
+  test("Prometheus has found all agents, with their names and tags, by asking one", async () => {
+    const found = (await query('up{job="hearsay"}')).map(({ metric }) => `${metric.instance} ${metric.member}`);
+    expect(found.sort()).toEqual(
+      agents.map(({ address, name }) => `${address}:${httpPort} ${name};${httpPort}`).sort(),
+    );
+  });
 
   test("every agent has every metric", async () => {
     const found = new Map<string, Set<string>>();

@@ -1,8 +1,13 @@
-/** `GET /metrics`, which Prometheus scrapes. */
+/** Routes for Prometheus: the metrics, and the members as targets of its HTTP service discovery. */
+import { formatEndpoint } from "@hearsay/core";
 import { METRICS_CONTENT_TYPE } from "@hearsay/node/metrics/text";
 import * as v from "valibot";
-import { described, switchParameter } from "../base/describe.ts";
-import { type Route, textRoute } from "../base/route.ts";
+import { described, switchParameter, valuesByName } from "../base/describe.ts";
+import { tagParameters, tagsOf } from "../base/parameters.ts";
+import { HttpProblem } from "../base/problem.ts";
+import { jsonRoute, type Route, textRoute } from "../base/route.ts";
+
+const isPort = (text: string) => /^[1-9]\d{0,4}$/.test(text) && Number(text) <= 65535;
 
 export const METRICS_ROUTES: readonly Route[] = [
   textRoute({
@@ -17,5 +22,35 @@ export const METRICS_ROUTES: readonly Route[] = [
     }),
     textType: METRICS_CONTENT_TYPE,
     run: ({ host, query }) => host.metrics({ serfNames: query["serf-names"] }),
+  }),
+  jsonRoute({
+    method: "GET",
+    path: "/v1/targets",
+    summary: "The members that have not left, as targets for Prometheus' HTTP service discovery.",
+    query: v.object({
+      port: v.optional(described("The port to scrape.", v.string())),
+      "port-tag": v.optional(
+        described("A tag whose value replaces `port`. Members without a port are left out.", v.string()),
+      ),
+      tag: tagParameters,
+    }),
+    answer: v.array(v.object({ targets: v.array(v.string()), labels: valuesByName(v.string()) })),
+    run({ host: { node }, query: { port, "port-tag": portTag, tag } }) {
+      if (port === undefined ? portTag === undefined : !isPort(port))
+        throw new HttpProblem(
+          400,
+          "BAD_REQUEST",
+          "port: want a number from 1 to 65535, or port-tag with the name of a tag",
+        );
+      const wanted = Object.entries(tagsOf(tag));
+      return node.members().flatMap(({ name, address, status, tags }) => {
+        const own = portTag !== undefined && Object.hasOwn(tags, portTag) ? tags[portTag]! : (port ?? "");
+        if (status === "left" || !isPort(own) || wanted.some(([key, value]) => tags[key] !== value)) return [];
+        const labels: Record<string, string> = { __meta_hearsay_name: name, __meta_hearsay_status: status };
+        for (const [key, value] of Object.entries(tags))
+          labels[`__meta_hearsay_tag_${key.replace(/\W/g, "_")}`] = value;
+        return { targets: [formatEndpoint({ address, port: Number(own) })], labels };
+      });
+    },
   }),
 ];
