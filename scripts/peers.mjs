@@ -96,6 +96,7 @@ export function missing(peers) {
     lines.push("pages in a browser: install chromium (apt-get install chromium), or set HEARSAY_CHROMIUM");
   if (missingPrograms().length > 0)
     lines.push(`services, containers and the examples for a sidecar: apt-get install ${missingPrograms().join(" ")}`);
+  if (!findPm2()) lines.push(`workers under PM2: npm ${pm2Install.join(" ")}`);
   return [...lines, ...missingHttpPeers(), ...missingShells()];
 }
 
@@ -133,6 +134,19 @@ export async function bringHttpPeers() {
       (await run(join(pythonEnv, "bin/pip"), ["install", "--quiet", ...generator], { env })).code === 0);
   await withApt(nginx, "openssl");
   await withApt(python, "python3-venv");
+}
+
+/** PM2 is installed from npm into this folder. */
+const pm2Folder = join(unpacked, "pm2");
+const pm2Install = ["install", "--prefix", pm2Folder, "--ignore-scripts", "--no-audit", "--no-fund", "pm2@7.0.4"];
+
+/** Path of PM2's command. */
+export function findPm2() {
+  return executable(join(pm2Folder, "node_modules/pm2/bin/pm2"));
+}
+
+export async function bringPm2() {
+  if (!findPm2()) await run("npm", pm2Install, { env });
 }
 
 function missingHttpPeers() {

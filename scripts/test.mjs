@@ -13,7 +13,7 @@ import { join, relative } from "node:path";
 import { root, run, runMain } from "./bootstrap.mjs";
 import { build } from "./build.mjs";
 import { endLeftovers, markedEnvironment } from "./leftovers.mjs";
-import { bringHttpPeers, bringPeers, findPeers, missing, missingShells, toolPath } from "./peers.mjs";
+import { bringHttpPeers, bringPeers, bringPm2, findPeers, missing, missingShells, toolPath } from "./peers.mjs";
 
 const args = process.argv.slice(2);
 const whole = args.length === 0;
@@ -28,7 +28,7 @@ const leftOut = [
   {
     what: "pools of real nodes on loopback",
     files: [
-      "packages/node/src/{coming-back,conformance*,conventions,isolate/isolated-node,leftovers,samples}.test.ts",
+      "packages/node/src/{coming-back,conformance*,conventions,isolate/isolated-node,leftovers,port-ranges,samples}.test.ts",
       "packages/features/src/*/node/conformance*.test.ts",
       "packages/features/src/{devices/node/device,rollouts/{cli/device,node/real-nodes},state/cli/agents}.test.ts",
       "tests/{counter-ends,fidelity,join-rush,pools-apart,programs,rest,serf-dissemination}.test.ts",
@@ -112,7 +112,7 @@ function selections() {
 async function peerEnvironment() {
   if (whole && !inCi) return {};
   const peers = await (whole ? bringPeers() : findPeers());
-  if (whole) await bringHttpPeers();
+  if (whole) await Promise.all([bringHttpPeers(), bringPm2()]);
   return {
     HEARSAY_SERF: peers.serf ?? "",
     HEARSAY_PROMETHEUS: peers.prometheus ?? "",

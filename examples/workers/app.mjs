@@ -1,0 +1,14 @@
+// One worker. All workers on all hosts run this file with the same SEEDS, such as 10.0.0.1,10.0.0.2.
+import { createNode } from "hearsay";
+
+const node = await createNode({ bind: "0.0.0.0:7946-7961", seeds: (process.env.SEEDS ?? "127.0.0.1").split(",") });
+
+for (const event of ["member-join", "member-leave", "member-failed", "member-restart"])
+  node.on(event, ({ name }) => console.log(`${node.name}: ${event} ${name}; ${node.alive().length} others`));
+
+// PM2 sends SIGINT; systemd, Kubernetes and `node --watch` send SIGTERM.
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => node.leave().finally(() => process.exit()));
+
+await node.ready();
+console.log(`${node.name}: ready; ${node.alive().length} others`);
+process.send?.("ready");
