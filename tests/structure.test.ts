@@ -83,6 +83,7 @@ describe("names of features", () => {
       "(?<=option |has |[./])levels|levels (error|extension|feature|message|need|port)|bridges?|retry join wan|upper pool",
     detectors: "phi|damp(ed|ing|able)|cut detector|crash (grace|reports?|message)|has crashed",
     requests: "requests? (extension|feature|message)|no handler|handler failed|reply lost",
+    processes: "process (id|message)|member restart",
     "broadcast-tree": "broadcast tree|plumtree|tree (extension|feature|message)",
   };
 

@@ -54,6 +54,30 @@ const guests = ["g0", "g1", "g2"];
 const cases: [kind: string, plant: Plant, history: History][] = [
   ["members: list", (node) => patch(node, "members", (real) => () => real().slice(1)), historyOf([])],
   [
+    "restarts: no event",
+    (node) =>
+      patch(
+        node,
+        "emit",
+        (real) =>
+          (name: never, ...args: never) =>
+            name !== "member-restart" && real(name, ...args),
+      ),
+    historyOf([wait(1000), ...restart("n0")]),
+  ],
+  [
+    "own keys: earlier process",
+    (node) =>
+      patch(node.state, "of", (real) => {
+        const kept = new Map<string, unknown[]>();
+        return (name: string) => {
+          if (real(name).entries().length > 0) kept.set(name, real(name).entries());
+          return { entries: () => kept.get(name) ?? [] };
+        };
+      }),
+    historyOf([{ do: "set-own", on: "n0", key: "a", bytes: 0 }, wait(2000), ...restart("n0"), wait(2000)]),
+  ],
+  [
     "own keys: differ",
     (node) => patch(node.state, "set", () => async () => {}),
     historyOf([{ do: "set-own", on: "n0", key: "a", bytes: 0 }]),

@@ -10,6 +10,7 @@ import { MemberChecker } from "./checkers/members.ts";
 import { FORGET_MS, forgetful, MemoryChecker } from "./checkers/memory.ts";
 import { OwnKeyChecker } from "./checkers/own-keys.ts";
 import { RequestChecker } from "./checkers/requests.ts";
+import { RestartChecker } from "./checkers/restarts.ts";
 import { RolloutChecker } from "./checkers/rollouts.ts";
 import { SharedDataChecker } from "./checkers/shared-data.ts";
 import { type Ending, type Fault, type History, has, type Step } from "./history.ts";
@@ -67,7 +68,7 @@ class Run implements Context {
       this.#machines.set(name, { name, spec: { name, ...(zone && { zone }) }, device, ...fresh() });
     }
     const kinds = [MemberChecker, OwnKeyChecker, SharedDataChecker, ChannelChecker, FileChecker, RolloutChecker];
-    this.#checkers = [...kinds, RequestChecker, MemoryChecker].map((Kind) => new Kind(this));
+    this.#checkers = [...kinds, RequestChecker, RestartChecker, MemoryChecker].map((Kind) => new Kind(this));
   }
 
   async play(): Promise<Outcome> {

@@ -160,9 +160,11 @@ export class Claims {
         return this.onClaimAboutSelf(incarnation, "");
       }
     }
+    const before = known?.state ?? MemberState.dead;
+    if (!self && !moved && (!known || isDeadOrLeft(known)) && s.options.holdsReturn?.({ ...claim, port }))
+      return "ignored";
 
     s.counters.aliveClaims++;
-    const before = known?.state ?? MemberState.dead;
     this.#endSuspicion(node);
     const member = s.members.describe({
       name: node,

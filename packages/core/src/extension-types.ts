@@ -17,6 +17,8 @@ export const readinessMessageType = 0xe4;
 export const connectionMessageType = 0xe5;
 /** Requests to one member and their replies, as frames of a connection. */
 export const requestMessageType = 0xe6;
+/** Process ids, and confirmations of a leave. */
+export const processMessageType = 0xe7;
 export const counterMessageType = 0xe8;
 export const aggregateMessageType = 0xe9;
 export const clockNoticeType = 0xea;

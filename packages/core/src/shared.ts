@@ -71,6 +71,8 @@ export interface SwimOptions {
   readonly zone?: Zone | undefined;
   /** Decides which claims about other members are believed. Default: all. */
   readonly guard?: ClaimGuard | undefined;
+  /** Whether to ignore a claim that makes a dead, left or unknown member alive. The caller may pass it to `applyProven` later. */
+  readonly holdsReturn?: (claim: Alive) => boolean;
   /** The wall clock, for the limit of incarnations: ms since 1970. Default: the machine's time, which simulated nodes share. */
   readonly wallNow?: () => number;
   /** Whether this node communicates with an IP address, and accepts members there. Default: all addresses. */

@@ -222,6 +222,12 @@ export class Swim implements Machine<SwimEvent> {
     }
   }
 
+  /** After `leave`: sends its message directly to a member, in addition to the gossip. */
+  sendLeave(to: Endpoint): void {
+    const { name, incarnation } = this.#s.self;
+    this.#s.send(to, { type: MessageType.dead, incarnation, node: name, from: name }, false);
+  }
+
   /**
    * Sets this node's meta, at most 512 bytes (RangeError), and gossips it. A `broadcast-done` event with the returned number
    * follows.

@@ -8,6 +8,7 @@ import type { GatewayOptions } from "@hearsay/features/devices/node/device-api";
 import type { FileApi, FileEvents, FileNodeOptions } from "@hearsay/features/files/node/file-api";
 import type { IdentityApi, IdentityOptions } from "@hearsay/features/identity/node/identity-api";
 import type { LevelsApi, LevelsEvents, LevelsNodeOptions } from "@hearsay/features/levels/node/levels-api";
+import type { ProcessEvents } from "@hearsay/features/processes/node/feature";
 import type { RequestApi } from "@hearsay/features/requests/node/request-api";
 import type { RolloutApi, RolloutNodeOptions } from "@hearsay/features/rollouts/node/rollout-api";
 import type { KeysApi, KeysOptions, StateEvents } from "@hearsay/features/state/node/state-api";
@@ -38,7 +39,7 @@ export interface SerfNode extends BaseNode<NodeEventMap> {}
 export interface StateApi extends KeysApi, CounterApi, AggregateApi, PhiApi {}
 
 /** Events of a node, with the arguments of their listeners. */
-export interface NodeEventMap extends BaseEventMap, StateEvents, FileEvents, LevelsEvents {}
+export interface NodeEventMap extends BaseEventMap, StateEvents, FileEvents, LevelsEvents, ProcessEvents {}
 
 /** Options of `createNode`. */
 export interface NodeOptions

@@ -9,6 +9,7 @@ import { devicesFeature } from "@hearsay/features/devices/node/feature";
 import { filesFeature } from "@hearsay/features/files/node/feature";
 import { identityFeature } from "@hearsay/features/identity/node/feature";
 import { levelsFeature } from "@hearsay/features/levels/node/feature";
+import { processesFeature } from "@hearsay/features/processes/node/feature";
 import { requestsFeature } from "@hearsay/features/requests/node/feature";
 import { rolloutsFeature } from "@hearsay/features/rollouts/node/feature";
 import { stateFeature } from "@hearsay/features/state/node/feature";
@@ -28,4 +29,5 @@ export const features: readonly Feature[] = [
   devicesFeature,
   rolloutsFeature,
   requestsFeature,
+  processesFeature,
 ];

@@ -21,7 +21,10 @@ export interface ExtensionEvent {
   readonly type: string;
 }
 
-export type SerfHooks = Pick<SerfOptions, "guard" | "keyGuard" | "broadcast" | "isJudgedElsewhere">;
+export type SerfHooks = Pick<
+  SerfOptions,
+  "guard" | "keyGuard" | "broadcast" | "isJudgedElsewhere" | "holdsReturn" | "leavesQuickly"
+>;
 
 /** A scope calls each method of its extensions in the order of their list. */
 export interface Extension {

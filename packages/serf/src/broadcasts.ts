@@ -69,6 +69,10 @@ export class Broadcasts {
     else this.forward(message, Queue.events, now);
   }
 
+  get hasAwaited(): boolean {
+    return this.#awaited.size > 0;
+  }
+
   /** Notes that the caller waits for this broadcast of the detector. Returns its number. */
   markAwaited(id: number): number {
     this.#awaited.add(id);

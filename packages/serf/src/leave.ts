@@ -14,6 +14,9 @@ import { emptyBytes } from "@hearsay/core";
 
 export type LeavePhase = "none" | "intent" | "detector" | "linger" | "done";
 
+/** Replaces the time to linger when all members have confirmed the leave: ms. It is for their last requests. */
+const confirmedLingerMs = 250;
+
 export interface LeaveActions {
   /** Queues the leave intent. The returned id is passed to `onBroadcastDone` when the intent has been transmitted. */
   broadcast(intent: Uint8Array, now: number): number;
@@ -45,6 +48,10 @@ export class LeaveSequence {
 
   get phase(): LeavePhase {
     return this.#phase;
+  }
+
+  get intent(): Uint8Array {
+    return this.#intent;
   }
 
   /** End of the current wait: ms; Infinity if there is none. */
@@ -85,6 +92,16 @@ export class LeaveSequence {
   review(now: number): void {
     if (this.#phase !== "intent" || !this.#isIntentSpread) return;
     if (!this.#actions.hasUnsentEvents() && this.#mayLeave()) this.#enterDetector(now);
+  }
+
+  /** All living members have confirmed the message of the present phase, so its gossip is not awaited. */
+  onConfirmed(now: number): void {
+    if (this.#phase === "intent") {
+      this.onBroadcastDone(this.#broadcast, now);
+    } else if (this.#phase === "detector" || this.#phase === "linger") {
+      this.#phase = "linger";
+      this.#deadline = Math.min(this.#deadline, now + confirmedLingerMs);
+    }
   }
 
   /** The last other member has left or failed. */

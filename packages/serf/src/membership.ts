@@ -12,7 +12,7 @@
  *
  * A member that the detector reports alive again becomes alive. Failed and left members are reaped after a timeout, or pruned.
  *
- * Only a leave intent makes a leave graceful; memberlist's state `left` does not matter. An intent is accepted if its Lamport
+ * Only a leave intent makes a leave graceful; memberlist's state `left` counts only with `leavesQuickly`. An intent is accepted if its Lamport
  * time is higher than that of the last accepted one, so the status of a live member does not depend on the order in which
  * intents arrive.
  *
@@ -47,6 +47,8 @@ export interface MembershipListener {
    * the failure detector alone, which believes a leave only from the member itself. Default: no member.
    */
   isProtected?(name: string): boolean;
+  /** See `SerfOptions.leavesQuickly`. */
+  readonly leavesQuickly?: ((member: MemberView) => boolean) | undefined;
 }
 
 export class Membership {
@@ -127,7 +129,9 @@ export class Membership {
     const id = members.find(view.name);
     if (id < 0) return;
     const status = members.status(id);
-    if (status === Status.leaving || (view.state === "left" && this.#isProtected(view.name))) {
+    const needsNoIntent =
+      view.state === "left" && (this.#isProtected(view.name) || this.#listener.leavesQuickly?.(view));
+    if (status === Status.leaving || needsNoIntent) {
       members.setGone(id, Status.left, { at: now, last: view }, now);
       if (this.#prunes.get(id) === Number.POSITIVE_INFINITY) this.#prunes.set(id, now);
       this.#listener.onUnwanted(view.name);

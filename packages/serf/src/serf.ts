@@ -47,7 +47,7 @@ import { encodeLeave } from "./encode.ts";
 import { SerfError } from "./errors.ts";
 import type { CrossingEvent, EventOrigin } from "./event-origin.ts";
 import { Intents } from "./intents.ts";
-import { LeaveSequence } from "./leave.ts";
+import { type LeavePhase, LeaveSequence } from "./leave.ts";
 import { MemberViews } from "./member-views.ts";
 import { Status } from "./members.ts";
 import { Membership } from "./membership.ts";
@@ -121,6 +121,7 @@ export class Serf implements Machine<SerfEvent> {
       coordinates = true,
       extensions = false,
       broadcast,
+      leavesQuickly,
       names = new NameTable(),
       ...swimOptions
     } = options;
@@ -163,6 +164,7 @@ export class Serf implements Machine<SerfEvent> {
         this.#events.push({ type, member });
       },
       onAccused: () => this.#intents.broadcastJoin(this.#now),
+      leavesQuickly,
       onUnwanted: (name) => this.swim.forget(name),
       ...(guard ? { isProtected: (name) => guard.isProtected(name) } : {}),
     });
@@ -302,6 +304,23 @@ export class Serf implements Machine<SerfEvent> {
   /** Whether the time limit of `leave` passed before all user events of this node were sent. */
   get hasLeftEvents(): boolean {
     return this.#leave.hasLeftEvents;
+  }
+
+  get leavePhase(): LeavePhase {
+    return this.#leave.phase;
+  }
+
+  /** During `leave`: sends the messages of its phases so far directly to a member. */
+  sendLeave(to: Endpoint, now: number): void {
+    this.swim.sendUser(to, this.#leave.intent, now);
+    if (this.#leave.phase !== "intent") this.swim.sendLeave(to);
+  }
+
+  /** See `LeaveSequence.onConfirmed`. No effect while a caller waits for another broadcast. */
+  onLeaveConfirmed(now: number): void {
+    this.#now = now;
+    if (!this.#broadcasts.hasAwaited) this.#leave.onConfirmed(now);
+    this.#drain();
   }
 
   /** To be called when the result of `mayLeave` may have changed. */

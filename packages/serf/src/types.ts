@@ -1,11 +1,13 @@
 /** Types of the Serf machine: options, requests, events and statistics. */
-import type { Endpoint, MemberStateName, NameTable, SwimEvent, SwimOptions } from "@hearsay/core";
+import type { Endpoint, MemberStateName, MemberView, NameTable, SwimEvent, SwimOptions } from "@hearsay/core";
 import type { SerfConfig } from "./config.ts";
 import type { EventOrigin } from "./event-origin.ts";
 import type { MemberStatus } from "./members.ts";
 import type { Tags } from "./tags.ts";
 
 export interface SerfOptions extends Omit<SwimOptions, "meta" | "delegateVersions" | "localState" | "ackPayload"> {
+  /** Whether a member's leave may overtake its intent, so that memberlist's state `left` alone makes it graceful. Default: none. */
+  readonly leavesQuickly?: (member: MemberView) => boolean;
   /** Tags of this node: at most 512 bytes encoded. Default none. */
   readonly tags?: Tags;
   /** Serf protocol version: 2 … 5, default 5. Below 3 only the tag `role` is sent. */

@@ -24,6 +24,8 @@ export class OwnKeyChecker implements Checker {
   /** By the id of a value: when it expires. */
   readonly #expiries: number[] = [];
   readonly #expiring = new Map<number, Expiring>();
+  /** By the id of a value. */
+  readonly #writers: Process[] = [];
   /** The ids of each process's values, by key. */
   readonly #written = new Map<Process, Map<string, number>>();
 
@@ -42,6 +44,7 @@ export class OwnKeyChecker implements Checker {
       const { key, ttl, bytes } = call;
       const id = this.#expiries.push(run.pool.now() + (ttl ?? Number.POSITIVE_INFINITY)) - 1;
       written.set(key, id);
+      this.#writers[id] = process;
       if (ttl) this.#expiring.set(id, { waits: [], ends: new Map([[process, this.#expiries[id]! + TRANSIT_MS]]) });
       void run.call(
         process,
@@ -56,6 +59,7 @@ export class OwnKeyChecker implements Checker {
 
   check(): void {
     const { nodes, pool, history } = this.#run;
+    this.#checkWriters();
     if (has(history, "clock") || this.#expiring.size === 0) return;
     const now = pool.now();
     for (const process of nodes) {
@@ -90,6 +94,20 @@ export class OwnKeyChecker implements Checker {
           };
       }
     }
+  }
+
+  /** No node shows the keys of an earlier process together with the `processId` of a later one. */
+  #checkWriters(): void {
+    const { nodes, started } = this.#run;
+    for (const { name, api } of nodes)
+      for (const owner of api.state.members()) {
+        const keys = this.#read(api.state.of(owner));
+        const processId = keys.length > 0 ? api.member(owner)?.processId : undefined;
+        const shown = processId && started.find((one) => one.api.local().processId === processId);
+        for (const [key, id] of shown ? keys : [])
+          if (this.#writers[id]!.startedAt < (shown as Process).startedAt)
+            this.#run.report("own keys: earlier process", `${name} shows ${key}=${id} of ${this.#writers[id]!.name}`);
+      }
   }
 
   #notePause(process: Process): void {

@@ -43,6 +43,11 @@ export interface Member {
    * Reading it has the effect of a call of `StateApi.phi`: members begin to send heartbeats.
    */
   readonly phi?: number;
+  /**
+   * Random, and new after each restart: see the event `member-restart`. Missing until the member has answered this node, and for
+   * Serf agents and earlier versions.
+   */
+  readonly processId?: string;
   readonly status: MemberStatus;
   /** The member has announced that its process stops. `alive()` leaves it out. */
   readonly stopping?: true;

@@ -61,6 +61,7 @@ export class Identity implements Extension {
       local: () => scope.serf.swim.local(),
       isHealthy: () => scope.isHealthy,
       member: (other) => scope.serf.swim.member(other),
+      isListed: (other) => scope.serf.member(other) !== undefined,
       send: (to, message) => scope.send(to, message),
       apply: (claim) => scope.serf.applyProven(claim, scope.now),
       suspect: (member) => void scope.serf.reportObserved(member.name, member.incarnation, false, scope.now),

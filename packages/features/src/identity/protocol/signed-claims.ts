@@ -407,9 +407,9 @@ export class SignedClaims extends KnownKeys implements ClaimGuard {
           : { type: MessageType.dead, incarnation, node: name, from: name },
       );
     }
-    // The member list is full, or the member had left before this node knew it.
-    if (this.context.member(name) === undefined) this.forget(name);
-    else this.context.onProven(name);
+    if (this.context.member(name) !== undefined) this.context.onProven(name);
+    // The member list is full, or the member had left before this node knew it. A return that is held back keeps its key.
+    else if (!this.context.isListed?.(name)) this.forget(name);
   }
 
   /** Changes the member list. */

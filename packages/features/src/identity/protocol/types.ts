@@ -59,6 +59,8 @@ export interface ClaimContext {
   /** An unhealthy node does not say that it is alive. */
   isHealthy(): boolean;
   member(name: string): MemberView | undefined;
+  /** Whether Serf lists a member that the failure detector has forgotten. */
+  isListed?(name: string): boolean;
   /** Sends a message to a member, or to an address that a claim names. */
   send(to: Endpoint, message: Uint8Array): void;
   /** Changes the member list; see `Swim.applyProven`. */

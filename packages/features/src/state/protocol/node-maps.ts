@@ -3,7 +3,7 @@
  * nodes are ignored, so that gossip cannot bring back a forgotten member. The map of a dead owner takes part in
  * exchanges for a while, is then only kept, and is finally deleted.
  */
-import { NameMap, NameTable } from "@hearsay/core";
+import { NameMap, NameTable, setNewest } from "@hearsay/core";
 import { finish, hashNumber, hashText } from "@hearsay/mesh/hash";
 import { HashTree } from "./codec/hash-tree.ts";
 import type { OwnerDelta, OwnerLine } from "./codec/messages.ts";
@@ -39,6 +39,9 @@ const maxLeadMs = 365 * 24 * 3600 * 1000;
  */
 const earliestWallMs = 1_767_225_600_000;
 
+/** Most owners whose present generation is remembered until their map arrives. */
+const maxAnnounced = 32;
+
 /** The highest generation that is credible at this wall-clock time. */
 export const latestGenerationAt = (wallMs: number): number => Math.max(wallMs, earliestWallMs) + maxLeadMs;
 
@@ -64,6 +67,8 @@ export class NodeMaps {
   readonly #diedAt = new Map<string, number>();
   /** Dead owners whose maps no longer take part in exchanges. */
   readonly #unlisted = new Set<string>();
+  /** Generations that live owners have announced, and that have not arrived yet. Earlier ones are refused. */
+  readonly #announced = new Map<string, number>();
   /** Monotonic ms of the first expiry in any map, or earlier. */
   #expiresAt = Number.POSITIVE_INFINITY;
   readonly #onChange: OnNodeChange;
@@ -169,6 +174,19 @@ export class NodeMaps {
     if (diedAt !== undefined) this.markDead(owner, diedAt);
   }
 
+  /** The owner itself has named its generation. Hides the keys of any other one. Returns false if the copy is hidden. */
+  setGenerationOf(owner: string, generation: number): boolean {
+    const map = this.find(owner);
+    if (map === undefined || map === this.own) return true;
+    if (map.generation < generation) setNewest(this.#announced, owner, generation, maxAnnounced);
+    else this.#announced.delete(owner);
+    const before = Array.from(map.entries(), ({ key }) => [key, map.get(key)] as const);
+    map.isOutdated = map.maxVersion > 0 && map.generation !== generation;
+    for (const [key, value] of before)
+      if (value !== map.get(key)) this.#onChange(owner, key, value, map.get(key), false);
+    return !map.isOutdated;
+  }
+
   /** Whether the owner's map takes part in exchanges. */
   isListed(owner: string): boolean {
     return (owner === this.own.owner || this.#others.has(owner)) && !this.#unlisted.has(owner);
@@ -241,6 +259,7 @@ export class NodeMaps {
     }
     const map = this.find(delta.owner);
     if (map === undefined || this.#unlisted.has(delta.owner)) return "unknown-owner";
+    if (delta.generation < (this.#announced.get(delta.owner) ?? 0)) return "stale";
     const { maxKeysPerOwner, maxOwnerBytes, maxOwnersBytes } = this.#config;
     const { bytes } = map;
     const outcome = map.apply(
@@ -255,6 +274,7 @@ export class NodeMaps {
     if (delta.writes.some(({ leftMs }) => leftMs !== undefined))
       this.#expiresAt = Math.min(this.#expiresAt, map.endsAt);
     if (outcome === "applied") {
+      this.#announced.delete(map.owner);
       map.collect(Number.NEGATIVE_INFINITY, maxKeysPerOwner);
       this.#list(map);
     }
@@ -295,6 +315,7 @@ export class NodeMaps {
   }
 
   markDead(owner: string, now: number): void {
+    this.#announced.delete(owner);
     if (this.#others.has(owner) && !this.#diedAt.has(owner)) this.#diedAt.set(owner, now);
   }
 
@@ -310,6 +331,7 @@ export class NodeMaps {
     const map = owner === this.own.owner ? undefined : this.find(owner);
     if (map === undefined) return;
     this.#others.delete(owner);
+    this.#announced.delete(owner);
     this.#othersBytes -= map.bytes;
     this.#diedAt.delete(owner);
     this.#unlisted.delete(owner);

@@ -48,6 +48,8 @@ export class OwnerMap {
    * ones.
    */
   hash = 0;
+  /** The copy is of an earlier process of its owner: its keys are hidden here, but still sent to peers. */
+  isOutdated = false;
   /** In order of versions: rewriting a key moves it to the end. */
   #entries: Map<string, NodeEntry> = noEntries;
   #live = 0;
@@ -84,7 +86,7 @@ export class OwnerMap {
   }
 
   get(key: string): Uint8Array | null {
-    return this.#expired?.has(key) ? null : (this.#entries.get(key)?.value ?? null);
+    return this.isOutdated || this.#expired?.has(key) ? null : (this.#entries.get(key)?.value ?? null);
   }
 
   /** Monotonic ms of the first expiry. Infinity: none. */
@@ -233,7 +235,7 @@ export class OwnerMap {
     const former = isReplacement ? this.#visible() : undefined;
     if (isReplacement) this.#clear();
     if (isReplacement) {
-      if (delta.generation > this.generation) this.heartbeat = 0;
+      if (delta.generation > this.generation) [this.heartbeat, this.isOutdated] = [0, false];
       this.generation = delta.generation;
       this.lastGcVersion = delta.lastGcVersion;
     }
@@ -289,9 +291,9 @@ export class OwnerMap {
     }
   }
 
-  /** The entries that have not expired. */
+  /** The entries that are not hidden. */
   #visible(): Map<string, NodeEntry> {
-    const entries = new Map(this.#entries);
+    const entries = new Map(this.isOutdated ? [] : this.#entries);
     for (const key of this.#expired ?? []) entries.delete(key);
     return entries;
   }

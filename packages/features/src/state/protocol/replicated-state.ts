@@ -117,6 +117,11 @@ export class ReplicatedState {
     this.#parts.maps.unlist(name);
   }
 
+  /** See `NodeMaps.setGenerationOf`. */
+  setGenerationOf(owner: string, generation: number): boolean {
+    return this.#parts.maps.setGenerationOf(owner, generation);
+  }
+
   /** Sets the addresses that are contacted occasionally, whether or not there are live peers. */
   setSeeds(seeds: readonly Endpoint[]): void {
     this.#parts.rounds.seeds = seeds.map((seed) => ({ ...seed }));

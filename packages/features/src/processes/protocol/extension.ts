@@ -1,0 +1,245 @@
+/**
+ * Process ids: each process has a random one, and asks each member for its id when the member appears. A member that answers with
+ * another id than before has restarted. Only the answer to the latest question counts, so late packets of an earlier process do not.
+ */
+import {
+  type Alive,
+  addressText,
+  type Endpoint,
+  emptyBytes,
+  formatEndpoint,
+  NameMap,
+  NameTable,
+  processMessageType,
+  type Rng,
+  TokenBucket,
+} from "@hearsay/core";
+import { revisionOf } from "@hearsay/mesh/capabilities";
+import type { CapablePeer } from "@hearsay/mesh/capable-peers";
+import type { Extension, SerfHooks, ZoneScope } from "@hearsay/mesh/extension";
+import { decodeTags } from "@hearsay/serf";
+import { StateExtension } from "../../state/protocol/extension.ts";
+import { ConfirmedLeave } from "./confirmed-leave.ts";
+import { decode, encode, Kind, type ProcessMessage, processRevision } from "./messages.ts";
+
+/** `process-id`: the id of a member has changed, or is known now. */
+export interface ProcessEvent {
+  readonly type: "process-id" | "member-restart";
+  readonly name: string;
+}
+
+const types = [processMessageType];
+/** Pause before a question is repeated: ms. It doubles up to the longest one, unless the member's return is held back. */
+const firstPauseMs = 100;
+const longestPauseMs = 30_000;
+/** Longest time for which a return is held back: ms. */
+const holdMs = 2000;
+/** Limit for signed answers, and for the first questions of a process that has restarted: per second. */
+const perSecond = 2000;
+/** Limit for the first questions of all other members together: per second. A node may ask `burst` at once. */
+const poolPerSecond = 10_000;
+const burst = 32;
+
+interface Question {
+  readonly nonce: number;
+  /** The id that has caused the question. */
+  readonly hint: number | undefined;
+  pauseMs: number;
+  askAt: number;
+}
+
+/** The return of a failed or left member whose keys this node holds. It waits until the keys are known to be its own, or are hidden. */
+interface Held {
+  /** Undefined: the member may return. */
+  claim: Alive | undefined;
+  until: number;
+}
+
+const hasRevision = ({ meta }: Pick<Alive, "meta">) => revisionOf(decodeTags(meta ?? emptyBytes)) >= processRevision;
+
+export class Processes implements Extension {
+  readonly types = types;
+  readonly mayDetour = true;
+  /** A process asks before gossip has made it known. */
+  readonly strangers = "packets";
+  readonly #scope: ZoneScope;
+  readonly #rng: Rng;
+  readonly #id: number;
+  readonly #ids: NameMap<number>;
+  /** Members that have not been asked yet. */
+  readonly #waiting = new Set<string>();
+  readonly #questions = new Map<string, Question>();
+  readonly #held = new Map<string, Held>();
+  /** Members that have restarted, until they are alive here. */
+  #restarted: Set<string> | undefined;
+  #leave: ConfirmedLeave | undefined;
+  #signatures: TokenBucket | undefined;
+  /** Whether a member has known an earlier process of this node. */
+  #hasRestarted = false;
+  /** When the next of `#waiting` may be asked: ms. */
+  #freeAt = Number.NEGATIVE_INFINITY;
+  #askAt = Number.POSITIVE_INFINITY;
+
+  constructor(scope: ZoneScope) {
+    this.#scope = scope;
+    this.#rng = scope.rng.fork("extension-processes");
+    this.#id = this.#random();
+    this.#ids = new NameMap(scope.names ?? new NameTable());
+  }
+
+  /** Eight hexadecimal digits. Undefined until the member has answered. */
+  idOf(name: string): string | undefined {
+    const id = name === this.#scope.name ? this.#id : this.#ids.get(name);
+    return id === undefined ? undefined : (id >>> 0).toString(16).padStart(8, "0");
+  }
+
+  serfHooks(): SerfHooks {
+    return { holdsReturn: (claim) => this.#holdsReturn(claim), leavesQuickly: hasRevision };
+  }
+
+  onPeer(name: string, now: number): void {
+    const peer = this.#scope.peers.find(name);
+    const canAnswer = (peer?.revision ?? 0) >= processRevision;
+    if (!canAnswer && this.#ids.delete(name)) this.#restarted?.delete(name);
+    this.#held.delete(name);
+    this.#questions.delete(name);
+    if (!canAnswer || !peer!.alive) return void this.#waiting.delete(name);
+    this.#waiting.add(name);
+    this.#askAt = Math.min(this.#askAt, Math.max(now, this.#freeAt));
+  }
+
+  onMessage(from: CapablePeer, body: Uint8Array, now: number, source?: Endpoint): boolean {
+    const message = decode(body);
+    if (message === undefined) return false;
+    if (message.kind === Kind.question) this.#answer(from, message, now, source);
+    else if (message.kind < Kind.leaveQuestion) this.#onAnswer(from, message, now);
+    else if (from.can !== "") (this.#leave ?? new ConfirmedLeave(this.#scope)).onMessage(from, message.kind);
+    return true;
+  }
+
+  nextDeadline(): number {
+    return this.#leave ? Math.min(this.#askAt, this.#leave.deadline) : this.#askAt;
+  }
+
+  handleTimeout(now: number): void {
+    if (now < this.#askAt) return;
+    const gapMs = 1000 / (this.#hasRestarted ? perSecond : poolPerSecond / (this.#scope.serf.swim.aliveCount + 1));
+    for (const name of this.#waiting) {
+      if (now < this.#freeAt) break;
+      this.#freeAt = Math.max(this.#freeAt, now - burst * gapMs) + gapMs;
+      this.#open(name, undefined, now);
+    }
+    this.#askAt = this.#waiting.size > 0 ? this.#freeAt : Number.POSITIVE_INFINITY;
+    for (const [name, question] of this.#questions) {
+      if (now >= question.askAt) this.#ask(name, question, now);
+      this.#askAt = Math.min(this.#askAt, question.askAt);
+    }
+  }
+
+  review(now: number): void {
+    const scope = this.#scope;
+    if (this.#restarted) this.#reportRestarts(this.#restarted);
+    if (scope.serf.leavePhase === "none" || !scope.isRunning) return;
+    this.#leave ??= new ConfirmedLeave(scope);
+    this.#leave.review(now);
+  }
+
+  /** `member-restart` follows the `member-join` of a member that had failed or left. */
+  #reportRestarts(names: Set<string>): void {
+    for (const name of names)
+      if (this.#scope.peers.find(name)?.alive && names.delete(name))
+        this.#scope.emit<ProcessEvent>({ type: "member-restart", name });
+    if (names.size === 0) this.#restarted = undefined;
+  }
+
+  #holdsReturn(claim: Alive): boolean {
+    const { node: name, addr, meta, vsn } = claim;
+    const { now, peers } = this.#scope;
+    const held = this.#held.get(name);
+    if (held && !held.claim && now < held.until) return false;
+    if (!peers.find(name) || this.#state.entries(name).length === 0) return false;
+    if (!hasRevision(claim)) return false;
+    const kept = { ...claim, addr: addr!.slice(), meta: meta!.slice(), vsn: vsn?.slice() ?? null };
+    if (!held?.claim) {
+      this.#held.set(name, { claim: kept, until: now + holdMs });
+      this.#open(name, undefined, now);
+    } else if (claim.incarnation >= held.claim.incarnation) held.claim = kept;
+    return true;
+  }
+
+  #release(held: Held | undefined, now: number): void {
+    if (!held?.claim) return;
+    const { claim } = held;
+    Object.assign(held, { claim: undefined, until: now + holdMs });
+    this.#scope.serf.applyProven(claim, now);
+  }
+
+  #open(name: string, hint: number | undefined, now: number): void {
+    this.#waiting.delete(name);
+    this.#questions.set(name, { nonce: this.#random(), hint, pauseMs: firstPauseMs, askAt: now });
+    this.#askAt = now;
+  }
+
+  #ask(name: string, question: Question, now: number): void {
+    const held = this.#held.get(name);
+    const claim = held?.claim;
+    if (claim && now >= held.until) this.#release(held, now);
+    question.askAt = now + question.pauseMs;
+    if (!claim) question.pauseMs = Math.min(2 * question.pauseMs, longestPauseMs);
+    if (!claim && !this.#scope.peers.find(name)?.alive) return void this.#questions.delete(name);
+    const to = claim ? { address: addressText(claim.addr!), port: claim.port } : name;
+    this.#scope.send(to, encode({ kind: Kind.question, nonce: question.nonce, id: this.#id }));
+  }
+
+  #answer(from: CapablePeer, { nonce, id }: ProcessMessage, now: number, source = from.endpoint): void {
+    const { attestor } = this.#scope;
+    if (attestor) this.#signatures ??= new TokenBucket(perSecond, perSecond);
+    if (this.#signatures?.takeFor(source.address, now) === false) return;
+    const known = this.#ids.get(from.name);
+    const kind = known === undefined || known === id ? Kind.answer : Kind.answerToRestarted;
+    const answer = encode({ kind, nonce, id: this.#id, generation: this.#state.generation });
+    this.#scope.send(source, attestor ? Uint8Array.of(...answer, ...attestor.prove(answer)) : answer);
+    // Two members that meet for the first time need only one question, unless there are keys or signatures to check.
+    const isPlain = known === undefined && !attestor && this.#state.versionOf(from.name) === 0;
+    if (!isPlain || formatEndpoint(source) !== formatEndpoint(from.endpoint)) this.#onHint(from, id, now);
+    else if (this.#waiting.delete(from.name)) this.#setId(from.name, id);
+  }
+
+  #onAnswer(from: CapablePeer, message: ProcessMessage, now: number): void {
+    const { name } = from;
+    const { attestor } = this.#scope;
+    if (this.#questions.get(name)?.nonce !== message.nonce) return void this.#onHint(from, message.id, now);
+    if (attestor?.mustProve(name) && attestor.judge(name, message.proof, () => encode(message)) === "refused") return;
+    if (message.kind === Kind.answerToRestarted && !this.#hasRestarted) {
+      this.#hasRestarted = true;
+      this.#freeAt = this.#askAt = now;
+    }
+    this.#setId(name, message.id);
+    // While keys are hidden the question is repeated: the answer may be older than they are.
+    if (this.#state.setGenerationOf(name, message.generation)) this.#questions.delete(name);
+    this.#release(this.#held.get(name), now);
+  }
+
+  /** Any peer can send an id, and an earlier process may have sent it. */
+  #onHint({ name, alive, revision = 0 }: CapablePeer, id: number, now: number): void {
+    const isNew = id !== this.#ids.get(name) && id !== this.#questions.get(name)?.hint;
+    if (isNew && alive && revision >= processRevision) this.#open(name, id, now);
+  }
+
+  #setId(name: string, id: number): void {
+    const known = this.#ids.get(name);
+    if (known === id) return;
+    this.#ids.set(name, id);
+    this.#scope.emit<ProcessEvent>({ type: "process-id", name });
+    if (known !== undefined) this.#restarted = (this.#restarted ?? new Set<string>()).add(name);
+  }
+
+  get #state() {
+    return this.#scope.get(StateExtension).replica;
+  }
+
+  /** An int32, which takes no memory of its own. */
+  #random(): number {
+    return (this.#rng.float() * 2 ** 32) | 0;
+  }
+}
