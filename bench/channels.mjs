@@ -1,158 +1,220 @@
 // @ts-check
 /**
- * Time from publishing a message until all subscribers have it: channels and user events of Hearsay, Redis pub/sub and NATS, with
- * as many subscribers on the same machine, in turns.
+ * Channels beside the publish/subscribe of Redis or NATS: one publisher, and a process for each subscriber. The runs of the systems
+ * alternate. Needs `npm run build`, and the servers on the PATH.
  *
- *   node bench/channels.mjs [--n 10,100] [--messages 200] [--redis /path/redis-server] [--nats /path/nats-server]
+ *   node bench/channels.mjs [--with redis,nats] [--subscribers 2] [--encrypt] [--runs 5] [--ms 600] [--only TEXT] [--save]
  *
- * Subscribers share four processes. A server that is not installed is left out. Redis and NATS are servers without replicas: a
- * subscriber that is disconnected loses messages.
+ * The clients of the servers write each command at once, as ioredis does by default, and await the server's answer. `--encrypt` applies
+ * only to channels. A rate counts the time until the last subscriber has the last message.
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
-import { connect } from "node:net";
+import { connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { build } from "../scripts/build.mjs";
+import { median, save } from "./compare.mjs";
 
-const self = fileURLToPath(import.meta.url);
 const { values } = parseArgs({
   options: {
-    n: { type: "string", default: "10,100" },
-    messages: { type: "string", default: "200" },
-    redis: { type: "string", default: "redis-server" },
-    nats: { type: "string", default: "nats-server" },
-    subscribers: { type: "string" },
-    kind: { type: "string", default: "" },
-    port: { type: "string", default: "0" },
+    with: { type: "string", default: "redis" },
+    subscribers: { type: "string", default: "2" },
+    encrypt: { type: "boolean", default: false },
+    runs: { type: "string", default: "5" },
+    ms: { type: "string", default: "600" },
+    only: { type: "string", default: "" },
+    save: { type: "boolean", default: false },
+    child: { type: "string" },
   },
 });
-const processes = 4;
-
-/** Time on a clock that all processes share: ms. */
-const clock = () => performance.timeOrigin + performance.now();
+const { createNode } = await import("hearsay");
+const host = "127.0.0.1";
+const options = { bind: `${host}:0`, keys: values.encrypt ? [Buffer.alloc(32, 1)] : [] };
+/** A clock that all processes share: ms. */
+const clock = () => Number(process.hrtime.bigint()) / 1e6;
 
 /**
- * Connects a subscriber of a text protocol and calls `onMessage` with the time in each message.
- * @param {string} kind
- * @param {number} port
- * @param {(sentAt: number) => void} onMessage
+ * Both protocols are lines, some of which announce a payload. `sizeIn` has its size; -1 for the answer to a command; undefined otherwise.
+ * @type {Record<string, { start(port: number): [string, string[]], hello: string, subscribe: string, head(size: number): string,
+ *   sizeIn(line: string): number | undefined }>}
  */
-async function listen(kind, port, onMessage) {
-  const socket = connect(port, "127.0.0.1").setNoDelay(true);
-  await once(socket, "connect");
-  socket.write(kind === "redis" ? "SUBSCRIBE bench\r\n" : 'CONNECT {"verbose":false}\r\nSUB bench 1\r\nPING\r\n');
-  let text = "";
-  await new Promise((resolve) => {
-    socket.on("data", (chunk) => {
-      text += chunk.toString("latin1");
-      resolve(undefined);
-      const found = [...text.matchAll(/t=([\d.]+);/g)];
-      for (const [, at] of found) onMessage(Number(at));
-      const last = found.at(-1);
-      if (last) text = text.slice(last.index + last[0].length);
-    });
-  });
-}
-
-async function subscribers(/** @type {string} */ kind, /** @type {number} */ count, /** @type {number} */ port) {
-  /** @type {number[]} */
-  const delays = [];
-  const onMessage = (/** @type {number} */ sentAt) => void delays.push(clock() - sentAt);
-  for (let i = 0; i < count; i++) {
-    if (kind === "redis" || kind === "nats") await listen(kind, port, onMessage);
-    else {
-      const { createNode } = await import("../packages/hearsay/dist/index.js");
-      const node = await createNode({
-        name: `${process.pid}-${i}`,
-        bind: "127.0.0.1:0",
-        seeds: [`127.0.0.1:${port}`],
-      });
-      if (kind === "userEvent")
-        node.on("user-event", ({ payload }) => onMessage(Number(Buffer.from(payload ?? []).toString())));
-      else {
-        const subscription = node.channel("bench").subscribe();
-        void (async () => {
-          for await (const { value } of subscription) onMessage(Number(value));
-        })();
-        await subscription.ready;
-      }
-    }
-  }
-  process.on("message", () => process.send?.(delays.splice(0)));
-  process.send?.("ready");
-}
+const servers = {
+  redis: {
+    start: (port) => ["redis-server", ["--bind", host, "--port", `${port}`, "--save", ""]],
+    hello: "DBSIZE\r\n",
+    subscribe: "SUBSCRIBE bench\r\n",
+    head: (size) => `*3\r\n$7\r\nPUBLISH\r\n$5\r\nbench\r\n$${size}\r\n`,
+    sizeIn: (line) => (line[0] === ":" ? -1 : line[0] === "$" ? Number(line.slice(1)) : undefined),
+  },
+  nats: {
+    start: (port) => ["nats-server", ["-a", host, "-p", `${port}`]],
+    hello: 'CONNECT {"verbose":true}\r\n',
+    subscribe: "SUB bench 1\r\n",
+    head: (size) => `PUB bench ${size}\r\n`,
+    sizeIn: (line) => (line === "+OK" ? -1 : line[0] === "M" ? Number(line.slice(line.lastIndexOf(" "))) : undefined),
+  },
+};
 
 /** @param {string} kind
- *  @returns {Promise<{ port: number, publish: (at: number) => unknown, close: () => unknown } | undefined>} */
-async function publisher(kind) {
-  if (kind === "redis" || kind === "nats") {
-    const port = 20_000 + Math.floor(Math.random() * 20_000);
-    const redis = ["--port", String(port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no"];
-    const args = kind === "redis" ? redis : ["-a", "127.0.0.1", "-p", String(port)];
-    const server = spawn(values[kind], args, { stdio: "ignore" });
-    const isMissing = await Promise.race([once(server, "error").then(() => true), sleep(1000).then(() => false)]);
-    if (isMissing) return undefined;
-    const socket = connect(port, "127.0.0.1").setNoDelay(true);
-    await once(socket, "connect");
-    socket.resume();
-    if (kind === "nats") socket.write('CONNECT {"verbose":false}\r\n');
-    const publish = (/** @type {number} */ at) => {
-      const text = `t=${at};`;
-      socket.write(kind === "redis" ? `PUBLISH bench ${text}\r\n` : `PUB bench ${text.length}\r\n${text}\r\n`);
-    };
-    const close = () => {
-      socket.destroy();
-      server.kill();
-    };
-    return { port, publish, close };
-  }
-  const { createNode } = await import("../packages/hearsay/dist/index.js");
-  const node = await createNode({ name: "publisher", bind: "127.0.0.1:0" });
-  const publish = (/** @type {number} */ at) =>
-    kind === "userEvent" ? node.userEvent("bench", String(at)) : node.channel("bench").publish(String(at));
-  return { port: node.port, publish, close: () => node.close() };
+ *  @param {number} port
+ *  @param {(payload: Uint8Array) => void} [onMessage] */
+async function client(kind, port, onMessage) {
+  const server = servers[kind] ?? process.exit(64);
+  const socket = connect({ host, port, noDelay: true });
+  await once(socket, "connect");
+  /** @type {((value: void) => void)[]} */
+  const waiting = [];
+  let rest = Buffer.alloc(0);
+  socket.on("data", (/** @type {Buffer<ArrayBuffer>} */ chunk) => {
+    const bytes = rest.length > 0 ? Buffer.concat([rest, chunk]) : chunk;
+    let at = 0;
+    for (let end = bytes.indexOf(10); end >= 0; end = bytes.indexOf(10, at)) {
+      const line = bytes.toString("latin1", at, end - 1);
+      const size = server.sizeIn(line) ?? -2;
+      if (size >= 0 && end + size + 3 > bytes.length) break;
+      if (line === "PING") socket.write("PONG\r\n");
+      if (size === -1) waiting.shift()?.();
+      // Shorter payloads are the words of Redis.
+      if (size >= 100) onMessage?.(bytes.subarray(end + 1, end + 1 + size));
+      at = end + 1 + (size >= 0 ? size + 2 : 0);
+    }
+    rest = bytes.subarray(at);
+  });
+  /** @returns {Promise<void>} */
+  const call = (/** @type {string | Uint8Array} */ command) =>
+    new Promise((resolve) => {
+      waiting.push(resolve);
+      socket.write(command);
+    });
+  await call(server.hello);
+  if (onMessage) await call(server.subscribe);
+  const lineEnd = Buffer.from("\r\n");
+  return (/** @type {Uint8Array} */ payload) =>
+    call(Buffer.concat([Buffer.from(server.head(payload.length)), payload, lineEnd]));
 }
 
-async function measure(/** @type {string} */ kind, /** @type {number} */ n) {
-  const source = await publisher(kind);
-  if (!source) return undefined;
-  const children = [];
-  for (let i = 0; i < processes; i++) {
-    const count = Math.floor((n * (i + 1)) / processes) - Math.floor((n * i) / processes);
-    const child = fork(self, ["--subscribers", String(count), "--kind", kind, "--port", String(source.port)]);
-    children.push(child);
-    await once(child, "message");
+/** @param {{ name: string, seed: string, ports: Record<string, number> }} role */
+async function subscriber({ name, seed, ports }) {
+  let seen = { count: 0, lastAt: 0, delays: /** @type {number[]} */ ([]) };
+  let expected = Number.POSITIVE_INFINITY;
+  const report = () => {
+    process.send?.(seen);
+    seen = { count: 0, lastAt: 0, delays: [] };
+    expected = Number.POSITIVE_INFINITY;
+  };
+  const onMessage = (/** @type {Uint8Array} */ payload) => {
+    seen.lastAt = clock();
+    if (seen.count++ < 100)
+      seen.delays.push(seen.lastAt - new DataView(payload.buffer, payload.byteOffset).getFloat64(0));
+    if (seen.count >= expected) report();
+  };
+  process.on("message", (count) => ((expected = Number(count)) <= seen.count ? report() : undefined));
+  process.on("disconnect", () => process.exit());
+  for (const [kind, port] of Object.entries(ports)) await client(kind, port, onMessage);
+  const node = await createNode({ ...options, name, seeds: [seed] });
+  const messages = node.channel("bench").subscribe();
+  await messages.ready;
+  process.send?.("ready");
+  for await (const { value, missed } of messages) {
+    if (missed > 0) throw new Error(`${name} has missed ${missed} messages`);
+    onMessage(/** @type {Uint8Array} */ (value));
   }
-  await sleep(3000);
-  const last = [];
-  let lost = 0;
-  for (let i = 0; i < Number(values.messages); i++) {
-    void source.publish(clock());
-    await sleep(50);
-    const answers = children.map((child) => once(child, "message"));
-    for (const child of children) child.send("collect");
-    const delays = (await Promise.all(answers)).flatMap(([list]) => /** @type {number[]} */ (list));
-    lost += n - delays.length;
-    last.push(Math.max(...delays));
-  }
-  for (const child of children) child.kill("SIGKILL");
-  await source.close();
-  last.sort((a, b) => a - b);
-  return { median: last[last.length >> 1] ?? 0, worst: last[Math.floor(last.length * 0.99)] ?? 0, lost };
 }
 
-if (values.subscribers !== undefined) await subscribers(values.kind, Number(values.subscribers), Number(values.port));
-else {
-  await build();
-  console.log("| subscribers | | median ms | 99 % ms | not after 50 ms |\n| --- | --- | --- | --- | --- |");
-  for (const n of values.n.split(",").map(Number)) {
-    for (const kind of ["channel", "userEvent", "redis", "nats"]) {
-      const result = await measure(kind, n);
-      if (!result) continue;
-      console.log(`| ${n} | ${kind} | ${result.median.toFixed(2)} | ${result.worst.toFixed(2)} | ${result.lost} |`);
+/** Starts a server, and returns its port and a client. */
+async function startServer(/** @type {string} */ kind) {
+  const probe = createServer().listen(0, host);
+  await once(probe, "listening");
+  const { port } = /** @type {import("node:net").AddressInfo} */ (probe.address());
+  await once(probe.close(), "close");
+  const child = spawn(...(servers[kind] ?? process.exit(64)).start(port), { stdio: "ignore" });
+  process.on("exit", () => child.kill("SIGKILL"));
+  for (let tries = 0; ; tries++) {
+    try {
+      return { port, publish: await client(kind, port) };
+    } catch (error) {
+      if (tries === 100) throw error;
+      await sleep(50);
     }
   }
-  process.exit(0);
 }
+
+async function publisher() {
+  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
+  const node = await createNode({ ...options, name: "publisher" });
+  const channel = node.channel("bench");
+  /** @type {Record<string, (payload: Uint8Array) => Promise<void>>} */
+  const systems = { channel: (payload) => channel.publish(payload) };
+  /** @type {Record<string, number>} */
+  const ports = {};
+  const peers = values.with.split(",").filter(Boolean);
+  for (const kind of peers) ({ port: ports[kind], publish: systems[kind] } = await startServer(kind));
+  const children = Array.from({ length: Number(values.subscribers) }, (_, i) => {
+    const role = JSON.stringify({ name: `subscriber-${i}`, seed: `${host}:${node.port}`, ports });
+    const child = fork(fileURLToPath(import.meta.url), [...process.argv.slice(2), "--child", role]);
+    return child.on("exit", () => process.exit(1));
+  });
+  await Promise.all(children.map((child) => once(child, "message")));
+  /** @returns {Promise<{ lastAt: number, delays: number[] }[]>} */
+  const received = (/** @type {number} */ count) => {
+    for (const child of children) child.send(count);
+    return Promise.all(children.map(async (child) => (await once(child, "message"))[0]));
+  };
+  const stamped = (/** @type {number} */ size) => {
+    const payload = Buffer.allocUnsafe(size).fill(7);
+    payload.writeDoubleBE(clock());
+    return payload;
+  };
+  /** @typedef {(publish: (payload: Uint8Array) => Promise<void>) => Promise<number>} Measure */
+  /** @type {(size: number) => Measure} */
+  const latency = (size) => async (publish) => {
+    const count = Math.ceil(Number(values.ms) / 20);
+    for (let i = 0; i < count; i++) await sleep(20).then(() => publish(stamped(size)));
+    return Math.round(1000 * median((await received(count)).flatMap(({ delays }) => delays)));
+  };
+  /** @type {(size: number, callers: number) => Measure} */
+  const rate = (size, callers) => async (publish) => {
+    const began = clock();
+    const end = performance.now() + Number(values.ms);
+    let count = 0;
+    const caller = async () => {
+      for (; performance.now() < end; count++) await publish(stamped(size));
+    };
+    await Promise.all(Array.from({ length: callers }, caller));
+    return Math.round((1000 * count) / (Math.max(...(await received(count)).map(({ lastAt }) => lastAt)) - began));
+  };
+  const measures = Object.entries({
+    "100 B, each one awaited: messages a second": rate(100, 1),
+    "100 B, 256 in flight: messages a second": rate(100, 256),
+    "10 kB, 256 in flight: messages a second": rate(10_000, 256),
+    "100 B at rest: median latency, µs": latency(100),
+    "10 kB at rest: median latency, µs": latency(10_000),
+  }).filter(([title]) => title.includes(values.only));
+  console.log(`| | channel |${peers.map((kind) => ` ${kind} | ratio |`).join("")}`);
+  console.log(`| --- | ---: |${" ---: | ---: |".repeat(peers.length)}`);
+  /** @type {Record<string, Record<string, number>[]>} */
+  const results = {};
+  for (const [title, measure] of measures) {
+    /** @type {Record<string, number>[]} */
+    const runs = [];
+    // The first run warms up.
+    for (let i = 0; i <= Number(values.runs); i++) {
+      /** @type {Record<string, number>} */
+      const run = {};
+      for (const [kind, publish] of Object.entries(systems)) run[kind] = await measure(publish);
+      if (i > 0) runs.push(run);
+    }
+    results[title] = runs;
+    const of = (/** @type {string} */ kind) => median(runs.map((run) => Number(run[kind])));
+    const ratio = (/** @type {string} */ kind) => median(runs.map((run) => Number(run.channel) / Number(run[kind])));
+    console.log(
+      `| ${title} | ${of("channel")} |${peers.map((kind) => ` ${of(kind)} | ${ratio(kind).toFixed(2)} |`).join("")}`,
+    );
+  }
+  if (values.save) save("channels", { subscribers: children.length, encrypt: values.encrypt, ms: values.ms, results });
+  for (const child of children) child.removeAllListeners("exit").disconnect();
+  process.exit();
+}
+
+await (values.child ? subscriber(JSON.parse(values.child)) : publisher());

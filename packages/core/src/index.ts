@@ -40,5 +40,6 @@ export { type SwimSetting, settingWord, swimSettings } from "./settings.ts";
 export type { SwimCounters, SwimOptions } from "./shared.ts";
 export { Swim, type SwimInspection } from "./swim.ts";
 export { editDistance, wrap } from "./text.ts";
+export { TimerHeap } from "./timer-heap.ts";
 export { TokenBucket } from "./token-bucket.ts";
 export { ZonedPeers } from "./zoned-peers.ts";

@@ -5,6 +5,7 @@ export type {
   Channel,
   ChannelMessage,
   ChannelOptions,
+  ChannelPublishOptions,
   ChannelSubscription,
   SavedPosition,
   SubscribeOptions,

@@ -191,6 +191,8 @@ export interface ZoneScope extends Scope {
   /** To be used only within a call of the scope. */
   readonly serf: Serf;
   readonly config: SwimConfig;
+  /** The revision of the protocol that this node speaks. */
+  readonly revision: number;
   /** See `SerfOptions.names`. */
   readonly names: NameTable | undefined;
   /** The generator that `rng` is forked from. */

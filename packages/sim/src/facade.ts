@@ -54,9 +54,9 @@ export class Facade extends HearsayMachine {
   estimate(name: string, now: number) { return this.scope.get(AggregatesExtension).estimate(name, now); }
 
   get channelSettings() { return this.scope.get(ChannelsExtension).settings; }
-  publish(channel: string, value: Bytes, now: number) { return this.#in(ChannelsExtension, now, (it) => it.publish(channel, value, now)); }
+  publish(channel: string, value: Bytes, now: number) { return this.#in(ChannelsExtension, now, (it) => it.publish(channel, value.slice(), now)); }
   subscribe(channel: string, start: ChannelPosition, ageMs: number, now: number) { this.#in(ChannelsExtension, now, (it) => it.subscribe(channel, now, start, ageMs)); }
-  unsubscribe(channel: string, now: number) { this.#in(ChannelsExtension, now, (it) => it.unsubscribe(channel)); }
+  unsubscribe(channel: string, now: number) { this.#in(ChannelsExtension, now, (it) => it.unsubscribe(channel, now)); }
 
   usePhi(now: number) { this.#in(PhiExtension, now, (it) => it.use(now)); }
   phi(name: string, now: number) { return this.scope.find(PhiExtension)?.watch.inspect(name, now); }

@@ -9,7 +9,8 @@ export const forgetful = {
   config: { reconnectTimeoutMs: KEEP_MS },
   tombstoneTimeoutMs: KEEP_MS,
   state: { tombstoneGraceMs: KEEP_MS, deadListedMs: KEEP_MS / 2, deadKeptMs: KEEP_MS },
-  channels: { maxAgeMs: KEEP_MS },
+  // A sender is forgotten four times this long after its removal from the member list.
+  channels: { maxAgeMs: KEEP_MS / 8 },
 } satisfies TestNodeOptions;
 export const FORGET_MS = 90_000;
 
@@ -19,6 +20,7 @@ const shared = /^(World|SimNode|VirtualTime|Scheduler|MemoryDisk|NameTable|SeenP
 const limited = new Set([
   ...limitedTables,
   "ChannelLog.#messages",
+  "Feed.marks",
   "Gossip.#turns",
   "KnownPeers.#seenAt",
   "MemberList.#seen",

@@ -36,8 +36,15 @@ export interface ChannelOptions {
 export interface SubscribeOptions {
   /** `ChannelSubscription.position` of an earlier subscription. Default: begin with the messages published from now on. */
   readonly position?: SavedPosition;
+  /** Whether the messages of this node are received too. Default: true. */
+  readonly self?: boolean;
   /** Ends the subscription. */
   readonly signal?: AbortSignal;
+}
+
+export interface ChannelPublishOptions extends CallOptions {
+  /** Waits until this many subscribers on other members have the message, also if there are fewer yet. Only in the scope `zone`. */
+  readonly minReceivers?: number;
 }
 
 export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterator<ChannelMessage<T>> {
@@ -57,16 +64,21 @@ export interface Channel<T = StateValue> extends AsyncIterable<ChannelMessage<T>
   readonly name: string;
   /**
    * Publishes a message. Resolves when a subscriber on another member has it, or when there is none. In a burst the call waits
-   * until earlier messages have arrived.
-   * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE (over 4 MiB), CHANNEL_FULL, ABORTED, LEFT, CLOSED
+   * until earlier messages have reached the slowest subscriber.
+   * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE (over 4 MiB), CHANNEL_FULL, TIMED_OUT (after 30 s; it may still arrive), ABORTED, LEFT, CLOSED
    */
-  publish(value: T, options?: CallOptions): Promise<void>;
+  publish(value: T, options?: ChannelPublishOptions): Promise<void>;
   /**
    * Receives the messages of all members, this node included. `for await (… of channel)` does the same. A reader that is slower
    * than the messages costs no memory: `missed` counts the messages that it lost.
    * @throws NodeError BAD_OPTION, LEFT, CLOSED
    */
   subscribe(options?: SubscribeOptions): ChannelSubscription<T>;
+  /**
+   * The sorted names of the living members that subscribe, this node included. Only in the scope `zone`.
+   * @throws NodeError TIMED_OUT (a living member has not said for 30 s whether it subscribes), UNSUPPORTED, ABORTED, LEFT, CLOSED
+   */
+  subscribers(options?: CallOptions): Promise<string[]>;
 }
 
 /** The functions of a node for channels. */

@@ -5,6 +5,8 @@ import { expect, test } from "vitest";
 import { channelRefusal } from "../protocol/types.ts";
 import { ChannelCalls } from "./channel-calls.ts";
 
+const turn = () => new Promise((resolve) => setImmediate(resolve));
+
 /** A machine that takes `space` messages. */
 function setUp() {
   const machine = {
@@ -17,24 +19,33 @@ function setUp() {
     },
     subscribe() {},
     unsubscribe() {},
+    askListeners() {},
   };
   const commands = { closed: false, requireOpen() {} };
   const time = { now: () => 0, wallNow: () => 0 } as TimeSource;
-  const calls = new ChannelCalls({ commands, time, run: (command) => command(machine, 0), listener: () => {} });
+  const calls = new ChannelCalls({
+    commands,
+    time,
+    run: (command) => command(machine, 0),
+    find: () => undefined,
+    listener: () => {},
+  });
   const settled: string[] = [];
   const publish = (channel: string, value: number, signal?: AbortSignal) => {
     const note = (how: string) => settled.push(`${channel}${value} ${how}`);
-    void calls.publish(channel, Uint8Array.of(value), signal).then(
+    void calls.publish(channel, Uint8Array.of(value), 0, signal).then(
       () => note("published"),
       (error) => note(error.message),
     );
   };
   /** A subscriber has the message with this number, which makes space. */
   const received = async (id: number) => {
+    await turn();
     machine.space++;
     calls.onEvent({ type: "channel-published", id });
+    calls.onEvent({ type: "channel-space", channel: "c" });
     calls.drained();
-    await new Promise((resolve) => setImmediate(resolve));
+    await turn();
   };
   return { machine, commands, calls, publish, received, settled };
 }
@@ -43,11 +54,13 @@ test("messages that wait are sent in order as soon as there is space", async () 
   const { machine, publish, received, settled } = setUp();
   machine.space = 1;
   for (const value of [1, 2, 3]) publish("c", value);
+  await turn();
   expect(machine.sent).toEqual(["c1"]);
   machine.space = 1;
   // Only messages of its own channel are ahead of a message.
   publish("c", 4);
   publish("d", 5);
+  await turn();
   expect(machine.sent).toEqual(["c1", "d5"]);
   await received(1);
   await received(2);
@@ -69,6 +82,7 @@ test("a small message does not overtake a large one that waits; later ones are s
   expect(machine.sent).toEqual(["c9", "c1"]);
   machine.space = 1;
   publish("c", 2);
+  await turn();
   expect(machine.sent).toEqual(["c9", "c1", "c2"]);
 });
 
@@ -78,7 +92,7 @@ test("a closed node refuses messages and subscriptions", async () => {
   commands.requireOpen = () => {
     throw new Error("closed");
   };
-  await expect(calls.publish("c", Uint8Array.of(1), undefined)).rejects.toThrow("closed");
+  await expect(calls.publish("c", Uint8Array.of(1), 0, undefined)).rejects.toThrow("closed");
   await expect(calls.subscribe("c", {}, undefined)).rejects.toThrow("closed");
   expect(machine.sent).toEqual([]);
 });
@@ -93,7 +107,7 @@ test("an aborted message is not sent, and a close rejects all that wait; no list
   await received(0);
   expect(machine.sent).toEqual(["c2"]);
   calls.stop(new Error("closed"));
-  await new Promise((resolve) => setImmediate(resolve));
+  await turn();
   expect(settled).toEqual([expect.stringContaining("c1"), "c2 closed", "c3 closed"]);
   for (const { signal } of controllers) expect(getEventListeners(signal, "abort")).toEqual([]);
 });
@@ -101,7 +115,7 @@ test("an aborted message is not sent, and a close rejects all that wait; no list
 test("a message whose signal was aborted before the call is not sent", async () => {
   const { machine, calls } = setUp();
   machine.space = 1;
-  await expect(calls.publish("c", Uint8Array.of(1), AbortSignal.abort())).rejects.toMatchObject({ code: "ABORTED" });
+  await expect(calls.publish("c", Uint8Array.of(1), 0, AbortSignal.abort())).rejects.toMatchObject({ code: "ABORTED" });
   expect(machine.sent).toEqual([]);
 });
 
@@ -119,6 +133,7 @@ test("a resolved call leaves no listener, and one that the machine refuses rejec
   Object.assign(machine, { publish: refuse, subscribe: refuse });
   publish("d", 2, signal);
   await expect(calls.subscribe("d", {}, signal)).rejects.toMatchObject({ code: "CHANNEL_FULL" });
+  await turn();
   expect([settled, getEventListeners(signal, "abort")]).toEqual([["c1 published", "d2 there are 1024 already"], []]);
 });
 
@@ -167,8 +182,8 @@ test("what the bridges of the zone refuse rejects, and messages that wait for sp
 test("at most 65,536 messages wait for space", async () => {
   const { calls } = setUp();
   const value = Uint8Array.of(1);
-  const waiting = Array.from({ length: 65_536 }, () => calls.publish("c", value, undefined));
-  await expect(calls.publish("c", value, undefined)).rejects.toMatchObject({ code: "CHANNEL_FULL" });
+  const waiting = Array.from({ length: 65_536 }, () => calls.publish("c", value, 0, undefined));
+  await expect(calls.publish("c", value, 0, undefined)).rejects.toMatchObject({ code: "CHANNEL_FULL" });
   const ended = Promise.allSettled(waiting);
   calls.stop(new Error("closed"));
   expect((await ended).every(({ status }) => status === "rejected")).toBe(true);

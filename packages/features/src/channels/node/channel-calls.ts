@@ -1,153 +1,270 @@
-/** The channels of one scope in a node: calls of the protocol machine, and the promises that its events settle. */
+/**
+ * The channels of one scope in a node: calls of the protocol machine, and the promises that its events settle. The messages of one
+ * turn enter the machine in one command.
+ */
 
+import { Fifo } from "@hearsay/core";
+import type { Logger } from "@hearsay/node/api/api";
 import { abortedError, NodeError, throwIfAborted } from "@hearsay/node/api/errors";
 import type { Service } from "@hearsay/node/feature";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { ChannelEvent, Channels } from "../protocol/channels.ts";
+import { publishLimitMs } from "../protocol/publications.ts";
 import { channelRefusal } from "../protocol/types.ts";
 import { BEGIN, type SavedPosition } from "./channel-api.ts";
-import type { ChannelListener, ChannelPort } from "./channel-port.ts";
+import type { ChannelPort, LogEntry } from "./channel-port.ts";
 import type { PublishWatch } from "./publish-watch.ts";
 
 /** The functions of the protocol machine that this file uses. */
-export type ChannelMachine = Pick<Channels, "publish" | "subscribe" | "unsubscribe">;
+export type ChannelMachine = Pick<Channels, "publish" | "subscribe" | "unsubscribe" | "askListeners">;
 
 export interface ChannelCallsOptions {
   readonly commands: Pick<CommandRunner, "closed" | "requireOpen">;
   readonly time: TimeSource;
+  readonly logger?: Logger | undefined;
   /** Runs a command of the scope's machine, then drains it. */
   run<T>(command: (machine: ChannelMachine, now: number) => T): T;
-  readonly listener: ChannelListener;
+  /** The machine, for reading. */
+  find(): Pick<Channels, "listeners" | "unconfirmed"> | undefined;
+  listener(entry: LogEntry): void;
   /** Set for the channels of several zones. */
   readonly watch?: PublishWatch | undefined;
 }
 
 /** Largest number of calls that wait for space. Further calls are refused. */
 const MAX_WAITING = 65_536;
+/** Most messages in one command. */
+const MAX_BATCH = 1024;
 
-interface Waiter {
-  resolve(): void;
+interface Waiter<T = void> {
+  resolve(value: T): void;
   reject(error: Error): void;
 }
 
-interface Waiting extends Waiter {
+interface Call extends Waiter {
   readonly channel: string;
   readonly value: Uint8Array;
+  readonly receivers: number;
+  readonly signal: AbortSignal | undefined;
+  /** Since when it waits for space: ms. */
+  since: number;
 }
 
 export class ChannelCalls implements ChannelPort, Service {
   readonly #options: ChannelCallsOptions;
+  /** Calls that the machine has not seen yet. */
+  #batch: Call[] = [];
   /** Published messages that no subscriber has yet, by the machine's id. */
   readonly #published = new Map<number, Waiter>();
-  /** Calls that wait for space in their channel, in order. */
-  readonly #waiting = new Set<Waiting>();
-  /** Channels for which calls wait. */
-  #full = new Set<string>();
+  /** By channel: calls that wait for space in its window, in order. */
+  readonly #waiting = new Map<string, Fifo<Call>>();
+  #waitingCount = 0;
+  /** Channels whose windows have space again. */
+  #spacious: string[] = [];
   readonly #subscribing = new Map<string, Waiter[]>();
   readonly #ready = new Set<string>();
-  #hasSpace = false;
+  /** Calls of `subscribers` that wait for answers of other members. */
+  readonly #asking = new Set<Waiter<string[]> & { readonly channel: string }>();
+  #isLeaving = false;
 
   constructor(options: ChannelCallsOptions) {
     this.#options = options;
   }
 
-  publish(channel: string, value: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-    const publishing = this.#publish(channel, value, signal);
-    return this.#options.watch?.watch(publishing) ?? publishing;
-  }
-
-  async #publish(channel: string, value: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-    this.#options.commands.requireOpen();
-    throwIfAborted(signal, "publish");
-    if (this.#waiting.size >= MAX_WAITING) {
-      throw new NodeError("CHANNEL_FULL", `${MAX_WAITING} messages wait to be published; publish fewer a second`);
-    }
-    await this.#withSignal(signal, "publish", (waiter) => {
-      const waiting = { ...waiter, channel, value };
-      // Later messages must not overtake those that wait.
-      if (!this.#full.has(channel) && this.#send(waiting)) return () => {};
-      this.#full.add(channel);
-      this.#waiting.add(waiting);
-      return () => void this.#waiting.delete(waiting);
+  publish(channel: string, value: Uint8Array, receivers: number, signal: AbortSignal | undefined): Promise<void> {
+    const publishing = withSignal<void>(signal, "publish", (resolve, reject) => {
+      this.#options.commands.requireOpen();
+      if (this.#waitingCount + this.#batch.length >= MAX_WAITING) this.#flush();
+      if (this.#waitingCount >= MAX_WAITING)
+        throw new NodeError("CHANNEL_FULL", `${MAX_WAITING} messages wait to be published; publish fewer a second`);
+      const count = this.#batch.push({ channel, value, receivers, signal, resolve, reject, since: 0 });
+      if (count === 1) void resolved.then(this.#flush);
+      else if (count === MAX_BATCH) this.#flush();
     });
+    return this.#options.watch?.watch(publishing) ?? publishing;
   }
 
   async subscribe(channel: string, start: SavedPosition, signal: AbortSignal | undefined): Promise<void> {
     this.#options.commands.requireOpen();
+    this.#flush();
     const { [BEGIN]: begin, ...senders } = start;
     const ageMs = begin ? Math.max(0, this.#options.time.wallNow() - begin[0]) : 0;
     const entries = Object.entries(senders).map(([sender, [generation, index, seq]]) => {
       return [sender, { generation, index, seq }] as const;
     });
-    await this.#withSignal(signal, "subscribe", (waiter) => {
-      this.#subscribing.set(channel, [...(this.#subscribing.get(channel) ?? []), waiter]);
+    await withSignal<void>(signal, "subscribe", (resolve, reject) => {
+      this.#subscribing.set(channel, [...(this.#subscribing.get(channel) ?? []), { resolve, reject }]);
       try {
         this.#options.run((machine, now) => machine.subscribe(channel, now, new Map(entries), ageMs));
       } catch (error) {
         this.#subscribing.delete(channel);
-        waiter.reject(withCode(error));
+        reject(withCode(error));
       }
       if (this.#ready.has(channel)) this.#onReady(channel);
-      return () => {};
     });
   }
 
   async unsubscribe(channel: string): Promise<void> {
+    this.#flush();
     this.#ready.delete(channel);
-    const ended = new NodeError("ABORTED", `the subscription to channel ${channel} was closed`);
-    for (const waiter of this.#subscribing.get(channel) ?? []) waiter.reject(ended);
+    for (const waiter of this.#subscribing.get(channel) ?? [])
+      waiter.reject(new NodeError("ABORTED", `the subscription to channel ${channel} was closed`));
     this.#subscribing.delete(channel);
-    if (!this.#options.commands.closed) this.#options.run((machine) => machine.unsubscribe(channel));
+    if (!this.#options.commands.closed) this.#options.run((machine, now) => machine.unsubscribe(channel, now));
+  }
+
+  async subscribers(channel: string, signal: AbortSignal | undefined): Promise<string[]> {
+    const { commands, time } = this.#options;
+    commands.requireOpen();
+    let end = () => {};
+    const asking = withSignal<string[]>(signal, "subscribers", (resolve, reject) => {
+      const call = { channel, resolve, reject };
+      const problem = `a living member has not said for ${publishLimitMs / 1000} s whether it subscribes to channel ${channel}`;
+      const timer = time.setTimer(() => reject(new NodeError("TIMED_OUT", problem)), publishLimitMs);
+      end = () => {
+        time.clearTimer(timer);
+        this.#asking.delete(call);
+      };
+      this.#options.run((machine, now) => {
+        machine.askListeners(channel, now);
+        this.#asking.add(call);
+      });
+    });
+    return asking.finally(end);
   }
 
   onEvent(event: ChannelEvent): void {
     switch (event.type) {
-      case "channel-message": {
-        const { type: _, ...message } = event;
-        this.#options.listener(message);
+      case "channel-message":
+      case "channel-forgotten":
+        this.#options.listener(event);
         break;
-      }
       case "channel-published":
-        this.#published.get(event.id)?.resolve();
-        this.#published.delete(event.id);
-        this.#hasSpace = true;
+        this.#take(event.id)?.resolve();
+        break;
+      case "channel-space":
+        this.#spacious.push(event.channel);
+        break;
+      case "channel-timeout":
+        this.#onTimeout(event);
         break;
       case "channel-ready":
         this.#onReady(event.channel);
         break;
       case "channel-refused": {
         const error = new NodeError("CHANNEL_FULL", channelRefusal);
-        for (const id of event.ids) {
-          this.#published.get(id)?.reject(error);
-          this.#published.delete(id);
-        }
+        for (const id of event.ids) this.#take(id)?.reject(error);
         for (const waiter of this.#subscribing.get(event.channel) ?? []) waiter.reject(error);
         this.#subscribing.delete(event.channel);
-        this.#hasSpace = true;
+        this.#spacious.push(event.channel);
       }
     }
   }
 
   /** Called when the machine was drained: publishes waiting messages for which there is space again. */
   drained(): void {
-    if (!this.#hasSpace || this.#options.commands.closed) return;
-    this.#hasSpace = false;
-    const full = new Set<string>();
-    for (const waiting of this.#waiting) {
-      if (full.has(waiting.channel)) continue;
-      if (this.#send(waiting)) this.#waiting.delete(waiting);
-      else full.add(waiting.channel);
+    if (this.#asking.size > 0) {
+      for (const call of this.#asking) {
+        const names = this.#options.find()?.listeners(call.channel);
+        if (names && this.#asking.delete(call)) call.resolve(names);
+      }
     }
-    this.#full = full;
+    if (this.#spacious.length === 0 || this.#options.commands.closed) return;
+    const channels = this.#spacious;
+    this.#spacious = [];
+    this.#options.run((machine, now) => {
+      for (const channel of channels) this.#takeWaiting(channel, (call) => this.#send(call, machine, now));
+    });
+  }
+
+  async handOver(): Promise<void> {
+    this.#isLeaving = true;
+    this.#flush();
   }
 
   stop(error: Error): void {
-    const waiters = [...this.#published.values(), ...this.#waiting, ...[...this.#subscribing.values()].flat()];
-    this.#published.clear();
-    this.#waiting.clear();
-    this.#subscribing.clear();
+    const messages = this.#isLeaving ? (this.#options.find()?.unconfirmed ?? 0) + this.#waitingCount : 0;
+    this.#isLeaving = false;
+    if (messages > 0) {
+      const problem = `${messages} messages of channels have reached no other member, and are lost: await publish before leave`;
+      this.#options.logger?.warn({ condition: "messages-unsent", messages }, problem);
+    }
+    const waiters = [
+      ...this.#published.values(),
+      ...this.#batch,
+      ...this.#asking,
+      ...[...this.#subscribing.values()].flat(),
+    ];
     for (const waiter of waiters) waiter.reject(error);
+    for (const channel of this.#waiting.keys()) this.#takeWaiting(channel, ({ reject }) => reject(error) ?? true);
+    this.#batch = [];
+    this.#published.clear();
+    this.#subscribing.clear();
+  }
+
+  /** Passes the new calls to the machine. */
+  readonly #flush = (): void => {
+    const batch = this.#batch;
+    if (batch.length === 0 || this.#options.commands.closed) return;
+    this.#batch = [];
+    try {
+      this.#options.run((machine, now) => {
+        for (const call of batch) {
+          // Later messages must not overtake those that wait.
+          const waiting = this.#waitingCount > 0 ? this.#waiting.get(call.channel) : undefined;
+          if (!waiting && this.#send(call, machine, now)) continue;
+          call.since = now;
+          this.#waitingCount++;
+          (waiting ?? this.#waiting.set(call.channel, new Fifo()).get(call.channel)!).push(call);
+        }
+      });
+    } catch (error) {
+      for (const { reject } of batch) reject(withCode(error));
+    }
+  };
+
+  /** Returns false if the channel has no space. */
+  #send(call: Call, machine: ChannelMachine, now: number): boolean {
+    if (call.signal?.aborted) return true;
+    try {
+      const id = machine.publish(call.channel, call.value, now, call.receivers);
+      if (id === undefined) return false;
+      this.#published.set(id, call);
+    } catch (error) {
+      call.reject(withCode(error));
+    }
+    return true;
+  }
+
+  /** Removes the calls that wait in a channel, from the first one, as long as `isDone` returns true. */
+  #takeWaiting(channel: string, isDone: (call: Call) => boolean): void {
+    const waiting = this.#waiting.get(channel);
+    for (; waiting?.first && isDone(waiting.first); this.#waitingCount--) waiting.shift();
+    if (waiting?.length === 0) this.#waiting.delete(channel);
+  }
+
+  #take(id: number): Waiter | undefined {
+    const waiter = this.#published.get(id);
+    this.#published.delete(id);
+    return waiter;
+  }
+
+  #onTimeout({ channel, id, holders, needed }: Extract<ChannelEvent, { type: "channel-timeout" }>): void {
+    const after = `after ${publishLimitMs / 1000} s`;
+    const problem = `${after}, ${holders} of ${needed} subscribers have the message to channel ${channel}; it may still arrive`;
+    this.#take(id)?.reject(new NodeError("TIMED_OUT", problem));
+    const oldest = this.#options.time.now() - publishLimitMs;
+    let error: Error | undefined;
+    this.#takeWaiting(channel, ({ since, reject }) => {
+      if (since > oldest) return false;
+      error ??= new NodeError(
+        "TIMED_OUT",
+        `${after}, earlier messages to channel ${channel} still wait; this one was not sent`,
+      );
+      reject(error);
+      return true;
+    });
   }
 
   #onReady(channel: string): void {
@@ -155,44 +272,24 @@ export class ChannelCalls implements ChannelPort, Service {
     for (const waiter of this.#subscribing.get(channel) ?? []) waiter.resolve();
     this.#subscribing.delete(channel);
   }
+}
 
-  /** Returns false if the channel has no space. */
-  #send({ channel, value, resolve, reject }: Waiting): boolean {
-    try {
-      return this.#options.run((machine, now) => {
-        const id = machine.publish(channel, value, now);
-        // Registered before the machine is drained: without subscribers the message is published at once.
-        if (id !== undefined) this.#published.set(id, { resolve, reject });
-        return id !== undefined;
-      });
-    } catch (error) {
-      reject(withCode(error));
-      return true;
-    }
-  }
+const resolved = Promise.resolve();
 
-  /** @param begin starts the call. Returns a function that takes it back if the signal fires */
-  #withSignal(signal: AbortSignal | undefined, what: string, begin: (waiter: Waiter) => () => void): Promise<void> {
-    return new Promise((resolve, reject) => {
-      let undo = () => {};
-      const abort = () => {
-        undo();
-        reject(abortedError(signal!, what));
-      };
-      const end = () => signal?.removeEventListener("abort", abort);
-      signal?.addEventListener("abort", abort, { once: true });
-      undo = begin({
-        resolve: () => {
-          end();
-          resolve();
-        },
-        reject: (error) => {
-          end();
-          reject(error);
-        },
-      });
-    });
-  }
+/** A promise that also rejects when the signal fires. */
+function withSignal<T>(
+  signal: AbortSignal | undefined,
+  what: string,
+  begin: (resolve: (value: T) => void, reject: (error: Error) => void) => void,
+): Promise<T> {
+  if (!signal) return new Promise<T>(begin);
+  let abort = () => {};
+  return new Promise<T>((resolve, reject) => {
+    throwIfAborted(signal, what);
+    abort = () => reject(abortedError(signal, what));
+    signal.addEventListener("abort", abort, { once: true });
+    begin(resolve, reject);
+  }).finally(() => signal.removeEventListener("abort", abort));
 }
 
 /** The machine throws a RangeError when the node takes part in too many channels. */

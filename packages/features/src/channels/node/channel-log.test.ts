@@ -14,7 +14,15 @@ function setUp() {
   const push = (value: string, from = "a") => {
     ordinal++;
     const place = { generation: 1, index: ordinal, seq: ordinal, ordinal };
-    log.push({ channel: "c", from, ...place, value: encodeValue(value), missed: 0, restarted: false });
+    log.push({
+      type: "channel-message" as const,
+      channel: "c",
+      from,
+      ...place,
+      value: encodeValue(value),
+      missed: 0,
+      restarted: false,
+    });
   };
   const open = (signal?: AbortSignal) => log.open(Promise.resolve(), { begin: 0, saved: undefined }, signal);
   return { log, push, open, unused: () => unused };
@@ -73,7 +81,13 @@ test("a subscription that continues among others counts nothing as missed when t
   let ordinal = 0;
   const push = (generation: number, seq: number) => {
     const place = { generation, index: seq, seq, ordinal: ++ordinal };
-    const message = { channel: "c", from: "a", ...place, value: encodeValue(`${generation}.${seq}`) };
+    const message = {
+      type: "channel-message" as const,
+      channel: "c",
+      from: "a",
+      ...place,
+      value: encodeValue(`${generation}.${seq}`),
+    };
     log.push({ ...message, missed: 0, restarted: seq === 1 && generation > 1 });
   };
   for (const seq of [1, 2, 3, 4]) push(1, seq);
@@ -100,7 +114,15 @@ test.each([
   const reader = log.open(Promise.resolve(), { begin: 0, saved: undefined }, undefined);
   for (let seq = 1; seq <= count; seq++) {
     const place = { generation: 1, index: seq, seq, ordinal: seq };
-    log.push({ channel: "c", from: "a", ...place, value, missed: 0, restarted: false });
+    log.push({
+      type: "channel-message" as const,
+      channel: "c",
+      from: "a",
+      ...place,
+      value,
+      missed: 0,
+      restarted: false,
+    });
   }
   const kept = log.end - log.start;
   expect([kept, log.at(log.start - 1)]).toEqual([count - 10, undefined]);
@@ -115,7 +137,15 @@ test("a reader continues with the oldest kept message, however many were dropped
   const push = (from: number, to: number) => {
     for (let seq = from; seq <= to; seq++) {
       const place = { generation: 1, index: seq, seq, ordinal: seq };
-      log.push({ channel: "c", from: "a", ...place, value: encodeValue(seq), missed: 0, restarted: false });
+      log.push({
+        type: "channel-message" as const,
+        channel: "c",
+        from: "a",
+        ...place,
+        value: encodeValue(seq),
+        missed: 0,
+        restarted: false,
+      });
     }
   };
   const next = async () => (await reader.next()).value as { value: number; missed: number };
@@ -130,7 +160,17 @@ test("a reader continues with the oldest kept message, however many were dropped
 test("a message over the limit of size is kept until the next one", async () => {
   const log = new ChannelLog(() => {});
   const reader = log.open(Promise.resolve(), { begin: 0, saved: undefined }, undefined);
-  const large = { channel: "c", from: "a", generation: 1, index: 1, seq: 1, ordinal: 1, missed: 0, restarted: false };
+  const large = {
+    type: "channel-message" as const,
+    channel: "c",
+    from: "a",
+    generation: 1,
+    index: 1,
+    seq: 1,
+    ordinal: 1,
+    missed: 0,
+    restarted: false,
+  };
   log.push({ ...large, value: new Uint8Array(33 * 1024 * 1024) });
   expect((await reader.next()).value).toMatchObject({ seq: 1 });
   log.push({ ...large, seq: 2, index: 2, ordinal: 2, value: encodeValue("small") });

@@ -4,8 +4,9 @@
  */
 
 import { decodeValue } from "../../state/node/value-codec.ts";
+import { isSameProcess } from "../protocol/messages.ts";
 import { BEGIN, type ChannelMessage, type ChannelSubscription, type SavedPosition } from "./channel-api.ts";
-import type { ReceivedMessage } from "./channel-port.ts";
+import type { LogEntry } from "./channel-port.ts";
 
 /** Messages and bytes that are kept for readers. */
 const MAX_MESSAGES = 16_384;
@@ -27,10 +28,12 @@ export interface ReaderStart {
   readonly begin: number;
   /** Where an earlier subscription ended. Undefined: begin at the end of the log. */
   readonly saved: SavedPosition | undefined;
+  /** A sender whose messages are not read. */
+  readonly ignored?: string | undefined;
 }
 
 export class ChannelLog {
-  #messages: (ReceivedMessage | undefined)[] = [];
+  #messages: (LogEntry | undefined)[] = [];
   /** Number of the first message in `#messages`, and number of the oldest that is kept. */
   #offset = 0;
   #start = 0;
@@ -57,12 +60,17 @@ export class ChannelLog {
     return this.#latest;
   }
 
-  push(message: ReceivedMessage): void {
+  push(message: LogEntry): void {
+    if (message.type === "channel-forgotten") this.#latest.delete(message.from);
+    else this.#latest.set(message.from, message);
+    // A burst that no subscription reads must not push out the messages of other senders.
+    let isRead = this.#readers.size === 0;
+    for (const { ignored } of this.#readers) isRead ||= ignored !== message.from;
+    if (!isRead) return;
     this.#messages.push(message);
-    this.#latest.set(message.from, message);
-    this.#bytes += message.value.length;
+    this.#bytes += bytesOf(message);
     while (this.end - this.#start > MAX_MESSAGES || (this.#bytes > MAX_BYTES && this.#start < this.end - 1)) {
-      this.#bytes -= this.at(this.#start)!.value.length;
+      this.#bytes -= bytesOf(this.at(this.#start)!);
       this.#messages[this.#start++ - this.#offset] = undefined;
     }
     if (this.#start - this.#offset >= TRIM_AFTER) {
@@ -72,7 +80,7 @@ export class ChannelLog {
     for (const reader of this.#readers) reader.wake();
   }
 
-  at(place: number): ReceivedMessage | undefined {
+  at(place: number): LogEntry | undefined {
     return this.#messages[place - this.#offset];
   }
 
@@ -91,7 +99,10 @@ export class ChannelLog {
   }
 }
 
+const bytesOf = (entry: LogEntry) => (entry.type === "channel-message" ? entry.value.length : 0);
+
 class LogReader implements ChannelSubscription {
+  readonly ignored: string | undefined;
   readonly ready: Promise<void>;
   readonly #log: ChannelLog;
   readonly #signal: AbortSignal | undefined;
@@ -106,12 +117,13 @@ class LogReader implements ChannelSubscription {
   constructor(
     log: ChannelLog,
     ready: Promise<void>,
-    { begin, saved }: ReaderStart,
+    { begin, saved, ignored }: ReaderStart,
     signal: AbortSignal | undefined,
     onEnd: () => void,
   ) {
     this.#log = log;
     this.ready = ready;
+    this.ignored = ignored;
     this.#position = new Map(Object.entries({ [BEGIN]: [begin, 0, 0], ...saved }));
     this.#place = saved ? log.start : log.end;
     const places = Object.entries(saved ?? {}).map(([from, [generation, , seq]]) => {
@@ -176,22 +188,28 @@ class LogReader implements ChannelSubscription {
     this.#place = Math.max(this.#place, this.#log.start);
     for (let message = this.#log.at(this.#place); message; message = this.#log.at(this.#place)) {
       this.#place++;
+      if (message.type === "channel-forgotten") {
+        this.#places.delete(message.from);
+        this.#position.delete(message.from);
+        continue;
+      }
       const { from, generation, index, seq, ordinal, value } = message;
+      if (from === this.ignored) continue;
       const last = this.#places.get(from);
-      const isKnown = last?.generation === generation ? seq <= last.seq : generation < (last?.generation ?? 0);
+      const isSame = last !== undefined && isSameProcess(last.generation, generation);
+      const isKnown = isSame ? seq <= last.seq : generation < (last?.generation ?? 0);
       if (isKnown) {
         // The saved position is at this message or after it: later messages are counted from there.
-        if (last?.generation === generation) this.#places.set(from, { ...last, ordinal: ordinal + last.seq - seq });
+        if (isSame) this.#places.set(from, { ...last, ordinal: ordinal + last.seq - seq });
         continue;
       }
       this.#places.set(from, message);
       this.#position.set(from, [generation, index, seq]);
-      const isSameProcess = last?.ordinal === undefined && last?.generation === generation;
       // A sender that was removed from the member list begins to count again.
       const before = (last?.ordinal ?? 0) < ordinal ? (last?.ordinal ?? 0) : ordinal - message.missed - 1;
       // Also counts the messages that were dropped from the log before this reader came to them.
-      const missed = isSameProcess ? seq - last.seq - 1 : ordinal - before - 1;
-      const restarted = last === undefined ? message.restarted : last.generation !== generation;
+      const missed = isSame && last.ordinal === undefined ? seq - last.seq - 1 : ordinal - before - 1;
+      const restarted = last === undefined ? message.restarted : !isSame;
       return { from, seq, value: decodeValue(value), missed, restarted };
     }
     return undefined;

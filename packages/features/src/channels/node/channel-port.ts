@@ -3,18 +3,21 @@
  * Arguments and messages can be cloned.
  */
 
-import type { ReceivedMessage } from "../protocol/types.ts";
+import type { ChannelEvent } from "../protocol/types.ts";
 import type { SavedPosition } from "./channel-api.ts";
 
 export type { ReceivedMessage } from "../protocol/types.ts";
 
 /** The channels of one scope. */
 export interface ChannelPort {
-  /** Resolves when a subscriber has the message. */
-  publish(channel: string, value: Uint8Array, signal: AbortSignal | undefined): Promise<void>;
+  /** Resolves when a subscriber has the message, or this many if `receivers` is not 0. The bytes must not change. */
+  publish(channel: string, value: Uint8Array, receivers: number, signal: AbortSignal | undefined): Promise<void>;
   /** Begins to receive a channel. Resolves when all living members know of it. */
   subscribe(channel: string, start: SavedPosition, signal: AbortSignal | undefined): Promise<void>;
   unsubscribe(channel: string): Promise<void>;
+  /** The living members that subscribe. */
+  subscribers(channel: string, signal: AbortSignal | undefined): Promise<string[]>;
 }
 
-export type ChannelListener = (message: ReceivedMessage) => void;
+/** What the subscriptions of a channel read, in order. */
+export type LogEntry = Extract<ChannelEvent, { readonly type: "channel-message" | "channel-forgotten" }>;

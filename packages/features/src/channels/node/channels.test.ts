@@ -6,6 +6,7 @@ import type { ChannelPort } from "./channel-port.ts";
 import { ChannelsImplementation } from "./index.ts";
 
 const message = (seq: number) => ({
+  type: "channel-message" as const,
   channel: "x",
   from: "a",
   generation: 1,
@@ -17,6 +18,8 @@ const message = (seq: number) => ({
   ordinal: seq,
 });
 
+const settings = { scope: "zone", name: "me", maxBytes: 1000, date: () => new Date(5000) } as const;
+
 function start() {
   const calls: string[] = [];
   const answers: (() => void)[] = [];
@@ -27,9 +30,10 @@ function start() {
   const port: ChannelPort = {
     publish: () => call("publish"),
     subscribe: (_name, position) => call(`subscribe ${JSON.stringify(position)}`),
+    subscribers: async () => [],
     unsubscribe: () => call("unsubscribe"),
   };
-  const channels = new ChannelsImplementation(port, 1000, () => new Date(5000));
+  const channels = new ChannelsImplementation(port, settings);
   return { calls, answers, channels, channel: channels.channel("x") };
 }
 
@@ -78,8 +82,8 @@ it("a subscription continues only at a valid position", () => {
 
 it("a subscription that the node refuses ends with the error, and all others end with the node", async () => {
   const subscribe = () => Promise.reject(new Error("too many channels"));
-  const port = { publish: async () => {}, subscribe, unsubscribe: async () => {} };
-  const refused = new ChannelsImplementation(port, 1000, () => new Date(0));
+  const port = { publish: async () => {}, subscribe, subscribers: async () => [], unsubscribe: async () => {} };
+  const refused = new ChannelsImplementation(port, settings);
   const subscription = refused.channel("x").subscribe();
   await expect(subscription.ready).rejects.toThrow("too many channels");
   await expect(subscription.next()).rejects.toThrow("too many channels");

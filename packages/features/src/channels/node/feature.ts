@@ -3,7 +3,7 @@
 import { NodeError } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import type { NodeSettings } from "@hearsay/node/api/settings";
-import type { ApiHost, ApiPart, Feature } from "@hearsay/node/feature";
+import { type ApiHost, type ApiPart, type Feature, ownName } from "@hearsay/node/feature";
 import { checkScope, requireScope } from "@hearsay/node/options/call-checks";
 import { callOptions, lenient } from "@hearsay/node/options/call-options";
 import { utf8Length } from "@hearsay/wire";
@@ -11,7 +11,7 @@ import { channelDefaults } from "../protocol/channels.ts";
 import { ChannelsExtension, channelsExtension } from "../protocol/extension.ts";
 import type { Channel, ChannelApi, ChannelOptions } from "./channel-api.ts";
 import { ChannelCalls } from "./channel-calls.ts";
-import type { ChannelPort, ReceivedMessage } from "./channel-port.ts";
+import type { ChannelPort, LogEntry } from "./channel-port.ts";
 import { channelTables, type WithChannels } from "./channel-tables.ts";
 import { ChannelsImplementation } from "./index.ts";
 import { PublishWatch } from "./publish-watch.ts";
@@ -28,10 +28,11 @@ export const channelsFeature: Feature<ChannelCalls | undefined, ChannelPort> = {
     if (!settings.isExtended) return undefined;
     const { time } = platform.scheduler;
     return new ChannelCalls({
-      ...{ commands, time },
+      ...{ commands, time, logger },
+      find: () => scope.find(ChannelsExtension),
       run: (command) => scope.run(ChannelsExtension, command),
       // Subscriptions find lost messages by their numbers.
-      listener: (message) => post(message, message.value.length),
+      listener: (message) => post(message, message.type === "channel-message" ? message.value.length : 0),
       watch: scope.kind === "zone" ? undefined : new PublishWatch(time, logger),
     });
   },
@@ -40,7 +41,11 @@ export const channelsFeature: Feature<ChannelCalls | undefined, ChannelPort> = {
 
 function channelApi({ settings, node, port }: ApiHost<WithChannels>): ApiPart<ChannelApi> {
   const maxBytes = settings.channels.maxBytes ?? channelDefaults.maxBytes;
-  const make = (scope: Scope) => new ChannelsImplementation(port(channelsFeature, scope)!, maxBytes, () => node.date());
+  const make = (scope: Scope) =>
+    new ChannelsImplementation(port(channelsFeature, scope)!, {
+      ...{ scope, maxBytes, name: ownName(settings, scope) },
+      date: () => node.date(),
+    });
   const [zone, all] = [make("zone"), settings.place && make("all")];
   const of = (scope: Scope) => (scope === "zone" ? zone : all!);
   return {
@@ -57,7 +62,7 @@ function channelApi({ settings, node, port }: ApiHost<WithChannels>): ApiPart<Ch
         ) as Channel<T>;
       },
     },
-    onMessage: (message: ReceivedMessage, scope) => of(scope).onMessage(message),
+    onMessage: (message: LogEntry, scope) => of(scope).onMessage(message),
     end() {
       zone.end();
       all?.end();

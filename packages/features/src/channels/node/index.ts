@@ -1,31 +1,45 @@
 /** Implements the public API of the channels of one scope: checks arguments, encodes and decodes values, and keeps one log for each channel. */
 
 import { NodeError, optionError } from "@hearsay/node/api/errors";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import { callOptions } from "@hearsay/node/options/call-options";
-import type { StateValue } from "../../state/node/state-api.ts";
 import { encodeValue } from "../../state/node/value-codec.ts";
-import { BEGIN, type Channel, type SavedPosition, type SubscribeOptions } from "./channel-api.ts";
+import {
+  BEGIN,
+  type Channel,
+  type ChannelPublishOptions,
+  type SavedPosition,
+  type SubscribeOptions,
+} from "./channel-api.ts";
 import { ChannelLog } from "./channel-log.ts";
-import type { ChannelPort, ReceivedMessage } from "./channel-port.ts";
+import type { ChannelPort, LogEntry } from "./channel-port.ts";
+
+const publishOptions = ["signal", "minReceivers"];
 
 interface Subscribed {
   readonly log: ChannelLog;
   readonly ready: Promise<void>;
 }
 
+interface Settings {
+  readonly scope: Scope;
+  /** Name of this node in the scope. */
+  readonly name: string;
+  /** Of a message as stored. */
+  readonly maxBytes: number;
+  date(): Date;
+}
+
 export class ChannelsImplementation {
   readonly #port: ChannelPort;
-  readonly #maxBytes: number;
-  readonly #date: () => Date;
+  readonly #settings: Settings;
   readonly #subscribed = new Map<string, Subscribed>();
   /** Channels whose last subscription has ended. Until the port confirms that, its messages may still arrive. */
   readonly #ending = new Map<string, Promise<void>>();
 
-  /** @param maxBytes of a message as stored */
-  constructor(port: ChannelPort, maxBytes: number, date: () => Date) {
+  constructor(port: ChannelPort, settings: Settings) {
     this.#port = port;
-    this.#maxBytes = maxBytes;
-    this.#date = date;
+    this.#settings = settings;
   }
 
   /** @param text the channel's name in the protocol machine */
@@ -33,16 +47,18 @@ export class ChannelsImplementation {
     const subscribe = (options?: SubscribeOptions) => this.#subscribe(text, options);
     return {
       name,
-      publish: async (value, options) => {
-        const { signal } = callOptions("channel.publish", options);
-        await this.#port.publish(text, encodeValue(value satisfies StateValue, this.#maxBytes), signal);
+      publish: (value, options) => this.#publish(text, value, options),
+      subscribers: async (options) => {
+        const { signal } = callOptions("channel.subscribers", options);
+        this.#requireZone("subscribers()");
+        return this.#port.subscribers(text, signal);
       },
       subscribe,
       [Symbol.asyncIterator]: () => subscribe(),
     };
   }
 
-  onMessage(message: ReceivedMessage): void {
+  onMessage(message: LogEntry): void {
     if (!this.#ending.has(message.channel)) this.#subscribed.get(message.channel)?.log.push(message);
   }
 
@@ -51,11 +67,34 @@ export class ChannelsImplementation {
     for (const { log } of [...this.#subscribed.values()]) log.close();
   }
 
+  /** Not async: further promises would double the cost of a short message. */
+  #publish(name: string, value: unknown, options: ChannelPublishOptions | undefined): Promise<void> {
+    try {
+      const { signal, minReceivers = 0 } = callOptions("channel.publish", options, publishOptions);
+      if (!Number.isSafeInteger(minReceivers) || minReceivers < 0)
+        throw optionError("minReceivers", minReceivers, "is no number of subscribers; want a whole number from 0");
+      if (minReceivers > 0) this.#requireZone("minReceivers");
+      return this.#port.publish(name, encodeValue(value, this.#settings.maxBytes), minReceivers, signal);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #requireZone(what: string): void {
+    if (this.#settings.scope !== "zone")
+      throw new NodeError(
+        "UNSUPPORTED",
+        `${what} needs a channel of one zone: the subscribers of other zones are not known`,
+      );
+  }
+
   #subscribe(name: string, options?: SubscribeOptions) {
-    const { position, signal } = callOptions("channel.subscribe", options, ["position", "signal"]);
+    const { position, self = true, signal } = callOptions("channel.subscribe", options, ["position", "self", "signal"]);
+    if (typeof self !== "boolean") throw optionError("self", self, "is no boolean; want true or false");
     const saved = position === undefined ? undefined : checkPosition(position);
     const { log, ready } = this.#subscribed.get(name) ?? this.#begin(name, saved ?? {});
-    return log.open(ready, { begin: this.#date().getTime(), saved }, signal);
+    const ignored = self ? undefined : this.#settings.name;
+    return log.open(ready, { begin: this.#settings.date().getTime(), saved, ignored }, signal);
   }
 
   #begin(name: string, start: SavedPosition): Subscribed {
@@ -82,7 +121,7 @@ export class ChannelsImplementation {
   async #subscribeAfterEnd(subscribed: Subscribed, name: string, start: SavedPosition): Promise<void> {
     const ended = this.#ending.get(name);
     if (ended === undefined) return this.#port.subscribe(name, start, undefined);
-    const begin = this.#date().getTime();
+    const begin = this.#settings.date().getTime();
     await ended;
     if (this.#subscribed.get(name) !== subscribed) {
       throw new NodeError(

@@ -336,12 +336,11 @@ describe("a channel", () => {
     pool.run(500);
     a.mute.add(b);
     const id = a.machine.publish("x", value("1"), pool.now)!;
-    pool.run(300_000);
-    expect(a.published.has(id)).toBe(false);
+    pool.run(100_000);
+    expect([a.published.has(id), [...a.timedOut]]).toEqual([false, [id]]);
     a.mute.clear();
     pool.run(10_000);
     expect(texts(b)).toEqual(["0", "1"]);
-    expect(a.published.has(id)).toBe(true);
   });
 
   it("rests after a sender's restart, also with subscribers that never had its earlier messages", () => {

@@ -2,69 +2,41 @@
  * All channels of a node, driven like the other state machines: the driver passes in packets, changes of the peers and the time,
  * and polls packets, events and the next deadline.
  */
-import { Fifo, type Rng, type Zone } from "@hearsay/core";
+import { Fifo, type Rng, TimerHeap } from "@hearsay/core";
 import { utf8Length } from "@hearsay/wire";
+import { Budget } from "./budget.ts";
+import { Carrier } from "./carrier.ts";
 import { Channel } from "./channel.ts";
-import type { Retention } from "./feed.ts";
+import { Directory } from "./directory.ts";
+import { decodeListMessage, isListMessage, type Start } from "./list-messages.ts";
 import {
   type ChannelMessage,
   decodeChannelMessage,
-  encodeChannelMessage,
   generationLimit,
   highestGenerationIn,
   maxChannelNameBytes,
   type Position,
 } from "./messages.ts";
-import { type ChannelPosition, type OtherZones, type OwnPlace, type ReceivedMessage, zoneIn } from "./types.ts";
+import { maxSubscriptions } from "./own-list.ts";
+import {
+  type ChannelContext,
+  type ChannelEvent,
+  type ChannelPeers,
+  type ChannelPosition,
+  type ChannelSettings,
+  channelDefaults,
+  type OwnPlace,
+  zoneIn,
+} from "./types.ts";
 
-export interface ChannelSettings extends Retention {
-  /** Payload bytes that the channels of a node keep together. */
-  readonly maxTotalBytes: number;
-}
+export { type ChannelEvent, type ChannelPeers, type ChannelSettings, channelDefaults };
 
-export const channelDefaults: ChannelSettings = {
-  maxMessages: 1024,
-  maxBytes: 4 * 1024 * 1024,
-  maxAgeMs: 600_000,
-  maxTotalBytes: 64 * 1024 * 1024,
-};
-
-export type ChannelEvent =
-  | ({ readonly type: "channel-message" } & ReceivedMessage)
-  /** A subscriber holds the message, or the channel has no subscriber. */
-  | { readonly type: "channel-published"; readonly id: number }
-  /** The subscription receives all messages from now on. */
-  | { readonly type: "channel-ready"; readonly channel: string }
-  /**
-   * Over several zones: the bridges of this zone take part in too many other channels. The messages with these ids are not published, and a
-   * subscription that was not ready has ended.
-   */
-  | { readonly type: "channel-refused"; readonly channel: string; readonly ids: readonly number[] };
-
-export interface ChannelPeers {
-  readonly name: string;
-  /** Names of the live members that support channels, without this node. */
-  living(): readonly string[];
-  isAlive(name: string): boolean;
-  /** This node's zone. Undefined: random subscribers are chosen among all. */
-  readonly zone?: Zone | undefined;
-  /** Name of a member's zone. Undefined if it has none, or does not forward messages within it. */
-  zoneOf?(name: string): string | undefined;
-  /** Set if the channels cover several zones. All names are `name.zone` then, and `living` are the members of this zone. */
-  readonly others?: OtherZones;
-  /** The wall clock, for the limit of generations: ms since 1970. Default: the machine's time. */
-  wallAt?(now: number): number;
-}
-
-/** Most channels of a node that are in use. */
+/** Over several zones: most channels of a node that are in use. */
 const maxChannels = 1024;
 /** Closed channels of which a node remembers the number of its last message. */
 const maxClosed = 16_384;
-/** Packets sent in one interval, and its length: ms. More at once would overflow the receivers' socket buffers. */
-const burstPackets = 128;
-const burstMs = 5;
-/** After this many packets with messages or published messages, the memory of all channels is compared with its limit. */
-const checkEvery = 64;
+/** Channels without subscribers stay open for their messages: one for this many bytes of `maxTotalBytes`, and at least `maxChannels`. */
+const channelBytes = 4096;
 /**
  * Over several zones, a new bridge greets the members of its zone that use channels in this one, which has no messages. They then greet
  * the bridge in their channels.
@@ -78,33 +50,40 @@ const spaceMs = 1000;
 const askMs = 60_000;
 /** Packets that may wait when it asks about a further channel. The others are asked about another time. */
 const maxAsking = 2048;
+/** Most channels whose timers run in one call. More would delay probes. */
+const maxDue = 4096;
 /** A new bridge may not know the bridges of other zones yet: ms. */
 const newBridgeMs = 3000;
-/** Packets that wait to be sent. Beyond it, new ones are dropped: a comparison sends them again. */
-const maxWaiting = 65_536;
 
 export class Channels {
   /**
    * Malformed messages, and packets dropped because too many waited. `full`: messages and subscriptions of this node that the bridges of its
-   * zone have refused, and requests for further channels that this bridge has refused.
+   * zone have refused, requests for further channels that this bridge has refused, and lists of subscriptions beyond the limit.
    */
   readonly stats = { malformed: 0, unsent: 0, full: 0 };
   readonly settings: ChannelSettings;
   readonly #all = new Map<string, Channel>();
   /** Closed channels in which this node has published. Subscribers would take messages with numbers from 1 for old ones. */
   readonly #closed = new Map<string, OwnPlace>();
+  /** In one zone: open channels without subscribers, the least recently used first. */
+  readonly #unheard = new Set<Channel>();
+  /** Channels whose messages are sent at the end of the turn. */
+  readonly #unsent = new Set<Channel>();
+  readonly #timers = new TimerHeap();
   readonly #peers: ChannelPeers;
   readonly #rng: Rng;
+  readonly #carrier: Carrier;
+  readonly #budget: Budget;
+  /** Undefined over several zones. */
+  readonly #directory: Directory | undefined;
+  /** What the contexts of all channels share. Made for the first one. */
+  #context: Omit<ChannelContext, "generation"> | undefined;
+  /** Cache of the living members that the directory covers, and of the others. */
+  #living: { readonly listed: string[]; readonly greeted: string[] } | undefined;
   #generation: number;
-  readonly #maxBytes: number;
   readonly #events = new Fifo<ChannelEvent>();
-  readonly #packets = new Fifo<{ readonly to: string; readonly message: ChannelMessage }>();
-  #burstAt = Number.NEGATIVE_INFINITY;
-  #burstLeft = burstPackets;
   #now = 0;
   #lastId = 0;
-  /** Number of packets with messages that have arrived, and of messages published. */
-  #changes = 0;
   #isBridge = false;
   /** Over several zones: members of this zone that have used a channel, or passed its messages on. */
   readonly #users = new Set<string>();
@@ -127,22 +106,31 @@ export class Channels {
     this.#peers = peers;
     this.#rng = rng;
     this.#generation = generation;
-    this.#maxBytes = maxBytes;
     this.settings = { ...channelDefaults, ...settings };
+    this.#carrier = new Carrier(maxBytes, peers.connections, this.stats);
+    this.#budget = new Budget(this.settings.maxTotalBytes);
+    this.#directory = peers.others ? undefined : this.#makeDirectory();
   }
 
   /**
-   * Publishes a message. A `channel-published` event with the returned id follows. Returns undefined if too many messages wait for
-   * a subscriber. Throws a RangeError for an invalid name, a message over `maxBytes`, or too many channels.
+   * Publishes a message, whose bytes must not change afterwards. An event with the returned id follows. Returns undefined if the window
+   * is full: `channel-space` follows. Throws a RangeError for an invalid name, a message over `maxBytes`, or too many channels.
+   * @param receivers the number of subscribers on other members that must have it. 0: one, if there is any
    */
-  publish(channel: string, value: Uint8Array, now: number): number | undefined {
+  publish(name: string, value: Uint8Array, now: number, receivers = 0): number | undefined {
     this.#now = now;
     if (value.length > this.settings.maxBytes) {
       throw new RangeError(`channel: a message has ${value.length} bytes, where at most ${this.settings.maxBytes} may`);
     }
     const id = ++this.#lastId;
-    const isPublished = this.#open(channel).publish(id, value, now);
-    this.#count(now);
+    const channel = this.#open(name);
+    const isPublished = channel.publish(id, value, receivers, now);
+    if (this.#peers.connections) {
+      if (this.#unsent.size === 0) this.#peers.connections().requestTurn();
+      this.#unsent.add(channel);
+    }
+    this.#budget.onChange(channel, value.length, now);
+    this.#review(channel);
     return isPublished ? id : undefined;
   }
 
@@ -152,35 +140,83 @@ export class Channels {
    * @param ageMs time since the earlier subscription began: senders that are not in `start` have published nothing since then
    * that it has read
    */
-  subscribe(channel: string, now: number, start: ChannelPosition = new Map(), ageMs = 0): void {
+  subscribe(name: string, now: number, start: ChannelPosition = new Map(), ageMs = 0): void {
     this.#now = now;
-    this.#open(channel).subscribe(start, ageMs, now);
+    if (this.#directory?.size === maxSubscriptions && !this.#all.get(name)?.isSubscribed())
+      throw new RangeError(`channel: this node subscribes to ${maxSubscriptions} channels already`);
+    this.#in(this.#open(name), (channel) => channel.subscribe(start, ageMs, now));
   }
 
-  unsubscribe(channel: string): void {
-    this.#all.get(channel)?.unsubscribe();
+  unsubscribe(name: string, now = this.#now): void {
+    this.#now = now;
+    this.#in(this.#all.get(name), (channel) => channel.unsubscribe(now));
   }
 
-  /** Payload bytes that all channels hold. */
+  /** Bytes that all channels hold. */
   get bytes(): number {
-    return [...this.#all.values()].reduce((sum, channel) => sum + channel.bytes, 0);
+    return this.#budget.bytes;
   }
 
-  subscribers(channel: string): number {
-    return this.#all.get(channel)?.subscribers ?? 0;
+  /** Number of kept messages that wait for a subscriber, or for one that has failed, and that no other member is known to have. */
+  get unconfirmed(): number {
+    let count = 0;
+    for (const channel of this.#all.values())
+      if (channel.subscribers.size > 0 || channel.publications.isPending) count += channel.publications.unconfirmed;
+    return count;
+  }
+
+  /** Number of other members that are known to subscribe to an open channel, failed ones included. */
+  subscribers(name: string): number {
+    return this.#all.get(name)?.subscribers.size ?? 0;
+  }
+
+  /** In one zone: has `listeners` brought up to date. Members of earlier revisions do not announce the end of a subscription. */
+  askListeners(name: string, now: number): void {
+    this.#now = now;
+    this.#in(this.#open(name), ({ greetings }) => greetings.addAll(this.#members.greeted, now));
+  }
+
+  /** The living members that subscribe, this node included. Undefined while one has not said whether it does. */
+  listeners(name: string): string[] | undefined {
+    const channel = this.#all.get(name);
+    if (!this.#directory?.isComplete || this.#members.greeted.some((peer) => channel?.greetings.has(peer)))
+      return undefined;
+    const others =
+      channel?.subscribers.living ?? this.#directory.subscribers(name).filter((peer) => this.#peers.isAlive(peer));
+    return [...others, ...(channel?.isSubscribed() ? [this.#peers.name] : [])].sort();
   }
 
   /** A member that supports channels is new, or alive again. */
   onPeer(name: string, now: number): void {
     this.#now = now;
-    for (const channel of this.#all.values()) channel.onPeer(name, now);
+    this.#living = undefined;
+    if (this.#peers.isListed?.(name)) this.#directory?.onPeer(name, now);
+    this.#inAll((channel) => channel.onPeer(name, now));
   }
 
   /** @param forGood no member of that name is expected to return */
   onPeerGone(name: string, forGood: boolean, now: number): void {
     this.#now = now;
+    this.#living = undefined;
     if (forGood) this.#users.delete(name);
-    for (const channel of this.#all.values()) channel.onPeerGone(name, forGood, now);
+    this.#inAll((channel) => channel.onPeerGone(name, forGood, now));
+    this.#directory?.onPeerGone(name, forGood, now);
+  }
+
+  onDisconnect(name: string, _cause: unknown, now: number): void {
+    this.#now = now;
+    this.#inAll((channel) => channel.onDisconnect(name, now));
+  }
+
+  /** Sends the messages of this turn of the event loop. */
+  onTurn(now: number): void {
+    this.#now = now;
+    if (this.#unsent.size === 0) return;
+    for (const channel of this.#unsent) {
+      channel.outflow.flush(now);
+      this.#review(channel);
+    }
+    this.#unsent.clear();
   }
 
   /** Over several zones: to be called when this node becomes a bridge, and when it ceases to be one. */
@@ -189,65 +225,82 @@ export class Channels {
     this.#now = now;
     this.#isBridge = isBridge;
     this.#bridgeSince = now;
-    for (const channel of this.#all.values()) channel.setBridge(isBridge, true, now);
-    if (isBridge) this.#add(callChannel);
-    else this.#all.delete(callChannel);
+    this.#inAll((channel) => channel.setBridge(isBridge, true, now));
+    if (isBridge) this.#review(this.#add(callChannel));
+    else this.#close(this.#all.get(callChannel)!);
   }
 
   /** Over several zones: a bridge of another zone can be reached, or has failed or left. */
   onBridge(name: string, isAlive: boolean, now: number): void {
     this.#now = now;
-    for (const channel of this.#all.values()) channel.onBridge(name, isAlive, now);
+    this.#inAll((channel) => channel.onBridge(name, isAlive, now));
   }
 
   /** Over several zones: this member of the zone is a bridge, and may have forgotten the channels that this node uses. */
   onOwnBridge(name: string, now: number): void {
     this.#now = now;
-    for (const channel of this.#all.values()) if (!channel.hasBridge(name)) channel.greet(name, now);
+    this.#inAll((channel) => channel.zones.hasBridge(name) || channel.greet(name, now));
   }
 
-  /** Handles a packet. A malformed one is only counted. */
+  /** Handles a packet or a frame. A malformed one is only counted. */
   handlePacket(from: string, bytes: Uint8Array, now: number): void {
     this.#now = now;
+    const limit = generationLimit(this.#peers.wallAt?.(now) ?? now);
+    const list = this.#directory && isListMessage(bytes) ? decodeListMessage(bytes, limit) : undefined;
+    if (list) {
+      if (this.#peers.isListed?.(from)) this.#directory!.handle(from, list, now);
+      return;
+    }
     const message = decodeChannelMessage(bytes);
-    if (!message || highestGenerationIn(message) > generationLimit(this.#peers.wallAt?.(now) ?? now)) {
+    if (!message || highestGenerationIn(message) > limit) {
       this.stats.malformed++;
       return;
     }
     if (message.type === "hello" && this.#peers.others) {
-      if (message.channel === callChannel) for (const other of this.#all.values()) other.greet(from, now);
+      if (message.channel === callChannel) this.#inAll((other) => other.greet(from, now));
       else if ((message.part?.isUser || message.part?.isBridge) && this.#peers.isAlive(from)) this.#users.add(from);
     }
     const channel = this.#all.get(message.channel) ?? this.#relayed(from, message);
     if (channel) {
       channel.handle(from, message, now);
-      if (message.type === "data") this.#count(now);
+      if (message.type === "data" || message.type === "positions") this.#budget.onChange(channel, bytes.length, now);
+      this.#review(channel);
     } else if (message.type === "hello" || message.type === "data" || (message.type === "positions" && message.reply)) {
       // This node does not use the channel, and answers that.
-      const positions: ChannelMessage = {
-        type: "positions",
-        channel: message.channel,
-        subscribed: false,
-        reply: false,
-        greeting: message.type === "hello",
-        isFull: this.#isBridge && this.#all.size >= maxChannels,
-        more: false,
-        range: undefined,
-        positions: message.type === "hello" ? [this.#ownPosition(message.channel)] : [],
-      };
-      this.#send(from, positions);
+      const greeting = message.type === "hello";
+      this.#carrier.send(from, {
+        ...{
+          type: "positions",
+          channel: message.channel,
+          subscribed: false,
+          reply: false,
+          more: false,
+          range: undefined,
+        },
+        ...{ greeting, isFull: this.#isBridge && this.#all.size >= maxChannels },
+        positions: greeting ? [this.#ownPosition(message.channel)] : [],
+      });
     }
   }
 
   nextDeadline(): number {
-    let at = this.#packets.length > 0 ? this.#burstAt + burstMs : Number.POSITIVE_INFINITY;
-    for (const channel of this.#all.values()) at = Math.min(at, channel.nextDeadline());
-    return at;
+    return Math.min(
+      this.#carrier.nextDeadline,
+      this.#timers.next,
+      this.#directory?.nextDeadline ?? Number.POSITIVE_INFINITY,
+    );
   }
 
   handleTimeout(now: number): void {
     this.#now = now;
-    for (const channel of this.#all.values()) if (now >= channel.nextDeadline()) channel.handleTimeout(now);
+    if (this.#directory && now >= this.#directory.nextDeadline) this.#directory.handleTimeout(now);
+    const due: Channel[] = [];
+    for (const timers = this.#timers; timers.next <= now && due.length < maxDue; timers.clear(timers.firstKey))
+      due.push(this.#all.get(timers.firstKey as string)!);
+    for (const channel of due) {
+      channel.scheduledAt = Number.POSITIVE_INFINITY;
+      this.#in(channel, () => channel.handleTimeout(now));
+    }
     // The programs of a whole zone may use many channels one after another.
     if (!this.#isBridge || now < this.#cleanAt) return;
     this.#cleanAt = now + cleanMs;
@@ -256,15 +309,7 @@ export class Channels {
 
   /** The next packet, or undefined if there is none, or if enough were sent for now. */
   pollPacket(): { readonly to: string; readonly bytes: Uint8Array } | undefined {
-    if (this.#now >= this.#burstAt + burstMs) {
-      this.#burstAt = this.#now;
-      this.#burstLeft = burstPackets;
-    }
-    if (this.#burstLeft === 0) return undefined;
-    const packet = this.#packets.shift();
-    if (!packet) return undefined;
-    this.#burstLeft--;
-    return { to: packet.to, bytes: encodeChannelMessage(packet.message) };
+    return this.#carrier.pollPacket(this.#now);
   }
 
   pollEvent(): ChannelEvent | undefined {
@@ -282,9 +327,50 @@ export class Channels {
     return { sender: this.#peers.name, generation, first: index + 1, last: index, seq, next: 0 };
   }
 
-  /** Compares the memory of all channels with its limit from time to time. */
-  #count(now: number): void {
-    if (++this.#changes % checkEvery === 0) this.#shrink(now);
+  get #members(): { readonly listed: readonly string[]; readonly greeted: readonly string[] } {
+    if (this.#living) return this.#living;
+    this.#living = { listed: [], greeted: [] };
+    for (const name of this.#peers.living())
+      this.#living[this.#peers.isListed?.(name) ? "listed" : "greeted"].push(name);
+    return this.#living;
+  }
+
+  /** Calls a channel, if it is open. */
+  #in(channel: Channel | undefined, call: (channel: Channel) => void): void {
+    if (!channel) return;
+    call(channel);
+    this.#budget.onChange(channel, 0, this.#now);
+    this.#review(channel);
+  }
+
+  #inAll(call: (channel: Channel) => void): void {
+    for (const channel of this.#all.values()) {
+      call(channel);
+      this.#schedule(channel);
+    }
+  }
+
+  #schedule(channel: Channel): void {
+    const at = channel.nextDeadline();
+    if (at === channel.scheduledAt) return;
+    channel.scheduledAt = at;
+    if (at === Number.POSITIVE_INFINITY) this.#timers.clear(channel.name);
+    else this.#timers.set(channel.name, at);
+  }
+
+  /** After each call of a channel: sets its timer, and closes channels that no member needs. */
+  #review(channel: Channel): void {
+    if (this.#all.get(channel.name) !== channel) return;
+    this.#schedule(channel);
+    if (!this.#directory) return;
+    if (this.#unheard.size > 0) this.#unheard.delete(channel);
+    if (!channel.isUnheard) return;
+    if (channel.senders.own.isEmpty && channel.greetings.isDone) this.#close(channel);
+    else this.#unheard.add(channel);
+    if (this.#unheard.size <= Math.max(maxChannels, this.settings.maxTotalBytes / channelBytes)) return;
+    const [oldest] = this.#unheard;
+    if (oldest!.isUnheard) this.#close(oldest!);
+    else this.#unheard.delete(oldest!);
   }
 
   /** A bridge takes part in every channel that a program in its zone uses. */
@@ -312,18 +398,23 @@ export class Channels {
       const channels = [...this.#all.values()];
       const first = this.#rng.below(channels.length);
       for (const channel of [...channels.slice(first), ...channels.slice(0, first)])
-        if (this.#packets.length < maxAsking) channel.askUsers();
+        if (this.#carrier.waiting < maxAsking) channel.askUsers();
     }
     return false;
   }
 
   #closeUnused(): void {
     for (const [name, channel] of this.#all)
-      if (name !== callChannel && channel.isUnused(this.#now)) this.#close(name, channel.ownPlace);
+      if (name !== callChannel && channel.isUnused(this.#now)) this.#close(channel);
   }
 
-  #close(name: string, place: OwnPlace | undefined): void {
+  #close(channel: Channel): void {
+    const { name } = channel;
+    const place = channel.senders.close(this.#now);
     this.#all.delete(name);
+    this.#timers.clear(name);
+    this.#unheard.delete(channel);
+    this.#budget.remove(channel);
     if (!place) return;
     this.#closed.set(name, place);
     if (this.#closed.size <= maxClosed) return;
@@ -333,19 +424,6 @@ export class Channels {
     this.#generation = Math.max(this.#generation, generation + 1);
   }
 
-  /** Drops old messages until all channels together are within their limit. */
-  #shrink(now: number): void {
-    const channels = [...this.#all.values()].sort((a, b) => b.bytes - a.bytes);
-    let bytes = channels.reduce((sum, channel) => sum + channel.bytes, 0);
-    for (const channel of channels) {
-      while (bytes > this.settings.maxTotalBytes) {
-        const before = channel.bytes;
-        if (!channel.shrink(now)) break;
-        bytes -= before - channel.bytes;
-      }
-    }
-  }
-
   #open(name: string): Channel {
     const known = this.#all.get(name);
     if (known) return known;
@@ -353,38 +431,17 @@ export class Channels {
     if (bytes < 1 || bytes > this.#maxNameBytes) {
       throw new RangeError(`channel: a name takes ${bytes} bytes, where 1 to ${this.#maxNameBytes} may`);
     }
-    if (!this.#hasSpace(true)) throw new RangeError(`channel: there are ${maxChannels} already`);
+    if (this.#directory) this.#directory.begin(this.#now);
+    else if (!this.#hasSpace(true)) throw new RangeError(`channel: there are ${maxChannels} already`);
     return this.#add(name);
   }
 
   #add(name: string): Channel {
-    const { others } = this.#peers;
-    const events = this.#events;
-    const channel = new Channel(
-      name,
-      {
-        name: this.#peers.name,
-        generation: this.#generation,
-        ownPlace: this.#closed.get(name),
-        rng: this.#rng.fork(name),
-        retention: this.settings,
-        maxBytes: this.#maxBytes,
-        peers: () => (name === callChannel ? [...this.#users] : this.#peers.living()),
-        isAlive: (peer) => this.#peers.isAlive(peer),
-        zone: this.#peers.zone,
-        zoneOf: (peer) => this.#peers.zoneOf?.(peer),
-        others: others && { bridges: () => others.bridges(), now: () => this.#now },
-        send: (to, message) => this.#send(to, message),
-        onMessage: (message) => events.push({ type: "channel-message", ...message }),
-        onPublished: (id) => events.push({ type: "channel-published", id }),
-        onReady: () => events.push({ type: "channel-ready", channel: name }),
-        onRefused: (ids) => {
-          this.stats.full += Math.max(1, ids.length);
-          events.push({ type: "channel-refused", channel: name, ids });
-        },
-      },
-      this.#now,
-    );
+    this.#context ??= this.#makeContext();
+    const ownPlace = this.#closed.get(name);
+    const context = { ...this.#context, generation: this.#generation, ownPlace };
+    if (name === callChannel && !this.#directory) context.peers = () => [...this.#users];
+    const channel = new Channel(name, context, this.#now);
     this.#all.set(name, channel);
     this.#closed.delete(name);
     if (this.#isBridge && name !== callChannel)
@@ -392,8 +449,58 @@ export class Channels {
     return channel;
   }
 
-  #send(to: string, message: ChannelMessage): void {
-    if (this.#packets.length >= maxWaiting) this.stats.unsent++;
-    else this.#packets.push({ to, message });
+  #makeContext(): Omit<ChannelContext, "generation"> {
+    const [peers, events, carrier] = [this.#peers, this.#events, this.#carrier];
+    const { name, zone, others } = peers;
+    return {
+      ...{ name, zone, carrier, directory: this.#directory, rng: this.#rng, retention: this.settings },
+      maxBytes: carrier.packetBytes,
+      peers: () => (others ? peers.living() : this.#members.greeted),
+      isAlive: (peer) => peers.isAlive(peer),
+      isListed: (peer) => peers.isListed?.(peer) === true,
+      isTight: () => this.#budget.isTight,
+      zoneOf: (peer) => peers.zoneOf?.(peer),
+      others: others && { bridges: () => others.bridges(), now: () => this.#now },
+      send: (to, message) => carrier.send(to, message),
+      onMessage: (message) => events.push(message),
+      onPublished: (id) => events.push({ type: "channel-published", id }),
+      onTimeout: (channel, id, holders, needed) =>
+        events.push({ type: "channel-timeout", channel, id, holders, needed }),
+      onSpace: (channel) => events.push({ type: "channel-space", channel }),
+      onReady: (channel) => events.push({ type: "channel-ready", channel }),
+      onForgotten: (channel, from) => events.push({ type: "channel-forgotten", channel, from }),
+      onRefused: (channel, ids) => {
+        this.stats.full += Math.max(1, ids.length);
+        events.push({ type: "channel-refused", channel, ids });
+      },
+    };
+  }
+
+  #makeDirectory(): Directory {
+    const inOpen = (name: string, call: (channel: Channel) => void) => this.#in(this.#all.get(name), call);
+    return new Directory(
+      {
+        generation: this.#generation,
+        living: () => this.#members.listed,
+        opens: () => this.#generation,
+        startOf: (name, since) => this.#startOf(name, since),
+        onListing: (name, peer, isListed, now) => inOpen(name, (channel) => channel.onListing(peer, isListed, now)),
+        onStart: (peer, start, now) => inOpen(start.channel, (channel) => channel.onStart(peer, start, now)),
+        onAnnounced: (name, now) => inOpen(name, (channel) => channel.onAnnounced(now)),
+        onComplete: (now) => {
+          for (const channel of this.#all.values())
+            if (channel.publications.isPending) this.#in(channel, () => channel.settle(now));
+        },
+        onFull: () => void this.stats.full++,
+      },
+      this.#carrier,
+    );
+  }
+
+  #startOf(name: string, since: number): Start | undefined {
+    const channel = this.#closed.has(name) ? this.#add(name) : this.#all.get(name);
+    const start = channel?.startOf(since);
+    const isImplied = channel?.senders.own.last === 0 && start?.generation === this.#generation && !start.holdsMore;
+    return isImplied ? undefined : start;
   }
 }

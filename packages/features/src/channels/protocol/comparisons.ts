@@ -1,12 +1,16 @@
-/** Anti-entropy of a channel: after each change, rounds with random subscribers at growing intervals. */
+/**
+ * Anti-entropy of a channel: after each change, rounds with random subscribers at growing intervals. Messages that
+ * arrive by connection are no such change: their sender asks the subscribers that do not confirm them, and the subscribers compare once.
+ */
 import { exchangesPerZone, ZonedPeers } from "@hearsay/core";
+import type { Position, Positions } from "./messages.ts";
 import type { Publications } from "./publications.ts";
-import type { Reports } from "./reports.ts";
+import { isWithin, type Reports } from "./reports.ts";
 import type { Senders } from "./senders.ts";
 import { isDirect, type Subscribers } from "./subscribers.ts";
 import { gapMs, type Subscription } from "./subscription.ts";
 import type { Supply } from "./supply.ts";
-import type { ChannelContext } from "./types.ts";
+import { type ChannelContext, isElsewhere } from "./types.ts";
 import type { ZoneLink } from "./zone-link.ts";
 
 /** Interval of comparisons after a change: ms. It doubles after each one. */
@@ -14,6 +18,11 @@ const firstCompareMs = 60;
 const lastCompareMs = 5000;
 /** Comparisons stop after this time without a difference: ms. It is longer than a suspicion, after which members return. */
 const quietMs = 90_000;
+/** Time after which a subscriber is asked that has not confirmed the frames of an open connection: ms. */
+const askMs = 500;
+/** Time from a frame to the comparison with all other subscribers: ms. By packets, which can be lost, it is made `checks` times. */
+const checkMs = 2000;
+const checks = 3;
 
 /** The parts of the channel. */
 interface Parts {
@@ -24,12 +33,19 @@ interface Parts {
   readonly reports: Reports;
   readonly zones: ZoneLink;
   readonly supply: Supply;
-  /** Sends the messages of this node that are still collected. */
-  flush(now: number): void;
+  /** See `Outflow`. */
+  readonly outflow: {
+    flush(now: number): void;
+    poll(names: readonly string[]): void;
+    onPosition(from: string, position: Position, subscribed: boolean, now: number): void;
+    resend(name: string, position: Position, isEarly: boolean, now: number): void;
+  };
 }
 
 export class Comparisons {
-  nextAt = Number.POSITIVE_INFINITY;
+  #roundAt = Number.POSITIVE_INFINITY;
+  #checkAt = Number.POSITIVE_INFINITY;
+  #checksLeft = 0;
   #intervalMs = firstCompareMs;
   #changedAt = Number.NEGATIVE_INFINITY;
   readonly #context: ChannelContext;
@@ -40,44 +56,109 @@ export class Comparisons {
     this.#parts = parts;
   }
 
-  onChange(now: number): void {
-    this.#changedAt = now;
-    this.#intervalMs = firstCompareMs;
-    this.nextAt = Math.min(this.nextAt, now + this.#context.rng.jitter(firstCompareMs, 0.3));
+  get nextAt(): number {
+    return Math.min(this.#roundAt, this.#checkAt);
   }
 
-  compare(now: number): void {
-    const { senders, subscribers, publications, subscription, reports, zones, supply, flush } = this.#parts;
+  onChange(now: number): void {
+    this.#changedAt = now;
+    this.#soon(firstCompareMs, now);
+  }
+
+  /** This node has sent its messages as frames. */
+  onStream(now: number): void {
+    const isOpen = this.#parts.subscribers.living.every((name) => this.#context.carrier.isOpen(name));
+    this.#soon(isOpen ? askMs : firstCompareMs, now);
+  }
+
+  /** Messages have arrived as a frame of their sender. */
+  onRun(now: number): void {
+    this.#checkAt = Math.min(this.#checkAt, now + checkMs);
+    this.#checksLeft = checks;
+  }
+
+  #soon(ms: number, now: number): void {
+    this.#intervalMs = ms;
+    if (this.#roundAt > now + ms) this.#roundAt = Math.min(this.#roundAt, now + this.#context.rng.jitter(ms, 0.3));
+  }
+
+  handleTimeout(now: number): void {
+    const { subscribers, subscription, reports, outflow } = this.#parts;
+    outflow.flush(now);
+    if (now >= this.#roundAt) this.#compare(now);
+    if (now < this.#checkAt) return;
+    // The sender may have ended unnoticed, or be unable to reach some subscribers.
+    const { living } = subscribers;
+    const others = subscription.isActive && isDirect(living) ? living : [];
+    if (!isDirect(living)) this.onChange(now);
+    for (const name of others) reports.sendDigest(name);
+    const isRepeated = --this.#checksLeft > 0 && others.some((name) => !this.#context.carrier.isOpen(name));
+    this.#checkAt = isRepeated ? now + checkMs : Number.POSITIVE_INFINITY;
+  }
+
+  #compare(now: number): void {
+    const { senders, subscribers, publications, subscription, reports, zones, supply, outflow } = this.#parts;
+    const { carrier } = this.#context;
     const targets = subscribers.living;
     const isSmall = isDirect(targets);
     // In large groups, only the members that forward a message confirm it.
-    const behind = isSmall ? publications.lagging(targets) : [];
+    const behind = isSmall || publications.needsAll ? publications.lagging(targets) : [];
     const bridges = zones.bridges;
-    const isWaiting = bridges.length > 0 && publications.isPending;
-    const isActive = targets.length > 0 && (behind.length > 0 || isWaiting || now - this.#changedAt < quietMs);
-    this.nextAt = isActive ? now + this.#context.rng.jitter(this.#intervalMs, 0.2) : Number.POSITIVE_INFINITY;
+    const isWaiting = publications.isPending && (bridges.length > 0 || !isSmall);
+    const isChanged = now - this.#changedAt < quietMs;
+    const isActive = targets.length > 0 && (behind.length > 0 || isWaiting || isChanged);
+    this.#roundAt = isActive ? now + this.#context.rng.jitter(this.#intervalMs, 0.2) : Number.POSITIVE_INFINITY;
+    supply.limitMemory(now);
     if (!isActive) return;
-    flush(now);
     const zoned = new ZonedPeers<string>(this.#context.zone, (name) => name);
     zoned.set(targets);
     const to = this.#pick(zoned.candidates(1, exchangesPerZone, this.#context.rng));
-    if (subscription.isActive && subscription.isReady) {
+    const silent = behind.filter((name) => now - publications.receiver(name).ackedAt >= firstCompareMs);
+    if (subscription.isActive && subscription.isReady && (isChanged || silent.length > 0)) {
       reports.sendDigest(to);
       // Only bridges certainly have the messages of other zones.
       if (bridges.length > 0 && !zones.isBridge && !bridges.includes(to)) reports.sendDigest(this.#pick(bridges));
     }
-    const lagging = isSmall ? behind : [to];
-    if (senders.own.last > 0 && (isSmall || !subscription.isActive)) {
-      for (const name of lagging) reports.send(name, [senders.own.position], { reply: true });
-    }
-    if (isWaiting) {
-      // The bridges have the messages, but have not confirmed that other zones have them.
-      for (const name of bridges)
-        if (!lagging.includes(name)) reports.send(name, [senders.own.position], { reply: true });
-    }
-    const isUrgent = isSmall && (lagging.length > 0 || isWaiting) && now - this.#changedAt < gapMs;
+    const asked = new Set(silent);
+    if (!isSmall && senders.own.last > 0 && (!subscription.isActive || isWaiting)) asked.add(to);
+    // The bridges have the messages, but have not confirmed that other zones have them.
+    if (isWaiting) for (const name of bridges) asked.add(name);
+    outflow.poll([...asked]);
+    const isLost = isWaiting || silent.some((name) => !carrier.isOpen(name));
+    const isUrgent = isSmall && isLost && now - this.#changedAt < gapMs;
     if (!isUrgent) this.#intervalMs = Math.min(lastCompareMs, this.#intervalMs * 2);
-    supply.limitMemory();
+  }
+
+  /** Sends a member the messages that its report lacks, and asks it for those that this node lacks. */
+  onPositions(from: string, { subscribed, reply, range, positions }: Positions, now: number): void {
+    const { senders, subscription, reports, zones, supply, outflow } = this.#parts;
+    const isFar = isElsewhere(from, this.#context);
+    const lacking: Position[] = [];
+    const seen = new Set<string>();
+    for (const position of positions) {
+      const { sender, generation, last } = position;
+      seen.add(`${sender} ${generation}`);
+      if (sender === this.#context.name) outflow.onPosition(from, position, subscribed, now);
+      if (isFar) zones.onPosition(from, position, now);
+      const feed = subscription.learn(from, position, now);
+      if (!feed) continue;
+      if (feed.last > last) {
+        if (subscribed && feed === senders.own) outflow.resend(from, position, range !== undefined, now);
+        else if (subscribed) supply.send(from, feed, last + 1, position.next, now);
+      } else if (feed.last < last) lacking.push(feed.position);
+    }
+    if (range && subscribed) {
+      for (const feed of senders.feeds()) {
+        const isListed = seen.has(`${feed.sender} ${feed.generation}`);
+        if (!isListed && feed.sender !== from && isWithin(feed.sender, range)) supply.send(from, feed, 1, 0, now);
+      }
+    }
+    if (lacking.length > 0) reports.send(from, lacking, { reply: false });
+    else if (reply) {
+      outflow.flush(now);
+      const held = positions.flatMap(({ sender, generation }) => senders.find(sender, generation)?.position ?? []);
+      reports.send(from, held, { reply: false });
+    }
   }
 
   #pick(targets: readonly string[]): string {

@@ -2,6 +2,7 @@
 import { channelMessageType } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, isAble } from "@hearsay/mesh/capable-peers";
+import { connectionRevision } from "@hearsay/mesh/connections/contract";
 import type { Extension, ExtensionFactory, Scope, ZoneScope } from "@hearsay/mesh/extension";
 import { zoneIn } from "@hearsay/mesh/own-zone";
 import type { Tags } from "@hearsay/serf";
@@ -19,6 +20,8 @@ export function channelsExtension(settings: Partial<ChannelSettings> = {}): Exte
 export class ChannelsExtension extends Channels implements Extension {
   readonly label = "channels";
   readonly types = types;
+  readonly frameTypes = types;
+  readonly mayDetour = true;
   readonly #scope: Scope;
   readonly #state: StateExtension;
 
@@ -48,13 +51,21 @@ export class ChannelsExtension extends Channels implements Extension {
     const [isAlive, wasAlive] = [isAble(peer, letter), isAble(before, letter)];
     if (kind !== "zone" && !zone.has(name)) {
       if (isAlive !== wasAlive) this.onBridge(name, isAlive, now);
-    } else if (!isAlive) this.onPeerGone(name, isGone, now);
-    else if (!wasAlive) super.onPeer(name, now);
+      return;
+    }
+    // The subscriptions of a member that has restarted with another revision are learned in the other way.
+    const isOther = peer !== undefined && before !== undefined && isListed(peer) !== isListed(before);
+    if (!isAlive || isOther) this.onPeerGone(name, isGone || isOther, now);
+    if (isAlive && (!wasAlive || isOther)) super.onPeer(name, now);
   }
 
   onMessage({ name }: CapablePeer, body: Uint8Array, now: number): boolean {
     this.handlePacket(name, body, now);
     return true;
+  }
+
+  onFrame(from: CapablePeer, body: Uint8Array, now: number): boolean {
+    return this.onMessage(from, body, now);
   }
 
   override handleTimeout(now: number): void {
@@ -70,6 +81,10 @@ export class ChannelsExtension extends Channels implements Extension {
   }
 }
 
+function isListed(peer: CapablePeer | undefined): boolean {
+  return (peer?.revision ?? 0) >= connectionRevision;
+}
+
 function zonePeers(scope: ZoneScope): ChannelPeers {
   const { name, peers, zone } = scope;
   return {
@@ -77,6 +92,9 @@ function zonePeers(scope: ZoneScope): ChannelPeers {
     zone,
     living: () => peers.living(Capability.channels),
     isAlive: (peer) => isAble(peers.find(peer), Capability.channels),
+    ...(scope.revision >= connectionRevision
+      ? { isListed: (peer: string) => isListed(peers.find(peer)), connections: () => scope.connections }
+      : {}),
     wallAt: (now) => scope.wallAt(now),
     zoneOf: (peer) => (peer === name || peers.find(peer)?.can.includes(Capability.zones) ? zone.of(peer) : undefined),
   };

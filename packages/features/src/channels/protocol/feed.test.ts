@@ -157,7 +157,7 @@ test("the first record shows the number of a feed that begins at an unknown mess
 test("pauses of this node prolong a wait by at most ten seconds", () => {
   const feed = new Feed("a", 1, 0);
   feed.notePause(3000);
-  feed.gap = { last: 0, since: 0, pausedMs: 0 };
+  feed.gap = { last: 0, next: 2, since: 0, waitMs: 0, pausedMs: 0 };
   feed.notePause(4000);
   expect([feed.pausedMs, feed.gap.pausedMs]).toEqual([7000, 4000]);
   feed.notePause(9000);

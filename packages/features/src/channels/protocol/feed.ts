@@ -31,7 +31,19 @@ export interface FeedPlace {
 
 interface Stored extends ChannelRecord {
   readonly at: number;
+  /** Payload bytes of the feed before this record. Set when all earlier records have arrived. */
+  offset: number;
 }
+
+/** The place before a dropped message, and when that message and the last one before the next mark were stored: ms. */
+export interface Mark extends FeedPlace {
+  readonly at: number;
+  until: number;
+}
+
+/** Dropped messages within this time share a mark: ms. Beyond `maxMarks`, the two closest marks are merged. */
+const markMs = 100;
+const maxMarks = 32;
 
 /** In a `FeedPlace`: the first record that arrives shows the number. */
 export const unknownSeq = -1;
@@ -42,15 +54,28 @@ const maxBeyondGap = 4096;
 /** Longest time that is added to a wait for other members if this node pauses: ms. An overloaded one does so all the time. */
 const maxPausedMs = 10_000;
 
+/** Records after `last` that no member has offered, although later ones exist. */
+export interface Gap {
+  readonly last: number;
+  /** The first later record that a member holds. */
+  next: number;
+  /** Since when they are missing, and how long this node waits for them: ms. */
+  readonly since: number;
+  waitMs: number;
+  pausedMs: number;
+}
+
 export class Feed {
   readonly sender: string;
-  /** Generation of the sender's process. It can change only in this node's own feed. */
+  /** Generation of the sender's process. See `generationAbove`. */
   generation: number;
   readonly createdAt: number;
   /** Pauses of this node since `createdAt`: ms, up to a limit. */
   pausedMs = 0;
-  /** Since when no member is known to hold the record after `last`. Undefined if some member may hold it. */
-  gap: { readonly last: number; readonly since: number; pausedMs: number } | undefined;
+  /** Undefined if some member is known to hold the record after `last`, or none a later one. */
+  gap: Gap | undefined;
+  /** When the dropped messages were stored, so that a subscription that is announced late can count them. */
+  marks: Mark[] | undefined;
   /** Highest index of a record that any member is known to hold, and the number of its message. */
   known: FeedPlace;
   /** Number of the last message that was delivered, or counted as missed. */
@@ -66,10 +91,13 @@ export class Feed {
   #last: number;
   /** The last record that was read. */
   #read: FeedPlace;
-  /** Indexes at which complete messages end: those that are kept, and of these, those that were not read yet. */
-  readonly #ends: number[] = [];
-  readonly #unread: number[] = [];
+  /** Number of complete messages that are kept. */
+  #count = 0;
+  /** Index at which the last complete message ends. */
+  #lastEnd = 0;
   #bytes = 0;
+  /** See `Stored.offset`: that of the record after `last`. */
+  #offset = 0;
 
   /** @param position the feed begins after it */
   constructor(sender: string, generation: number, now: number, position: FeedPlace = { index: 0, seq: 0 }) {
@@ -119,6 +147,23 @@ export class Feed {
     return this.#bytes;
   }
 
+  /** Number of records held. */
+  get size(): number {
+    return this.#records.size;
+  }
+
+  /** Number of kept messages with records after this index. */
+  messagesAfter(index: number): number {
+    if (index >= this.#last) return 0;
+    const next = this.#records.get(Math.max(index + 1, this.#first));
+    return next ? this.#records.get(this.#last)!.seq - next.seq + 1 : 0;
+  }
+
+  /** Payload bytes of the kept records after this index. */
+  bytesAfter(index: number): number {
+    return this.#offset - (this.#records.get(Math.max(index + 1, this.#first))?.offset ?? this.#offset);
+  }
+
   /** Whether the feed has all records that any member is known to hold. */
   get isComplete(): boolean {
     return this.#last >= this.known.index;
@@ -139,12 +184,20 @@ export class Feed {
    * @param before the position is before this index
    */
   positionAt(time: number, before = Number.POSITIVE_INFINITY): Position {
-    const isEarlier = (index: number) => index < before && this.#records.get(index)!.at < time;
-    const end = this.#ends.findLast(isEarlier) ?? this.#first - 1;
+    let end = Math.min(this.#last, before - 1);
+    for (let one = this.#records.get(end); one && !(one.isEnd && one.at < time); ) one = this.#records.get(--end);
+    end = Math.max(end, this.#first - 1);
     const { sender, generation } = this;
     const next = this.#records.get(end + 1)?.seq ?? Math.max(0, this.#read.seq) + 1;
     const seq = this.#records.get(end)?.seq ?? next - 1;
     return { sender, generation, first: end + 1, last: end, seq, next: 0 };
+  }
+
+  /** Like `positionAt`, but before the messages that were dropped although they were stored since this time. */
+  startAt(time: number, before?: number): Position {
+    const position = this.positionAt(time, before);
+    const mark = position.last < this.#first ? this.marks?.find(({ until }) => until >= time) : undefined;
+    return mark ? { ...position, first: mark.index + 1, last: mark.index, seq: mark.seq } : position;
   }
 
   /** This node was paused: it waits longer for other members, whose packets it has not read yet. */
@@ -165,8 +218,9 @@ export class Feed {
   /** Stores a record. Returns false if it is known already, or too far ahead. */
   add(index: number, record: ChannelRecord, now: number): boolean {
     if (index <= this.#last || index > this.#last + maxBeyondGap || this.#records.has(index)) return false;
-    this.#records.set(index, { ...record, at: now - (record.ageMs ?? 0) });
-    this.#bytes += record.bytes.length;
+    const { seq, isEnd, bytes } = record;
+    this.#records.set(index, { seq, isEnd, bytes, at: now - (record.ageMs ?? 0), offset: 0 });
+    this.#bytes += bytes.length;
     if (this.#read.seq === unknownSeq && index === this.#first) {
       this.#read = { index: index - 1, seq: record.seq - 1 };
       this.counted = record.seq - (this.lacksStart ? 2 : 1);
@@ -180,8 +234,7 @@ export class Feed {
   skipTo(index: number, now: number): void {
     if (index <= this.#last + 1) return;
     for (const old of [...this.#records.keys()]) if (old < index) this.#forget(old);
-    this.#ends.length = 0;
-    this.#unread.length = 0;
+    this.#count = 0;
     this.#first = index;
     this.#last = index - 1;
     this.#read = { index: index - 1, seq: this.#read.seq };
@@ -193,18 +246,23 @@ export class Feed {
   rewind({ index, seq }: FeedPlace): void {
     this.#read = { index: Math.max(index, this.#first - 1), seq };
     this.counted = seq;
-    this.#unread.splice(0, this.#unread.length, ...this.#ends.filter((end) => end > index));
   }
 
   /** Reads the next complete message. Undefined if there is none yet. */
   read(): FeedMessage | undefined {
-    const end = this.#unread.shift();
-    if (end === undefined) return undefined;
-    const parts: Uint8Array[] = [];
-    for (let index = this.#read.index + 1; index <= end; index++) parts.push(this.#records.get(index)!.bytes);
-    const { seq, at } = this.#records.get(end)!;
-    this.#read = { index: end, seq };
-    return { index: end, seq, value: parts.length === 1 ? parts[0]! : concat(parts), at };
+    const start = this.#read.index + 1;
+    // Most calls during a long message end here.
+    if (start > this.#lastEnd) return undefined;
+    let end = start;
+    let last = this.#records.get(end)!;
+    if (last.isEnd) {
+      this.#read = { index: end, seq: last.seq };
+      return { index: end, seq: last.seq, value: last.bytes, at: last.at };
+    }
+    const parts = [last.bytes];
+    while (!last.isEnd) parts.push((last = this.#records.get(++end)!).bytes);
+    this.#read = { index: end, seq: last.seq };
+    return { index: end, seq: last.seq, value: concat(parts), at: last.at };
   }
 
   /**
@@ -213,21 +271,44 @@ export class Feed {
    */
   evict(now: number, retention: Retention, keepFrom = Number.POSITIVE_INFINITY): void {
     const limit = Math.min(keepFrom - 1, this.#read.index);
-    for (let end = this.#ends[0]; end !== undefined && end <= limit; end = this.#ends[0]) {
-      const isOld = now - this.#records.get(end)!.at > retention.maxAgeMs;
-      if (!isOld && this.#ends.length <= retention.maxMessages && this.#bytes <= retention.maxBytes) return;
-      this.droppedAt = this.#records.get(end)!.at;
+    while (this.#count > 0 && this.#first <= limit) {
+      const isWithin = this.#count <= retention.maxMessages && this.#bytes <= retention.maxBytes;
+      let end = this.#first;
+      let last = this.#records.get(end)!;
+      if (isWithin && now - last.at <= retention.maxAgeMs) return;
+      while (!last.isEnd) last = this.#records.get(++end)!;
+      if (end > limit || (isWithin && now - last.at <= retention.maxAgeMs)) return;
+      this.droppedAt = last.at;
+      this.#mark(last);
       while (this.#first <= end) this.#forget(this.#first++);
-      this.#ends.shift();
+      this.#count--;
     }
+  }
+
+  /** Notes the time of the oldest message before it is dropped. */
+  #mark({ seq, at }: Stored): void {
+    this.marks ??= [];
+    const { marks } = this;
+    const latest = marks[marks.length - 1];
+    if (latest && at - latest.at < markMs) {
+      latest.until = at;
+      return;
+    }
+    marks.push({ index: this.#first - 1, seq: seq - 1, at, until: at });
+    if (marks.length <= maxMarks) return;
+    const spans = marks.slice(1).map(({ until }, i) => until - marks[i]!.at);
+    const i = spans.indexOf(Math.min(...spans));
+    marks[i]!.until = marks.splice(i + 1, 1)[0]!.until;
   }
 
   #advance(): void {
     for (let next = this.#records.get(this.#last + 1); next; next = this.#records.get(this.#last + 1)) {
       this.#last++;
+      next.offset = this.#offset;
+      this.#offset += next.bytes.length;
       if (!next.isEnd) continue;
-      this.#ends.push(this.#last);
-      if (this.#last > this.#read.index) this.#unread.push(this.#last);
+      this.#count++;
+      this.#lastEnd = this.#last;
     }
   }
 
@@ -239,8 +320,17 @@ export class Feed {
   }
 }
 
+/** Parts that follow each other in one buffer are not copied. */
 function concat(parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  const { buffer, byteOffset } = parts[0]!;
+  let length = 0;
+  let isBlock = true;
+  for (const part of parts) {
+    isBlock &&= part.buffer === buffer && part.byteOffset === byteOffset + length;
+    length += part.length;
+  }
+  if (isBlock) return new Uint8Array(buffer, byteOffset, length);
+  const all = new Uint8Array(length);
   let at = 0;
   for (const part of parts) {
     all.set(part, at);

@@ -1,15 +1,22 @@
 /** The members that have not answered this node's greeting in a channel. Each is greeted again until it answers or fails. */
 
 /** Longest time for which a channel waits for answers to its greetings: ms. A broken link must not stop it. */
-const answerMs = 3000;
+export const answerMs = 3000;
 /** Time between two greetings of a member that has not answered, during that time and after it: ms. */
-const greetEveryMs = 300;
-const greetLaterMs = 5000;
+export const greetEveryMs = 300;
+export const greetLaterMs = 5000;
+/**
+ * A member that answers later than this was probably paused, and has taken the beginning of the subscription for later than it was. It
+ * is greeted again: ms. After the second time, its answers are accepted: the network is that slow.
+ */
+export const lateMs = 1000;
+export const lateWaitMs = 2000;
 
 export class Greetings {
-  readonly #unanswered = new Set<string>();
+  /** Made at the first use: most channels greet no member. */
+  #unanswered: Set<string> | undefined;
   /** Members whose next greeting asks for the positions of all senders. */
-  readonly #asked = new Set<string>();
+  #asked: Set<string> | undefined;
   #greetAt = Number.POSITIVE_INFINITY;
   /** Until then the channel waits for members that have not answered. */
   #waitUntil = 0;
@@ -21,9 +28,14 @@ export class Greetings {
     return this.#greetAt;
   }
 
-  /** Whether a member that has not answered may be a subscriber. */
+  /** Whether all members have answered or failed. */
+  get isDone(): boolean {
+    return (this.#unanswered?.size ?? 0) === 0;
+  }
+
+  /** Whether the channel waits for a member that has not answered. */
   isWaiting(now: number): boolean {
-    return this.#unanswered.size > 0 && now < this.#waitUntil;
+    return !this.isDone && now < this.#waitUntil;
   }
 
   /** When the last member answered; Infinity while the channel waits for one. */
@@ -33,11 +45,12 @@ export class Greetings {
 
   /** Whether this member has not answered yet. */
   has(name: string): boolean {
-    return this.#unanswered.has(name);
+    return this.#unanswered?.has(name) === true;
   }
 
   /** Greets a member at this time, or earlier with others. */
   add(name: string, at: number): void {
+    this.#unanswered ??= new Set();
     this.#unanswered.add(name);
     this.#greetAt = Math.min(this.#greetAt, at);
   }
@@ -50,8 +63,7 @@ export class Greetings {
 
   /** Greets these members at once, and waits for their answers. */
   addAll(names: Iterable<string>, now: number): void {
-    for (const name of names) this.#unanswered.add(name);
-    this.#greetAt = now;
+    for (const name of names) this.add(name, now);
     this.#waitUntil = now + answerMs;
   }
 
@@ -64,6 +76,7 @@ export class Greetings {
 
   /** Asks a member for the positions of all senders. A greeting returns only its own one, and those of senders that are gone. */
   askForAll(name: string, now: number): void {
+    this.#asked ??= new Set();
     this.#asked.add(name);
     this.add(name, now);
   }
@@ -71,20 +84,21 @@ export class Greetings {
   /** A member has answered completely. */
   onAnswer(name: string, now: number): void {
     // A member that is to be asked for more has answered an earlier greeting.
-    if (!this.#asked.has(name) && this.#unanswered.delete(name)) this.#answeredAt = now;
+    if (!this.#asked?.has(name) && this.#unanswered?.delete(name)) this.#answeredAt = now;
   }
 
   remove(name: string): void {
-    this.#unanswered.delete(name);
-    this.#asked.delete(name);
+    this.#unanswered?.delete(name);
+    this.#asked?.delete(name);
   }
 
   /** The members that are greeted now. `all`: the greeting asks for the positions of all senders. */
   take(isAlive: (name: string) => boolean, now: number): { readonly name: string; readonly all: boolean }[] {
-    for (const name of this.#unanswered) if (!isAlive(name)) this.#unanswered.delete(name);
+    for (const name of this.#unanswered ?? []) if (!isAlive(name)) this.#unanswered!.delete(name);
+    const names = [...(this.#unanswered ?? [])];
     const pauseMs = now < this.#waitUntil ? greetEveryMs : greetLaterMs;
-    this.#greetAt = this.#unanswered.size > 0 ? now + pauseMs : Number.POSITIVE_INFINITY;
+    this.#greetAt = names.length > 0 ? now + pauseMs : Number.POSITIVE_INFINITY;
     // Members of earlier versions do not answer if `all` is set, so it is sent once.
-    return [...this.#unanswered].map((name) => ({ name, all: this.#asked.delete(name) }));
+    return names.map((name) => ({ name, all: this.#asked?.delete(name) === true }));
   }
 }

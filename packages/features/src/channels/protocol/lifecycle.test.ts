@@ -7,6 +7,7 @@ import { type Member, Zones } from "./testing/zoned-channels.ts";
 const publish = (node: { machine: Node["machine"] }, now: number, ...list: string[]) =>
   list.map((text) => node.machine.publish("x", value(text), now)!);
 
+// A record counts as at least 64 bytes.
 describe("a member", () => {
   it("remembers a subscriber that has failed, but not one that does not return", () => {
     const pool = new Pool(2);
@@ -29,7 +30,7 @@ describe("a member", () => {
     publish(a, pool.now, "1");
     pool.run(100);
     b.machine.unsubscribe("x");
-    expect([b.machine.bytes, a.machine.bytes]).toEqual([0, 1]);
+    expect([b.machine.bytes, a.machine.bytes]).toEqual([0, 64]);
     const ids = publish(a, pool.now, "2");
     pool.run(20);
     pool.packets = 0;
@@ -64,7 +65,7 @@ describe("a member", () => {
     pool.run(100);
     publish(a, pool.now, "1");
     pool.run(1900);
-    expect([a.machine.bytes, b.machine.bytes]).toEqual([1, 1]);
+    expect([a.machine.bytes, b.machine.bytes]).toEqual([64, 64]);
     pool.run(1200);
     expect([a.machine.bytes, b.machine.bytes]).toEqual([0, 0]);
     pool.run(110_000);
@@ -140,19 +141,19 @@ describe("the memory of a node", () => {
     expect(texts(b)).toEqual(["kept"]);
   });
 
-  it("may exceed its limit by messages that no subscriber has", () => {
+  it("closes the window when it is full of messages that no subscriber has", () => {
     const pool = new Pool(2, { maxTotalBytes: 10_000 });
     const [a, b] = pool.nodes as [Node, Node];
     b.machine.subscribe("x", pool.now);
     a.machine.publish("x", value("1"), pool.now);
     pool.run(100);
     a.mute.add(b);
-    for (let i = 0; i < 100; i++) a.machine.publish("x", new Uint8Array(1000), pool.now);
+    const ids = Array.from({ length: 100 }, () => a.machine.publish("x", new Uint8Array(1000), pool.now));
     pool.run(100);
-    expect(a.machine.bytes).toBeGreaterThanOrEqual(100_000);
+    expect([a.machine.bytes, ids.indexOf(undefined)]).toEqual([11_000, 11]);
     a.mute.clear();
     pool.run(5000);
-    expect(b.received).toHaveLength(101);
+    expect(b.received).toHaveLength(12);
   });
 });
 
@@ -169,7 +170,7 @@ describe("a bridge", () => {
     const { pool, bridge, a, far } = setUp();
     const ids = publish(a, pool.now, "1", "2");
     pool.run(1500);
-    expect([ids.every((id) => a.published.has(id)), bridge.machine.bytes, bridge.received]).toEqual([true, 2, []]);
+    expect([ids.every((id) => a.published.has(id)), bridge.machine.bytes, bridge.received]).toEqual([true, 128, []]);
     expect(far.received.map(({ from, seq }) => [from, seq])).toEqual([
       [a.name, 1],
       [a.name, 2],
@@ -190,7 +191,7 @@ describe("a bridge", () => {
     };
     expect([keeps(false), keeps(true)]).toEqual([
       [0, 0],
-      [1, 1],
+      [64, 1],
     ]);
   });
 
@@ -207,7 +208,7 @@ describe("a bridge", () => {
     bridge.machine.unsubscribe("x");
     publish(a, pool.now, "later");
     pool.run(200);
-    expect([bridge.received.length, bridge.machine.bytes]).toEqual([1, 11]);
+    expect([bridge.received.length, bridge.machine.bytes]).toEqual([1, 192]);
   });
 
   it.each<[string, use: (a: Member, now: number) => void, end: (a: Member) => void]>([

@@ -26,8 +26,8 @@ test("a message has at most the bytes that a sender may keep", () => {
   );
 });
 
-test("a node uses at most 1024 channels, and again others when those are not used any more", () => {
-  const channels = start({ maxAgeMs: 1000 });
+test("a node uses at most 1024 channels of several zones, and again others when those are not used any more", () => {
+  const channels = start({ maxAgeMs: 1000 }, { name: "me.a", others: { bridges: () => [] } });
   for (let i = 0; i < 1024; i++) channels.subscribe(`x${i}`, 0);
   expect(() => channels.subscribe("more", 0)).toThrow(new RangeError("channel: there are 1024 already"));
   channels.subscribe("x5", 0);

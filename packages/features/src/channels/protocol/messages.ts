@@ -5,12 +5,14 @@
  *     digest     checksum of the positions                             comparison of two subscribers
  *     positions  subscribed, reply, greeting, more, range, positions   what the sender holds, and so what it lacks
  *     data       sender, generation, first, index, segment, reply, records
+ *     run        the same, with the sizes of the records               only in frames: the payloads follow the array as one block
+ *     ack        generation, last                                      the answer to a run of the receiver's own records
  *
  * A message of a channel is one record, or several if it is too large for a packet. The records of a sender have consecutive
  * indexes. Only Hearsay nodes exchange these messages. In channels over several zones, each structure has further fields at its end.
  */
 import { channelMessageType } from "@hearsay/core";
-import { Reader, Writer } from "@hearsay/wire";
+import { Reader, utf8Length, Writer } from "@hearsay/wire";
 
 /** What a member does in a channel over several zones. */
 export interface Part {
@@ -93,6 +95,8 @@ export interface Data {
    * all dropped: ms. 0: there was none.
    */
   readonly droppedMs?: number;
+  /** Whether it has arrived as a run. */
+  readonly isRun?: boolean;
 }
 
 export type ChannelMessage =
@@ -108,10 +112,11 @@ export type ChannelMessage =
       readonly part?: Part;
     }
   | { readonly type: "digest"; readonly channel: string; readonly checksum: number }
+  | { readonly type: "ack"; readonly channel: string; readonly generation: number; readonly last: number }
   | Positions
   | Data;
 
-const kinds = ["hello", "digest", "positions", "data"] as const;
+const kinds = ["hello", "digest", "positions", "data", "run", "ack"] as const;
 export const maxGeneration = 2 ** 52;
 export const maxIndex = 2 ** 48;
 const maxSegments = 1024;
@@ -119,12 +124,20 @@ const maxSegments = 1024;
 const fullText = "full";
 export const maxChannelNameBytes = 128;
 /** Bytes of a data message around its records, without the names. */
-export const dataOverhead = 48;
+const dataOverhead = 48;
 /** Bytes around the payload of one record. */
 export const recordOverhead = 14;
+/** Further bytes of a record over several zones, where it has an age. */
+export const ageBytes = 5;
+/** Largest run: bytes. */
+const maxRunBytes = 128 * 1024;
+
+/** Shared, because a new buffer costs more than a short message. */
+const writer = new Writer({ dialect: "new" });
 
 export function encodeChannelMessage(message: ChannelMessage): Uint8Array {
-  const writer = new Writer({ dialect: "new", initialBytes: 256 }).byte(channelMessageType);
+  writer.reset();
+  writer.byte(channelMessageType);
   const { type, channel } = message;
   const begin = (fields: number) =>
     writer
@@ -142,6 +155,9 @@ export function encodeChannelMessage(message: ChannelMessage): Uint8Array {
       break;
     case "digest":
       begin(1).uint(message.checksum);
+      break;
+    case "ack":
+      begin(2).uint(message.generation).uint(message.last);
       break;
     case "positions": {
       const { subscribed, reply, greeting, more, range, positions, helloAgeMs, isFull, part, passed } = message;
@@ -193,6 +209,43 @@ export function encodeChannelMessage(message: ChannelMessage): Uint8Array {
   return writer.finish();
 }
 
+/** The records must be consecutive, and of one zone. */
+export function encodeRun({ channel, sender, generation, first, index, segment, reply, records }: Data): Uint8Array {
+  writer.reset();
+  writer.byte(channelMessageType).array(11).uint(kinds.indexOf("run")).text(channel).text(sender);
+  writer.uint(generation).uint(first).uint(index);
+  writer
+    .uint(segment?.[0] ?? 0)
+    .uint(segment?.[1] ?? 0)
+    .bool(reply);
+  writer.uint(records[0]?.seq ?? 1).array(records.length);
+  for (const { bytes, isEnd } of records) writer.uint(2 * bytes.length + Number(isEnd));
+  for (const { bytes } of records) writer.raw(bytes);
+  return writer.finish();
+}
+
+/** Divides a run of records into packets of this size. Only the last one asks for a reply. */
+export function split(run: Data, maxBytes: number): Data[] {
+  const { records } = run;
+  const space = maxBytes - headBytes(run.channel, run.sender);
+  const overhead = recordOverhead + (run.droppedMs === undefined ? 0 : ageBytes);
+  const packets: Data[] = [];
+  for (let start = 0, end = 0; start < records.length; start = end) {
+    for (let left = space; end < records.length; end++) {
+      left -= records[end]!.bytes.length + overhead;
+      if (left < 0 && end > start) break;
+    }
+    const reply = run.reply && end === records.length;
+    packets.push({ ...run, index: run.index + start, reply, records: records.slice(start, end) });
+  }
+  return packets;
+}
+
+/** Most bytes of a data message around its records. */
+export function headBytes(channel: string, sender: string): number {
+  return dataOverhead + utf8Length(channel) + utf8Length(sender);
+}
+
 function writePart(writer: Writer, { isBridge, isUser }: Part): Writer {
   return writer.uint(Number(isBridge) + 2 * Number(isUser));
 }
@@ -215,7 +268,7 @@ export function decodeChannelMessage(bytes: Uint8Array): ChannelMessage | undefi
 
 function decodeFields(
   reader: Reader,
-  type: ChannelMessage["type"],
+  type: (typeof kinds)[number],
   channel: string,
   fields: number,
 ): ChannelMessage | undefined {
@@ -226,6 +279,10 @@ function decodeFields(
     return { type, channel, subscribed, ageMs, all, ...(fields > 3 ? { part: readPart(reader) } : {}) };
   }
   if (type === "digest") return fields === 1 ? { type, channel, checksum: reader.uint(0xffff_ffff) } : undefined;
+  if (type === "ack")
+    return fields === 2
+      ? { type, channel, generation: reader.uint(maxGeneration), last: reader.uint(maxIndex) }
+      : undefined;
   if (type === "positions") {
     if (fields !== 7 && fields !== 10) return undefined;
     const [subscribed, reply, greeting] = [reader.bool(), reader.bool(), reader.bool()];
@@ -247,12 +304,34 @@ function decodeFields(
   const [first, index] = [reader.uint(maxIndex), reader.uint(maxIndex)];
   const [number, count] = [reader.uint(maxSegments), reader.uint(maxSegments)];
   const reply = reader.bool();
-  const records = Array.from({ length: reader.array() }, () => decodeRecord(reader));
-  if (!records.every((record) => record !== undefined) || sender === "" || first === 0 || index < first)
-    return undefined;
   const segment = count === 0 ? undefined : ([number, count] as const);
+  if (sender === "" || first === 0 || index < first) return undefined;
+  if (type === "run") {
+    const records = fields === 9 ? decodeBlock(reader) : undefined;
+    return records && { type: "data", channel, sender, generation, first, index, segment, reply, records, isRun: true };
+  }
+  const records = Array.from({ length: reader.array() }, () => decodeRecord(reader));
+  if (!records.every((record) => record !== undefined)) return undefined;
   const message = { type, channel, sender, generation, first, index, segment, reply, records };
   return fields === 8 ? message : { ...message, droppedMs: reader.uint(maxIndex) };
+}
+
+/** The records of a run. They share one copy of the block. */
+function decodeBlock(reader: Reader): ChannelRecord[] | undefined {
+  let seq = reader.uint(maxIndex);
+  if (seq === 0 || reader.remaining > maxRunBytes) return undefined;
+  const sizes: number[] = [];
+  for (let count = reader.array(); count > 0; count--) sizes.push(reader.uint(2 * maxRunBytes));
+  const block = new Uint8Array(reader.bytes.subarray(reader.offset, reader.end));
+  reader.offset = reader.end;
+  let at = 0;
+  const records = sizes.map((size) => {
+    const isEnd = (size & 1) === 1;
+    const bytes = sizes.length === 1 ? block : block.subarray(at, at + (size >> 1));
+    at += size >> 1;
+    return { seq: isEnd ? seq++ : seq, isEnd, bytes };
+  });
+  return at === block.length ? records : undefined;
 }
 
 function decodePosition(reader: Reader): Position | undefined {
@@ -290,6 +369,23 @@ export function generationLimit(wallMs: number): number {
 }
 
 export function highestGenerationIn(message: ChannelMessage): number {
-  if (message.type === "data") return message.generation;
+  if (message.type === "data" || message.type === "ack") return message.generation;
   return message.type === "positions" ? message.positions.reduce((most, one) => Math.max(most, one.generation), 0) : 0;
+}
+
+/**
+ * A process that must raise its generation adds a multiple of this prime, so that subscribers recognise the messages that they have
+ * received under the lower one. Generations are times in ms: those of two processes are congruent by a chance of 1 in 16 million.
+ */
+const generationStep = 16_777_213;
+
+export function isSameProcess(a: number, b: number): boolean {
+  return a === b || (a - b) % generationStep === 0;
+}
+
+/** The generation that a process takes in order to supersede another one. */
+export function generationAbove(other: number, own: number): number {
+  const raised = own + Math.ceil((other - own) / generationStep) * generationStep;
+  // Near the limit, or at the own generation, the other one is forged.
+  return raised > other && raised < maxGeneration / 2 ? raised : other + 1;
 }

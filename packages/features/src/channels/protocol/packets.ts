@@ -1,26 +1,19 @@
-/** Writes the records of a feed into packets. */
+/** Writes the records of a feed into messages of the size of a packet or a frame. */
 import type { Feed } from "./feed.ts";
-import { type ChannelRecord, type Data, dataOverhead, recordOverhead } from "./messages.ts";
+import { ageBytes, type ChannelRecord, type Data, headBytes, recordOverhead, split } from "./messages.ts";
 import type { ChannelContext } from "./types.ts";
 
 export class DataPackets {
+  /** Payload bytes that fit into a packet with one record of this node. */
+  readonly maxRecordBytes: number;
   readonly #channel: string;
   readonly #context: ChannelContext;
 
   constructor(channel: string, context: ChannelContext) {
     this.#channel = channel;
     this.#context = context;
-  }
-
-  /** Payload bytes that fit into a packet with one record. */
-  get maxRecordBytes(): number {
-    const names = 3 * (this.#channel.length + this.#context.name.length);
-    return Math.max(64, this.#context.maxBytes - dataOverhead - this.#recordOverhead - names);
-  }
-
-  /** See `recordOverhead`. Over several zones, records have an age. */
-  get #recordOverhead(): number {
-    return recordOverhead + (this.#context.others ? 5 : 0);
+    const around = headBytes(channel, context.name) + recordOverhead + (context.others ? ageBytes : 0);
+    this.maxRecordBytes = Math.max(64, context.maxBytes - around);
   }
 
   /**
@@ -28,41 +21,38 @@ export class DataPackets {
    * @param most largest number of packets
    */
   write(feed: Feed, from: number, to: number, most: number, now: number): Data[] {
+    const { maxBytes } = this.#context;
+    const run = this.run(feed, from, to, most * maxBytes, now);
+    return run ? split({ ...run, reply: false }, maxBytes).slice(0, most) : [];
+  }
+
+  /** One message with the first of these records that fit into this many bytes. Undefined if the feed holds none. */
+  run(feed: Feed, from: number, to: number, bytes: number, now: number): Data | undefined {
     const { sender, generation, first } = feed;
     const isWide = this.#context.others !== undefined;
-    const overhead = this.#recordOverhead;
-    const packets: Data[] = [];
-    let records: ChannelRecord[] = [];
-    let bytes = 0;
-    let start = Math.max(from, first);
-    const close = (next: number) => {
-      if (records.length > 0)
-        packets.push({
-          type: "data",
-          channel: this.#channel,
-          sender,
-          generation,
-          first,
-          index: start,
-          segment: undefined,
-          reply: false,
-          records,
-          ...(isWide ? { droppedMs: droppedMs(feed, now) } : {}),
-        });
-      records = [];
-      bytes = 0;
-      start = next;
-    };
-    for (let index = start; index <= to && packets.length < most; index++) {
-      const one = feed.record(index);
+    const records: ChannelRecord[] = [];
+    const index = Math.max(from, first);
+    for (let left = bytes; index + records.length <= to; ) {
+      const one = feed.record(index + records.length);
       if (!one) break;
-      const size = one.bytes.length + overhead;
-      if (records.length > 0 && bytes + size > this.maxRecordBytes + overhead) close(index);
+      left -= one.bytes.length + recordOverhead;
+      if (left < 0 && records.length > 0) break;
       records.push(isWide ? { ...one, ageMs: ageOf(one.at, now) } : one);
-      bytes += size;
     }
-    if (packets.length < most) close(0);
-    return packets;
+    if (records.length === 0) return undefined;
+    const channel = this.#channel;
+    const run: Data = {
+      type: "data",
+      channel,
+      sender,
+      generation,
+      first,
+      index,
+      segment: undefined,
+      reply: true,
+      records,
+    };
+    return isWide ? { ...run, droppedMs: droppedMs(feed, now) } : run;
   }
 }
 

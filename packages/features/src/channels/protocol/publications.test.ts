@@ -9,9 +9,14 @@ function setUp(limits = {}) {
   const retention = { maxMessages: 3, maxBytes: 100, maxAgeMs: 1000, ...limits };
   const feed = new Feed("me", 1, 0);
   const onPublished = (id: number) => void published.push(id);
-  const publications = new Publications(feed, { retention, onPublished } as unknown as ChannelContext);
+  const publications = new Publications("x", feed, {
+    retention,
+    onPublished,
+    onSpace() {},
+    carrier: {},
+  } as unknown as ChannelContext);
   const add = (id: number, now = 0, size = 1) => {
-    const isAdded = publications.add(id, new Uint8Array(size).fill(id), 10, now);
+    const isAdded = publications.add(id, new Uint8Array(size).fill(id), 0, 10, now);
     // This node's own subscription.
     while (feed.read());
     return isAdded;
@@ -21,22 +26,21 @@ function setUp(limits = {}) {
 
 test("a message is sent at once, unless others wait for their subscribers: then they are collected for 2 ms", () => {
   const { publications, add } = setUp();
-  expect(publications.nextDeadline).toBe(Number.POSITIVE_INFINITY);
+  expect(publications.sendAt).toBe(Number.POSITIVE_INFINITY);
   add(1, 10);
-  expect([publications.nextDeadline, publications.unsentFrom]).toEqual([10, 1]);
+  expect([publications.sendAt, publications.unsentFrom]).toEqual([10, 1]);
   publications.onSent();
-  expect([publications.nextDeadline, publications.unsentFrom]).toEqual([Number.POSITIVE_INFINITY, 2]);
+  expect([publications.sendAt, publications.unsentFrom]).toEqual([Number.POSITIVE_INFINITY, 2]);
   add(2, 20);
   add(3, 21);
-  expect(publications.nextDeadline).toBe(22);
+  expect(publications.sendAt).toBe(22);
 });
 
-test("a message is divided into records, and its bytes are copied", () => {
+test("a message is divided into records", () => {
   const { feed, publications } = setUp();
   const value = Uint8Array.from({ length: 20 }, (_, i) => i);
-  publications.add(1, value, 10, 0);
-  publications.add(2, new Uint8Array(0), 10, 0);
-  value.fill(99);
+  publications.add(1, value, 0, 10, 0);
+  publications.add(2, new Uint8Array(0), 0, 10, 0);
   const records = [1, 2, 3].map((index) => feed.record(index)!);
   expect(records.map(({ seq, isEnd, bytes }) => [seq, isEnd, bytes[0], bytes.length])).toEqual([
     [1, false, 0, 10],
@@ -77,8 +81,8 @@ test("no more messages are taken than the retention allows, until some are confi
   // Twice the size that is kept may wait.
   const large = setUp({ maxMessages: 99 });
   expect([1, 2, 3, 4].map((id) => large.add(id, 0, 60))).toEqual([true, true, true, false]);
-  // What others have makes room at once.
   large.publications.confirm(large.feed.last);
+  large.publications.settle(true, 0);
   expect(large.add(4, 0, 60)).toBe(true);
 });
 

@@ -1,54 +1,114 @@
-/** The messages that this node publishes in a channel, until enough other members hold them. */
+/**
+ * The messages that this node publishes in a channel, until enough other members hold them. The window is as large as the retention,
+ * and waits for the slowest subscriber, so that no message is dropped that a subscriber still needs.
+ */
+import { Fifo } from "@hearsay/core";
 import type { Feed } from "./feed.ts";
 import type { ChannelContext } from "./types.ts";
 
 /** Time in which published messages are collected for one packet: ms. */
 const collectMs = 2;
+/** Longest time for which a message waits for subscribers: ms. */
+export const publishLimitMs = 30_000;
+/** Interval at which a full window is checked: ms. */
+const checkMs = 100;
+/** A subscriber holds up the window if it lacks a message of this age, and another subscriber has all: ms. */
+const slowMs = 250;
+/** A subscriber that has done so for `patienceMs` within `periodMs` is left behind, until that period is over and it has caught up: ms. */
+const patienceMs = 5000;
+const periodMs = 60_000;
 
 interface Pending {
   readonly id: number;
   /** Index of the last record of the message. */
   readonly index: number;
+  /** Number of subscribers that it waits for; 0: one, if there is any. */
+  readonly receivers: number;
+  readonly at: number;
+}
+
+/** What this node knows of one subscriber. */
+export class Receiver {
+  /** Up to which index it holds the records, and up to which they were sent to it. */
+  held = 0;
+  sent = 0;
+  /** When it last confirmed a frame, and when frames were last sent again: ms. */
+  ackedAt = Number.NEGATIVE_INFINITY;
+  resentAt = Number.NEGATIVE_INFINITY;
+  /** For how long it has held up the window, and since when that is counted: ms. */
+  heldUpMs = 0;
+  heldUpSince = Number.NEGATIVE_INFINITY;
 }
 
 export class Publications {
+  readonly #channel: string;
   readonly #feed: Feed;
   readonly #context: ChannelContext;
-  /** Number and index of the last message. */
+  /** Number of the last message. */
   #seq: number;
-  #index: number;
   /** Index of the last record that was sent to the subscribers. */
   #sent: number;
   #sendAt = Number.POSITIVE_INFINITY;
   /** Highest index of a record that enough members hold. */
   #confirmed: number;
-  readonly #pending: Pending[] = [];
-  /** Up to which index each subscriber holds the records. */
-  readonly #held = new Map<string, number>();
+  /** Up to which index all subscribers hold the records that the window waits for. */
+  #slowest = Number.POSITIVE_INFINITY;
+  readonly #pending = new Fifo<Pending>();
+  /** Messages that wait for a certain number of subscribers. */
+  #demanding: Pending[] = [];
+  #receivers: Map<string, Receiver> | undefined;
+  /** While the window is full: the size of the refused message, and the time of the next check. */
+  #refusedBytes = 0;
+  #checkAt = Number.POSITIVE_INFINITY;
 
   /** @param feed this node's own feed */
-  constructor(feed: Feed, context: ChannelContext) {
+  constructor(channel: string, feed: Feed, context: ChannelContext) {
+    this.#channel = channel;
     this.#feed = feed;
     this.#context = context;
     this.#seq = feed.readSeq;
-    this.#index = feed.last;
     this.#sent = feed.last;
     this.#confirmed = feed.last;
   }
 
   /** Whether a message waits for other members. */
   get isPending(): boolean {
-    return this.#pending.length > 0;
+    return this.#pending.length > 0 || this.#demanding.length > 0;
   }
 
-  /** Index of the first record that no subscriber may have yet. */
+  /** Whether the window or a message waits for answers that the subscribers of a large group only give when they are asked. */
+  get needsAll(): boolean {
+    return this.#demanding.length > 0 || this.#checkAt < Number.POSITIVE_INFINITY;
+  }
+
+  /** Index at which the first message ends that still waits for subscribers. */
   get keepFrom(): number {
-    return this.#pending[0]?.index ?? Number.POSITIVE_INFINITY;
+    const none = Number.POSITIVE_INFINITY;
+    return Math.min(this.#pending.first?.index ?? none, this.#demanding[0]?.index ?? none);
   }
 
-  /** When the new messages are due to be sent: ms. */
-  get nextDeadline(): number {
+  /** Index of the first record that the window waits for. */
+  get windowFrom(): number {
+    return Math.min(this.keepFrom, this.#slowest + 1);
+  }
+
+  /** Number of kept messages that no other member is known to have. */
+  get unconfirmed(): number {
+    return this.#feed.messagesAfter(this.#confirmed);
+  }
+
+  /** When the new messages are due to be sent: ms. With connections, they are sent at the end of the turn. */
+  get sendAt(): number {
     return this.#sendAt;
+  }
+
+  /** When `handleTimeout` is due: ms. */
+  get nextDeadline(): number {
+    const none = Number.POSITIVE_INFINITY;
+    // Over several zones, a message waits for a bridge without a limit.
+    if (this.#context.others) return this.#checkAt;
+    const oldest = Math.min(this.#pending.first?.at ?? none, this.#demanding[0]?.at ?? none);
+    return Math.min(this.#checkAt, oldest + publishLimitMs);
   }
 
   /** Index of the first record that was not sent yet. */
@@ -56,26 +116,39 @@ export class Publications {
     return this.#sent + 1;
   }
 
-  /** Adds a message, in records of this size. Returns false if too many messages wait for a subscriber. */
-  add(id: number, value: Uint8Array, maxRecordBytes: number, now: number): boolean {
-    if (this.#isFull(value)) {
-      this.#feed.evict(now, this.#context.retention, this.#confirmed + 1);
-      if (this.#isFull(value)) return false;
+  /** Adds a message, in records of this size. Returns false if the window is full: `onSpace` follows. */
+  add(id: number, value: Uint8Array, receivers: number, maxRecordBytes: number, now: number): boolean {
+    if (this.#isFull(value.length)) {
+      this.#refusedBytes = value.length;
+      this.#checkAt = Math.min(this.#checkAt, now + checkMs);
+      return false;
     }
-    this.#seq++;
+    const feed = this.#feed;
+    const seq = ++this.#seq;
     for (let at = 0; at === 0 || at < value.length; at += maxRecordBytes) {
-      const isEnd = at + maxRecordBytes >= value.length;
-      const record = { seq: this.#seq, isEnd, bytes: value.slice(at, at + maxRecordBytes) };
-      this.#feed.add(++this.#index, record, now);
+      const end = Math.min(value.length, at + maxRecordBytes);
+      const bytes = value.length <= maxRecordBytes ? value : value.subarray(at, end);
+      feed.add(feed.last + 1, { seq, isEnd: end === value.length, bytes }, now);
     }
-    this.#pending.push({ id, index: this.#index });
-    this.#sendAt = Math.min(this.#sendAt, this.#pending.length === 1 ? now : now + collectMs);
+    if (!this.#context.carrier.hasConnections)
+      this.#sendAt = Math.min(this.#sendAt, this.isPending ? now + collectMs : now);
+    (receivers > 0 ? this.#demanding : this.#pending).push({ id, index: feed.last, receivers, at: now });
     return true;
   }
 
-  #isFull(value: Uint8Array): boolean {
+  #isFull(bytes: number): boolean {
+    const { keepFrom } = this;
     const { maxMessages, maxBytes } = this.#context.retention;
-    return this.#pending.length >= maxMessages || this.#feed.bytes + value.length > 2 * maxBytes;
+    const isCrowded = this.#feed.messagesAfter(keepFrom - 1) >= maxMessages || this.#feed.bytes + bytes > 2 * maxBytes;
+    return (keepFrom < Number.POSITIVE_INFINITY && isCrowded) || this.#fills(this.#slowest, bytes);
+  }
+
+  /** Whether a further message would push one out of the retention that a subscriber at this index lacks. */
+  #fills(held: number, bytes: number): boolean {
+    const lacking = this.#feed.messagesAfter(held);
+    if (lacking === 0) return false;
+    const { maxMessages, maxBytes } = this.#context.retention;
+    return lacking >= maxMessages || this.#feed.bytesAfter(held) + bytes > maxBytes || this.#context.isTight();
   }
 
   /** All messages were sent to the subscribers. */
@@ -84,35 +157,42 @@ export class Publications {
     this.#sent = this.#feed.last;
   }
 
+  receiver(name: string): Receiver {
+    this.#receivers ??= new Map();
+    let receiver = this.#receivers.get(name);
+    if (!receiver) this.#receivers.set(name, (receiver = new Receiver()));
+    return receiver;
+  }
+
   /** A subscriber holds the records up to this index. */
   onHeld(name: string, index: number): void {
-    this.#held.set(name, Math.min(index, this.#feed.last));
+    this.receiver(name).held = Math.min(index, this.#feed.last);
   }
 
   /** A subscriber has left, or may have lost the messages that it held. */
   forget(name: string): void {
-    this.#held.delete(name);
+    this.#receivers?.delete(name);
   }
 
   /** Gives up the messages that wait for other members. Returns their ids. Subscribers of this zone may have them. */
   refuse(): number[] {
-    return this.#pending.splice(0).map(({ id }) => id);
+    return Array.from({ length: this.#pending.length }, () => this.#pending.shift()!.id);
   }
 
   /** No subscriber holds messages of this process: it was renumbered. */
   forgetAll(): void {
-    this.#held.clear();
+    this.#receivers = undefined;
   }
 
   /** Highest index that one of these subscribers holds; Infinity if there are none. */
   heldBy(subscribers: readonly string[]): number {
-    const held = subscribers.map((name) => this.#held.get(name) ?? 0);
+    const held = subscribers.map((name) => this.#heldOf(name));
     return held.length > 0 ? Math.max(...held) : Number.POSITIVE_INFINITY;
   }
 
   /** Those of these subscribers that have not confirmed the latest message. */
   lagging(subscribers: readonly string[]): string[] {
-    return subscribers.filter((name) => (this.#held.get(name) ?? 0) < this.#feed.last);
+    return subscribers.filter((name) => this.#heldOf(name) < this.#feed.last);
   }
 
   /** Enough members hold the records up to this index. */
@@ -120,14 +200,64 @@ export class Publications {
     this.#confirmed = Math.max(this.#confirmed, Math.min(index, this.#feed.last));
   }
 
+  /** To be called when the living subscribers have changed, or the records that they hold. */
+  review(subscribers: readonly string[], now: number): void {
+    this.#slowest = Number.POSITIVE_INFINITY;
+    for (const name of subscribers) {
+      const receiver = this.#receivers?.get(name);
+      if (receiver && receiver.heldUpMs >= patienceMs) {
+        if (now < receiver.heldUpSince + periodMs || this.#fills(receiver.held, 0)) continue;
+        receiver.heldUpMs = 0;
+      }
+      this.#slowest = Math.min(this.#slowest, receiver?.held ?? 0);
+    }
+    if (this.#demanding.length === 0) return;
+    const held = subscribers.map((name) => this.#heldOf(name)).sort((a, b) => b - a);
+    this.#demanding = this.#demanding.filter(({ id, index, receivers }) => {
+      if ((held[receivers - 1] ?? 0) < index) return true;
+      this.#context.onPublished(id);
+      return false;
+    });
+  }
+
   /**
    * Reports the messages that are published, and drops old ones.
    * @param isAwaited whether messages wait for other members. Otherwise there is none that could receive them
    */
   settle(isAwaited: boolean, now: number): void {
-    const upTo = isAwaited ? this.#confirmed : this.#index;
-    while (this.#pending.length > 0 && this.#pending[0]!.index <= upTo)
+    const upTo = isAwaited ? this.#confirmed : this.#feed.last;
+    while (this.#pending.length > 0 && this.#pending.first!.index <= upTo)
       this.#context.onPublished(this.#pending.shift()!.id);
     this.#feed.evict(now, this.#context.retention, this.keepFrom);
+    if (this.#checkAt === Number.POSITIVE_INFINITY || this.#isFull(this.#refusedBytes)) return;
+    this.#checkAt = Number.POSITIVE_INFINITY;
+    this.#context.onSpace(this.#channel);
+  }
+
+  /** Gives up the messages that have waited too long, and counts the time for which subscribers hold up the window. */
+  handleTimeout(subscribers: readonly string[], now: number): void {
+    const isOver = ({ at }: Pending) => now >= at + publishLimitMs && !this.#context.others;
+    const over = this.#demanding.filter(isOver);
+    this.#demanding = this.#demanding.slice(over.length);
+    while (this.#pending.length > 0 && isOver(this.#pending.first!)) over.push(this.#pending.shift()!);
+    for (const { id, index, receivers } of over) {
+      const holders = subscribers.filter((name) => this.#heldOf(name) >= index).length;
+      this.#context.onTimeout(this.#channel, id, holders, Math.max(1, receivers));
+    }
+    if (now < this.#checkAt) return;
+    this.#checkAt = now + checkMs;
+    if (this.#pending.length > 0) return;
+    for (const name of subscribers) {
+      const receiver = this.receiver(name);
+      const oldest = this.#feed.record(Math.max(receiver.held + 1, this.#feed.first));
+      if (!oldest || now - oldest.at < slowMs || !this.#fills(receiver.held, this.#refusedBytes)) continue;
+      if (now >= receiver.heldUpSince + periodMs && receiver.heldUpMs < patienceMs)
+        [receiver.heldUpSince, receiver.heldUpMs] = [now, 0];
+      receiver.heldUpMs += checkMs;
+    }
+  }
+
+  #heldOf(name: string): number {
+    return this.#receivers?.get(name)?.held ?? 0;
   }
 }

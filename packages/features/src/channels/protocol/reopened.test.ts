@@ -57,7 +57,7 @@ test("a node publishes again after it has closed the channel to use others", () 
 
 test("a node that has closed too many channels to remember their messages continues as a later process", () => {
   const machine = new Channels({ name: "me", living: () => [], isAlive: () => true }, new Rng(1), 7, 1300, {
-    maxAgeMs: 0,
+    maxTotalBytes: 1024,
   });
   const positionIn = (channel: string, now: number) => {
     const hello = { type: "hello", channel, subscribed: true, ageMs: 0, all: false } as const;
@@ -65,7 +65,7 @@ test("a node that has closed too many channels to remember their messages contin
     const { positions } = decodeChannelMessage(machine.pollPacket()!.bytes) as Positions;
     return positions.map(({ generation, last }) => [generation, last]);
   };
-  const closed = 17 * 1024;
+  const closed = 17 * 1024 + 1;
   for (let i = 0; i <= closed; i++) machine.publish(`x${i}`, value("text"), i);
   expect([positionIn("x0", closed + 5), positionIn(`x${closed - 2000}`, closed + 10)]).toEqual([[[8, 0]], [[7, 1]]]);
 });

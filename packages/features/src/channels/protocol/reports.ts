@@ -95,14 +95,35 @@ export class Reports {
    * @param keepFrom the first message of this node that no subscriber has yet: the subscription includes it
    */
   onGreeting(to: string, { ageMs, all }: { ageMs: number; all: boolean }, keepFrom: number, now: number): void {
-    const subscribedAt = now - ageMs;
-    const { name, isAlive } = this.#context;
-    // For the senders of other zones, only bridges answer.
-    const cannotAnswer = (sender: string) =>
-      isElsewhere(sender, this.#context) ? this.#reporter.part().isBridge : !isAlive(sender);
-    const others = [...this.#senders].filter((sender) => sender.name !== name && (all || cannotAnswer(sender.name)));
-    const positions = others.flatMap((sender) => sender.feedAt(subscribedAt)?.positionAt(subscribedAt) ?? []);
-    this.answerGreeting(to, [...positions, this.#senders.own.positionAt(subscribedAt, keepFrom)], ageMs);
+    const announcedAt = this.#context.directory?.since(this.#channel, to) ?? now;
+    const since = Math.min(now - ageMs, announcedAt);
+    this.answerGreeting(to, [...this.otherStarts(since, all), this.ownStart(since, keepFrom)], ageMs);
+  }
+
+  /** The position in this node's messages after which a subscription of this time begins. */
+  ownStart(since: number, keepFrom: number): Position {
+    return this.#startIn(this.#senders.own, since, keepFrom);
+  }
+
+  /** The same for other senders: for all, or for those whose process of that time cannot answer. */
+  otherStarts(since: number, all: boolean): Position[] {
+    const { name, isAlive, directory } = this.#context;
+    return [...this.#senders].flatMap((sender) => {
+      const feed = sender.name === name ? undefined : sender.feedAt(since);
+      if (!feed) return [];
+      const start = this.#startIn(feed, since);
+      const isOver = feed !== sender.latest || feed.generation < (directory?.generationOf(sender.name) ?? 0);
+      // For the senders of other zones, only bridges answer.
+      const cannotAnswer = isElsewhere(sender.name, this.#context)
+        ? this.#reporter.part().isBridge
+        : !isAlive(sender.name) || (isOver && start.last < feed.last);
+      return all || cannotAnswer ? [start] : [];
+    });
+  }
+
+  /** Bridges greet for the whole retention, and must not count what is older as missed. */
+  #startIn(feed: Feed, since: number, before?: number): Position {
+    return this.#context.others ? feed.positionAt(since, before) : feed.startAt(since, before);
   }
 
   /**

@@ -13,7 +13,7 @@ function add(feed: Feed | undefined, from: number, to: number, now = 0): void {
 /** What is delivered at a time: process and number of each message, then the number of missed ones, and "!" for a new process. */
 function delivered(sender: Sender, now: number, answeredAt = Number.NEGATIVE_INFINITY): string[] {
   const messages: Omit<ReceivedMessage, "channel">[] = [];
-  sender.deliver(now, answeredAt, retention, (message) => messages.push(message));
+  sender.deliver(now, answeredAt, retention, "x", (message) => messages.push(message));
   return messages.map(
     ({ generation, seq, missed, restarted }) =>
       `${generation}.${seq}${missed > 0 ? ` -${missed}` : ""}${restarted ? " !" : ""}`,
@@ -76,7 +76,7 @@ test("the ordinal counts delivered and missed messages since the subscription be
   const sender = new Sender("a");
   const feed = sender.startAt(1, { index: 3, seq: 3 }, 0, true);
   const ordinals: number[] = [];
-  const deliver = () => sender.deliver(0, 0, retention, ({ ordinal }) => void ordinals.push(ordinal));
+  const deliver = () => sender.deliver(0, 0, retention, "x", ({ ordinal }) => void ordinals.push(ordinal));
   add(feed, 4, 4);
   deliver();
   feed.skipTo(8, 0);

@@ -3,6 +3,7 @@
  * before those of the next one.
  */
 import { Feed, type FeedPlace, type Retention } from "./feed.ts";
+import { isSameProcess } from "./messages.ts";
 import type { ReceivedMessage } from "./types.ts";
 
 /**
@@ -75,7 +76,20 @@ export class Sender {
   }
 
   find(generation: number): Feed | undefined {
-    return this.#feeds.find((feed) => feed.generation === generation);
+    for (const feed of this.#feeds) if (isSameProcess(feed.generation, generation)) return feed;
+    return undefined;
+  }
+
+  /** The process of a feed has taken a higher generation. Its delivery continues. */
+  #raise(feed: Feed, generation: number): Feed | undefined {
+    this.#feeds = this.#feeds.filter((other) => other !== feed);
+    // Its messages were taken for those of a process that is over.
+    if (feed.generation < this.#oldest && feed.counted === 0) return undefined;
+    if (this.#oldest === feed.generation) this.#oldest = generation;
+    if (this.#begin === feed.generation) this.#begin = this.#excluded = generation;
+    feed.generation = generation;
+    this.#insert(feed);
+    return feed;
   }
 
   /**
@@ -190,7 +204,8 @@ export class Sender {
    * @param keepsAll whether this node also keeps messages for other zones that it does not deliver any more
    */
   feed(generation: number, now: number, keepsAll = false): Feed | undefined {
-    const known = this.find(generation);
+    let known = this.find(generation);
+    if (known && known.generation < generation) known = this.#raise(known, generation);
     if (known || (generation < this.#oldest && !keepsAll)) return known;
     const feed = new Feed(this.name, generation, now);
     if (this.#resume?.generation === generation) feed.rewind(this.#resume);
@@ -225,8 +240,27 @@ export class Sender {
 
   /** When the next process that is held back will be delivered: ms; Infinity if none is. */
   heldUntil(now: number, answeredAt: number): number {
-    const i = this.#feeds.findIndex((_, index) => this.#isHeldBack(index, now, answeredAt));
-    return i < 0 ? Number.POSITIVE_INFINITY : this.#holdEnd(i, answeredAt);
+    for (let i = 1; i < this.#feeds.length; i++)
+      if (this.#isHeldBack(i, now, answeredAt)) return this.#holdEnd(i, answeredAt);
+    return Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * Continues after the gaps whose wait is over. The wait ends early before a later process is delivered. Returns when the next wait
+   * ends: ms.
+   */
+  skipGaps(now: number, answeredAt: number): number {
+    let next = Number.POSITIVE_INFINITY;
+    for (let i = 0; i < this.#feeds.length; i++) {
+      const feed = this.#feeds[i]!;
+      const { gap } = feed;
+      if (gap?.last !== feed.last) continue;
+      const until = gap.since + gap.pausedMs + gap.waitMs;
+      const isPassed = (this.#feeds[i + 1]?.last ?? 0) > 0 && !this.#isHeldBack(i + 1, now, answeredAt);
+      if (now >= until || (isPassed && feed.generation >= this.#oldest)) feed.skipTo(gap.next, now);
+      else next = Math.min(next, until);
+    }
+    return next;
   }
 
   /**
@@ -238,14 +272,17 @@ export class Sender {
     now: number,
     answeredAt: number,
     retention: Retention,
-    emit: (message: Omit<ReceivedMessage, "channel">) => void,
+    channel: string,
+    emit: ((message: ReceivedMessage) => void) | undefined,
     keepFrom = Number.POSITIVE_INFINITY,
   ): void {
-    for (const [i, feed] of this.#feeds.entries()) {
+    for (let i = 0; i < this.#feeds.length; i++) {
+      const feed = this.#feeds[i]!;
       if (this.#isHeldBack(i, now, answeredAt)) break;
       for (let message = feed.read(); message; message = feed.read()) {
         if (feed.generation < this.#oldest) continue;
-        if (message.at < this.since) {
+        // The times of messages from other zones are estimates, which need not rise.
+        if (message.at < this.since && this.#ordinal === 0) {
           feed.counted = message.seq;
           this.#oldest = feed.generation;
           continue;
@@ -257,7 +294,8 @@ export class Sender {
         this.#ordinal += 1 + missed;
         const { generation } = feed;
         const { index, seq, value } = message;
-        emit({ from: this.name, generation, index, seq, value, missed, restarted, ordinal: this.#ordinal });
+        const [from, ordinal] = [this.name, this.#ordinal];
+        emit?.({ type: "channel-message", channel, from, generation, index, seq, value, missed, restarted, ordinal });
       }
       feed.evict(now, retention, keepFrom);
     }
@@ -302,7 +340,7 @@ export class Sender {
 
   /** The feed of the process before this one. Processes from before the subscription do not count. */
   #previous(i: number): Feed | undefined {
-    const feed = this.#feeds[i - 1];
+    const feed = i > 0 ? this.#feeds[i - 1] : undefined;
     return feed && feed.generation >= this.#begin ? feed : undefined;
   }
 }

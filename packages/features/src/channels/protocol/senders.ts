@@ -3,10 +3,15 @@ import { evictOldest } from "@hearsay/core";
 import { finish, hashNumber, hashText } from "@hearsay/mesh/hash";
 import type { Feed } from "./feed.ts";
 import { Sender, type SenderPlace } from "./sender.ts";
-import { type ChannelContext, isElsewhere } from "./types.ts";
+import { type ChannelContext, isElsewhere, type OwnPlace } from "./types.ts";
 
 /** Most senders whose messages are kept. Peers can name any sender. */
 const maxSenders = 16_384;
+
+/** A record takes memory even if it is empty: bytes. */
+const recordBytes = 64;
+
+const weightOf = ({ bytes, size }: Feed): number => Math.max(bytes, size * recordBytes);
 
 export class Senders {
   /** The feed of this node's own messages. */
@@ -14,14 +19,15 @@ export class Senders {
   readonly #context: ChannelContext;
   readonly #all = new Map<string, Sender>();
   /** Over several zones: where the delivery of senders continues that were forgotten, or whose messages are requested again. */
-  readonly #places = new Map<string, SenderPlace>();
+  #places: Map<string, SenderPlace> | undefined;
 
   constructor(context: ChannelContext, now: number) {
     this.#context = context;
     const { name, ownPlace: place } = context;
     const { generation, index, seq } = place ?? { generation: context.generation, index: 0, seq: 0 };
     this.own = this.obtain(name).startAt(generation, { index, seq }, now, true);
-    if (place) this.own.droppedAt = place.droppedAt;
+    this.own.droppedAt = place?.droppedAt ?? Number.NEGATIVE_INFINITY;
+    this.own.marks = place?.marks;
   }
 
   /** Whether no further sender is accepted that a peer names. */
@@ -29,9 +35,11 @@ export class Senders {
     return this.#all.size >= maxSenders;
   }
 
-  /** Payload bytes held. */
+  /** Payload bytes held, but at least `recordBytes` for each record. */
   get bytes(): number {
-    return [...this.#all.values()].reduce((sum, sender) => sum + sender.bytes, 0);
+    let sum = 0;
+    for (const { feeds } of this.#all.values()) for (const feed of feeds) sum += weightOf(feed);
+    return sum;
   }
 
   /** Senders may be removed and added meanwhile. */
@@ -59,12 +67,13 @@ export class Senders {
 
   /** Removes all senders but this node. */
   removeOthers(): void {
-    this.#places.clear();
+    this.#places = undefined;
     for (const name of this.#all.keys()) if (name !== this.#context.name) this.#all.delete(name);
   }
 
   /** Removes a sender. `resume` continues its delivery. */
   suspend({ name, place }: Sender): void {
+    this.#places ??= new Map();
     evictOldest(this.#places, maxSenders - 1);
     if (place) this.#places.set(name, place);
     this.#all.delete(name);
@@ -72,24 +81,50 @@ export class Senders {
 
   /** A new subscription does not continue where the last one has ended. */
   forgetPlaces(): void {
-    this.#places.clear();
+    this.#places = undefined;
   }
 
   /** When the latest message that has arrived of a sender was published, if it was removed by `suspend`: ms. Otherwise -Infinity. */
   heardAt(name: string): number {
-    return this.#places.get(name)?.heardAt ?? Number.NEGATIVE_INFINITY;
+    return this.#places?.get(name)?.heardAt ?? Number.NEGATIVE_INFINITY;
   }
 
   /** Continues the delivery of a sender after `suspend`. Returns false if there is no place to continue at. */
   resume(sender: Sender): boolean {
-    const place = this.#places.get(sender.name);
+    const place = this.#places?.get(sender.name);
     if (place) sender.resume(place);
-    return this.#places.delete(sender.name);
+    return this.#places?.delete(sender.name) === true;
+  }
+
+  /** Drops the older half of the messages of the largest sender. Returns false if there is nothing to drop. */
+  shrink(now: number, windowFrom: number): boolean {
+    const feeds = this.feeds().sort((a, b) => weightOf(b) - weightOf(a));
+    return feeds.some((feed) => {
+      const before = weightOf(feed);
+      const half = { maxBytes: feed.bytes / 2, maxMessages: feed.messagesAfter(0) / 2 };
+      const keepFrom = feed === this.own ? windowFrom : undefined;
+      feed.evict(now, { ...this.#context.retention, ...half }, keepFrom);
+      return weightOf(feed) < before;
+    });
+  }
+
+  /** Drops this node's messages. Returns the place of the last one; undefined if there was none. */
+  close(now: number): OwnPlace | undefined {
+    const { own } = this;
+    own.evict(now, { ...this.#context.retention, maxMessages: 0 });
+    const { generation, position, droppedAt, marks } = own;
+    return position.last > 0 ? { generation, index: position.last, seq: position.seq, droppedAt, marks } : undefined;
   }
 
   /** The feed of a sender's process. */
   find(sender: string, generation: number): Feed | undefined {
     return this.#all.get(sender)?.find(generation);
+  }
+
+  /** Whether `feeds` can have any. */
+  get hasMessages(): boolean {
+    for (const { feeds } of this.#all.values()) for (const { last } of feeds) if (last > 0) return true;
+    return false;
   }
 
   /** The feeds that members compare. */

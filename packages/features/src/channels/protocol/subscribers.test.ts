@@ -1,7 +1,7 @@
 /** The ways of a message to all subscribers. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import type { ChannelMessage, Data } from "./messages.ts";
+import type { Data } from "./messages.ts";
 import { Subscribers } from "./subscribers.ts";
 import type { ChannelContext } from "./types.ts";
 
@@ -25,8 +25,14 @@ function spread(count: number, zoneOf: ZoneOf, isSubscribed: boolean) {
   const sent: { readonly from: string; readonly to: string; readonly message: Data }[] = [];
   const rng = new Rng(count);
   const subscribersOf = (name: string) => {
-    const send = (to: string, message: ChannelMessage) => void sent.push({ from: name, to, message: message as Data });
-    const subscribers = new Subscribers({ name, rng, zoneOf, isAlive: () => true, send } as unknown as ChannelContext);
+    const sendRun = (all: string[], message: Data) => sent.push(...all.map((to) => ({ from: name, to, message })));
+    const subscribers = new Subscribers({
+      name,
+      rng,
+      zoneOf,
+      isAlive: () => true,
+      carrier: { sendRun },
+    } as unknown as ChannelContext);
     for (const other of names) if (other !== name && (isSubscribed || other !== "m0")) subscribers.add(other);
     return subscribers;
   };
@@ -70,13 +76,12 @@ test("packets are forwarded within a zone only, if there are few zones", () => {
 
 test("only the last of several packets is answered, and failed subscribers get none", () => {
   const sent: unknown[] = [];
-  const send = (to: string, message: ChannelMessage) =>
-    void sent.push([to, (message as Data).index, (message as Data).reply]);
-  const context = { name: "m0", isAlive: (name: string) => name !== "dead", send };
+  const sendRun = (all: string[], { index, reply }: Data) => sent.push(...all.map((to) => [to, index, reply]));
+  const context = { name: "m0", isAlive: (name: string) => name !== "dead", carrier: { sendRun } };
   const subscribers = new Subscribers(context as unknown as ChannelContext);
   for (const name of ["b", "dead", "a", "gone"]) subscribers.add(name);
   subscribers.remove("gone");
-  expect(subscribers.send([packet, { ...packet, index: 2 }])).toEqual(["a", "b"]);
+  subscribers.send([packet, { ...packet, index: 2 }]);
   expect(sent).toEqual([
     ["a", 1, false],
     ["b", 1, false],

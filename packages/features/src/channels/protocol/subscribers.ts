@@ -1,6 +1,7 @@
 /**
  * The subscribers of a channel, to all of which a message goes. In large groups it goes to one member of each segment, which forwards
- * it to the others. If all subscribers have zones, no segment has members of two zones.
+ * it to the others. If all subscribers have zones, no segment has members of two zones. With connections, a sender always chooses the
+ * members at its own place in each segment, so that each member has connections along one row and one column of a grid.
  */
 import type { Data } from "./messages.ts";
 import type { ChannelContext } from "./types.ts";
@@ -17,6 +18,8 @@ interface Segment {
 export class Subscribers {
   readonly #context: ChannelContext;
   readonly #names = new Set<string>();
+  /** Cache. */
+  #living: readonly string[] | undefined;
 
   constructor(context: ChannelContext) {
     this.#context = context;
@@ -27,8 +30,16 @@ export class Subscribers {
   }
 
   /** Live subscribers other than this node, in the order of their names. */
-  get living(): string[] {
-    return [...this.#names].filter((name) => this.#context.isAlive(name)).sort();
+  get living(): readonly string[] {
+    const living = this.#living ?? [...this.#names].filter((name) => this.#context.isAlive(name)).sort();
+    // Over several zones, a member can also cease to be alive by changing its zone.
+    if (!this.#context.others) this.#living = living;
+    return living;
+  }
+
+  /** A member has failed, or is alive again. */
+  onChange(): void {
+    this.#living = undefined;
   }
 
   has(name: string): boolean {
@@ -37,35 +48,38 @@ export class Subscribers {
 
   add(name: string): void {
     this.#names.add(name);
+    this.onChange();
   }
 
   remove(name: string): void {
     this.#names.delete(name);
+    this.onChange();
   }
 
-  /** Sends packets to all live subscribers, which answer the last one. Returns the subscribers. */
-  send(packets: readonly Data[]): readonly string[] {
-    const { rng, send } = this.#context;
-    const subscribers = this.living;
+  /** Sends runs of records to these subscribers, which answer the last one. */
+  send(runs: readonly Data[], subscribers = this.living): void {
+    const { name: own, rng, carrier } = this.#context;
     const segments = isDirect(subscribers) ? [] : this.#segments(subscribers);
-    for (const [i, packet] of packets.entries()) {
-      const reply = i === packets.length - 1;
-      if (segments.length === 0) for (const to of subscribers) send(to, { ...packet, reply });
-      for (const { members, segment } of segments)
-        send(members[rng.below(members.length)]!, { ...packet, reply, segment });
+    const home = segments.findLast(({ members }) => members[0]! < own);
+    const place = home?.members.filter((name) => name < own).length ?? 0;
+    for (const [i, run] of runs.entries()) {
+      const reply = i === runs.length - 1;
+      if (segments.length === 0) carrier.sendRun(subscribers, { ...run, reply });
+      for (const { members, segment } of segments) {
+        const at = carrier.hasConnections ? place % members.length : rng.below(members.length);
+        carrier.sendRun([members[at]!], { ...run, reply, segment });
+      }
     }
-    return subscribers;
   }
 
   /** Forwards a packet to the other members of its segment. */
   forward(from: string, packet: Data, [segment, count]: Segment["segment"]): void {
-    const { name: own, zoneOf, send } = this.#context;
+    const { name: own, zoneOf, carrier } = this.#context;
     const all = [...this.living, own].filter((name) => name !== from).sort();
     const isZoned = segment >= count;
     const mates = isZoned ? all.filter((name) => zoneOf(name) === zoneOf(own)) : all;
-    for (const to of segmentOf(mates, isZoned ? segment - count : segment, count)) {
-      if (to !== own) send(to, { ...packet, segment: undefined, reply: false });
-    }
+    const others = segmentOf(mates, isZoned ? segment - count : segment, count).filter((name) => name !== own);
+    carrier.sendRun(others, { ...packet, segment: undefined, reply: false });
   }
 
   #segments(subscribers: readonly string[]): Segment[] {

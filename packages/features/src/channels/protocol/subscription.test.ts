@@ -19,6 +19,7 @@ function setUp() {
   const lacking: number[] = [];
   const context = {
     ...{ name: "me", generation: 5, rng: new Rng(1), retention: { maxMessages: 99, maxBytes: 1e6, maxAgeMs: 1e6 } },
+    isListed: () => false,
     isAlive: (name: string) => !dead.has(name),
     onMessage: ({ from, seq, missed }: ReceivedMessage) => void received.push(`${from}${seq} -${missed}`),
   } as unknown as ChannelContext;
@@ -26,12 +27,12 @@ function setUp() {
   const subscribers = new Subscribers(context);
   const greetings = new Greetings();
   const subscription = new Subscription("x", context, {
-    ...{ senders, subscribers, greetings, publications: new Publications(senders.own, context) },
+    ...{ senders, subscribers, greetings, publications: new Publications("x", senders.own, context) },
     reports: {
       send: (to: string, [one]: Position[]) => void reported.push([to, one?.generation]),
     } as unknown as Reports,
     zones: { isBridge: false, keepFrom: () => undefined, hasBridge: () => false } as unknown as ZoneLink,
-    onLacking: (now) => void lacking.push(now),
+    touch: (now) => void lacking.push(now),
   });
   subscription.subscribe(new Map([["a", { generation: 1, index: 0, seq: 0 }]]), 500, 0);
   subscription.isReady = true;
@@ -79,21 +80,21 @@ test("a member whose answer took a second is greeted again a second later, and b
   expect(greetings.has("a")).toBe(true);
 });
 
-test("records that no member reports for three seconds count as missed; those that the sender has dropped at once", () => {
+test("records beyond the retention count as missed after three seconds, at once if their sender says so", () => {
   const begin = () => {
     const { subscription, lacking } = setUp();
     const firstAfter = (from: string, first: number, now: number) =>
-      subscription.learn(from, position("a", first, 9), now)!.first;
+      subscription.learn(from, position("a", first, 200), now)!.first;
     return { lacking, firstAfter };
   };
   const waiting = begin();
-  expect([0, 3000, 3001].map((now) => waiting.firstAfter("b", 5, now))).toEqual([1, 1, 5]);
-  expect(waiting.lacking).toEqual([0, 3000, 3001]);
+  expect([0, 2999, 3000].map((now) => waiting.firstAfter("b", 5, now))).toEqual([1, 1, 5]);
+  expect([...new Set(waiting.lacking)]).toEqual([0, 2999, 3000]);
   const offered = begin();
   expect([offered.firstAfter("b", 5, 0), offered.firstAfter("c", 1, 2000), offered.firstAfter("b", 5, 3001)]).toEqual([
     1, 1, 1,
   ]);
-  expect([offered.firstAfter("b", 5, 6001), offered.firstAfter("b", 5, 6002)]).toEqual([1, 5]);
+  expect([offered.firstAfter("b", 5, 6000), offered.firstAfter("b", 5, 6001)]).toEqual([1, 5]);
   expect(begin().firstAfter("a", 5, 0)).toBe(5);
 });
 

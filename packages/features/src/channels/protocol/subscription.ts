@@ -2,13 +2,14 @@
  * Receives the messages that other members publish in a channel: for this node's program, or for other zones if this node is a bridge.
  */
 import { type Feed, unknownSeq } from "./feed.ts";
-import type { Greetings } from "./greetings.ts";
+import { type Greetings, lateMs, lateWaitMs } from "./greetings.ts";
 import type { Data, Position, Positions } from "./messages.ts";
 import type { Publications } from "./publications.ts";
 import type { Reports } from "./reports.ts";
+import type { Sender } from "./sender.ts";
 import type { Senders } from "./senders.ts";
 import type { Subscribers } from "./subscribers.ts";
-import { type ChannelContext, type ChannelPosition, isElsewhere, type ReceivedMessage } from "./types.ts";
+import { type ChannelContext, type ChannelPosition, isElsewhere } from "./types.ts";
 import type { ZoneLink } from "./zone-link.ts";
 
 /** Subscribers that are asked for messages of a sender's earlier processes before those of a new one are delivered. */
@@ -20,15 +21,11 @@ export const gapMs = 3000;
  * others notice that earlier.
  */
 const startMs = 10_000;
-/**
- * A member that answers a greeting later than this was probably paused, and has taken the beginning of the subscription for later than it
- * was. It is greeted again: ms. After the second time, its answers are accepted: the network is that slow.
- */
-const lateMs = 1000;
-const lateWaitMs = 2000;
 
 /** By how much the times of publication can differ that members of several zones know of a message: ms. */
 const transitMs = 1000;
+/** Senders that do not return are forgotten after this multiple of the time for which messages are kept. */
+const forgetAges = 4;
 
 /** What a member says about a sender's process: see `Data`. */
 type Offer = Pick<Data, "sender" | "generation" | "first" | "droppedMs">;
@@ -42,7 +39,7 @@ interface ChannelParts {
   readonly reports: Reports;
   readonly zones: ZoneLink;
   /** Another member holds messages that this node lacks. */
-  readonly onLacking: (now: number) => void;
+  touch(now: number): void;
 }
 
 export class Subscription {
@@ -56,7 +53,7 @@ export class Subscription {
   readonly #greetings: Greetings;
   readonly #reports: Reports;
   readonly #zones: ZoneLink;
-  readonly #onLacking: (now: number) => void;
+  readonly #parts: ChannelParts;
   /** Since when this node receives messages. Undefined: it does not. */
   #startedAt: number | undefined;
   /** Whether its program receives them. */
@@ -65,6 +62,8 @@ export class Subscription {
   /** Whether the subscription began before this process, which has to find out what it has missed. */
   #isContinued = false;
   #releaseAt = Number.POSITIVE_INFINITY;
+  /** Senders whose messages have arrived before this node could accept them. */
+  #early: Set<string> | undefined;
 
   constructor(channel: string, context: ChannelContext, parts: ChannelParts) {
     this.#channel = channel;
@@ -75,7 +74,7 @@ export class Subscription {
     this.#greetings = parts.greetings;
     this.#reports = parts.reports;
     this.#zones = parts.zones;
-    this.#onLacking = parts.onLacking;
+    this.#parts = parts;
   }
 
   /** Whether this node receives messages. */
@@ -119,7 +118,7 @@ export class Subscription {
       sender.seek(isOver ? { generation, index, seq } : saved, this.#listensSince, now);
     }
     for (const [name, { generation, ...position }] of start) {
-      if (!this.#senders.get(name)) this.#senders.obtain(name).startAt(generation, position, now, true);
+      if (!this.#senders.get(name)) this.#obtain(name, now).startAt(generation, position, now, true);
     }
     for (const { name } of this.#senders) this.deliver(name, now);
   }
@@ -148,7 +147,7 @@ export class Subscription {
     this.#senders.obtain(name).rewind(saved?.generation === own.generation ? saved : { index: last, seq });
     this.isReady = false;
     for (const [sender, { generation, ...position }] of start) {
-      if (sender !== name) this.#senders.obtain(sender).startAt(generation, position, now, true);
+      if (sender !== name) this.#obtain(sender, now).startAt(generation, position, now, true);
     }
     this.deliver(name, now);
   }
@@ -167,14 +166,59 @@ export class Subscription {
 
   #end(): void {
     this.#startedAt = undefined;
+    this.#early = undefined;
     this.#senders.removeOthers();
+  }
+
+  /** Drops the messages that are too old, and the senders that are long gone. Returns whether there is more to drop later. */
+  evict(now: number): boolean {
+    const { retention, onForgotten } = this.#context;
+    let isKept = false;
+    for (const sender of this.#senders) {
+      this.deliver(sender.name, now);
+      // Other members received its messages later, and may still offer them.
+      if (sender.isEmpty && now - (sender.goneAt ?? now) > forgetAges * retention.maxAgeMs) {
+        // One of another zone may only have published nothing.
+        if (sender.isFar) this.#senders.suspend(sender);
+        else this.#senders.remove(sender.name);
+        if (this.#isListening) onForgotten(this.#channel, sender.name);
+      } else isKept ||= !sender.isEmpty || sender.goneAt !== undefined;
+    }
+    return isKept;
   }
 
   // Start positions
 
+  /** Adds a sender. One that is not alive is forgotten in time, unless it returns. */
+  #obtain(name: string, now: number): Sender {
+    const sender = this.#senders.obtain(name);
+    if (!this.#context.isAlive(name)) sender.goneAt = now;
+    return sender;
+  }
+
+  /** A known sender, or a member that had published nothing when it answered the announcement of this subscription. */
+  #sender(name: string, now: number): Sender | undefined {
+    const known = this.#senders.get(name);
+    const generation = known ? undefined : this.#context.directory?.answerOf(this.#channel, name);
+    if (generation === undefined) return known;
+    const sender = this.#senders.obtain(name);
+    sender.startAt(generation, { index: 0, seq: 0 }, now, false);
+    return sender;
+  }
+
+  /** Asks the senders for the messages that had arrived too early. */
+  requestEarly(now: number): void {
+    for (const name of (this.isReady && this.#early) || []) {
+      const feed = this.#sender(name, now)?.latest;
+      if (!feed) continue;
+      this.#early!.delete(name);
+      this.#reports.send(name, [feed.position], { reply: true });
+    }
+  }
+
   /** Handles the answer to a greeting. Returns false if it was late, and the member is greeted again. */
   onAnswer(from: string, message: Positions, now: number): boolean {
-    for (const position of message.positions) this.#startAt(from, position, now);
+    for (const position of message.positions) this.startAt(from, position, now);
     if (this.#isLate(from, message, now)) {
       // Not at once: if the network is overloaded, all answers are late.
       this.#greetings.add(from, now + lateMs);
@@ -185,20 +229,19 @@ export class Subscription {
   }
 
   /** The subscription to a sender that is not known yet begins after this position. */
-  #startAt(from: string, { sender, generation, last, seq, droppedMs = 0 }: Position, now: number): void {
+  startAt(from: string, { sender, generation, last, seq, droppedMs = 0 }: Position, now: number): void {
     if (!this.isActive || sender === this.#context.name) return;
-    const known = this.#senders.get(sender);
+    const known = this.#sender(sender, now);
     if (known) {
       const feed = known.beginBefore(generation, { index: last, seq }, from === sender, now);
       if (feed) this.#reports.send(from, [feed.position], { reply: false });
       return;
     }
-    const started = this.#senders.obtain(sender);
+    const started = this.#obtain(sender, now);
     const feed = started.startAt(generation, { index: last, seq }, now, false);
     if (droppedMs > 0) feed.droppedAt = now - droppedMs;
     if (!this.#senders.resume(started) && this.#zones.isBridge && this.#isListening) started.since = this.#listensSince;
-    if (!this.#context.isAlive(sender)) started.goneAt = now;
-    else if (from !== sender) started.waitsUntil = now + startMs;
+    if (from !== sender) started.waitsUntil = now + startMs;
   }
 
   /** Whether the answer to a greeting took so long that the start that it names may be wrong. */
@@ -248,10 +291,13 @@ export class Subscription {
       this.#know(from, { sender, generation, first: index, last, seq: end.seq, next: 0 }, now);
     }
     if (!feed) return undefined;
-    if (from === sender && first > feed.last + 1) feed.skipTo(first, now);
+    if (from === sender && first > feed.last + 1) this.#onGap(feed, first, index + records.length - 1, true, now);
     let isNew = false;
-    for (const [i, record] of records.entries()) if (feed.add(index + i, record, now)) isNew = true;
+    for (let i = 0; i < records.length; i++) if (feed.add(index + i, records[i]!, now)) isNew = true;
     const known = this.#senders.get(sender);
+    // As in `#feedFor`: the sender needs a higher generation.
+    if (from === sender && known?.latest && known.latest !== feed)
+      this.#reports.send(from, [known.latest.position], { reply: false });
     if (isNew && known?.goneAt !== undefined && this.#isElsewhere(sender)) known.goneAt = now;
     return { feed, isNew };
   }
@@ -263,35 +309,61 @@ export class Subscription {
     const feed = this.isActive ? this.#feedFor(from, position, now) : undefined;
     this.#know(from, position, now);
     if (!feed) return undefined;
-    if (first > feed.last + 1) {
-      if (feed.gap?.last !== feed.last) feed.gap = { last: feed.last, since: now, pausedMs: 0 };
-      // A restarted sender reports the end of its earlier processes, but holds none of their messages.
-      const isItsProcess = from === sender && last >= first;
-      if (isItsProcess || now - feed.gap.since - feed.gap.pausedMs > gapMs) {
-        feed.skipTo(first, now);
-        this.deliver(sender, now);
-      }
-    } else if (last > feed.last) feed.gap = undefined;
-    if (last > feed.last) this.#onLacking(now);
+    // A restarted sender reports the end of its earlier processes, but holds none of their messages.
+    if (first > feed.last + 1) this.#onGap(feed, first, last, from === sender && last >= first, now);
+    else if (last > feed.last) feed.gap = undefined;
+    const isStuck = feed.gap?.last === feed.last && now - feed.gap.since > 2 * gapMs;
+    if (last > feed.last && !isStuck) this.#parts.touch(now);
     return feed;
+  }
+
+  /**
+   * A member holds the records from `first` to `last`, but not the next one that this node needs. The subscription waits as long as
+   * another member may keep it.
+   * @param isItsProcess whether the member has published them
+   */
+  #onGap(feed: Feed, first: number, last: number, isItsProcess: boolean, now: number): void {
+    const { maxMessages, maxAgeMs } = this.#context.retention;
+    const sender = this.#senders.get(feed.sender)!;
+    // Otherwise the retention explains the gap, and the other members have dropped the records too.
+    const mayBeKept = last - first + 1 < maxMessages;
+    const hasOthers = () => this.#subscribers.living.some((name) => name !== feed.sender);
+    const mayReturn = !sender.isFar && sender.goneAt === undefined && feed === sender.latest;
+    const patientMs = mayBeKept && mayReturn && feed.sender !== this.#context.name ? Math.max(gapMs, maxAgeMs) : gapMs;
+    const waitMs = isItsProcess ? (mayBeKept && hasOthers() ? gapMs : 0) : patientMs;
+    if (feed.gap?.last !== feed.last) {
+      feed.gap = { last: feed.last, next: first, since: now, waitMs, pausedMs: 0 };
+      this.#parts.touch(now);
+    }
+    const { gap } = feed;
+    // The member that offered the earlier records has dropped them since.
+    gap.next = now - gap.since > gapMs && isItsProcess ? first : Math.min(gap.next, first);
+    gap.waitMs = Math.min(gap.waitMs, waitMs);
+    if (waitMs === 0) feed.skipTo(first, now);
+    this.deliver(feed.sender, now);
   }
 
   /** Delivers the messages of a sender whose turn it is. */
   deliver(name: string, now: number): void {
     const sender = this.#senders.get(name);
     if (!sender) return;
-    if (now < sender.waitsUntil && this.#greetings.has(name) && this.#context.isAlive(name)) {
+    const context = this.#context;
+    if (now < sender.waitsUntil && this.#owesAnswer(name) && context.isAlive(name)) {
       this.#releaseAt = Math.min(this.#releaseAt, sender.waitsUntil);
       return;
     }
-    const channel = this.#channel;
-    const keepFrom = name === this.#context.name ? this.#publications.keepFrom : this.#zones.keepFrom(sender, now);
+    const keepFrom = name === context.name ? this.#publications.keepFrom : this.#zones.keepFrom(sender, now);
     const answeredAt = this.#greetings.answeredAt(now);
-    const emit = (message: Omit<ReceivedMessage, "channel">) => {
-      if (this.#isListening) this.#context.onMessage({ channel, ...message });
-    };
-    sender.deliver(now, answeredAt, this.#context.retention, emit, keepFrom);
-    this.#releaseAt = Math.min(this.#releaseAt, sender.heldUntil(now, answeredAt));
+    const emit = this.#isListening ? context.onMessage : undefined;
+    const skipAt = sender.skipGaps(now, answeredAt);
+    sender.deliver(now, answeredAt, context.retention, this.#channel, emit, keepFrom);
+    this.#releaseAt = Math.min(this.#releaseAt, skipAt, sender.heldUntil(now, answeredAt));
+  }
+
+  /** Whether a member has not said yet where the subscription to its messages begins. */
+  #owesAnswer(name: string): boolean {
+    const { isListed, directory } = this.#context;
+    return this.#greetings.has(name) || (isListed(name) && directory!.answerOf(this.#channel, name) === undefined);
   }
 
   /** Delivers the messages of new processes that were held back. */
@@ -312,8 +384,10 @@ export class Subscription {
   /** The feed of a sender's process. Undefined if this node does not receive it, or not yet. */
   #feedFor(from: string, offer: Offer, now: number): Feed | undefined {
     const { sender, generation } = offer;
-    if (!this.isReady || (sender === this.#context.name && !this.#isOwnPast(generation))) return undefined;
-    const known = this.#senders.get(sender);
+    if (sender === this.#context.name && !this.#isOwnPast(generation)) return undefined;
+    const known = this.isReady ? this.#sender(sender, now) : undefined;
+    if (!known && from === sender && this.#context.isListed(from)) this.#early = (this.#early ?? new Set()).add(from);
+    if (!this.isReady) return undefined;
     if (!known) {
       if (this.#senders.isFull) return undefined;
       if (this.#isElsewhere(sender) || this.#isElsewhere(from)) return this.#beginSender(from, offer, now);
@@ -335,9 +409,8 @@ export class Subscription {
    */
   #beginSender(from: string, { sender, generation, first, droppedMs = 0 }: Offer, now: number): Feed | undefined {
     if (first !== 1 && !this.#zones.hasBridge(from) && !this.#isElsewhere(from)) return undefined;
-    const known = this.#senders.obtain(sender);
+    const known = this.#obtain(sender, now);
     known.since = this.#listensSince;
-    if (!this.#context.isAlive(sender)) known.goneAt = now;
     const feed = known.startAt(generation, { index: first - 1, seq: first === 1 ? 0 : unknownSeq }, now, true);
     if (droppedMs > 0) feed.droppedAt = now - droppedMs;
     const receivedUntil = Math.max(this.#listensSince, this.#senders.heardAt(sender) + transitMs);

@@ -11,7 +11,13 @@ function setUp(isWide = false, maxBytes = 300) {
   const sent: Data[] = [];
   const send = (_: string, message: ChannelMessage) => void sent.push(message as Data);
   const others = isWide ? { bridges: () => [], now: () => 0 } : undefined;
-  const context = { name: "me.a", maxBytes, others, send } as unknown as ChannelContext;
+  const context = {
+    name: "me.a",
+    maxBytes,
+    others,
+    send,
+    carrier: { isOpen: () => false },
+  } as unknown as ChannelContext;
   const packets = new DataPackets("x", context);
   const supply = new Supply(context, packets);
   const take = () => sent.splice(0).map(({ index, records }) => [index, index + records.length - 1]);

@@ -6,20 +6,27 @@ import { type ChannelContext, isElsewhere } from "./types.ts";
 /** Packets sent at once to a member that lacks messages. */
 const supplyPackets = 64;
 /** Packets that were sent to a member are not sent again within this time: ms. */
-const resendMs = 100;
+export const resendMs = 100;
 /**
  * Messages younger than this may still be on their way to another zone, and are not sent to it a second time unless later ones have
- * arrived: ms.
+ * arrived: ms. For a sender with connections, that time is `resendMs`.
  */
 const transitMs = 300;
-/** Entries about sent packets that are kept. They only prevent repeated packets. */
-const maxSentKept = 10_000;
+
+interface Sent {
+  /** Up to which index records were sent, and when. */
+  index: number;
+  at: number;
+  /** The first record that the member has last reported to lack, and since when. */
+  lacked: number;
+  lackedAt: number;
+}
 
 export class Supply {
   readonly #context: ChannelContext;
   readonly #packets: DataPackets;
-  /** By member and feed: up to which index records were sent, and when. */
-  readonly #sent = new Map<string, { index: number; at: number }>();
+  /** By member and feed. */
+  #sent: Map<string, Sent> | undefined;
 
   constructor(context: ChannelContext, packets: DataPackets) {
     this.#context = context;
@@ -28,7 +35,9 @@ export class Supply {
 
   /** Notes that records up to this index were sent to a member. */
   noteSent(to: string, feed: Feed, index: number, now: number): void {
-    this.#sent.set(sentKey(to, feed), { index, at: now });
+    const key = sentKey(to, feed);
+    this.#sent ??= new Map();
+    this.#sent.set(key, { lacked: 0, lackedAt: now, ...this.#sent.get(key), index, at: now });
   }
 
   /**
@@ -36,22 +45,33 @@ export class Supply {
    * @param next index of the first later record that the member holds; 0 if it holds none
    */
   send(to: string, feed: Feed, from: number, next: number, now: number): void {
-    const sent = this.#sent.get(sentKey(to, feed));
-    const start = sent && now - sent.at < resendMs ? Math.max(from, sent.index + 1) : from;
+    const sent = this.#sent?.get(sentKey(to, feed));
+    let start = from;
+    if (sent) {
+      // Later packets say nothing about this record: a steady stream must not put off its repetition.
+      const isLost = sent.lacked === from ? now - sent.lackedAt >= resendMs : next > 0;
+      if (isLost || sent.lacked !== from) [sent.lacked, sent.lackedAt] = [from, now];
+      if (!isLost && now - sent.at < resendMs) start = Math.max(from, sent.index + 1);
+    }
     let end = next > 0 ? Math.min(next - 1, feed.last) : feed.last;
-    if (next === 0 && isElsewhere(to, this.#context)) {
-      while (end >= start && now - (feed.record(end)?.at ?? Number.NEGATIVE_INFINITY) < transitMs) end--;
+    const isFar = isElsewhere(to, this.#context);
+    if (next === 0 && (isFar || this.#context.carrier.isOpen(feed.sender))) {
+      const youngMs = isFar ? transitMs : resendMs;
+      while (end >= start && now - (feed.record(end)?.at ?? Number.NEGATIVE_INFINITY) < youngMs) end--;
     }
     const packets = this.#packets.write(feed, start, end, supplyPackets, now);
     const last = packets.at(-1);
     if (!last) return;
     for (const packet of packets) this.#context.send(to, { ...packet, reply: packet === last });
     this.noteSent(to, feed, last.index + last.records.length - 1, now);
+    if (start === from) Object.assign(this.#sent!.get(sentKey(to, feed))!, { lacked: from, lackedAt: now });
   }
 
-  /** Forgets what was sent if there are too many entries. */
-  limitMemory(): void {
-    if (this.#sent.size > maxSentKept) this.#sent.clear();
+  /** Forgets what was sent long ago. */
+  limitMemory(now: number): void {
+    for (const [key, { at, lackedAt }] of this.#sent ?? [])
+      if (now - Math.max(at, lackedAt) > transitMs) this.#sent!.delete(key);
+    if (this.#sent?.size === 0) this.#sent = undefined;
   }
 }
 

@@ -1,10 +1,14 @@
 /** Types that the parts of a channel share. */
 import type { Rng, Zone } from "@hearsay/core";
-import type { Retention } from "./feed.ts";
+import type { Connections } from "@hearsay/mesh/connections/contract";
+import type { Carrier } from "./carrier.ts";
+import type { Directory } from "./directory.ts";
+import type { Mark, Retention } from "./feed.ts";
 import type { ChannelMessage } from "./messages.ts";
 
 /** A message as a subscriber receives it. */
 export interface ReceivedMessage {
+  readonly type: "channel-message";
   readonly channel: string;
   readonly from: string;
   readonly generation: number;
@@ -27,6 +31,61 @@ export type ChannelPosition = ReadonlyMap<
   { readonly generation: number; readonly index: number; readonly seq: number }
 >;
 
+export type ChannelEvent =
+  | ReceivedMessage
+  /** A subscriber holds the message, or the channel has no subscriber. */
+  | { readonly type: "channel-published"; readonly id: number }
+  /** Too few subscribers have confirmed the message in time. It may still arrive. */
+  | {
+      readonly type: "channel-timeout";
+      readonly channel: string;
+      readonly id: number;
+      readonly holders: number;
+      readonly needed: number;
+    }
+  /** The window that has refused a message has space for it. */
+  | { readonly type: "channel-space"; readonly channel: string }
+  /** The subscription receives all messages from now on. */
+  | { readonly type: "channel-ready"; readonly channel: string }
+  /**
+   * Over several zones: the bridges of this zone take part in too many other channels. The messages with these ids are not published, and a
+   * subscription that was not ready has ended.
+   */
+  | { readonly type: "channel-refused"; readonly channel: string; readonly ids: readonly number[] }
+  /** A sender has been gone for so long that no member keeps its messages. */
+  | { readonly type: "channel-forgotten"; readonly channel: string; readonly from: string };
+
+export interface ChannelSettings extends Retention {
+  /** Payload bytes that the channels of a node keep together. */
+  readonly maxTotalBytes: number;
+}
+
+export const channelDefaults: ChannelSettings = {
+  maxMessages: 1024,
+  maxBytes: 4 * 1024 * 1024,
+  maxAgeMs: 600_000,
+  maxTotalBytes: 64 * 1024 * 1024,
+};
+
+export interface ChannelPeers {
+  readonly name: string;
+  /** Names of the live members that support channels, without this node. */
+  living(): readonly string[];
+  isAlive(name: string): boolean;
+  /** Whether a member announces its subscriptions to the directory. Default: none does. */
+  isListed?(name: string): boolean;
+  /** Called at the first need. Undefined: all messages are packets. */
+  readonly connections?: () => Connections;
+  /** This node's zone. Undefined: random subscribers are chosen among all. */
+  readonly zone?: Zone | undefined;
+  /** Name of a member's zone. Undefined if it has none, or does not forward messages within it. */
+  zoneOf?(name: string): string | undefined;
+  /** Set if the channels cover several zones. All names are `name.zone` then, and `living` are the members of this zone. */
+  readonly others?: OtherZones;
+  /** The wall clock, for the limit of generations: ms since 1970. Default: the machine's time. */
+  wallAt?(now: number): number;
+}
+
 export interface OtherZones {
   /** Living bridges of other zones that a bridge reaches. */
   bridges(): readonly string[];
@@ -39,6 +98,7 @@ export interface OwnPlace {
   readonly seq: number;
   /** When it was published: ms. */
   readonly droppedAt: number;
+  readonly marks: Mark[] | undefined;
 }
 
 export interface ChannelContext {
@@ -51,8 +111,15 @@ export interface ChannelContext {
   readonly retention: Retention;
   /** Largest encoded message: bytes. */
   readonly maxBytes: number;
-  /** Names of the other live members that support channels. */
+  /** Names of the other live members that are greeted in each channel: those that the directory does not cover. */
   peers(): readonly string[];
+  /** Whether the subscriptions of a member are those of the directory, whatever its other messages say. */
+  isListed(name: string): boolean;
+  /** Undefined over several zones. */
+  readonly directory: Directory | undefined;
+  readonly carrier: Carrier;
+  /** Whether all channels together keep more than their limit, and cannot drop it. */
+  isTight(): boolean;
   isAlive(name: string): boolean;
   /** This node's zone. Undefined: random subscribers are chosen among all. */
   readonly zone: Zone | undefined;
@@ -64,13 +131,12 @@ export interface ChannelContext {
   onMessage(message: ReceivedMessage): void;
   /** A subscriber holds the message, or the channel has no subscriber. */
   onPublished(id: number): void;
-  /** The subscription receives all messages from now on. */
-  onReady(): void;
-  /**
-   * The bridges of this zone take part in too many other channels. The messages with these ids are not published, and a subscription that
-   * was not ready has ended.
-   */
-  onRefused(ids: readonly number[]): void;
+  /** The others are described at `ChannelEvent`. */
+  onTimeout(channel: string, id: number, holders: number, needed: number): void;
+  onSpace(channel: string): void;
+  onReady(channel: string): void;
+  onRefused(channel: string, ids: readonly number[]): void;
+  onForgotten(channel: string, from: string): void;
 }
 
 /** The text of the error if the bridges of a zone refuse a channel. */

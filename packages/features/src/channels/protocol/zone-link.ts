@@ -19,12 +19,8 @@ export class ZoneLink {
   readonly #reports: Reports;
   /** Defined while this node is a bridge. */
   #relay: Relay | undefined;
-  /** Other members of this zone that are bridges. */
-  readonly #bridges = new Set<string>();
-  /** Other members of this zone whose programs use the channel. */
-  readonly #users = new Set<string>();
-  /** Other members of this zone that are bridges, but in too many other channels. */
-  readonly #refusing = new Set<string>();
+  /** What other members of this zone do in the channel. `isRefusing`: a bridge that is in too many other channels. */
+  #mates: Map<string, Part & { readonly isRefusing: boolean }> | undefined;
 
   constructor(context: ChannelContext, senders: Senders, supply: Supply, reports: Reports) {
     this.#context = context;
@@ -40,39 +36,39 @@ export class ZoneLink {
 
   /** Other living bridges of this zone. */
   get bridges(): string[] {
-    return [...this.#bridges].filter((name) => this.#context.isAlive(name));
+    return this.#living("isBridge");
   }
 
   /** Other living members of this zone whose programs use the channel, as far as is known. */
   get users(): string[] {
-    return [...this.#users].filter((name) => this.#context.isAlive(name));
+    return this.#living("isUser");
   }
 
   /** Living bridges of this zone that refuse the channel, if no other one takes part in it. */
   get refusing(): string[] {
     if (this.isBridge || this.bridges.length > 0) return [];
-    return [...this.#refusing].filter((name) => this.#context.isAlive(name));
+    return this.#living("isRefusing");
+  }
+
+  #living(role: keyof Part | "isRefusing"): string[] {
+    if (!this.#mates) return [];
+    return [...this.#mates].flatMap(([name, part]) => (part[role] && this.#context.isAlive(name) ? name : []));
   }
 
   /** Whether another member of this zone is known to be a bridge. */
   hasBridge(name: string): boolean {
-    return this.#bridges.has(name);
+    return this.#mates?.get(name)?.isBridge === true;
   }
 
   /** Notes what another member of this zone does in the channel. */
   note(name: string, { isBridge, isUser }: Part = { isBridge: false, isUser: false }, isRefusing = false): void {
-    if (isRefusing) this.#refusing.add(name);
-    else this.#refusing.delete(name);
-    if (isBridge) this.#bridges.add(name);
-    else this.#bridges.delete(name);
-    if (isUser) this.#users.add(name);
-    else this.#users.delete(name);
+    this.#mates ??= new Map();
+    if (isBridge || isUser || isRefusing) this.#mates.set(name, { isBridge, isUser, isRefusing });
+    else this.#mates.delete(name);
   }
 
   remove(name: string): void {
-    this.#bridges.delete(name);
-    this.#users.delete(name);
-    this.#refusing.delete(name);
+    this.#mates?.delete(name);
   }
 
   /** This node becomes a bridge. */

@@ -18,6 +18,7 @@ export interface Node {
   readonly mute: Set<Node>;
   readonly received: Message[];
   readonly published: Set<number>;
+  readonly timedOut: Set<number>;
   isReady: boolean;
 }
 
@@ -27,6 +28,8 @@ export interface PoolOptions extends Partial<ChannelSettings> {
   readonly seed?: number;
   /** A packet takes from 1 ms to this time. Default 1. */
   readonly latencyMs?: number;
+  /** The members with these numbers are of an earlier revision: they are greeted in each channel. */
+  readonly old?: readonly number[];
 }
 
 interface Packet {
@@ -45,14 +48,16 @@ export class Pool {
   readonly #loss: number;
   readonly #settings: Partial<ChannelSettings>;
   readonly #latencyMs: number;
+  readonly #old: readonly string[];
   #transit: Packet[] = [];
 
-  constructor(count: number, { loss = 0, seed = 1, latencyMs = 1, ...settings }: PoolOptions = {}) {
+  constructor(count: number, { loss = 0, seed = 1, latencyMs = 1, old = [], ...settings }: PoolOptions = {}) {
     this.#rng = new Rng(seed);
     this.#loss = loss;
     this.#latencyMs = latencyMs;
     this.#settings = settings;
     const names = Array.from({ length: count }, (_, i) => `n${String(i).padStart(3, "0")}`);
+    this.#old = names.filter((_, i) => old.includes(i));
     this.nodes = names.map((name) => {
       const node = {
         name,
@@ -63,6 +68,7 @@ export class Pool {
         mute: new Set(),
         received: [],
         published: new Set<number>(),
+        timedOut: new Set<number>(),
         isReady: false,
       };
       return node as unknown as Node;
@@ -80,7 +86,14 @@ export class Pool {
     const living = () =>
       this.nodes.filter((other) => other !== node && this.#connected(node, other)).map(({ name }) => name);
     const rng = this.#rng.fork(`${node.name} ${node.generation}`);
-    node.machine = new Channels({ name: node.name, living, isAlive }, rng, node.generation, 1300, this.#settings);
+    const isListed = (name: string) => !this.#old.includes(name) && !this.#old.includes(node.name);
+    node.machine = new Channels(
+      { name: node.name, living, isAlive, isListed },
+      rng,
+      node.generation,
+      1300,
+      this.#settings,
+    );
     for (const other of this.nodes) {
       if (other !== node && this.#connected(node, other)) other.machine?.onPeer(node.name, this.now);
     }
@@ -148,7 +161,8 @@ export class Pool {
     for (let event = machine.pollEvent(); event; event = machine.pollEvent()) {
       if (event.type === "channel-message") node.received.push(event);
       else if (event.type === "channel-published") node.published.add(event.id);
-      else node.isReady = true;
+      else if (event.type === "channel-timeout") node.timedOut.add(event.id);
+      else if (event.type === "channel-ready") node.isReady = true;
     }
   }
 

@@ -1,0 +1,67 @@
+/** Keeps the messages of all channels of a node within their common limit, at a cost that does not grow with the number of channels. */
+import type { Channel } from "./channel.ts";
+
+/** The channels that have changed are counted after this many messages, or this share of the limit. */
+const checkEvery = 64;
+const checkShare = 1 / 16;
+/** Above the limit, this share of it is freed, so that the channels are sorted seldom. */
+const freedShare = 1 / 8;
+
+export class Budget {
+  /** Whether the channels keep more than the limit, although all that may be dropped was dropped. */
+  isTight = false;
+  readonly #limit: number;
+  readonly #changed = new Set<Channel>();
+  /** The channels that keep messages. */
+  readonly #keeping = new Set<Channel>();
+  #total = 0;
+  /** Since the last count: messages and their bytes. Since the last attempt to drop some: changes. */
+  #messages = 0;
+  #bytes = 0;
+  #changes = 0;
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  /** Bytes that all channels keep. */
+  get bytes(): number {
+    for (const channel of this.#changed) this.#count(channel, channel.senders.bytes);
+    this.#changed.clear();
+    return this.#total;
+  }
+
+  /** A channel may keep other messages than before. @param added bytes of the new ones */
+  onChange(channel: Channel, added: number, now: number): void {
+    this.#changed.add(channel);
+    this.#changes++;
+    this.#bytes += added;
+    if (++this.#messages < checkEvery && this.#bytes < this.#limit * checkShare && !this.isTight) return;
+    this.#messages = 0;
+    this.#bytes = 0;
+    if (this.bytes <= this.#limit) this.isTight = false;
+    else if (!this.isTight || this.#changes * freedShare * 64 >= this.#keeping.size) this.#shrink(now);
+  }
+
+  remove(channel: Channel): void {
+    this.#changed.delete(channel);
+    this.#count(channel, 0);
+  }
+
+  #count(channel: Channel, bytes: number): void {
+    this.#total += bytes - channel.countedBytes;
+    channel.countedBytes = bytes;
+    if (bytes > 0) this.#keeping.add(channel);
+    else this.#keeping.delete(channel);
+  }
+
+  /** Drops old messages, those of the largest channels first. */
+  #shrink(now: number): void {
+    this.#changes = 0;
+    const target = this.#limit * (1 - freedShare);
+    for (const channel of [...this.#keeping].sort((a, b) => b.countedBytes - a.countedBytes))
+      while (this.#total > target && channel.senders.shrink(now, channel.publications.windowFrom))
+        this.#count(channel, channel.senders.bytes);
+    this.isTight = this.#total > this.#limit;
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * Sends the messages that this node publishes in a channel to its subscribers. A subscriber with a connection gets them as runs of
+ * records, as fast as the connection takes them, and confirms each run.
+ */
+import { frameBytes } from "./carrier.ts";
+import type { Comparisons } from "./comparisons.ts";
+import type { Feed } from "./feed.ts";
+import { generationAbove, type Position } from "./messages.ts";
+import type { DataPackets } from "./packets.ts";
+import type { Publications } from "./publications.ts";
+import type { Reports } from "./reports.ts";
+import type { Senders } from "./senders.ts";
+import { isDirect, type Subscribers } from "./subscribers.ts";
+import { resendMs, type Supply } from "./supply.ts";
+import type { ChannelContext } from "./types.ts";
+import type { ZoneLink } from "./zone-link.ts";
+
+/** A large group is asked for its positions this many times in each window, so that the window need not wait for the answers. */
+const pollsPerWindow = 4;
+
+/** The parts of the channel. */
+interface ChannelParts {
+  readonly senders: Senders;
+  readonly subscribers: Subscribers;
+  readonly publications: Publications;
+  readonly packets: DataPackets;
+  readonly supply: Supply;
+  readonly reports: Reports;
+  readonly zones: ZoneLink;
+  readonly comparisons: Comparisons;
+}
+
+export class Outflow {
+  readonly #context: ChannelContext;
+  readonly #parts: ChannelParts;
+  /** Index of the last record when a large group was last asked. */
+  #polled = 0;
+
+  constructor(context: ChannelContext, parts: ChannelParts) {
+    this.#context = context;
+    this.#parts = parts;
+  }
+
+  get #own(): Feed {
+    return this.#parts.senders.own;
+  }
+
+  /**
+   * Sends the messages that are still collected. Comes before each report of this node's position: subscribers wait for all
+   * messages that they know of, even if this process ends before it has sent them.
+   */
+  flush(now: number): void {
+    const { publications, subscribers, packets, supply, zones, comparisons } = this.#parts;
+    const { carrier, retention } = this.#context;
+    const own = this.#own;
+    const { unsentFrom } = publications;
+    if (unsentFrom > own.last) return;
+    publications.onSent();
+    const { living } = subscribers;
+    const isSmall = isDirect(living);
+    const streamed = isSmall ? living.filter((name) => carrier.reaches(name)) : [];
+    this.#stream(streamed, now);
+    if (streamed.length === living.length && !this.#context.others) {
+      if (living.length > 0) comparisons.onStream(now);
+      return;
+    }
+    const others = isSmall ? living.filter((name) => !streamed.includes(name)) : living;
+    const runs = carrier.hasConnections ? [] : packets.write(own, unsentFrom, own.last, Number.POSITIVE_INFINITY, now);
+    for (let from = Math.max(unsentFrom, own.first); carrier.hasConnections && from <= own.last; ) {
+      runs.push(packets.run(own, from, own.last, frameBytes, now)!);
+      from += runs.at(-1)!.records.length;
+    }
+    subscribers.send(runs, others);
+    for (const name of others) {
+      supply.noteSent(name, own, own.last, now);
+      publications.receiver(name).sent = own.last;
+    }
+    for (const [i, packet] of runs.entries()) zones.send({ ...packet, reply: i === runs.length - 1 }, now);
+    comparisons.onChange(now);
+    const share = Math.max(
+      own.messagesAfter(this.#polled) / retention.maxMessages,
+      own.bytesAfter(this.#polled) / retention.maxBytes,
+    );
+    if (isSmall || share * pollsPerWindow < 1) return;
+    this.#polled = own.last;
+    this.poll(living);
+  }
+
+  /** Asks subscribers which of this node's messages they hold. */
+  poll(names: readonly string[]): void {
+    for (const name of names) this.#parts.reports.send(name, [this.#own.position], { reply: true });
+  }
+
+  /** A new subscriber needs the records after this index. */
+  begin(name: string, index: number, now: number): void {
+    const { publications, supply, comparisons } = this.#parts;
+    if (this.#own.last === 0) return;
+    publications.receiver(name).sent = index;
+    if (this.#streams(name) && this.#context.carrier.reaches(name)) this.#stream([name], now);
+    else supply.send(name, this.#own, index + 1, 0, now);
+    // It may continue at an earlier position.
+    this.#parts.reports.send(name, [this.#own.position], { reply: true });
+    comparisons.onChange(now);
+  }
+
+  /** Handles a member's report of this node's messages that it holds. */
+  onPosition(from: string, position: Position, subscribed: boolean, now: number): void {
+    const { senders, publications, comparisons } = this.#parts;
+    const { own } = senders;
+    const { generation, last } = position;
+    if (generation > own.generation || (generation === own.generation && last > own.last)) {
+      // An earlier process had a later clock, or records were forged. Subscribers would take this process's messages for old ones.
+      senders.obtain(this.#context.name).renumber(generationAbove(generation, own.generation));
+      publications.forgetAll();
+      comparisons.onChange(now);
+    } else if (subscribed) this.#onHeld(from, position);
+  }
+
+  /** Returns false if the position is in the messages of another process. */
+  #onHeld(from: string, { generation, last }: Pick<Position, "generation" | "last">): boolean {
+    if (generation !== this.#own.generation) return false;
+    const { subscribers, publications } = this.#parts;
+    if (subscribers.has(from)) publications.onHeld(from, last);
+    if (!this.#context.others) publications.confirm(last);
+    return true;
+  }
+
+  /** A subscriber has confirmed a run. */
+  onAck(name: string, ack: Pick<Position, "generation" | "last">, now: number): void {
+    if (!this.#parts.subscribers.has(name) || !this.#onHeld(name, ack)) return;
+    const receiver = this.#parts.publications.receiver(name);
+    receiver.ackedAt = now;
+    if (receiver.sent + 1 >= this.#parts.publications.unsentFrom) return;
+    if (this.#streams(name)) this.#stream([name], now);
+    else this.#parts.supply.send(name, this.#own, receiver.held + 1, 0, now);
+  }
+
+  /**
+   * A subscriber reports that it lacks records.
+   * @param isEarly the report may have crossed records on their way
+   */
+  resend(name: string, { last, next }: Position, isEarly: boolean, now: number): void {
+    const { publications, supply } = this.#parts;
+    const own = this.#own;
+    if (!this.#streams(name) || !this.#context.carrier.isOpen(name)) {
+      supply.send(name, own, last + 1, next, now);
+      return;
+    }
+    const receiver = publications.receiver(name);
+    if (now - receiver.resentAt >= resendMs && !(isEarly && now - receiver.ackedAt < resendMs)) {
+      receiver.resentAt = now;
+      receiver.sent = last;
+    }
+    this.#stream([name], now);
+  }
+
+  #streams(name: string): boolean {
+    const { subscribers } = this.#parts;
+    return isDirect(subscribers.living) && subscribers.has(name);
+  }
+
+  /** Sends these subscribers the records that they have not been sent. Subscribers at the same index share a frame. */
+  #stream(names: readonly string[], now: number): void {
+    const { publications, packets } = this.#parts;
+    const { carrier } = this.#context;
+    const own = this.#own;
+    for (;;) {
+      let sent = own.last;
+      let targets: string[] = [];
+      for (const name of names) {
+        const at = publications.receiver(name).sent;
+        if (at > sent || at === own.last || carrier.isBusy(name)) continue;
+        if (at < sent) [sent, targets] = [at, []];
+        targets.push(name);
+      }
+      const run = targets.length > 0 ? packets.run(own, sent + 1, own.last, frameBytes, now) : undefined;
+      if (!run) return;
+      carrier.sendRun(targets, run);
+      for (const name of targets) publications.receiver(name).sent = run.index + run.records.length - 1;
+    }
+  }
+}
