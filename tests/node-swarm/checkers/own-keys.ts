@@ -100,10 +100,9 @@ export class OwnKeyChecker implements Checker {
   #checkWriters(): void {
     const { nodes, started } = this.#run;
     for (const { name, api } of nodes)
-      for (const owner of api.state.members()) {
+      for (const { name: owner, processId } of api.alive()) {
         const keys = this.#read(api.state.of(owner));
-        const processId = keys.length > 0 ? api.member(owner)?.processId : undefined;
-        const shown = processId && started.find((one) => one.api.local().processId === processId);
+        const shown = keys.length > 0 && processId && started.find((one) => one.api.local().processId === processId);
         for (const [key, id] of shown ? keys : [])
           if (this.#writers[id]!.startedAt < (shown as Process).startedAt)
             this.#run.report("own keys: earlier process", `${name} shows ${key}=${id} of ${this.#writers[id]!.name}`);
