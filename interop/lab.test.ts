@@ -1,4 +1,4 @@
-/** The lab in a real browser: every action, view, protocol and tour. */
+/** The lab in a real browser: every action, view and protocol. `tours.test.ts` of the lab checks each step of each tour. */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { tours } from "../packages/dashboard/src/lab/tours.ts";
 import { hasChromium, Visit } from "./browser.ts";
 
 const hearsay = fileURLToPath(new URL("../packages/hearsay/bin/hearsay.mjs", import.meta.url));
@@ -39,13 +38,16 @@ describe.skipIf(!hasChromium)("the lab", () => {
     page.getByRole("combobox", { name: "Speed" }).selectOption(speed);
   const press = ({ page }: Visit, name: string | RegExp) => page.getByRole("button", { name }).first().click();
 
-  test("a new visitor follows the highlighted buttons: epidemic, death, refutation, partition and healing", async () => {
+  test("a new visitor follows the highlighted buttons: epidemic, death, crash, refutation, partition and healing", async () => {
     await visiting({}, async (visit) => {
+      await setSpeed(visit, "10 times faster");
       const next = () => visit.page.locator(".verb.primary").click();
       await next();
       await expect.poll(() => headline(visit)).toMatch(/^All 100 members have the rumour after \d+ ms/);
       await next();
       await expect.poll(() => headline(visit)).toMatch(/^All 99 others know that member \d+ is dead/);
+      await next();
+      await expect.poll(() => headline(visit)).toMatch(/^All 49 others know that member \d+ is dead, after \d+ ms/);
       await next();
       await expect.poll(() => headline(visit)).toMatch(/^Member \d+ is cleared/);
       await next();
@@ -103,21 +105,17 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
-  test.each(["Push", "Pull", "Push-pull"])("%s spreads a rumour in rounds", async (mode) => {
+  test("the other protocols spread a rumour, or find a death", async () => {
     await visiting({}, async (visit) => {
-      await visit.page.getByRole("radio", { name: new RegExp(`^${mode} `) }).check();
-      await setSpeed(visit, "real time");
-      await press(visit, "Infect a member");
-      await expect.poll(() => headline(visit)).toMatch(/^All 100/);
-    });
-  });
-
-  test.each(["Heartbeats", "Master"])("%s find a death", async (mode) => {
-    await visiting({}, async (visit) => {
-      await visit.page.getByRole("radio", { name: new RegExp(`^${mode} `) }).check();
       await setSpeed(visit, "10 times faster");
-      await press(visit, "Kill a member");
-      await expect.poll(() => headline(visit)).toMatch(/^All 99 others know/);
+      for (const mode of ["Push", "Pull", "Push-pull", "Heartbeats", "Master"]) {
+        const isEpidemic = mode.startsWith("P");
+        await visit.page.getByRole("radio", { name: new RegExp(`^${mode} `) }).check();
+        // A new pool repeats the last action.
+        if (mode === "Push" || mode === "Heartbeats")
+          await press(visit, isEpidemic ? "Infect a member" : "Kill a member");
+        await expect.poll(() => headline(visit)).toMatch(isEpidemic ? /^All 100 .* rounds/ : /^All 99 others know/);
+      }
     });
   });
 
@@ -167,13 +165,18 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
-  test.each(tours)("tour: $title", async ({ title, steps }) => {
-    await visiting({ viewport: { width: 390, height: 844 } }, async (visit) => {
-      await press(visit, title);
-      for (const [i, { text }] of steps.entries()) {
-        await expect.poll(() => visit.page.locator(".tour p").textContent()).toBe(text);
-        expect(await visit.findings()).toEqual([]);
-        await press(visit, i + 1 < steps.length ? "Next" : "End the tour");
+  test("a tour waits for its reader, with its picture, legend and text on one screen", async () => {
+    await visiting({ viewport: { width: 1280, height: 800 } }, async (visit) => {
+      const { page } = visit;
+      await press(visit, "A crash, a pause, a lost machine");
+      await page.getByText(/^All others hold member 3 dead after \d+ ms/).waitFor();
+      expect(await visit.findings()).toEqual([]);
+      await page.getByText("1 of 3 · time has stopped").waitFor();
+      for (let step = 2; step <= 3; step++) await press(visit, "Next");
+      await page.getByText("Lost machine: all hold it dead after").waitFor();
+      for (const part of [".ring", ".legend", ".tour", ".comparison"]) {
+        const { y, height } = (await page.locator(part).boundingBox())!;
+        expect([part, y > -1, y + height <= 800]).toEqual([part, true, true]);
       }
     });
   });

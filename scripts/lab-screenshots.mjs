@@ -13,13 +13,14 @@ import { findPeers } from "./peers.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
 
-const wide = { viewport: { width: 1200, height: 1030 } };
+const wide = { viewport: { width: 1280, height: 800 } };
 const phone = { viewport: { width: 390, height: 844 } };
 
-/** @type {readonly { name: string, options: import("playwright-core").BrowserContextOptions }[]} */
+/** @type {readonly { name: string, isTour?: boolean, options: import("playwright-core").BrowserContextOptions }[]} */
 const pictures = [
   { name: "lab-light", options: wide },
   { name: "lab-dark", options: { ...wide, colorScheme: "dark" } },
+  { name: "lab-tour", isTour: true, options: wide },
   { name: "lab-phone", options: phone },
 ];
 
@@ -34,13 +35,13 @@ await runMain(async () => {
   try {
     const [line] = await once(server.stdout, "data");
     const url = /http:\S+/.exec(String(line))?.[0] ?? "";
-    for (const { name, options } of pictures) {
+    for (const { name, isTour, options } of pictures) {
       const context = await browser.newContext(options);
       const page = await context.newPage();
       page.setDefaultTimeout(120_000);
       await page.goto(url);
       await page.locator(".headline", { hasText: "all is quiet" }).waitFor();
-      await halfInformed(page);
+      await (isTour ? threeFaults(page) : halfInformed(page));
       await page.evaluate(() => scrollTo(0, 0));
       await page.mouse.move(0, 0);
       await page.screenshot({ path: join(folder, `${name}.png`) });
@@ -64,4 +65,11 @@ async function halfInformed(page) {
     return label?.textContent === "have the rumour" && Number(count?.textContent) > 45;
   });
   await page.getByRole("button", { name: "Stop time" }).click();
+}
+
+/** Goes to the end of the tour that compares three faults. @param {Page} page */
+async function threeFaults(page) {
+  await page.getByRole("button", { name: "A crash, a pause, a lost machine" }).click();
+  for (let step = 1; step <= 2; step++) await page.getByRole("button", { name: "Next" }).click();
+  await page.getByRole("button", { name: "End the tour" }).waitFor();
 }

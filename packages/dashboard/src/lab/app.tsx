@@ -1,16 +1,16 @@
 /** The lab's page. */
-import { defaultSettings, type LabAction } from "@hearsay/experiments/lab/index";
+import { defaultSettings, type LabAction, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Announced } from "./announced.tsx";
 import { Curve, CurveKey } from "./curve.tsx";
-import { Figures } from "./figures.tsx";
+import { Comparison, Figures } from "./figures.tsx";
 import type { Lab } from "./lab.ts";
 import { Legend } from "./legend.tsx";
 import { narrate } from "./narration.ts";
 import { PoolView } from "./pool-view.tsx";
 import { Repeat } from "./repeat.tsx";
-import { Setup } from "./setup.tsx";
+import { fitted, Setup } from "./setup.tsx";
 import { TourCard } from "./tour-card.tsx";
 import { type Tour, tours } from "./tours.ts";
 import { Transport } from "./transport.tsx";
@@ -27,16 +27,19 @@ export function App(): JSX.Element {
   const { frame, settings } = lab;
   const act = (verb: Verb, action: LabAction) => {
     setTried(new Set([...tried, verb]));
+    // Only complete nodes tell a crash from a lost machine.
+    if (verb === "crash" && !settings.crashReports) lab.change(fitted(settings, { crashReports: true }), false);
     lab.act(action);
   };
   const goTo = (tour: Tour, step: number | undefined) => {
-    if (step === undefined) {
-      setVisit(undefined);
-      return;
-    }
-    setVisit({ tour, step });
+    setVisit(step === undefined ? undefined : { tour, step });
     select(undefined);
-    show(lab, tour, step, visit?.tour === tour && step === visit.step + 1);
+    if (step === undefined) lab.aim(undefined);
+    else show(lab, tour, step, visit?.tour === tour && step === visit.step + 1);
+  };
+  const change = (changes: Partial<LabSettings>) => {
+    setVisit(undefined);
+    lab.change(changes);
   };
   const chosen = selected !== undefined && selected < settings.members ? selected : undefined;
   const story = frame?.story;
@@ -52,31 +55,38 @@ export function App(): JSX.Element {
         </p>
       </header>
       <main class="lab">
-        {visit && <TourCard tour={visit.tour} step={visit.step} onStep={(step) => goTo(visit.tour, step)} />}
+        {visit && <TourCard lab={lab} {...visit} onStep={(step) => goTo(visit.tour, step)} />}
         <section class="said" aria-label="What happens">
           <p class="headline">{said.headline}</p>
           <Announced text={said.headline} />
-          <p class="prose">{said.detail}</p>
+          {!visit && <p class="prose">{said.detail}</p>}
         </section>
         <div class="pool">
           <PoolView
             lab={lab}
             selected={chosen}
             onSelect={select}
-            onCut={(members) => act("cut", { type: "cut", members })}
+            onCut={(members) => visit || act("cut", { type: "cut", members })}
           />
-          <VerbBar lab={lab} selected={chosen} tried={tried} onAct={act} />
-          <p class="small muted hint">
-            Click a dot to choose it. Draw a line across the ring to cut the network there.
-          </p>
-          <Transport lab={lab} />
+          <Legend settings={settings} story={story} />
+          {/* During a tour, only its steps change the pool and the time. */}
+          {!visit && (
+            <>
+              <VerbBar lab={lab} selected={chosen} tried={tried} onAct={act} />
+              <p class="small muted hint">
+                Click a dot to choose it. Draw a line across the ring to cut the network there.
+              </p>
+              <Transport lab={lab} />
+            </>
+          )}
         </div>
         <div class="measured">
-          {frame && story && (
+          {frame && visit?.tour.compares && <Comparison frame={frame} />}
+          {frame && story && !visit?.tour.compares && (
             <section aria-label="Measured and expected">
               <Curve settings={settings} story={story} now={frame.now} />
               <CurveKey story={story} />
-              <Figures settings={settings} story={story} />
+              {!visit && <Figures settings={settings} story={story} />}
             </section>
           )}
           {story === undefined && visit === undefined && (
@@ -87,10 +97,9 @@ export function App(): JSX.Element {
               </button>
             </p>
           )}
-          <Legend />
         </div>
         <section class="tours" aria-labelledby="tours-title">
-          <h2 id="tours-title">Eight short tours</h2>
+          <h2 id="tours-title">Nine short tours</h2>
           <ol>
             {tours.map((tour) => (
               <li key={tour.id}>
@@ -101,7 +110,7 @@ export function App(): JSX.Element {
             ))}
           </ol>
         </section>
-        <Setup lab={lab} />
+        <Setup lab={{ settings, change }} />
         <Repeat lab={lab} />
       </main>
     </>
@@ -113,9 +122,11 @@ const starting = { headline: "The simulator starts …", detail: "Large pools ta
 /** Shows a step of a tour. A step without a pool of its own needs the state of the steps before it. */
 function show(lab: Lab, tour: Tour, step: number, isNext: boolean): void {
   const first = isNext ? step : tour.steps.findLastIndex(({ pool }, i) => i <= step && pool !== undefined);
-  for (const { pool, actions = [] } of tour.steps.slice(first, step + 1)) {
+  lab.chosenSpeed = undefined;
+  for (const [i, { pool, actions = [], until }] of tour.steps.slice(first, step + 1).entries()) {
     if (pool !== undefined) lab.change({ ...defaultSettings, ...pool }, false);
     for (const action of actions) lab.act(action);
+    lab.aim(until);
+    if (first + i < step) lab.skip();
   }
-  lab.play();
 }

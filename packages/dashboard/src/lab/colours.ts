@@ -1,17 +1,5 @@
 /** The design tokens that the canvas needs, for the colour scheme in use. */
-const names = [
-  "paper",
-  "ink",
-  "muted",
-  "line",
-  "idle",
-  "informed",
-  "suspect",
-  "dead",
-  "refuted",
-  "relay",
-  "accent",
-] as const;
+const names = ["paper", "ink", "muted", "line", "idle", "informed", "suspect", "dead", "refuted", "relay"] as const;
 export type Colours = Readonly<Record<(typeof names)[number], string>>;
 
 export function readColours(): Colours {

@@ -75,7 +75,8 @@ test("each setting starts a new pool that differs in this alone", async () => {
     ["Push-pull", true, { mode: "push-pull", intervalMs: 200 }],
     ["SWIM", true, { mode: "swim" }],
     ["Signed claims", true, { signedClaims: true, members: 50 }],
-    ["Pull", true, { mode: "pull", signedClaims: false }],
+    ["Crash reports", true, { crashReports: true }],
+    ["Pull", true, { mode: "pull", signedClaims: false, crashReports: false }],
   ] as const) {
     expect([label, await changed(label, value)]).toEqual([label, expected]);
   }
@@ -98,12 +99,13 @@ test("controls without a use say so", async () => {
   expect(verbs()).toEqual([
     "Infect a memberonly with gossip, impossible",
     "Kill a memberits machine fails",
+    "Crash a memberonly with SWIM, impossible",
     "Pause a memberfor 9 s",
     "Cutthe network in two",
     "Healthe network, impossible",
   ]);
   await browser.enter("Push", true);
-  expect(verbs()[2]).toBe("Pause a memberfor 5 rounds");
+  expect(verbs()[3]).toBe("Pause a memberfor 5 rounds");
 });
 
 test("actions concern the chosen member", async () => {
@@ -202,8 +204,8 @@ test("the list of tours shows which one runs", async () => {
     await browser.press(title);
     expect(running()).toEqual([title]);
   }
-  // The keyboard and the view go to the card of each tour, and stay where they are at its next step.
-  await browser.press("Next");
+  // The keyboard and the view go to the card of each tour, and stay there.
+  await browser.press("Skip ahead");
   expect(focus.mock.calls).toEqual([[{ preventScroll: true }], [{ preventScroll: true }]]);
   expect(scroll.mock.calls).toEqual([[{ block: "start" }], [{ block: "start" }]]);
   await browser.press("End");

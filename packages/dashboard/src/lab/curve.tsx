@@ -1,11 +1,12 @@
 /** The measured curve of a story beside the expected one: members that know or suspect, by time since the start. */
 import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
+import { knowsColour, stageWords } from "./marks.ts";
 import type { StoryFrame } from "./protocol.ts";
 import { countText, spanText } from "./text.ts";
 
 const width = 440;
-const height = 250;
+const height = 210;
 /** The time axis has at least this length: ms. */
 const shortestMs = 100;
 const box = { left: 44, right: width - 12, top: 14, bottom: height - 34 };
@@ -34,7 +35,12 @@ export function Curve({ settings, story, now }: CurveProps): JSX.Element {
   const unitMs = isEpidemic(settings.mode) ? settings.intervalMs : 1;
   const ticks = ticksUpTo(untilMs / unitMs).map((units) => units * unitMs);
   return (
-    <svg class="curve" viewBox={`0 0 ${width} ${height}`} role="img" aria-label={summary(story)}>
+    <svg
+      class={`curve ${knowsColour(story)}`}
+      viewBox={`0 0 ${width} ${height}`}
+      role="img"
+      aria-label={summary(story)}
+    >
       {[0, 0.5, 1].map((share) => (
         <g key={share}>
           <line class="grid" x1={box.left} x2={box.right} y1={y(share * most)} y2={y(share * most)} />
@@ -56,19 +62,13 @@ export function Curve({ settings, story, now }: CurveProps): JSX.Element {
   );
 }
 
-const keys = {
-  rumour: ["have the rumour", undefined],
-  member: ["hold it dead", "suspect it"],
-  pool: ["miss a living member", "suspect one"],
-  accused: ["healthy members held dead", "suspected"],
-} as const;
-
 /** Explains the colours of the curve. */
-export function CurveKey({ story: { subject, theory } }: { readonly story: StoryFrame }): JSX.Element {
-  const [knows, suspects] = keys[subject.kind];
+export function CurveKey({ story }: { readonly story: StoryFrame }): JSX.Element {
+  const { subject, theory } = story;
+  const [knows, suspects] = stageWords[subject.kind];
   return (
     <p class="small muted curve-key">
-      <span class="dash informed" />
+      <span class={`dash ${knowsColour(story)}`} />
       {knows}
       {suspects && <span class="dash suspect" />}
       {suspects}

@@ -1,8 +1,9 @@
 /** The times of a story: measured here, and expected. */
 import { isEpidemic, type LabSettings, type Milestones } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
-import type { StoryFrame } from "./protocol.ts";
-import { spanText } from "./text.ts";
+import { isDeath } from "./narration.ts";
+import type { Frame, StoryFrame } from "./protocol.ts";
+import { spanText, timeText } from "./text.ts";
 
 const ofRumour = { half: "Half have it", most: "99 % have it", all: "All have it" };
 const ofDeath = { firstSuspects: "First suspicion", firstKnows: "First declares it dead", all: "All know" };
@@ -25,13 +26,7 @@ export function Figures({
 }): JSX.Element {
   const { subject, milestones, theory } = story;
   const rows: Partial<Record<keyof Milestones, string>> =
-    subject.kind === "rumour"
-      ? ofRumour
-      : subject.kind !== "member"
-        ? ofPool
-        : subject.cause === "killed"
-          ? ofDeath
-          : ofReturn;
+    subject.kind === "rumour" ? ofRumour : subject.kind !== "member" ? ofPool : isDeath(subject) ? ofDeath : ofReturn;
   const hasRounds = Object.keys(theory?.textbook ?? {}).length > 0;
   const planner = isEpidemic(settings.mode) ? "Recurrence" : settings.mode === "swim" ? "Planner" : "Expected";
   const notes = [
@@ -73,5 +68,39 @@ export function Figures({
       </table>
       {notes.length > 0 && <p class="small muted">{notes.join(" ")}</p>}
     </>
+  );
+}
+
+const faults: Readonly<Record<string, string>> = {
+  crashed: "Crashed process",
+  paused: "Paused process",
+  killed: "Lost machine",
+};
+
+/** The latest three faults side by side: the time until all members knew the truth. The present one grows. */
+export function Comparison({ frame: { earlier = [], story, now } }: { readonly frame: Frame }): JSX.Element {
+  const rows = [...earlier, ...(story ? [story] : [])].flatMap(({ subject, milestones }) => {
+    if (subject.kind !== "member") return [];
+    const [end, result, colour] = isDeath(subject)
+      ? [milestones.all, "all hold it dead", "dead"]
+      : [milestones.clear, "all have cleared it", "refuted"];
+    const ms = end ?? now - story!.startedAt;
+    return {
+      title: faults[subject.cause],
+      ms,
+      colour: end === undefined ? "idle" : colour,
+      text: `${end === undefined ? "" : `${result} after `}${timeText(ms)}`,
+    };
+  });
+  const longest = Math.max(8000, ...rows.map(({ ms }) => ms));
+  return (
+    <ul class="comparison" aria-label="Time until all members know">
+      {rows.map(({ title, ms, colour, text }) => (
+        <li key={title}>
+          <strong>{title}:</strong> {text}
+          <span class={`span ${colour}`} style={{ width: `${(100 * ms) / longest}%` }} />
+        </li>
+      ))}
+    </ul>
   );
 }

@@ -20,6 +20,7 @@ export function frameOf(session: Session, messages: Float64Array, withScenario: 
     stages: story === undefined ? new Uint8Array(settings.members) : story.stages.slice(),
     messages,
     story: story && storyFrame(session, story),
+    earlier: session.earlier.map(({ subject, milestones }) => ({ subject, milestones })),
     script: session.script.slice(),
     scenario: withScenario ? session.scenario() : undefined,
   };
@@ -42,6 +43,7 @@ function storyFrame(session: Session, story: Story): StoryFrame {
     knows,
     suspects,
     milestones: { ...milestones },
+    firstBy: { ...story.firstBy },
     curve: curveOf(points),
   };
 }

@@ -1,5 +1,11 @@
 /** The page's side of the simulator: sends the visitor's actions to the worker, lets time pass, and keeps the latest frame. */
-import { defaultSettings, type LabAction, type LabSettings, type TimedAction } from "@hearsay/experiments/lab/index";
+import {
+  defaultSettings,
+  type LabAction,
+  type LabSettings,
+  type Moment,
+  type TimedAction,
+} from "@hearsay/experiments/lab/index";
 import { type Flight, flightsOf } from "./flights.ts";
 import type { Frame, Request } from "./protocol.ts";
 import { autoSpeed } from "./speed.ts";
@@ -12,6 +18,8 @@ const leastBudgetMs = 20;
 const repeatAtMs = 1000;
 /** Picture time of a single step: ms. */
 const stepMs = 500;
+/** Picture time after a tour has stopped the time, in which the last messages come into view: ms. */
+const settleMs = 200;
 const mostFlights = 250;
 /** Requests in advance, so that the simulator has work while the page draws. */
 const mostPending = 2;
@@ -50,6 +58,22 @@ export class Lab {
   /** True until the simulator has created the pool. */
   get isStarting(): boolean {
     return this.#pending.some(({ type }) => type === "start");
+  }
+
+  /** Whether time stands at the moment of the last `aim`. */
+  get hasArrived(): boolean {
+    return this.frame?.goal?.isReached === true && this.#pending.every(({ type }) => type === "run" || type === "look");
+  }
+
+  /** Lets time run up to a moment; undefined: without an end. */
+  aim(moment: Moment | undefined): void {
+    this.#send({ type: "aim", moment });
+    this.play();
+  }
+
+  /** Goes to the moment of the last `aim` at once. */
+  skip(): void {
+    this.#send({ type: "skip" });
   }
 
   /** Called for each frame of the display. */
@@ -120,13 +144,14 @@ export class Lab {
   #onFrame(frame: Frame): void {
     const request = this.#pending.shift();
     const before = this.frame;
-    if (request?.type === "start" || request?.type === "seek" || before === undefined) this.flights = [];
+    if (/start|seek|skip/.test(request?.type ?? "") || before === undefined) this.flights = [];
     else {
       const base = { virtual: before.now, picture: this.clock, speed: this.speed };
       this.flights.push(...flightsOf(frame.messages, base));
       if (this.flights.length > mostFlights) this.flights.splice(0, this.flights.length - mostFlights);
     }
     this.frame = { ...frame, scenario: frame.scenario ?? before?.scenario };
+    if (this.hasArrived) this.#stopsAt = Math.min(this.#stopsAt, this.clock + settleMs);
     // An action ends what was to come after it.
     this.reachedMs = request?.type === "act" ? frame.now : Math.max(this.reachedMs, frame.now);
     if (request?.type === "seek" && this.#nextSeek !== undefined) {

@@ -1,23 +1,33 @@
-/** The messages of one frame. A picture shows a limited number: pings are left out first. */
+/** The messages of one frame. A picture shows a limited number: a random sample, in which news comes before pings. */
 import { Content } from "@hearsay/experiments/lab/index";
-import { messageColumns } from "./protocol.ts";
 
 const most = 160;
 const mostChecks = 80;
 
+/** A uniform sample of a sequence, in random order: the inside-out shuffle of Fisher and Yates, cut off at its size. */
+class Sample {
+  readonly items: (readonly number[])[] = [];
+  #seen = 0;
+
+  add(item: readonly number[]): void {
+    const place = Math.floor(Math.random() * ++this.#seen);
+    if (this.#seen <= most) this.items.push(this.items[place] ?? item);
+    if (place < most) this.items[place] = item;
+  }
+}
+
 export class MessageLog {
-  readonly #values = new Float64Array(most * messageColumns);
-  #length = 0;
+  #news = new Sample();
+  #checks = new Sample();
 
   add(from: number, to: number, content: Content, sentAt: number, arrivesAt: number | undefined): void {
-    if (this.#length >= (content === Content.check ? mostChecks : most)) return;
-    this.#values.set([from, to, content, sentAt, arrivesAt ?? Number.NaN], this.#length++ * messageColumns);
+    (content === Content.check ? this.#checks : this.#news).add([from, to, content, sentAt, arrivesAt ?? Number.NaN]);
   }
 
   /** Returns the messages since the last call. */
   take(): Float64Array {
-    const taken = this.#values.slice(0, this.#length * messageColumns);
-    this.#length = 0;
-    return taken;
+    const taken = [...this.#news.items, ...this.#checks.items.slice(0, mostChecks)].slice(0, most);
+    [this.#news, this.#checks] = [new Sample(), new Sample()];
+    return Float64Array.from(taken.flat());
   }
 }

@@ -91,7 +91,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
       "Its heartbeats stay away. After six of them it counts as dead.",
     ],
   ],
-  [member("killed"), { suspects: 1 }, {}, ["1 member suspects member 7.", "1 suspect it", waits]],
+  [member("killed"), { suspects: 1 }, {}, ["1 member suspects member 7.", "1 suspects it", waits]],
   [member("killed"), { suspects: 2 }, {}, ["2 members suspect member 7.", "2 suspect it", waits]],
   [
     member("killed"),
@@ -128,12 +128,12 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     ["Member 7 is paused and answers nothing.", "0 hold it dead", "To the others, this looks like a death."],
   ],
   [member("restarted"), {}, {}, ["Member 7 is back.", "0 hold it dead", "It joins the pool again."]],
-  [member("paused"), { suspects: 1 }, {}, ["1 member suspects member 7.", "1 suspect it", notDead]],
+  [member("paused"), { suspects: 1 }, {}, ["1 member suspects member 7.", "1 suspects it", notDead]],
   [
     member("paused"),
     { knows: 1 },
     {},
-    ["1 member holds member 7 dead.", "1 hold it dead", "It learns of this, and says that it is alive."],
+    ["1 member holds member 7 dead.", "1 holds it dead", "It learns of this, and says that it is alive."],
   ],
   [
     member("paused"),
@@ -172,7 +172,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
       "Only the member itself can sign a claim about itself, and this one had no signature.",
     ],
   ],
-  [member("accused"), { knows: 1 }, {}, ["1 member holds member 7 dead. It is alive.", "1 hold it dead", objects]],
+  [member("accused"), { knows: 1 }, {}, ["1 member holds member 7 dead. It is alive.", "1 holds it dead", objects]],
   [member("accused"), { knows: 9 }, {}, ["9 members hold member 7 dead. It is alive.", "9 hold it dead", objects]],
   [
     member("accused"),
@@ -200,7 +200,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     {},
     [
       "One link is broken. No member is suspected.",
-      "0 miss a member",
+      "0 hold one dead",
       "All other ways between the members still work.",
     ],
   ],
@@ -210,18 +210,18 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     {},
     [
       "1 member suspects a healthy member.",
-      "1 suspect a member",
+      "1 suspects a member",
       "It learns of the suspicion from the others, and refutes it.",
     ],
   ],
-  [pool("cut"), {}, {}, ["The network is cut.", "0 miss a member", "No member has noticed it yet."]],
+  [pool("cut"), {}, {}, ["The network is cut.", "0 hold one dead", "No member has noticed it yet."]],
   [
     pool("cut"),
     { knows: 4, suspects: 5 },
     {},
     [
       "The network is cut. Each side suspects the other one.",
-      "4 miss a member",
+      "4 hold one dead",
       "4 of 2,000 members have given up at least one member of the other side. Both sides go on working.",
     ],
   ],
@@ -231,7 +231,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     {},
     [
       "The network works again, and the two sides look for each other.",
-      "4 miss a member",
+      "4 hold one dead",
       "9 of 2,000 members still miss at least one other. One contact is enough to merge the lists.",
     ],
   ],
@@ -239,7 +239,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     pool("healed"),
     { milestones: { clear: 2700 } },
     {},
-    ["The pool is whole again after 2.7 s.", "0 miss a member", "Every member lists every other one as alive."],
+    ["The pool is whole again after 2.7 s.", "0 hold one dead", "Every member lists every other one as alive."],
   ],
   [accused, {}, {}, ["No healthy member is suspected.", "0 wrongly suspected", slow]],
   [accused, { suspects: 1 }, {}, ["1 healthy member is suspected.", "1 wrongly suspected", slow]],

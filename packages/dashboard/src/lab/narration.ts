@@ -1,5 +1,5 @@
 /** Says in one or two sentences what happens in the pool. */
-import { isEpidemic, type LabMode, type LabSettings } from "@hearsay/experiments/lab/index";
+import { isEpidemic, type LabMode, type LabSettings, type Subject } from "@hearsay/experiments/lab/index";
 import type { Frame, StoryFrame } from "./protocol.ts";
 import { countText, spanText, timeText } from "./text.ts";
 
@@ -7,6 +7,9 @@ export interface Narration {
   readonly headline: string;
   readonly detail: string;
 }
+
+/** Whether the story follows a member that is dead indeed. */
+export const isDeath = (subject: Subject): boolean => subject.kind === "member" && /killed|crashed/.test(subject.cause);
 
 export function narrate(settings: LabSettings, { story }: Frame): Narration {
   if (story === undefined) return ofRest(settings);
@@ -18,7 +21,7 @@ export function narrate(settings: LabSettings, { story }: Frame): Narration {
     case "accused":
       return ofAccused(story, story.subject.slow.length);
     case "member":
-      if (story.subject.cause === "killed") return ofDeath(settings, story, story.subject.member);
+      if (isDeath(story.subject)) return ofDeath(settings, story, story.subject.member);
       if (story.subject.cause === "accused") return ofFalseClaim(settings, story, story.subject.member);
       return ofReturn(settings, story, story.subject.member, story.subject.cause === "paused");
   }
@@ -79,6 +82,11 @@ function ofDeath(settings: LabSettings, story: StoryFrame, member: number): Narr
       headline: `Member ${member} is declared dead.`,
       detail: `${countText(knows)} of ${countText(audience)} others know. ${spreading[settings.mode] ?? "The message spreads like a rumour."}`,
     };
+  }
+  if (story.subject.kind === "member" && story.subject.cause === "crashed" && settings.crashReports) {
+    const detail =
+      "Its machine closes its connections and refuses new ones. Its watchers report that, and the others check it with a ping.";
+    return { headline: `The process of member ${member} has crashed.`, detail };
   }
   if (suspects > 0) {
     return {
@@ -204,9 +212,12 @@ function ofAccused({ knows, suspects, milestones }: StoryFrame, slow: number): N
 export function countOf(settings: LabSettings, story: StoryFrame | undefined): readonly [count: number, label: string] {
   if (story === undefined) return [settings.members, "members"];
   const { subject, knows, suspects } = story;
-  if (subject.kind === "rumour" || isEpidemic(settings.mode)) return [knows, "have the rumour"];
+  if (subject.kind === "rumour" || isEpidemic(settings.mode))
+    return [knows, knows === 1 ? "has the rumour" : "have the rumour"];
   if (subject.kind === "accused") return knows > 0 ? [knows, "wrongly held dead"] : [suspects, "wrongly suspected"];
   const isPool = subject.kind === "pool";
-  if (knows === 0 && suspects > 0) return [suspects, isPool ? "suspect a member" : "suspect it"];
-  return [knows, isPool ? "miss a member" : "hold it dead"];
+  const counted = (count: number, verb: string, rest: string) =>
+    [count, `${verb}${count === 1 ? "s" : ""} ${rest}`] as const;
+  if (knows === 0 && suspects > 0) return counted(suspects, "suspect", isPool ? "a member" : "it");
+  return counted(knows, "hold", isPool ? "one dead" : "it dead");
 }

@@ -18,7 +18,15 @@ function draw(members: number, ...scenes: readonly Partial<Scene>[]): string[] {
     ...{ now: 0, processes: bytes(), sides: bytes(), stages: bytes(), messages: new Float64Array() },
     ...{ story: undefined, script: [], scenario: undefined },
   };
-  const still = { frame, flights: [], clock: 10_000, selected: undefined, cut: undefined, isCalm: false };
+  const still = {
+    frame,
+    marks: { roles: new Map(), brokenLinks: [], detours: [] },
+    flights: [],
+    clock: 10_000,
+    selected: undefined,
+    cut: undefined,
+    isCalm: false,
+  };
   for (const scene of scenes) picture.draw({ ...still, ...scene, frame: { ...frame, ...scene.frame } });
   expect([canvas.width, canvas.height]).toEqual([1200, 1200]);
   return canvas.drawn.map((call) => call.join(" "));
@@ -57,7 +65,7 @@ test("a member that changes its stage is marked for 0.7 s", () => {
   const marks = (clock: number, isCalm = false) => {
     const change = { frame: { stages } as unknown as Scene["frame"], isCalm };
     const calls = draw(4, {}, { ...change, clock: 10_000 }, { ...change, clock });
-    return calls.filter((call) => call === "strokeStyle = informed").length;
+    return calls.filter((call) => call === "strokeStyle = dead").length;
   };
   expect([marks(10_600), marks(10_700), marks(10_600, true)]).toEqual([1, 0, 0]);
 });

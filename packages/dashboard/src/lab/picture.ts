@@ -2,11 +2,13 @@
 import { Content, Process, Stage } from "@hearsay/experiments/lab/index";
 import type { Colours } from "./colours.ts";
 import type { Flight } from "./flights.ts";
+import { knowsColour, type Marks } from "./marks.ts";
 import type { Frame } from "./protocol.ts";
 import { type Layout, type Point, ringLayout } from "./ring-layout.ts";
 
 export interface Scene {
   readonly frame: Frame;
+  readonly marks: Marks;
   readonly flights: readonly Flight[];
   /** Picture time: ms. */
   readonly clock: number;
@@ -15,6 +17,8 @@ export interface Scene {
   readonly cut: readonly [Point, Point] | undefined;
   /** Without moving messages and other animations. */
   readonly isCalm: boolean;
+  /** Time stands still, so that a pulse would never end. */
+  readonly isStopped?: boolean;
 }
 
 /** Space around the ring for numbers: px. */
@@ -37,6 +41,8 @@ export class Picture {
   #changedAt = new Float64Array(0);
   /** How far the sides are apart now: 0 … 1. */
   #apart = 0;
+  /** Direction from side 0 of a partition to side 1. */
+  #across: Point | undefined;
 
   constructor(canvas: HTMLCanvasElement, colours: Colours) {
     this.#canvas = canvas;
@@ -54,7 +60,9 @@ export class Picture {
     context.setTransform(scale, 0, 0, scale, this.#canvas.width / 2, this.#canvas.height / 2);
     context.clearRect(-this.#size, -this.#size, 2 * this.#size, 2 * this.#size);
     if (!isCalm) for (const flight of scene.flights) this.#drawFlight(flight, scene.clock);
+    this.#drawLinks(scene.marks);
     this.#drawMembers(scene);
+    this.#drawNames(scene);
     if (scene.cut) this.#drawCut(...scene.cut);
   }
 
@@ -88,6 +96,7 @@ export class Picture {
       y += places[2 * i + 1]!;
     }
     const length = Math.hypot(x, y);
+    this.#across = length > 0 ? { x: x / length, y: y / length } : undefined;
     const wanted = length > 0 ? 1 : 0;
     this.#apart = isCalm ? wanted : this.#apart + (wanted - this.#apart) * 0.12;
     if (this.#apart < 0.01 || length === 0) {
@@ -156,19 +165,42 @@ export class Picture {
     }
   }
 
-  #drawMembers({ frame, clock, selected, isCalm }: Scene): void {
-    const { places, spacing } = this.layout;
-    const radius = Math.min(9, Math.max(1.6, spacing * 0.36));
+  get #radius(): number {
+    return Math.min(9, Math.max(1.6, this.layout.spacing * 0.36));
+  }
+
+  #placeOf(member: number): Point {
+    return { x: this.layout.places[2 * member]!, y: this.layout.places[2 * member + 1]! };
+  }
+
+  #drawLinks({ brokenLinks, detours }: Marks): void {
+    const context = this.#context;
+    for (const path of detours) {
+      context.strokeStyle = this.colours.relay;
+      context.lineWidth = 2;
+      context.beginPath();
+      for (const { x, y } of path.map((member) => this.#placeOf(member))) context.lineTo(x, y);
+      context.stroke();
+    }
+    for (const [a, b] of brokenLinks) {
+      const [from, to] = [this.#placeOf(a), this.#placeOf(b)];
+      this.#drawCut(from, to);
+      this.#text("broken link", (from.x + to.x) / 2, (from.y + to.y) / 2);
+    }
+  }
+
+  #drawMembers({ frame, clock, isCalm, isStopped }: Scene): void {
+    const radius = this.#radius;
     const context = this.#context;
     const { colours } = this;
-    const subject = frame.story?.subject;
+    const stageColours = [colours.idle, colours.suspect, colours[knowsColour(frame.story)]];
     for (let member = 0; member < frame.stages.length; member++) {
-      const point = { x: places[2 * member]!, y: places[2 * member + 1]! };
+      const point = this.#placeOf(member);
       const process = frame.processes[member];
       const stage = frame.stages[member];
       const age = (clock - this.#changedAt[member]!) / pulseMs;
-      if (!isCalm && age < 1 && radius > smallestShape && process !== Process.dead) {
-        context.strokeStyle = this.#stageColour(stage);
+      if (!isCalm && !isStopped && age < 1 && radius > smallestShape && process !== Process.dead) {
+        context.strokeStyle = stageColours[stage!]!;
         context.globalAlpha = 1 - age;
         context.lineWidth = 2;
         context.beginPath();
@@ -177,22 +209,15 @@ export class Picture {
         context.globalAlpha = 1;
       }
       if (process === Process.dead) {
-        context.strokeStyle = colours.dead;
+        context.strokeStyle = colours.ink;
         context.lineWidth = Math.max(1.5, radius * 0.45);
         this.#cross(point, radius);
       } else {
-        context.fillStyle = this.#stageColour(stage);
+        context.fillStyle = stageColours[stage!]!;
         this.#dot(point, radius, stage);
         if (process === Process.paused) this.#bars(point, radius);
       }
-      const isSubject = subject !== undefined && "member" in subject && subject.member === member;
-      if (member === selected || isSubject) this.#label(member, point, radius, member === selected);
     }
-  }
-
-  #stageColour(stage: number | undefined): string {
-    const { informed, suspect, idle } = this.colours;
-    return stage === Stage.knows ? informed : stage === Stage.suspects ? suspect : idle;
   }
 
   /** Members that suspect are diamonds. */
@@ -233,23 +258,67 @@ export class Picture {
     context.stroke();
   }
 
-  #label(member: number, { x, y }: Point, radius: number, isSelected: boolean): void {
+  /** Numbers stand outside the ring, and roles inside it. A text that would overlap a more important one is left out. */
+  #drawNames({ frame: { sides }, marks, selected }: Scene): void {
     const context = this.#context;
-    const { ink, accent } = this.colours;
-    if (isSelected) {
-      context.strokeStyle = accent;
-      context.lineWidth = 2.5;
+    const radius = this.#radius;
+    const ring = this.#size / 2 - margin;
+    const taken: (Point & { readonly width: number })[] = [];
+    const write = (text: string, direction: Point, distance: number, isInside: boolean) => {
+      const length = Math.hypot(direction.x, direction.y) || 1;
+      const width = 8 * text.length;
+      const x = (direction.x / length) * (distance - (isInside ? width / 2 : 0));
+      const y = (direction.y / length) * (distance - (isInside ? 8 : 0));
+      if (taken.some((other) => Math.abs(other.x - x) < (other.width + width) / 2 && Math.abs(other.y - y) < 14))
+        return;
+      taken.push({ x, y, width });
+      this.#text(text, x, y);
+    };
+    if (selected !== undefined && selected < sides.length) {
+      const { x, y } = this.#placeOf(selected);
+      context.strokeStyle = this.colours.ink;
+      context.lineWidth = 2;
       context.beginPath();
       context.arc(x, y, radius + 5, 0, 2 * Math.PI);
       context.stroke();
+      if (!marks.roles.has(selected)) write(String(selected), { x, y }, ring + radius + 13, false);
     }
-    // The number stands outside all rows of the ring.
-    const outside = (Math.max(Math.hypot(x, y), this.#size / 2 - margin) + radius + 13) / (Math.hypot(x, y) || 1);
-    context.fillStyle = ink;
+    for (const [member, role] of marks.roles) {
+      const point = this.#placeOf(member);
+      write(String(member), point, ring + radius + 13, false);
+      if (role !== "") write(role, point, Math.hypot(point.x, point.y) - radius - 8, true);
+    }
+    const across = this.#across;
+    if (across === undefined) return;
+    const depths = Array.from(sides, (_, member) => this.#placeOf(member)).map(
+      ({ x, y }) => x * across.x + y * across.y,
+    );
+    const [near, far] = [0, 1].map((side) => depths.filter((_, member) => sides[member] === side)) as [
+      number[],
+      number[],
+    ];
+    const middle = (Math.max(...near) + Math.min(...far)) / 2;
+    const end = (along: number) => ({
+      x: middle * across.x - along * across.y,
+      y: middle * across.y + along * across.x,
+    });
+    this.#drawCut(end(-ring - margin), end(ring + margin));
+    write(`side of ${far.length}`, across, 0.85 * ring, true);
+    write(`side of ${near.length}`, { x: -across.x, y: -across.y }, 0.85 * ring, true);
+  }
+
+  /** With a border in the colour of the page, because messages pass below it. */
+  #text(text: string, x: number, y: number): void {
+    const context = this.#context;
     context.font = "600 13px system-ui, sans-serif";
     context.textAlign = "center";
     context.textBaseline = "middle";
-    context.fillText(String(member), x * outside, y * outside);
+    context.strokeStyle = this.colours.paper;
+    context.lineJoin = "round";
+    context.lineWidth = 7;
+    context.strokeText(text, x, y);
+    context.fillStyle = this.colours.ink;
+    context.fillText(text, x, y);
   }
 
   #drawCut(from: Point, to: Point): void {

@@ -5,8 +5,10 @@
 import { Process, Stage } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import { placeForKey } from "../slider-keys.ts";
 import { onSchemeChange, readColours } from "./colours.ts";
 import type { Lab } from "./lab.ts";
+import { marksOf } from "./marks.ts";
 import { countOf } from "./narration.ts";
 import { Picture } from "./picture.ts";
 import type { Frame } from "./protocol.ts";
@@ -40,8 +42,15 @@ export function PoolView({ lab, selected, onSelect, onCut }: PoolViewProps): JSX
       lab.tick(now - last);
       last = now;
       const { frame, flights, clock } = lab;
-      const scene = { flights, clock, selected: chosen.current, cut: line.current, isCalm: calm.matches };
-      if (frame !== undefined) drawn.draw({ frame, ...scene });
+      const scene = {
+        flights,
+        clock,
+        selected: chosen.current,
+        cut: line.current,
+        isCalm: calm.matches,
+        isStopped: !lab.isPlaying,
+      };
+      if (frame !== undefined) drawn.draw({ frame, marks: marksOf(lab.settings, frame), ...scene });
       request = requestAnimationFrame(draw);
     };
     request = requestAnimationFrame(draw);
@@ -82,7 +91,7 @@ export function PoolView({ lab, selected, onSelect, onCut }: PoolViewProps): JSX
   const { frame, settings } = lab;
   const last = settings.members - 1;
   const onKeyDown = (event: KeyboardEvent) => {
-    const member = memberForKey(event.key, selected, last);
+    const member = placeForKey(event.key, selected ?? -1, settings.members);
     if (member === undefined) return;
     event.preventDefault();
     onSelect(member < 0 ? undefined : member);
@@ -113,33 +122,6 @@ export function PoolView({ lab, selected, onSelect, onCut }: PoolViewProps): JSX
       </div>
     </div>
   );
-}
-
-/** -1 for no member; undefined for keys without a meaning. */
-function memberForKey(key: string, selected: number | undefined, last: number): number | undefined {
-  const from = selected ?? -1;
-  const page = Math.max(1, Math.round(last / 10));
-  const wrapped = (member: number) => (member < 0 ? last : member > last ? 0 : member);
-  switch (key) {
-    case "ArrowRight":
-    case "ArrowUp":
-      return wrapped(from + 1);
-    case "ArrowLeft":
-    case "ArrowDown":
-      return wrapped(Math.max(from, 0) - 1);
-    case "PageUp":
-      return Math.min(last, from + page);
-    case "PageDown":
-      return Math.max(0, from - page);
-    case "Home":
-      return 0;
-    case "End":
-      return last;
-    case "Escape":
-      return -1;
-    default:
-      return undefined;
-  }
 }
 
 function memberText(frame: Frame | undefined, member: number): string {

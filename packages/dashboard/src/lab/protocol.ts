@@ -1,5 +1,15 @@
 /** Messages between the page and the worker with the simulator. The worker answers each request with one frame, in order. */
-import type { LabAction, LabSettings, Milestones, Subject, Theory, TimedAction } from "@hearsay/experiments/lab/index";
+import type {
+  LabAction,
+  LabSettings,
+  Milestones,
+  Moment,
+  Relay,
+  Stage,
+  Subject,
+  Theory,
+  TimedAction,
+} from "@hearsay/experiments/lab/index";
 
 export type Request =
   /** Creates a pool, with actions that are carried out at their times. */
@@ -7,6 +17,10 @@ export type Request =
   /** Lets virtual time pass: `ms`, or less if this takes longer than `budgetMs` of real time. */
   | { readonly type: "run"; readonly ms: number; readonly budgetMs: number }
   | { readonly type: "act"; readonly action: LabAction }
+  /** Time will stop at this moment. Undefined: time runs freely again. */
+  | { readonly type: "aim"; readonly moment: Moment | undefined }
+  /** Goes to the moment of `aim` at once. */
+  | { readonly type: "skip" }
   /** Computes the state at another time of the same session. */
   | { readonly type: "seek"; readonly to: number }
   /** Asks for a frame, which then has the scenario. */
@@ -23,6 +37,8 @@ export interface StoryFrame {
   readonly knows: number;
   readonly suspects: number;
   readonly milestones: Milestones;
+  /** The first member at each stage. */
+  readonly firstBy?: Partial<Record<Stage, number>>;
   /** The measured curve: ms since the start, members that know, members that suspect; for each point. */
   readonly curve: Float64Array;
   readonly theory: Theory | undefined;
@@ -35,9 +51,13 @@ export interface Frame {
   readonly sides: Uint8Array;
   readonly stages: Uint8Array;
   /** `messageColumns` numbers for each message since the last frame: from, to, content, and the times of departure and arrival in
-   *  ms. A lost message has no arrival: NaN. When there are too many, some are missing. */
+   *  ms. A lost message has no arrival: NaN. When there are too many, they are a random sample. */
   readonly messages: Float64Array;
   readonly story: StoryFrame | undefined;
+  /** The two stories before it. */
+  readonly earlier?: readonly Pick<StoryFrame, "subject" | "milestones">[];
+  /** After a request `aim`. */
+  readonly goal?: { readonly isReached: boolean; readonly relay: Relay | undefined } | undefined;
   readonly script: readonly TimedAction[];
   /** The session as a scenario file, if there is one. Undefined in answers to `run`. */
   readonly scenario: string | undefined;

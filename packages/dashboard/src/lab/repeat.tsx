@@ -14,7 +14,7 @@ export function Repeat({ lab }: { readonly lab: Lab }): JSX.Element {
     <details class="repeat" onToggle={({ currentTarget }) => currentTarget.open && lab.look()}>
       <summary>Repeat this on the command line</summary>
       {scenario === undefined ? (
-        <p>Only pools with SWIM, without signed claims and without false ones, can be repeated there.</p>
+        <p>Only pools with SWIM, without crash reports, signed claims and false claims, can be repeated there.</p>
       ) : (
         <>
           <p>

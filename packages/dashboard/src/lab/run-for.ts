@@ -2,7 +2,7 @@
  * Lets the virtual time of a session pass. It ends early when the story reaches a milestone: the page then shows the spread of the
  * news slowly, from its start.
  */
-import type { Session } from "@hearsay/experiments/lab/index";
+import type { Goal, Session } from "@hearsay/experiments/lab/index";
 
 type Running = Pick<Session, "now" | "run" | "story">;
 
@@ -10,12 +10,12 @@ type Running = Pick<Session, "now" | "run" | "story">;
 const steps = 16;
 
 /** @param budgetMs real time, after which the rest waits for the next request */
-export function runFor(running: Running, ms: number, budgetMs: number): void {
+export function runFor(running: Running, ms: number, budgetMs: number, goal?: Goal): void {
   const end = running.now + ms;
   const stop = performance.now() + budgetMs;
   const reached = milestonesOf(running);
-  while (running.now < end && performance.now() < stop && milestonesOf(running) === reached) {
-    running.run(Math.min(ms / steps, end - running.now));
+  while (running.now < end && performance.now() < stop && milestonesOf(running) === reached && !goal?.isReached) {
+    (goal ?? running).run(Math.min(ms / steps, end - running.now));
   }
 }
 

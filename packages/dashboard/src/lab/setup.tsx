@@ -1,5 +1,11 @@
 /** The settings of the pool. Each change creates a new pool, in which the last action is repeated: so the two can be compared. */
-import { isEpidemic, type LabMode, type LabSettings } from "@hearsay/experiments/lab/index";
+import {
+  hasHearsayNodes,
+  isEpidemic,
+  type LabMode,
+  type LabSettings,
+  mostHearsayNodes,
+} from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import type { Lab } from "./lab.ts";
 import { countText, timeText } from "./text.ts";
@@ -25,19 +31,26 @@ const modes: readonly (readonly [LabMode, string, string])[] = [
   ],
 ];
 
+const switches = [
+  ["lifeguard", "Lifeguard", "slow members doubt themselves first"],
+  ["indirectPings", "Indirect pings", "three others try before a suspicion"],
+  ["signedClaims", "Signed claims", "only a member speaks for itself"],
+  ["crashReports", "Crash reports", "a refused connection reveals a crash"],
+] as const;
+
 const sizes = [5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000];
 /** Heartbeats from all to all would be 25 million a second with 5000 members. */
 const mostWithHeartbeats = 500;
-/** Complete Hearsay nodes, which join before the picture begins: 50 take about a second. */
-const mostWithSignedClaims = 50;
 const intervals = [50, 100, 200, 500, 1000, 2000];
 const mostSeed = 999_999;
 const losses = [0, 0.01, 0.05, 0.1, 0.2, 0.3, 0.5];
 
-export function Setup({ lab }: { readonly lab: Lab }): JSX.Element {
+export function Setup({ lab }: { readonly lab: Pick<Lab, "settings" | "change"> }): JSX.Element {
   const { settings } = lab;
   const { mode, members, fanout, intervalMs, loss, seed } = settings;
   const hasFanout = mode === "swim" || isEpidemic(mode);
+  const set = (key: keyof LabSettings, isOn: boolean) =>
+    lab.change(fitted(settings, { [key]: key === "indirectPings" ? 3 * Number(isOn) : isOn }));
   return (
     <section class="setup" aria-labelledby="setup-title">
       <h2 id="setup-title">Change the pool</h2>
@@ -92,30 +105,16 @@ export function Setup({ lab }: { readonly lab: Lab }): JSX.Element {
       </div>
       {mode === "swim" && (
         <div class="switches">
-          <label>
-            <input
-              type="checkbox"
-              checked={settings.lifeguard}
-              onChange={({ currentTarget }) => lab.change({ lifeguard: currentTarget.checked })}
-            />{" "}
-            Lifeguard <span class="small muted">slow members doubt themselves first</span>
-          </label>
-          <label>
-            <input
-              type="checkbox"
-              checked={settings.indirectPings > 0}
-              onChange={({ currentTarget }) => lab.change({ indirectPings: currentTarget.checked ? 3 : 0 })}
-            />{" "}
-            Indirect pings <span class="small muted">three others try before a suspicion</span>
-          </label>
-          <label>
-            <input
-              type="checkbox"
-              checked={settings.signedClaims}
-              onChange={({ currentTarget }) => lab.change(withClaims(settings, currentTarget.checked))}
-            />{" "}
-            Signed claims <span class="small muted">only a member speaks for itself</span>
-          </label>
+          {switches.map(([key, title, about]) => (
+            <label key={key}>
+              <input
+                type="checkbox"
+                checked={Boolean(settings[key])}
+                onChange={(event) => set(key, event.currentTarget.checked)}
+              />{" "}
+              {title} <span class="small muted">{about}</span>
+            </label>
+          ))}
         </div>
       )}
       <div class="seed">
@@ -143,17 +142,17 @@ function forMode(settings: LabSettings, mode: LabMode): Partial<LabSettings> {
   const isHeartbeat = (one: LabMode) => one === "heartbeats" || one === "central";
   const intervalMs =
     isHeartbeat(mode) === isHeartbeat(settings.mode) ? settings.intervalMs : isHeartbeat(mode) ? 1000 : 200;
-  const next = { mode, intervalMs, signedClaims: false };
-  return { ...next, members: Math.min(settings.members, mostMembers({ ...settings, ...next })) };
+  return fitted(settings, { mode, intervalMs, signedClaims: false, crashReports: false });
 }
 
-function withClaims(settings: LabSettings, signedClaims: boolean): Partial<LabSettings> {
-  return { signedClaims, members: Math.min(settings.members, mostMembers({ ...settings, signedClaims })) };
+/** The changes, with fewer members if the new pool cannot have so many. */
+export function fitted(settings: LabSettings, changes: Partial<LabSettings>): Partial<LabSettings> {
+  return { ...changes, members: Math.min(settings.members, mostMembers({ ...settings, ...changes })) };
 }
 
-function mostMembers({ mode, signedClaims }: LabSettings): number {
-  if (signedClaims) return mostWithSignedClaims;
-  return mode === "heartbeats" ? mostWithHeartbeats : Number.POSITIVE_INFINITY;
+function mostMembers(settings: LabSettings): number {
+  if (hasHearsayNodes(settings)) return mostHearsayNodes;
+  return settings.mode === "heartbeats" ? mostWithHeartbeats : Number.POSITIVE_INFINITY;
 }
 
 function wholeNumber(text: string): number {

@@ -25,9 +25,11 @@ export function autoSpeed(settings: LabSettings, now: number, story: StoryFrame 
     return age < 2 * spreadMs ? spreadMs / spreadShownMs : 1;
   }
   // The news that a member is dead, or alive after all, spreads like a rumour.
-  const isDeath = subject.cause === "killed";
+  const isDeath = subject.cause === "killed" || subject.cause === "crashed";
   const news = isDeath ? milestones.firstKnows : milestones.firstClear;
   const isOver = (isDeath ? milestones.all : milestones.clear) !== undefined;
+  // A crash and a lie have their effect within half a second.
+  if (/crashed|accused/.test(subject.cause) && !isOver && age < 500) return 2 * slow;
   if (news !== undefined && !isOver && age - news < newsSpreadMs) return slow;
   return isOver ? 1 : 2;
 }

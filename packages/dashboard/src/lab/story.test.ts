@@ -6,28 +6,8 @@
 import { h } from "preact";
 import { expect, test, vi } from "vitest";
 import { all, Browser, fire } from "../../test/browser.ts";
+import { startSimulator } from "../../test/simulator.ts";
 import { App } from "./app.tsx";
-import type { Frame, Request } from "./protocol.ts";
-import { tours } from "./tours.ts";
-
-/** The worker's program, in this thread. */
-async function startSimulator(): Promise<void> {
-  const inside: { onmessage?: (event: object) => void; postMessage?: (frame: Frame) => void } = {};
-  vi.stubGlobal("self", inside);
-  await import("./worker.ts");
-  class FakeWorker {
-    onmessage: ((event: { readonly data: Frame }) => void) | undefined;
-
-    constructor() {
-      inside.postMessage = (data) => this.onmessage?.({ data: structuredClone(data) });
-    }
-
-    postMessage(data: Request): void {
-      inside.onmessage!({ data: structuredClone(data) });
-    }
-  }
-  vi.stubGlobal("Worker", FakeWorker);
-}
 
 test("the lab", async () => {
   const lines: string[] = [];
@@ -103,21 +83,6 @@ test("the lab", async () => {
       await browser.wait(1000);
       say(`The last action again, with ${mode}`);
     }
-    lines.push("", "# Tours");
-    for (const { title, steps } of tours.filter(({ id }) => !["rounds", "claims"].includes(id))) {
-      await browser.press(title);
-      for (const step of steps.keys()) {
-        await browser.wait(300);
-        lines.push("", `${title}, ${step + 1}`, ...browser.labelled("tour-title"), ...browser.labelled("What happens"));
-        await browser.press(step === steps.length - 1 ? "End the tour" : "Next");
-      }
-    }
-    await browser.press(tours[0]!.title);
-    await browser.press("Next");
-    await browser.press("Back");
-    lines.push("", "After a step back", ...browser.labelled("tour-title"));
-    await browser.press("End");
-    expect(browser.labelled("tour-title")).toEqual([]);
   } finally {
     vi.restoreAllMocks();
     left = browser.close();

@@ -1,78 +1,144 @@
-/** What the tours say is what their pools do. */
-import { defaultSettings, Session } from "@hearsay/experiments/lab/index";
-import { signedModel } from "@hearsay/experiments/lab/signed-model";
-import { expect, test } from "vitest";
+/**
+ * Each step of each tour, on the page: time stops at the state that the text describes, and the picture names the members that the text
+ * names.
+ */
+import { Process, Stage } from "@hearsay/experiments/lab/index";
+import { h } from "preact";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Browser } from "../../test/browser.ts";
+import { startSimulator } from "../../test/simulator.ts";
+import { App } from "./app.tsx";
+import type { Frame, StoryFrame } from "./protocol.ts";
 import { tours } from "./tours.ts";
 
-/** The pools of a tour, each after its actions and the given time. */
-function poolsOf(id: string, ms: number, watch: (session: Session) => void = () => {}): Session[] {
-  const pools: Session[] = [];
-  for (const { pool, actions = [] } of tours.find((tour) => tour.id === id)!.steps) {
-    if (pool !== undefined) {
-      pools.push(new Session({ ...defaultSettings, ...pool }, [], pool.signedClaims ? signedModel : undefined));
-    }
-    const session = pools.at(-1)!;
-    for (const action of actions) {
-      session.run(100);
-      session.act(action);
-      for (const end = session.now + ms; session.now < end; watch(session)) session.run(50);
+/** What a step claims. `before` is the story at the end of the step before it. */
+type Claim = (story: StoryFrame, frame: Frame, before: StoryFrame) => boolean;
+
+const allKnow =
+  (count: number): Claim =>
+  ({ knows, audience }) =>
+    knows === count && audience === count;
+const isCleared: Claim = ({ knows, suspects, milestones }) => knows + suspects === 0 && milestones.clear !== undefined;
+const fewMoreRounds =
+  (count: number): Claim =>
+  ({ knows, milestones }, _, before) =>
+    knows === count && milestones.all! > before.milestones.all! && milestones.all! <= before.milestones.all! + 5 * 200;
+const firstSuspicion: Claim = ({ knows, suspects, firstBy }, { stages }) =>
+  knows === 0 && suspects === 1 && stages[firstBy![Stage.suspects]!] === Stage.suspects;
+const asksThree: Claim = ({ knows, suspects }, { goal }) => knows + suspects === 0 && goal!.relay!.helpers.length === 3;
+const isAtLink = (member: number | undefined) => member === 1 || member === 3;
+
+/** For each step: its claim, and the words that its picture must have. */
+const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: string[]])[]>> = {
+  epidemic: [
+    [({ knows }) => knows === 3],
+    [({ knows }, _, before) => knows > 3 * before.knows && knows < 40],
+    [allKnow(40)],
+    [({ knows, milestones }, _, before) => knows === 40 && milestones.all! > before.milestones.all!],
+  ],
+  rounds: [[allKnow(20)], [fewMoreRounds(200)], [fewMoreRounds(2000)]],
+  death: [
+    [(story) => story === undefined],
+    [asksThree, "machine lost", "gets no ack"],
+    [firstSuspicion],
+    [({ knows, suspects }) => knows === 1 && suspects === 48],
+    [allKnow(49)],
+  ],
+  faults: [
+    // The first claim of the README.
+    [({ knows, milestones }) => knows === 19 && milestones.all! < 500, "crashed"],
+    [({ milestones }) => milestones.clear! >= 4000 && milestones.firstKnows === undefined, "crashed", "was paused"],
+    [({ knows, milestones }) => knows === 18 && milestones.all! > 2000, "crashed", "was paused", "machine lost"],
+  ],
+  indirect: [
+    [(...state) => firstSuspicion(...state) && isAtLink(state[0].firstBy![Stage.suspects]), "broken link"],
+    [isCleared, "broken link"],
+    [(...state) => asksThree(...state) && isAtLink(state[1].goal!.relay!.by), "broken link", "gets no ack"],
+    [({ milestones }) => milestones.firstSuspects === undefined, "broken link"],
+  ],
+  refutation: [
+    [({ knows, suspects }, { processes }) => knows === 0 && suspects > 1 && processes[5] === Process.paused, "paused"],
+    [isCleared],
+    [({ knows }) => knows > 10, "slow"],
+    [({ knows }, _, before) => knows !== 1 && 5 * knows < before.knows, "slow"],
+  ],
+  partition: [
+    [({ knows, suspects }) => knows === 0 && suspects > 1, "side of 16", "side of 24"],
+    [allKnow(40), "side of 16", "side of 24"],
+    [(...state) => isCleared(...state) && !state[1].sides.includes(1)],
+  ],
+  master: [[allKnow(39), "master"], [allKnow(38), "master"], [({ knows }) => knows === 0], [allKnow(38)]],
+  claims: [
+    [({ knows }) => knows >= 10, "lies", "accused"],
+    [isCleared, "lies"],
+    [({ suspects, milestones }) => suspects === 0 && milestones.firstKnows === undefined, "lies"],
+  ],
+};
+
+let browser: Browser;
+let frame: () => Frame;
+beforeEach(async () => {
+  browser = new Browser(new Date(2026, 2, 1, 12));
+  frame = await startSimulator();
+  await browser.show(h(App, {}));
+});
+afterEach(() => expect(browser.close()).toEqual([]));
+
+const textOf = (selector: string) => browser.page.querySelector(selector)?.textContent ?? "";
+const drawnWords = () => browser.drawn().flatMap((call) => /^ {2}fillText (.*) \S+ \S+$/.exec(call)?.[1] ?? []);
+const arrival = () =>
+  vi.waitUntil(() => browser.wait(100).then(() => textOf(".tour-result")), { interval: 1, timeout: 60_000 });
+
+test("every step stops at the state that it describes", async () => {
+  for (const { id, title, steps } of tours) {
+    expect(claims[id]).toHaveLength(steps.length);
+    await browser.press(title);
+    let before: StoryFrame | undefined;
+    for (const [i, [claim, ...words]] of claims[id]!.entries()) {
+      if (textOf(".tour-result") === "") await browser.press("Skip ahead");
+      await arrival();
+      const { now, story } = frame();
+      await browser.wait(500);
+      const text = `${steps[i]!.text} ${textOf(".tour-result")}`;
+      expect(frame().now, text).toBe(now);
+      expect(claim(story!, frame(), before!), `${text} ${JSON.stringify({ ...story, curve: 0, theory: 0 })}`).toBe(
+        true,
+      );
+      expect(text).not.toMatch(/undefined|NaN/);
+      const named = [...text.matchAll(/members? (\d+(?:(?:, | and )\d+)*)/gi)].flatMap(([, list]) =>
+        list!.split(/\D+/),
+      );
+      expect(drawnWords(), text).toEqual(expect.arrayContaining([...named, ...words]));
+      if (story)
+        expect(textOf(".ring-count strong").replace(",", ""), text).toBe(String(story.knows || story.suspects));
+      before = story;
+      await browser.press(i === steps.length - 1 ? "End the tour" : "Next");
     }
   }
-  return pools;
-}
-
-const times = (session: Session) => session.story!.milestones;
-
-test("an epidemic reaches all members, also with lost messages", () => {
-  const [whole, lossy] = poolsOf("epidemic", 5000);
-  expect(times(whole!).all).toBeLessThan(times(lossy!).all!);
 });
 
-test("ten times as many members take about three rounds more", () => {
-  const rounds = poolsOf("rounds", 5000).map((session) => times(session).all! / session.settings.intervalMs);
-  expect(rounds[0]).toBeLessThan(7);
-  for (const i of [1, 2]) expect(Math.abs(rounds[i]! - rounds[i - 1]! - 3)).toBeLessThanOrEqual(1.5);
+test("a step ends at the same moment if it is watched, skipped or repeated; after the tour, time runs again", async () => {
+  await browser.press("A death and its detection");
+  await arrival();
+  await browser.press("Next");
+  const watched = [await arrival(), frame().now];
+  await browser.press("Next");
+  await browser.press("Back");
+  expect(textOf(".tour-result")).toBe("");
+  await browser.press("Skip ahead");
+  expect([await arrival(), frame().now]).toEqual(watched);
+  await browser.press("End");
+  expect(frame().now).toBeGreaterThan(watched[1] as number);
+  await browser.press("Why indirect pings");
+  await browser.enter("Members", "0");
+  expect(textOf(".tour")).toBe("");
 });
 
-test("a death is suspected, declared, and known to all", () => {
-  const [{ story }] = poolsOf("death", 20_000) as [Session];
-  const { firstSuspects, firstKnows, all } = story!.milestones;
-  expect(firstKnows! - firstSuspects!).toBeGreaterThan(2000);
-  expect(all! - firstKnows!).toBeLessThan(1000);
-});
-
-test("a broken link causes suspicions only without indirect pings", () => {
-  const [direct, indirect] = poolsOf("indirect", 30_000);
-  expect(times(direct!).firstSuspects).toBeLessThan(15_000);
-  expect(times(direct!).firstKnows).toBeUndefined();
-  expect(times(indirect!).firstSuspects).toBeUndefined();
-});
-
-test("a paused member refutes, and Lifeguard prevents false deaths", () => {
-  const most = new Map<Session, number>();
-  const pools = poolsOf("refutation", 25_000, (session) =>
-    most.set(session, Math.max(most.get(session) ?? 0, session.story!.points.at(-1)!.knows)),
-  );
-  expect(times(pools[0]!)).toMatchObject({ firstSuspects: expect.any(Number), clear: expect.any(Number) });
-  const [paused, without, withLifeguard] = pools.map((session) => most.get(session)!);
-  expect(paused).toBe(0);
-  expect(without).toBeGreaterThan(5 * (withLifeguard! + 1));
-});
-
-test("a partition heals", () => {
-  const [session] = poolsOf("partition", 60_000);
-  expect(times(session!).clear).toBeLessThan(60_000);
-});
-
-test("without its master, a pool learns of no death; with SWIM it does", () => {
-  const [central, swim] = poolsOf("master", 30_000);
-  expect(times(central!).firstKnows).toBeUndefined();
-  expect(times(swim!).all).toBeGreaterThan(0);
-});
-
-test("a false claim removes a healthy member for a moment, but not with signed claims", () => {
-  const [believed, refused] = poolsOf("claims", 3000);
-  expect(times(believed!)).toMatchObject({ half: expect.any(Number), clear: expect.any(Number) });
-  expect(times(refused!).firstKnows).toBeUndefined();
-  expect(refused!.story!.points.at(-1)!.suspects).toBe(0);
+test("a crash in the first pool makes a pool with crash reports, which knows of it within half a second", async () => {
+  await browser.press("Crash a member");
+  await vi.waitUntil(() => browser.wait(100).then(() => frame().story?.milestones.all), {
+    interval: 1,
+    timeout: 60_000,
+  });
+  expect(frame().story).toMatchObject({ knows: 49, milestones: { all: expect.toSatisfy((ms: number) => ms < 500) } });
 });

@@ -11,6 +11,7 @@ const speeds = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30] as const;
 const marks: Readonly<Record<LabAction["type"], string>> = {
   infect: "infected",
   kill: "killed",
+  crash: "crashed",
   restart: "restarted",
   pause: "paused",
   slow: "slowed",

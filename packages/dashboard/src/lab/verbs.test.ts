@@ -25,14 +25,20 @@ test.each([
 
 test("a dead member can only be restarted, where there is gossip", () => {
   const texts = (mode: LabMode) =>
-    verbs.slice(0, 3).map((verb) => {
+    verbs.slice(0, 4).map((verb) => {
       const { label, hint, action } = offer(verb, 0, mode);
       return `${label}: ${hint}${action ? ` (${action().type})` : ""}`;
     });
-  expect(texts("swim")).toEqual(["Infect 0: it is dead", "Restart 0: it joins again (restart)", "Pause 0: it is dead"]);
+  expect(texts("swim")).toEqual([
+    "Infect 0: it is dead",
+    "Restart 0: it joins again (restart)",
+    "Crash 0: it is dead",
+    "Pause 0: it is dead",
+  ]);
   expect(texts("central")).toEqual([
     "Infect 0: only with gossip",
     "Restart 0: only with gossip",
+    "Crash 0: only with SWIM",
     "Pause 0: it is dead",
   ]);
 });

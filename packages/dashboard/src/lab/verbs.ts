@@ -1,13 +1,19 @@
 /** The actions of the visitor: what each does to which member, and when it is possible. */
-import { isEpidemic, type LabAction, type LabSettings, Process } from "@hearsay/experiments/lab/index";
+import {
+  isEpidemic,
+  type LabAction,
+  type LabSettings,
+  mostHearsayNodes,
+  Process,
+} from "@hearsay/experiments/lab/index";
 import type { IconName } from "./icons.tsx";
-import { isCut } from "./is-cut.ts";
+import { isCut } from "./marks.ts";
 import type { Frame } from "./protocol.ts";
 import { spanText } from "./text.ts";
 
-export type Verb = "infect" | "kill" | "pause" | "cut" | "heal";
+export type Verb = "infect" | "kill" | "crash" | "pause" | "cut" | "heal";
 /** In the order in which a visitor meets the subjects. */
-export const verbs: readonly Verb[] = ["infect", "kill", "pause", "cut", "heal"];
+export const verbs: readonly Verb[] = ["infect", "kill", "crash", "pause", "cut", "heal"];
 
 export interface Offer {
   readonly label: string;
@@ -37,6 +43,17 @@ export function offerOf(verb: Verb, settings: LabSettings, frame: Frame, selecte
         return offer("restart", `Restart ${target}`, hint, can && (() => ({ type: "restart", member: member() })));
       }
       return offer("kill", `Kill ${target}`, "its machine fails", () => ({ type: "kill", member: member() }));
+    case "crash": {
+      const size = Math.min(members, mostHearsayNodes);
+      const effect = settings.crashReports ? "its process ends" : `in a new pool of ${size}`;
+      const hint = mode !== "swim" ? "only with SWIM" : isDead ? "it is dead" : effect;
+      return offer(
+        "crash",
+        `Crash ${target}`,
+        hint,
+        mode === "swim" && !isDead && (() => ({ type: "crash", member: member() % size })),
+      );
+    }
     case "pause": {
       const ms = pauseMs(settings);
       const hint = isDead ? "it is dead" : `for ${spanText(settings, ms)}`;

@@ -1,5 +1,5 @@
 /** The simulator in a worker thread: one session, driven by the requests of the page. */
-import { type LabSettings, Session, type TimedAction } from "@hearsay/experiments/lab/index";
+import { Goal, hasHearsayNodes, type LabSettings, Session, type TimedAction } from "@hearsay/experiments/lab/index";
 import { frameOf } from "./frame.ts";
 import { MessageLog } from "./message-log.ts";
 import type { Frame, Request } from "./protocol.ts";
@@ -12,9 +12,10 @@ const port = self as unknown as {
 
 const messages = new MessageLog();
 let session: Session | undefined;
+let goal: Goal | undefined;
 
 let done = Promise.resolve();
-/** One request after another: the first one for a pool with signed claims has to wait for its code. */
+/** One request after another: the first one for a pool of complete nodes has to wait for its code. */
 port.onmessage = ({ data }) => {
   done = done.then(() => answer(data));
 };
@@ -22,20 +23,27 @@ port.onmessage = ({ data }) => {
 async function answer(data: Request): Promise<void> {
   if (data.type === "start") session = open(await create(data.settings, data.script));
   if (session === undefined) throw new Error("the first request must be `start`");
-  if (data.type === "run") runFor(session, data.ms, data.budgetMs);
+  if (data.type === "run") runFor(session, data.ms, data.budgetMs, goal);
+  else if (data.type === "start") goal = undefined;
+  else if (data.type === "aim") goal = data.moment === undefined ? undefined : new Goal(session, data.moment);
+  else if (data.type === "skip") goal?.run(Number.POSITIVE_INFINITY);
   else if (data.type === "act") session.act(data.action);
   else if (data.type === "seek") session = seek(session, data.to);
-  port.postMessage(frameOf(session, messages.take(), data.type !== "run"));
+  const frame = frameOf(session, messages.take(), data.type !== "run");
+  port.postMessage({ ...frame, goal: goal && { isReached: goal.isReached, relay: goal.relay } });
 }
 
 async function create(settings: LabSettings, script: readonly TimedAction[]): Promise<Session> {
-  if (!settings.signedClaims) return new Session(settings, script);
-  const { signedModel } = await import("@hearsay/experiments/lab/signed-model");
-  return new Session(settings, script, signedModel);
+  if (!hasHearsayNodes(settings)) return new Session(settings, script);
+  const { hearsayModel } = await import("@hearsay/experiments/lab/hearsay-model");
+  return new Session(settings, script, hearsayModel);
 }
 
 function open(next: Session): Session {
-  next.onMessage = (from, to, content, sentAt, arrivesAt) => messages.add(from, to, content, sentAt, arrivesAt);
+  next.onMessage = (from, to, content, sentAt, arrivesAt) => {
+    messages.add(from, to, content, sentAt, arrivesAt);
+    goal?.onMessage(from, to, content);
+  };
   return next;
 }
 

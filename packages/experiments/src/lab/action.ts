@@ -7,6 +7,8 @@ export type LabAction =
   | { readonly type: "infect"; readonly member: number }
   /** The machine of the member fails: it answers nothing any more. */
   | { readonly type: "kill"; readonly member: number }
+  /** The process ends. Its machine closes its connections, and refuses new ones. */
+  | { readonly type: "crash"; readonly member: number }
   | { readonly type: "restart"; readonly member: number }
   /** Suspends the process. */
   | { readonly type: "pause"; readonly member: number; readonly ms: number }
@@ -49,7 +51,8 @@ export function scenarioAction(action: ScenarioAction): Action {
     case "infect":
       return { type: "broadcast", from: action.member, text: rumour };
     case "kill":
-      return { type: "crash", host: true, nodes: [action.member], overMs: 0 };
+    case "crash":
+      return { type: "crash", host: action.type === "kill", nodes: [action.member], overMs: 0 };
     case "restart":
       return { type: "restart", nodes: [action.member], memory: true, overMs: 0, downMs: 0 };
     case "pause":
@@ -73,6 +76,8 @@ export function scenarioLine(action: ScenarioAction): string {
       return `broadcast from ${action.member} ${rumour}`;
     case "kill":
       return `crash host ${action.member}`;
+    case "crash":
+      return `crash ${action.member}`;
     case "restart":
       return `restart ${action.member} with memory`;
     case "pause":

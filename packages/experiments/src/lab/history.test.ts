@@ -5,9 +5,9 @@
 import { expect, it } from "vitest";
 import { epidemicModes } from "../spread/epidemic.ts";
 import type { LabAction } from "./action.ts";
+import { hearsayModel } from "./hearsay-model.ts";
 import { Session } from "./session.ts";
 import { defaultSettings, type LabMode, type LabSettings } from "./settings.ts";
-import { signedModel } from "./signed-model.ts";
 
 const actions: readonly (readonly [LabAction, ms: number])[] = [
   [{ type: "infect", member: 3 }, 2000],
@@ -25,7 +25,7 @@ const inTenths = (_key: string, value: unknown) => (typeof value === "number" ? 
 
 function history(mode: LabMode, changes: Partial<LabSettings> = {}): string[] {
   const settings = { ...defaultSettings, mode, members: 10, loss: 0.02, seed: 3, ...changes };
-  const lab = new Session(settings, [], settings.signedClaims ? signedModel : undefined);
+  const lab = new Session(settings, [], settings.signedClaims ? hearsayModel : undefined);
   let contents: number[] = [];
   let lost = 0;
   lab.onMessage = (_from, _to, content, _sentAt, arrivesAt) => {

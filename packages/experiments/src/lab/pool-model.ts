@@ -20,6 +20,9 @@ const viewOf: Partial<Record<UpdateKind, View>> = {
 /** Members that get a false claim from its author. Gossip then spreads it. */
 const accusedTo = 3;
 
+/** Time after the joins until each member has its watchers: ms. */
+const watchersMs = 10_000;
+
 export class PoolModel implements LabModel {
   protected readonly pool: Pool;
   readonly #listener: LabListener;
@@ -53,6 +56,7 @@ export class PoolModel implements LabModel {
       // `warm` starts the members.
     }
     while (!this.pool.agreed()) this.pool.run(1000);
+    if (settings.crashReports) this.pool.run(watchersMs);
     this.pool.network.set({ loss });
     this.#startedAt = this.pool.now;
     this.#isStarted = true;

@@ -5,9 +5,9 @@ import { ScenarioResult } from "@hearsay/sim/scenario/result";
 import { runScenario } from "@hearsay/sim/scenario/run";
 import { describe, expect, it } from "vitest";
 import { type ScenarioAction, scenarioAction } from "./action.ts";
+import { hearsayModel } from "./hearsay-model.ts";
 import { Process, Session } from "./session.ts";
 import { defaultSettings, type LabMode, type LabSettings } from "./settings.ts";
-import { signedModel } from "./signed-model.ts";
 import { Stage } from "./story.ts";
 
 function session(changes: Partial<LabSettings> = {}): Session {
@@ -158,7 +158,7 @@ it("tells of a rumour only where members can pass it on", () => {
 });
 
 it("repeats the history of a pool with signed claims, which no scenario has", () => {
-  const first = new Session({ ...defaultSettings, members: 10, signedClaims: true }, [], signedModel);
+  const first = new Session({ ...defaultSettings, members: 10, signedClaims: true }, [], hearsayModel);
   const messages = record(first);
   for (const action of [{ type: "accuse", by: 1, member: 2 }, ...actions] as const) {
     first.run(1000);

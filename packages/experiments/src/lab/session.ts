@@ -8,12 +8,12 @@ import { inPoolOf, type LabAction, scenarioLine } from "./action.ts";
 import { EpidemicModel } from "./epidemic-model.ts";
 import { HeartbeatModel } from "./heartbeat-model.ts";
 import type { Content, LabListener, LabModel, MakeModel, View } from "./model.ts";
-import { isEpidemic, type LabSettings, latencySigma, swimChanges } from "./settings.ts";
+import { hasHearsayNodes, isEpidemic, type LabSettings, latencySigma, swimChanges } from "./settings.ts";
 import { type MemberCause, Stage, Story, type Subject } from "./story.ts";
 import { SwimModel } from "./swim-model.ts";
 import { Views } from "./views.ts";
 
-const unsignedModel: MakeModel = (settings, listener) =>
+const unhearsayModel: MakeModel = (settings, listener) =>
   isEpidemic(settings.mode)
     ? new EpidemicModel(settings, listener)
     : settings.mode === "swim"
@@ -38,6 +38,8 @@ export class Session {
   /** Called for each message. */
   onMessage: MessageListener | undefined;
   story: Story | undefined;
+  /** The two stories before the present one, oldest first. */
+  earlier: readonly Story[] = [];
   /** In the order of their times. Those after `now` are carried out when their time comes. */
   readonly #script: TimedAction[];
   readonly #model: LabModel;
@@ -49,8 +51,8 @@ export class Session {
 
   readonly #makeModel: MakeModel;
 
-  /** @param makeModel makes the pool. Pools with signed claims need `signedModel` of `signed-model.ts` */
-  constructor(settings: LabSettings, script: readonly TimedAction[] = [], makeModel: MakeModel = unsignedModel) {
+  /** @param makeModel makes the pool. Pools of complete Hearsay nodes need `hearsayModel` of `hearsay-model.ts` */
+  constructor(settings: LabSettings, script: readonly TimedAction[] = [], makeModel: MakeModel = unhearsayModel) {
     const { members } = settings;
     this.#makeModel = makeModel;
     this.settings = settings;
@@ -110,8 +112,8 @@ export class Session {
 
   /** The session as a scenario, up to now: `hearsay sim run` repeats it. Undefined if a scenario cannot have this pool or action. */
   scenario(): string | undefined {
-    const { mode, members, seed, latencyMs, loss, signedClaims } = this.settings;
-    if (mode !== "swim" || signedClaims) return undefined;
+    const { mode, members, seed, latencyMs, loss } = this.settings;
+    if (mode !== "swim" || hasHearsayNodes(this.settings)) return undefined;
     const lines = [`nodes ${members} seed ${seed}`];
     for (const [key, value] of Object.entries(swimChanges(this.settings))) lines.push(configLine(key, value));
     lines.push(`latency lognormal ${durationText(latencyMs)} ${latencySigma}`);
@@ -151,10 +153,11 @@ export class Session {
         this.#tell({ kind: "rumour", member: action.member }, () => Stage.unaware);
         return;
       case "kill":
+      case "crash":
         this.#pausedUntil[action.member] = Number.POSITIVE_INFINITY;
         this.#views.setDead(action.member, true);
         if (isEpidemic(this.settings.mode)) this.story?.remove(action.member, now);
-        this.#tellOf(action.member, "killed");
+        this.#tellOf(action.member, action.type === "kill" ? "killed" : "crashed");
         return;
       case "restart":
         this.#pausedUntil[action.member] = 0;
@@ -201,6 +204,7 @@ export class Session {
     // In an epidemic without a failure detector, members know of nothing but the rumour. Heartbeats carry none.
     if (mode !== "swim" && isEpidemic(mode) !== (subject.kind === "rumour")) return;
     const running = Uint8Array.from(this.#pausedUntil, (until) => (until === Number.POSITIVE_INFINITY ? 0 : 1));
+    if (this.story) this.earlier = [...this.earlier.slice(-1), this.story];
     this.story = new Story(subject, this.now, running, stageOf);
   }
 

@@ -24,6 +24,8 @@ export interface LabSettings {
   readonly indirectPings: number;
   /** SWIM: members sign what they say about themselves, and refuse claims about them without a signature. */
   readonly signedClaims: boolean;
+  /** SWIM: members keep connections to each other, and report a member whose host refuses them. */
+  readonly crashReports: boolean;
 }
 
 export const defaultSettings: LabSettings = {
@@ -37,7 +39,14 @@ export const defaultSettings: LabSettings = {
   lifeguard: true,
   indirectPings: 3,
   signedClaims: false,
+  crashReports: false,
 };
+
+/** Whether the pool has complete Hearsay nodes, and needs `hearsayModel`. */
+export const hasHearsayNodes = ({ signedClaims, crashReports }: LabSettings): boolean => signedClaims || crashReports;
+
+/** Largest pool of complete nodes, which join before the picture begins: 50 take about a second. */
+export const mostHearsayNodes = 50;
 
 /** Deviation of the logarithm of delays, as in `lanLatency`. */
 export const latencySigma = 0.4;

@@ -8,7 +8,7 @@ export const Stage = { unaware: 0, suspects: 1, knows: 2 } as const;
 export type Stage = (typeof Stage)[keyof typeof Stage];
 
 /** Why a story follows one member. `accused`: another one has falsely reported its death. */
-export type MemberCause = "killed" | "paused" | "restarted" | "accused";
+export type MemberCause = "killed" | "crashed" | "paused" | "restarted" | "accused";
 
 export type Subject =
   /** Knows: has the rumour. */
@@ -48,6 +48,8 @@ export class Story {
   readonly startedAt: number;
   readonly points: StoryPoint[] = [];
   readonly milestones: Milestones = {};
+  /** The members that were the first to reach a stage. */
+  readonly firstBy: Partial<Record<Stage, number>> = {};
   /** Whose stages count: the running members, without the subject. */
   readonly #counts: Uint8Array;
   readonly #stages: Uint8Array;
@@ -84,6 +86,7 @@ export class Story {
     if (stage < this.#stages[member]!) this.milestones.firstClear ??= now - this.startedAt;
     this.#add(member, -1);
     this.#stages[member] = stage;
+    this.firstBy[stage] ??= member;
     this.#add(member, 1);
     this.#mark(now);
   }

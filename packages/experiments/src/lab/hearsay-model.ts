@@ -1,6 +1,6 @@
 /**
- * The lab's pools with signed claims: complete Hearsay nodes, which `Swim` machines alone are not. They are far larger than the
- * other pools' code, so the page loads them only if they are used.
+ * The lab's pools with signed claims or crash reports: complete Hearsay nodes, which `Swim` machines alone are not. They are far larger
+ * than the other pools' code, so the page loads them only if they are used.
  */
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import { SerfCluster } from "@hearsay/sim/scenario/serf-cluster";
@@ -8,10 +8,12 @@ import { Digest } from "@hearsay/sim/world/digest";
 import type { MakeModel } from "./model.ts";
 import { PoolModel } from "./pool-model.ts";
 
-export const signedModel: MakeModel = (settings, listener) => {
+export const hearsayModel: MakeModel = (settings, listener) => {
   let starts = 0;
   const extensions = (name: string) =>
-    ({ identity: { mode: "enforce", label: "", signer: signerOf(name, ++starts) } }) as const;
+    settings.signedClaims
+      ? ({ identity: { mode: "enforce", label: "", signer: signerOf(name, ++starts) } } as const)
+      : {};
   return new PoolModel(settings, listener, "hearsay", (pool, notify) => new SerfCluster(pool, notify, extensions));
 };
 

@@ -1,0 +1,61 @@
+/** The subjects of the picture: the members and links that the actions and the texts name. */
+import { type LabAction, type LabSettings, Process, Stage } from "@hearsay/experiments/lab/index";
+import type { Frame, StoryFrame } from "./protocol.ts";
+
+export interface Marks {
+  /** Members whose numbers are drawn, the most important first, each with a word for its role or an empty text. */
+  readonly roles: ReadonlyMap<number, string>;
+  readonly brokenLinks: readonly (readonly [number, number])[];
+  /** The paths of indirect pings: sender, helper and target. */
+  readonly detours: readonly (readonly number[])[];
+}
+
+/** What the stages `knows` and `suspects` mean in each kind of story. */
+export const stageWords = {
+  rumour: ["has the rumour", undefined],
+  member: ["holds it dead", "suspects it"],
+  pool: ["holds a living member dead", "suspects one"],
+  accused: ["healthy, but held dead", "healthy, but suspected"],
+} as const;
+
+/** Members that know have the colour of the messages that told them. */
+export const knowsColour = (story: StoryFrame | undefined) => (story?.subject.kind === "rumour" ? "informed" : "dead");
+
+const roleWords: Partial<Record<LabAction["type"], string>> = {
+  kill: "machine lost",
+  crash: "crashed",
+  pause: "was paused",
+  accuse: "accused",
+};
+/** Only the members of so many latest actions are named. */
+const mostActions = 4;
+
+export function marksOf({ mode }: LabSettings, { script, now, story, goal, processes }: Frame): Marks {
+  const done = script.flatMap(({ at, action }) => (at <= now ? action : []));
+  const links = done.slice(done.findLastIndex(({ type }) => type === "heal") + 1);
+  const brokenLinks = links.flatMap((action) => (action.type === "cut-link" ? [action.members] : []));
+  const roles = new Map<number, string>();
+  const name = (member: number | undefined, role = "") =>
+    member === undefined || roles.has(member) || roles.set(member, role);
+  if (mode === "central") name(0, "master");
+  for (const action of done.slice(-mostActions).reverse()) {
+    if ("member" in action)
+      name(action.member, processes[action.member] === Process.paused ? "paused" : roleWords[action.type]);
+    if (action.type === "accuse") name(action.by, "lies");
+    if (action.type === "slow") for (const member of action.members) name(member, "slow");
+  }
+  const { by, helpers = [] } = goal?.relay ?? {};
+  name(by, "gets no ack");
+  // In a tour, the text names the first member that suspects, and the first one that declares a death.
+  if (goal && story?.knows === 1) name(story.firstBy?.[Stage.knows]);
+  else if (goal && story?.suspects === 1) name(story.firstBy?.[Stage.suspects]);
+  for (const member of [...brokenLinks.flat(), ...helpers]) name(member);
+  const target = story?.subject.kind === "member" ? story.subject.member : brokenLinks.flat().find((end) => end !== by);
+  return { roles, brokenLinks, detours: target === undefined ? [] : helpers.map((helper) => [by!, helper, target]) };
+}
+
+/** Whether the network, or one link of it, is cut and not yet healed. */
+export function isCut({ script, now }: Pick<Frame, "script" | "now">): boolean {
+  const last = script.findLast(({ at, action }) => at <= now && /^(cut|cut-link|heal)$/.test(action.type));
+  return last !== undefined && last.action.type !== "heal";
+}
