@@ -43,8 +43,10 @@ export async function startSimulatedAgent({ members, zones = 4, changesPerSecond
     "/v1/self": () => pool[0],
     "/v1/coordinates": () => ({ coordinates: pool.map((member, i) => coordinateOf(member, i)) }),
     "/v1/health": () => ({ live: true, ready: true, reasons: [] }),
-    "/v1/state": () => ({ entries: [] }),
-    "/v1/stats": () => statsAt((Date.now() - begun) / 1000),
+    "/v1/stats/history": () => ({
+      samples: Array.from({ length: 91 }, (_, i) => statsAt(2 * (Math.floor(Date.now() / 2000) - 90 + i))),
+    }),
+    ...dataOf(pool),
   };
   let next = 1;
   // Small steps: the changes are spread over the second, as in a real pool.
@@ -130,14 +132,56 @@ function coordinateOf({ name, tags }, i) {
   return { member: name, vec, rttMs: 1000 * Math.hypot(...vec) };
 }
 
-/** @param {number} seconds */
-function statsAt(seconds) {
-  const total = (/** @type {number} */ rate) => Math.round(rate * seconds + (rate / 2) * Math.sin(seconds / 7));
+/** The answers about replicated data and roll-outs. @param {readonly any[]} pool */
+function dataOf(pool) {
+  const time = new Date(Date.now() - 420_000).toISOString();
+  const loads = pool.slice(0, 2000).map(({ name }, i) => ({ member: name, key: "load", value: ((i * 37) % 97) / 100 }));
+  const canaries = Math.max(3, Math.round(pool.length / 10));
+  const failed = pool.filter(({ status }) => status === "failed");
+  const first = [
+    { name: pool[2].name, state: "unhealthy", text: "2.4.0: curl: (22) The requested URL returned error: 503" },
+    ...failed.map(({ name }) => ({ name, state: "failed", text: "does not answer" })),
+  ];
+  const rollout = {
+    ...{ name: "shop", version: "2.4.0", from: "2.3.1", phase: "running", time, stages: [0.01, 0.1, 1], stage: 2 },
+    ...{ healthy: 0.99, forMs: 600_000, atLeast: 1, findings: { count: first.length, first } },
+    members: { healthy: canaries - first.length, unhealthy: 1, pending: 0, failed: failed.length },
+    versions: [
+      { version: "2.3.1", members: pool.length - canaries, healthy: pool.length - canaries },
+      { version: "2.4.0", members: canaries, healthy: canaries - 1 },
+    ],
+  };
+  const reading = { mean: 0.48125, min: 0, max: 0.96, count: pool.length, age: 12_000 };
+  const file = { name: "shop", version: "2.4.0", size: 48_300_000, publishedAt: time, publisher: pool[0].name };
   return {
+    "/v1/state": () => ({ entries: loads }),
+    "/v1/shared": () => ({
+      entries: [
+        { key: "feature/new-search", value: { enabled: true, share: 0.25 }, writer: pool[1].name, time },
+        { key: "limits/requests-per-second", value: 500, writer: pool[0].name, time },
+      ],
+    }),
+    "/v1/counters": () => ({ counters: [{ name: "requests", value: "18204417", own: "75851" }] }),
+    "/v1/aggregates": () => ({ aggregates: [{ name: "load", value: 0, reading }] }),
+    "/v1/channels": () => ({
+      channels: [{ name: "orders", scope: "zone", listeners: 2, published: 310, delivered: 9120 }],
+    }),
+    "/v1/devices": () => ({ gateways: 0, devices: 0, away: 0, rollouts: [] }),
+    "/v1/rollouts": () => ({ rollouts: failed.length === 0 ? [] : [rollout] }),
+    "/v1/keys": () => ({ keys: [] }),
+    "/v1/files": () => ({ files: [{ ...file, state: "complete", bytes: file.size }] }),
+  };
+}
+
+/** @param {number} seconds since 1970 */
+function statsAt(seconds) {
+  const total = (/** @type {number} */ rate) => Math.round(rate * seconds + 2 * rate * Math.sin(seconds / 7 + rate));
+  return {
+    time: new Date(1000 * seconds).toISOString(),
     healthScore: 0,
     queues: { member: Math.round(6 + 5 * Math.sin(seconds / 5)), intent: 0, event: 0, query: 0 },
     packets: { sent: total(14), received: total(15) },
     bytes: { sent: total(4100), received: total(4600) },
-    probes: { limitsMs: [0.5, 1, 2.5, 5, 10], counts: [0, total(0.4), total(0.5), total(0.1), 0, 0] },
+    probes: { limitsMs: [0.5, 1, 2.5, 5, 10], counts: [0, total(4), total(5), total(0.3), 0, 0] },
   };
 }

@@ -1,6 +1,9 @@
 /** The dashboard in a real browser, with real agents: every view and every action. */
 import { once } from "node:events";
-import type { Locator } from "playwright-core";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Locator, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { freePort } from "../tests/loopback.ts";
 import { hasChromium, Visit } from "./browser.ts";
@@ -15,6 +18,18 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
   const pool = new Pool("dashboard");
   const agents = new Map<string, Agent>();
   let url = "";
+  const folder = mkdtempSync(join(tmpdir(), "hearsay-dashboard-"));
+  /** Installs a version. Version 2 does not work on carol. */
+  const app = join(folder, "app");
+  const script = `#!/bin/sh
+file=${folder}/$SERF_SELF_NAME
+case $HEARSAY_ROLLOUT in
+  version) cat $file 2>/dev/null || echo 1 ;;
+  apply) echo $HEARSAY_VERSION > $file ;;
+  check) if [ $SERF_SELF_NAME = carol ] && grep -qs 2 $file; then echo '<b>no</b> database' >&2; exit 1; fi ;;
+esac
+`;
+  writeFileSync(app, script, { mode: 0o755 });
 
   /** The first agent serves the page. */
   const start = async (name: string, options: AgentOptions = {}) => {
@@ -22,7 +37,8 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     const port = new URL(url).port;
     const flags = [
       "-event-handler=query:load=echo load of $SERF_SELF_NAME",
-      ...(isFirst ? [`-http-addr=127.0.0.1:${port}`, `-http-token=${TOKEN}`] : []),
+      `-rollout=app=${app}`,
+      ...(isFirst ? ["-devices", `-http-addr=127.0.0.1:${port}`, `-http-token=${TOKEN}`] : []),
     ];
     const seed = [...agents.values()].find((agent) => agent.name !== name && agent.running);
     const tags = { role: isFirst ? "web" : "db" };
@@ -36,7 +52,24 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     url = `http://127.0.0.1:${await freePort("127.0.0.1")}/`;
     for (const name of names) await start(name);
   });
-  afterAll(() => pool[Symbol.asyncDispose]());
+  afterAll(async () => {
+    await pool[Symbol.asyncDispose]();
+    rmSync(folder, { recursive: true });
+  });
+
+  /** Runs a command against the agent of the page. Returns the cells of its lines. */
+  const command = async (line: string, name = "alice") => {
+    const [family, verb, ...rest] = line.split(" ");
+    const words = verb === undefined ? [family!] : [family!, verb];
+    const output = await runCli("hearsay", [...words, `-rpc-addr=${agent(name).rpc}`, ...rest]);
+    return output.split("\n").map((text) => text.split(/ {2,}/));
+  };
+  /** The cells of a table on the page. */
+  const rowsOf = (page: Page, title: string) =>
+    page
+      .getByRole("region", { name: title })
+      .locator("tbody tr")
+      .evaluateAll((rows) => rows.map((row) => Array.from(row.children, (cell) => cell.textContent)));
 
   /** Ends with the checks that hold for every view. */
   async function visiting(
@@ -107,6 +140,14 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
   test("the flow has charts and events", async () => {
     await visiting("Flow", {}, async ({ page }) => {
       await page.locator(".chart strong").filter({ hasText: "/s" }).first().waitFor();
+      // The agent is older than the page, and has kept its counters.
+      expect((await page.locator("polyline").first().getAttribute("points"))!.split(" ").length).toBeGreaterThan(1);
+      await page.locator(".plot").first().hover();
+      await page
+        .locator(".plot time")
+        .getByText(/^\d\d:\d\d:\d\d$/)
+        .first()
+        .waitFor();
       await page.getByRole("combobox", { name: "Show" }).selectOption("member changes");
       await page.getByRole("button", { name: "Pause the list" }).click();
       await page.getByRole("button", { name: "Continue" }).click();
@@ -153,14 +194,73 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     });
   });
 
-  test("shared keys", async () => {
-    await visiting("Actions", {}, async (visit) => {
-      const fields = { Key: "feature/search", Value: '{"on":true}' };
-      const written = await act(visit, "Write key", fields, 'All members will have the value {"on":true}');
+  test("each kind of data is shown as its command prints it", async () => {
+    const device = pool.run([
+      ...[...program("hearsay"), "device", `-join=${agent("alice").gossip}`, `-encrypt=${encrypt}`],
+      ...["-name=lamp", "-power=battery", `-rollout=firmware=${app}`],
+    ]);
+    await command("state set -shared feature/search old", "bob");
+    await command("state set load 0.25", "bob");
+    await command("counter add visits 1234", "bob");
+    await command("aggregate set -round=100ms -epoch=5 cpu 0.125");
+    await visiting("Data", {}, async (visit) => {
+      const { page } = visit;
+      const rows = (title: string) => expect.poll(() => rowsOf(page, title));
+      await page.getByRole("button", { name: "Edit feature/search" }).click();
+      const written = await act(visit, "Write key", { Value: '{"on":true}' }, '"old", written by bob');
       await written.getByText("Wrote feature/search.").waitFor();
-      const read = () =>
-        runCli("hearsay", ["state", "get", "-shared", "feature/search", `-rpc-addr=${agent("bob").rpc}`]);
-      await expect.poll(read).toContain('{"on":true}');
+      const [value] = (await command("state get -shared feature/search"))[0]!;
+      expect(value).toBe('{"on":true}');
+      await rows("Shared keys").toEqual([["feature/search", value, expect.stringMatching(/ago by alice$/), "Edit"]]);
+
+      // The reports of the roll-out are left out.
+      await rows("Keys of members").toEqual([["load", "bob", "0.25"]]);
+      expect((await command("state get -member=bob load"))[0]).toEqual(["0.25"]);
+      await rows("Counters").toEqual([["visits", "1,234", "0"]]);
+      expect((await command("counter list"))[0]).toEqual(["visits", "1234", "own 0"]);
+      await rows("Aggregates").toEqual([["cpu", "0.125", "0.125", "0.125", "0.125", "1", expect.any(String)]]);
+      expect((await command("aggregate list"))[0]).toEqual(["cpu", "own 0.125", "mean 0.125 of 1"]);
+      await rows("Devices").toEqual([["firmware", "1", "1", "1"]]);
+      expect(await command("devices")).toContainEqual(["firmware", "1", "1", "1"]);
+
+      await page.getByRole("textbox", { name: "Channel" }).fill("news/eu");
+      await page.getByRole("button", { name: "Listen", exact: true }).click();
+      await page.getByText("Listening to news/eu").waitFor();
+      await command("channel publish news/eu <i>hello</i>", "bob");
+      await page.getByText("bob <i>hello</i>").waitFor();
+      await rows("Channels at alice").toEqual([["news/eu", "1", "0", "1", "Listen"]]);
+      await page.getByRole("button", { name: "Stop listening" }).click();
+      await rows("Channels at alice").toEqual([["news/eu", "0", "0", "1", "Listen"]]);
+    });
+    device.kill();
+  });
+
+  test("a roll-out with a failed canary is shown as its command prints it, and is paused, resumed and rolled back", async () => {
+    await command("rollout start -stages=100% -for=10m app 2");
+    await visiting("Map", {}, async (visit) => {
+      const { page } = visit;
+      await page.getByRole("link", { name: "Roll-out app 2" }).click();
+      const head = page.locator(".rollout-head p");
+      await head.getByText("4 healthy, 1 unhealthy").waitFor();
+      const status = await command("rollout status app");
+      expect(status).toContainEqual(["this stage", "4 healthy, 1 unhealthy, 0 pending, 0 failed"]);
+      expect(status).toContainEqual(["state", await head.locator("strong").textContent()]);
+      const findings = await rowsOf(page, "Need attention now");
+      expect(findings).toEqual([["carol", "unhealthy", expect.stringContaining("<b>no</b> database")]]);
+      expect(status).toEqual(expect.arrayContaining([...findings, ...(await rowsOf(page, "By version"))]));
+      expect(await head.locator(".mark").getAttribute("class")).toBe("mark failed");
+      expect(await visit.findings()).toEqual([]);
+      for (const [verb, phase] of [
+        ["Pause", "paused"],
+        ["Resume", "running"],
+        ["Stop", "stopped"],
+        ["Roll back", "taken back"],
+      ] as const) {
+        await page.getByRole("button", { name: `${verb} …` }).click();
+        await page.getByRole("dialog").getByRole("button", { name: verb }).click();
+        await head.getByText(`${phase}, stage 1 of 1`).waitFor();
+      }
+      expect(await command("rollout status app")).toContainEqual(["state", await head.locator("strong").textContent()]);
     });
   });
 
@@ -226,6 +326,9 @@ test.skipIf(!hasChromium)(
       for (const text of ["All 5 members are alive", "1 of 5 members has failed", "All 5 members are alive"]) {
         await visit.page.getByRole("heading", { name: text }).waitFor();
       }
+      await visit.page.getByRole("link", { name: "Data" }).click();
+      for (const name of ["feature/new-search", "requests", "orders"])
+        await visit.page.getByRole("rowheader", { name }).waitFor();
       expect(visit.problems).toEqual([]);
     } finally {
       demo.kill("SIGTERM");

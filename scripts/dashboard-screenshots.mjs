@@ -9,36 +9,40 @@ import { startSimulatedAgent } from "../bench/simulated-agent.mjs";
 import { root, runMain, SetupError } from "./bootstrap.mjs";
 import { findPeers } from "./peers.mjs";
 
-const wide = { viewport: { width: 1200, height: 860 } };
+const wide = { viewport: { width: 1280, height: 800 } };
 const phone = { viewport: { width: 390, height: 844 } };
 
-/** @type {readonly { name: string, view: string, placeBy?: string, options: import("playwright-core").BrowserContextOptions }[]} */
+/** @type {readonly { name: string, view: string, members: number, choices?: Record<string, string>, options: import("playwright-core").BrowserContextOptions }[]} */
 const pictures = [
-  { name: "dashboard-light", view: "#map", options: wide },
-  { name: "dashboard-dark", view: "#members/cache-041", options: { ...wide, colorScheme: "dark" } },
-  { name: "dashboard-phone", view: "#map", placeBy: "tag zone", options: phone },
+  { name: "dashboard-light", view: "#map", members: 240, options: wide },
+  { name: "dashboard-zones", view: "#map", members: 30, choices: { "Colour by": "state key load" }, options: wide },
+  { name: "dashboard-data", view: "#data", members: 30, options: wide },
+  { name: "dashboard-dark", view: "#versions/shop", members: 240, options: { ...wide, colorScheme: "dark" } },
+  { name: "dashboard-phone", view: "#map", members: 30, choices: { "Place by": "tag role" }, options: phone },
 ];
 
 await runMain(async () => {
   const { chromium: executablePath } = await findPeers();
   if (executablePath === undefined) throw new SetupError("Chromium is missing: apt-get install chromium");
   const folder = process.argv[2] ?? join(root, "docs/pictures");
-  const agent = await startSimulatedAgent({ members: 240, failed: [40, 135] });
   const browser = await chromium.launch({ executablePath });
   try {
-    for (const { name, view, placeBy, options } of pictures) {
+    for (const { name, view, members, choices = {}, options } of pictures) {
+      const agent = await startSimulatedAgent({ members, failed: [10, 25] });
       const context = await browser.newContext(options);
       const page = await context.newPage();
-      await page.goto(`${agent.url}${view}`);
-      await page.getByText("2 of 240 members have failed").waitFor();
-      if (placeBy) await page.getByRole("combobox", { name: "Place by" }).selectOption(placeBy);
+      await page.goto(`${agent.url}#token=secret`);
+      await page.evaluate((hash) => location.assign(hash), view);
+      await page.getByText(`2 of ${members} members have failed`).waitFor();
+      for (const [menu, choice] of Object.entries(choices))
+        await page.getByRole("combobox", { name: menu }).selectOption(choice);
       await page.waitForTimeout(1000);
       await page.screenshot({ path: join(folder, `${name}.png`) });
       await context.close();
+      agent.close();
     }
   } finally {
     await browser.close();
-    agent.close();
   }
   return 0;
 });

@@ -22,6 +22,10 @@ export const members: readonly Member[] = [
 
 const evidence = (seconds: number, type: string, text: string) => ({ time: before(seconds), type, text });
 
+const plan = { time: before(600), healthy: 0.99, forMs: 300_000, atLeast: 1 };
+const stage = (healthy: number, unhealthy = 0, pending = 0, failed = 0) => ({ healthy, unhealthy, pending, failed });
+const finding = (name: string, state: string, text: string) => ({ count: 1, first: [{ name, state, text }] });
+
 const answers: Readonly<Record<string, unknown>> = {
   "GET v1/members": { members },
   "GET v1/self": { name: "web-1" },
@@ -37,21 +41,41 @@ const answers: Readonly<Record<string, unknown>> = {
   "GET v1/rollouts": {
     rollouts: [
       {
-        ...{ name: "app", version: "2.0", phase: "running", stages: [0.1, 1], stage: 1 },
+        ...{ ...plan, name: "app", version: "2.0", from: "1.0", phase: "running", stages: [0.1, 1], stage: 1 },
         versions: [
           { version: "1.0", members: 9, healthy: 9 },
-          { version: "2.0", members: 3, healthy: 2 },
+          { version: "2.0", members: 3, healthy: 3 },
         ],
-        problems: [{ member: "web-20", problem: "2.0: exit status 1" }],
+        ...{ members: stage(2, 0, 0, 1), findings: finding("cache", "failed", "does not answer") },
       },
       {
-        ...{ name: "rules", version: "7", phase: "back", reason: "by an operator", stages: [1], stage: 1 },
-        ...{ versions: [{ version: "6", members: 12, healthy: 12 }], problems: [] },
+        ...{ ...plan, name: "rules", version: "7", phase: "back", reason: "by an operator", stages: [1], stage: 1 },
+        ...{ versions: [{ version: "6", members: 12, healthy: 12 }], members: stage(0, 0, 12) },
+        causes: finding("web-20", "unhealthy", "7: exit status 1"),
       },
       {
-        ...{ name: "agent", version: "5", phase: "complete", stages: [0.5, 1], stage: 2 },
-        versions: [{ version: "5", members: 1200, healthy: 1100 }],
-        problems: Array.from({ length: 7 }, (_, i) => ({ member: `web-${i}`, problem: "out of memory" })),
+        ...{ ...plan, name: "agent", version: "5", phase: "complete", stages: [0.5, 1], stage: 2 },
+        ...{ versions: [{ version: "5", members: 1200, healthy: 1200 }], members: stage(1200) },
+      },
+    ],
+  },
+  "GET v1/shared?scope=zone": { entries: [{ key: "a/b", value: { on: true }, writer: "db-1", time: before(40) }] },
+  "GET v1/shared?scope=zone&prefix=a%2Fb": { entries: [{ key: "a/b", value: "7", writer: "web-20", time: before(1) }] },
+  "GET v1/counters?scope=zone": { counters: [{ name: "visits", value: "9007199254740993", own: "12" }] },
+  "GET v1/aggregates": {
+    aggregates: [
+      { name: "cpu", value: 0.5, reading: { mean: 0.41234567, min: 0.1, max: 0.9, count: 6.98, age: 12_000 } },
+      { name: "new", value: 1 },
+    ],
+  },
+  "GET v1/channels": { channels: [{ name: "news", scope: "zone", listeners: 1, published: 20, delivered: 30 }] },
+  "GET v1/devices": {
+    ...{ gateways: 2, devices: 40, away: 3 },
+    rollouts: [
+      {
+        name: "firmware",
+        versions: [{ version: "3", devices: 40, healthy: 39 }],
+        problems: [{ device: "lamp-7", problem: "no space" }],
       },
     ],
   },
@@ -89,6 +113,7 @@ const answers: Readonly<Record<string, unknown>> = {
       { member: "web-1", key: "load", value: 0.5 },
       { member: "web-20", key: "load", value: "high" },
       { member: "db-1", key: "blob", valueBase64: "AAEC" },
+      { member: "db-1", key: "rollout/app", value: { version: "1.0" } },
     ],
   },
   "GET v1/state?member=cache": { entries: [{ member: "cache", key: "load", value: { cpu: 1 } }] },
@@ -121,8 +146,10 @@ export class FakeAgent {
   readonly reads: string[] = [];
   token = "sesame";
   isDown = false;
+  /** Keeps its connections, but answers no request. */
+  isFrozen = false;
   /** Answer to the next changes, instead of carrying them out. */
-  refusal: { readonly code: string; readonly message: string } | undefined;
+  refusal: { readonly status: number; readonly code: string; readonly message: string } | undefined;
   /** Paths that the agent does not serve. */
   readonly refused = new Set<string>();
   /** The members of the next list. */
@@ -139,6 +166,7 @@ export class FakeAgent {
     { method = "GET", headers = {}, body, signal }: RequestInit,
   ): Promise<Response> => {
     if (this.isDown) throw new TypeError("fetch failed");
+    if (this.isFrozen) return new Promise(() => {});
     const sent = (headers as Readonly<Record<string, string>>).authorization;
     if (this.token !== "" && sent !== `Bearer ${this.token}`) {
       const code = sent === undefined ? "TOKEN_MISSING" : "TOKEN_WRONG";
@@ -147,11 +175,12 @@ export class FakeAgent {
     if (method === "GET") this.reads.push(path);
     else this.changes.push(`${method} ${path}${body ? ` ${body}` : ""}`);
     if (this.refused.has(path)) return Response.json({ code: "OFF", message: "this is off" }, { status: 503 });
-    if (method !== "GET" && this.refusal) return Response.json(this.refusal, { status: 500 });
+    if (method !== "GET" && this.refusal) return Response.json(this.refusal, { status: this.refusal.status });
     if (method === "GET" && this.own.has(path)) return Response.json(this.own.get(path));
     if (path === "v1/events" && method === "GET") return new Response(this.#open(signal));
     if (path === "v1/queries") return new Response(this.#held ?? this.#query());
-    if (path === "v1/stats") return Response.json(this.#stats());
+    if (path === "v1/stats/history") return Response.json({ samples: [0, 1, 2, 3].map(statsOf) });
+    if (path.startsWith("v1/channels/")) return new Response('event: message\ndata: {"from":"db-1","value":[1]}\n\n');
     if (path === "v1/members") return Response.json({ members: this.members });
     const answer = answers[`${method} ${path}`];
     if (answer !== undefined) return Response.json(answer);
@@ -204,16 +233,16 @@ export class FakeAgent {
     ] as const;
     return events.map(([type, data]) => `event: ${type}\ndata: ${JSON.stringify(data)}\n\n`).join("");
   }
+}
 
-  /** Counters that grow with each request. */
-  #stats(): object {
-    const n = ++this.#seconds;
-    return {
-      healthScore: n % 3,
-      queues: { member: n % 5, intent: 1, event: 2, query: 3 },
-      packets: { sent: 10 * n, received: 12 * n },
-      bytes: { sent: 4000 * n, received: 5000 * n },
-      probes: { limitsMs: [1, 10, 100], counts: [n, 3 * n, n, 0] },
-    };
-  }
+/** Counters, a minute apart. */
+function statsOf(n: number): object {
+  return {
+    time: before(180 - 60 * n),
+    healthScore: n % 3,
+    queues: { member: n % 5, intent: 1, event: 2, query: 3 },
+    packets: { sent: 600 * n * n, received: 720 * n },
+    bytes: { sent: 240_000 * n, received: 300_000 * n },
+    probes: { limitsMs: [1, 10, 100], counts: [n, 3 * n, n, 0] },
+  };
 }

@@ -4,8 +4,10 @@ import { ActionsView } from "./actions/actions-view.tsx";
 import { AgentHealth } from "./agent-health.tsx";
 import { useDashboard } from "./common/dashboard.ts";
 import { Mark } from "./common/mark.tsx";
+import { showTextPlainly } from "./common/plain-text.ts";
 import { type Route, useRoute, VIEWS, type ViewName } from "./common/route.ts";
-import { countText } from "./common/text.ts";
+import { countText, short } from "./common/text.ts";
+import { PoolDataView } from "./data/data-view.tsx";
 import { FlowView } from "./flow/flow-view.tsx";
 import { MapView } from "./map/map-view.tsx";
 import { MemberPage } from "./members/member-page.tsx";
@@ -13,13 +15,17 @@ import { MembersView } from "./members/members-view.tsx";
 import { LOOK_WORDS, LOOKS } from "./pool/look.ts";
 import { TokenForm } from "./token-form.tsx";
 import { verdictOf } from "./verdict.ts";
+import { RolloutAlerts, RolloutPage } from "./versions/rollout-page.tsx";
 import { VersionsView } from "./versions/versions-view.tsx";
+
+showTextPlainly();
 
 const ICON = new URL("../../icon.svg", import.meta.url).href;
 
 const TITLES: Readonly<Record<ViewName, string>> = {
   map: "Map",
   members: "Members",
+  data: "Data",
   versions: "Versions",
   flow: "Flow",
   actions: "Actions",
@@ -50,7 +56,8 @@ export function App(): JSX.Element {
         <>
           <Verdict />
           <AgentHealth />
-          <main class={link.state.type === "lost" ? "outdated" : undefined}>
+          {route.view !== "versions" && <RolloutAlerts />}
+          <main class={link.state.type === "live" ? undefined : "outdated"}>
             <View route={route} />
           </main>
           <footer>
@@ -67,9 +74,11 @@ function View({ route }: { readonly route: Route }): JSX.Element {
     case "map":
       return <MapView />;
     case "members":
-      return route.member === undefined ? <MembersView /> : <MemberPage key={route.member} name={route.member} />;
+      return route.name === undefined ? <MembersView /> : <MemberPage key={route.name} name={route.name} />;
+    case "data":
+      return <PoolDataView />;
     case "versions":
-      return <VersionsView />;
+      return route.name === undefined ? <VersionsView /> : <RolloutPage name={route.name} />;
     case "flow":
       return <FlowView />;
     case "actions":
@@ -84,7 +93,7 @@ function LinkSign(): JSX.Element {
   const word = { live: "live", lost: "not connected", connecting: "connecting", locked: "locked" }[type];
   return (
     <p class={`link-sign ${type}`}>
-      {pool.self && <span class="self">as {pool.self} sees it</span>}
+      {pool.self && <span class="self">as {short(pool.self)} sees it</span>}
       <span class="sign">{word}</span>
     </p>
   );

@@ -55,8 +55,8 @@ test("the map follows the tags of the members, and shows zones as soon as there 
 });
 
 test.each([
-  // The names take 35 px at each side.
-  [40, 40, 251],
+  // The names take 40 px at each side. One of them has no space between its neighbours.
+  [40, 39, 246],
   [41, 0, 286],
 ])("on a ring of %i members, %i have their names, and the radius is %i px", async (size, names, radius) => {
   const agent = new FakeAgent();
@@ -69,8 +69,8 @@ test.each([
 });
 
 test.each([
-  [6, "map"],
-  [7, "map high"],
+  [2, "map"],
+  [3, "map high"],
 ])("a map of %i zones has the class %s, for phones", async (zones, expected) => {
   const agent = new FakeAgent();
   agent.members = poolOf(20, (i) => ({ zone: `z${i % zones}` }));
@@ -162,6 +162,12 @@ test("a pool of one member that has nothing", async () => {
     "v1/state?member=web-1": { entries: [] },
     "v1/members/web-1": { summary: "alive since it joined", evidence: [] },
     "v1/rollouts": { rollouts: [] },
+    "v1/shared?scope=zone": { entries: [] },
+    "v1/counters?scope=zone": { counters: [] },
+    "v1/aggregates": { aggregates: [] },
+    "v1/channels": { channels: [] },
+    "v1/devices": { gateways: 0, devices: 0, away: 0, rollouts: [] },
+    "v1/stats/history": { samples: [] },
   }))
     agent.own.set(path, answer);
   // Its answer does not come.
@@ -175,7 +181,7 @@ test("a pool of one member that has nothing", async () => {
     note("No member found");
     await browser.visit("#members/web-1");
     note("The member");
-    for (const view of ["Versions", "Flow"]) {
+    for (const view of ["Data", "Versions", "Flow"]) {
       await browser.press(view);
       note(view);
     }

@@ -92,6 +92,12 @@ test("all views and actions", async () => {
     note("An unknown member");
     await browser.press("Versions");
     note("Versions");
+    await browser.press("app");
+    note("A roll-out with a failed canary");
+    await browser.visit("#versions/rules");
+    note("A roll-out that was taken back");
+    await browser.press("Data");
+    note("Data");
     await browser.press("Flow");
     await browser.wait(3000);
     note("Flow");
@@ -101,7 +107,7 @@ test("all views and actions", async () => {
     const act = async (title: string, verb: string, fields: Readonly<Record<string, string | boolean>>) => {
       for (const [label, value] of Object.entries(fields)) await browser.enter(label, value, title);
       await browser.press(`${verb} …`, title);
-      const question = all(browser.section(title), "dialog p")[0]!.textContent;
+      const question = all(browser.section(title), ".warning")[0]!.textContent;
       await browser.press(verb, title);
       const result = all(browser.section(title), "div").find((element) => element.hasAttribute("role"))!.textContent;
       lines.push("", `${title}: ${question}`, ...agent.changes.splice(0), result);
@@ -111,14 +117,16 @@ test("all views and actions", async () => {
     await act("Query", "Send query", { Name: "load", Payload: "5m" });
     await act("Tags of web-1", "Change tag", { Tag: "role", Value: "db" });
     await act("Tags of web-1", "Change tag", { Value: "" });
-    await act("Shared key", "Write key", { Key: "a/b", Value: '{"x":1234567890123456789}' });
-    await act("Shared key", "Write key", { Value: "" });
     await act("Failed member", "Force leave", {});
     await act("Failed member", "Force leave", { Member: "queue-100", "Remove it": true });
     await act("Join", "Join", { Address: "10.0.0.7" });
     await act("Encryption keys", "Change keys", { "New key": "c2VjcmV0" });
     await act("Encryption keys", "Change keys", { Step: "use", Key: "4d5e6f" });
     await act("Encryption keys", "Change keys", { Step: "remove", Key: "1a2b3c" });
+    await browser.press("Data");
+    await act("Write a shared key", "Write key", { Key: "a/b", Value: '{"x":1234567890123456789}' });
+    await act("Write a shared key", "Write key", { Value: "" });
+    await browser.press("Actions");
 
     agent.stop();
     await browser.wait(5000);

@@ -31,7 +31,7 @@ test.each([
   ["", "unknown: Connecting to the agent …. "],
   ["a", "alive: m0 is alone in its pool. Add a member with: hearsay agent -retry-join=10.0.0.1:7946"],
   ["aal", "alive: All 2 members are alive. None has failed, none is suspected."],
-  ["aag", "alive: All 3 members are alive. 1 member leaving."],
+  ["aag", "leaving: 2 of 3 members are alive. Leaving: m2."],
   ["aaas", "suspect: 1 member may have failed. m3. A suspected member has some seconds to refute."],
   [
     "assss",

@@ -1,6 +1,6 @@
 /** The sentence at the top of the page: whether the pool is well, and otherwise what is wrong. */
 import type { Member } from "./api/types.ts";
-import { addressText, ageText, countText, isolated, plural } from "./common/text.ts";
+import { addressText, ageText, countText, plural, short } from "./common/text.ts";
 import type { LinkState } from "./pool/link.ts";
 import { type Look, lookOf } from "./pool/look.ts";
 import type { Pool } from "./pool/pool.ts";
@@ -14,10 +14,10 @@ export interface Verdict {
 /** @param now by the agent's clock */
 export function verdictOf(pool: Pool, link: LinkState, now: number): Verdict {
   if (link.type === "lost") return lost(link, pool.self);
-  if (pool.members.length === 0) return { look: "unknown", headline: "Connecting to the agent …", detail: "" };
-  const { failed, suspect, leaving } = pool.count();
-  const present = pool.members.filter(({ status }) => status !== "left");
-  const all = present.length;
+  if (link.type !== "live" || pool.members.length === 0)
+    return { look: "unknown", headline: "Connecting to the agent …", detail: "" };
+  const { alive, failed, suspect, leaving } = pool.count();
+  const all = pool.size;
   if (failed > 0) {
     const isOne = failed === 1 ? "has" : "have";
     return {
@@ -30,11 +30,15 @@ export function verdictOf(pool: Pool, link: LinkState, now: number): Verdict {
     const detail = `${namesOf(pool.members, "suspect").text}. A suspected member has some seconds to refute.`;
     return { look: "suspect", headline: `${plural(suspect, "member")} may have failed`, detail };
   }
-  if (all === 1) {
-    const detail = `Add a member with: hearsay agent -retry-join=${addressText(present[0]!)}`;
-    return { look: "alive", headline: `${pool.self} is alone in its pool`, detail };
+  if (leaving > 0) {
+    const headline = `${countText(alive)} of ${plural(all, "member")} ${alive === 1 ? "is" : "are"} alive`;
+    return { look: "leaving", headline, detail: `Leaving: ${namesOf(pool.members, "leaving").text}.` };
   }
-  const detail = leaving > 0 ? `${plural(leaving, "member")} leaving.` : "None has failed, none is suspected.";
+  if (all === 1) {
+    const detail = `Add a member with: hearsay agent -retry-join=${addressText(pool.members.find(({ status }) => status === "alive")!)}`;
+    return { look: "alive", headline: `${short(pool.self)} is alone in its pool`, detail };
+  }
+  const detail = "None has failed, none is suspected.";
   return { look: "alive", headline: `All ${countText(all)} members are alive`, detail };
 }
 
@@ -42,7 +46,7 @@ function lost({ since, problem }: Extract<LinkState, { type: "lost" }>, self: st
   const age = ageText(Date.now() - since.getTime());
   return {
     look: "unknown",
-    headline: `No connection to ${self || "the agent"}`,
+    headline: `No connection to ${short(self) || "the agent"}`,
     detail: `For ${age}: ${problem}. This page connects again by itself; until then it shows the last known members.`,
   };
 }
@@ -57,17 +61,11 @@ const MOST_NAMES = 3;
 
 /** Up to three names, latest first. */
 function namesOf(members: readonly Member[], look: Look) {
-  const top: Member[] = [];
-  let count = 0;
-  for (const member of members) {
-    if (lookOf(member) !== look) continue;
-    count++;
-    // Times in ISO 8601 have the order of their texts.
-    const place = top.findIndex(({ since }) => since < member.since);
-    if (place >= 0) top.splice(place, 0, member);
-    else if (top.length < MOST_NAMES) top.push(member);
-    if (top.length > MOST_NAMES) top.pop();
-  }
+  // Times in ISO 8601 have the order of their texts.
+  const all = members
+    .filter((member) => lookOf(member) === look)
+    .sort((a, b) => (a.since > b.since ? -1 : +(a.since < b.since)));
+  const [top, count] = [all.slice(0, MOST_NAMES), all.length];
   const more = count > MOST_NAMES ? ` and ${countText(count - MOST_NAMES)} more` : "";
-  return { text: `${top.map(({ name }) => isolated(name)).join(", ")}${more}`, newest: top[0]!.since, count };
+  return { text: `${top.map(({ name }) => short(name)).join(", ")}${more}`, newest: top[0]!.since, count };
 }

@@ -67,12 +67,15 @@ test("an action that is cancelled or refused changes nothing, and says so", asyn
     expect(dialog()).toMatchObject({ open: false });
     expect(agent.changes).toEqual([]);
     await ask();
-    agent.refusal = { code: "JOIN_FAILED", message: "no member answered" };
+    agent.refusal = { status: 400, code: "JOIN_FAILED", message: "no member answered" };
     await browser.press("Join", "Connect this pool");
     const result = () =>
       all(browser.section("Connect this pool"), "div").find((element) => element.hasAttribute("role"))!;
     expect(result().textContent).toBe("Nothing was changed: no member answered");
     expect(result().getAttribute("class")).toBe("result problem");
+    agent.refusal = { status: 504, code: "TIMED_OUT", message: "it may still be done" };
+    await browser.press("Join", "Connect this pool");
+    expect(result().textContent).toBe("Not confirmed: it may still be done");
     agent.refusal = undefined;
     await browser.press("Join", "Connect this pool");
     expect(result().textContent).toBe("Joined 1 member.");
@@ -99,7 +102,7 @@ test("a query shows its answers as they arrive, and no second one starts meanwhi
     expect(browser.section(part).textContent).toContain("1 of 2 members received it, 1 answered so far …db-1AAEC");
     send("problem", { message: "the agent is leaving" });
     await browser.wait();
-    expect(browser.section(part).textContent).toContain("Nothing was changed: the agent is leaving");
+    expect(browser.section(part).textContent).toContain("Not confirmed: the agent is leaving");
     expect(all(browser.section(part), "fieldset")[0]).toMatchObject({ disabled: false });
   });
 });
@@ -109,10 +112,19 @@ test("without a token, the page only reads", async () => {
   agent.token = "";
   await visiting(agent, async (browser) => {
     await browser.press("Actions");
-    expect(textOf(browser, "This agent has no token")).toContain("so this page can only read");
+    expect(textOf(browser, "This page can only read")).toContain("without -http-token");
     const fields = all(browser.page, "fieldset");
-    expect(fields).toHaveLength(7);
+    expect(fields).toHaveLength(6);
     for (const field of fields) expect(field).toMatchObject({ disabled: true });
+    for (const view of ["#data", "#versions/app"]) {
+      await browser.visit(view);
+      expect(browser.page.textContent).toContain("This page can only read");
+      expect(
+        all(browser.page, "button").filter(
+          (button) => !button.closest("fieldset[disabled]") && !button.closest("dialog"),
+        ),
+      ).toEqual([]);
+    }
     expect(agent.reads).not.toContain("v1/keys");
   });
 });
@@ -183,14 +195,14 @@ test("the list of events shows one kind, and stands still when it is stopped", a
 
 test("each view asks the agent only for what it shows", async () => {
   const agent = new FakeAgent();
-  const always = { "v1/stats": 20, "v1/health": 4 };
+  const always = { "v1/self": 10, "v1/health": 4, "v1/rollouts": 4 };
   await visiting(agent, async (browser) => {
     for (const [view, own] of [
-      ["members/cache", { "v1/coordinates": 2, "v1/state?member=cache": 4 }],
+      ["members/cache", { "v1/coordinates": 2, "v1/state?member=cache": 7 }],
       ["members", { "v1/coordinates": 2 }],
       ["versions", { "v1/rollouts": 7, "v1/files": 7 }],
-      ["map", { "v1/state": 4, "v1/zones": 4 }],
-      ["flow", {}],
+      ["map", { "v1/state": 7, "v1/zones": 4 }],
+      ["flow", { "v1/stats/history": 10 }],
       ["actions", {}],
     ] as const) {
       await browser.visit(`#${view}`);
@@ -204,16 +216,18 @@ test("each view asks the agent only for what it shows", async () => {
   });
 });
 
-test("a hidden page asks for no statistics, and a refused question is not repeated", async () => {
+test("a hidden page asks for nothing, and a refused question is repeated rarely", async () => {
   const agent = new FakeAgent();
   agent.refused.add("v1/state");
   await visiting(agent, async (browser) => {
     await browser.wait(20_000);
     expect(agent.reads.filter((path) => path === "v1/state")).toHaveLength(1);
     (document as { hidden: boolean }).hidden = true;
+    fire(document as unknown as Element, "visibilitychange");
+    await browser.wait();
     agent.reads.length = 0;
     await browser.wait(60_000);
-    expect(agent.reads.filter((path) => /stats/.test(path))).toEqual([]);
+    expect(agent.reads).toEqual([]);
   });
 });
 

@@ -1,4 +1,5 @@
-/** A form that changes something in the pool. Before it does, a dialog says what will happen. */
+/** Forms that change something in the pool. Before each change, a dialog says what will happen. */
+import "./actions.css";
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { ApiError } from "../api/client.ts";
@@ -9,17 +10,15 @@ export interface ActionProps {
   readonly obstacle: string | undefined;
 }
 
-export interface ActionFormProps {
-  readonly title: string;
-  readonly about: string;
+interface ConfirmedProps {
   /** The verb on both buttons, such as "Send event". */
   readonly verb: string;
   /** The fields. */
-  readonly children: ComponentChildren;
+  readonly children?: ComponentChildren;
   /** Why the action is impossible now. */
   readonly obstacle?: string | undefined;
   /** What will happen, in one or two sentences. */
-  consequence(): string;
+  consequence(): ComponentChildren | Promise<ComponentChildren>;
   /** Does it, and returns the result in one sentence. `report` shows intermediate results. */
   run(report: (result: ComponentChildren) => void): Promise<ComponentChildren>;
 }
@@ -29,16 +28,32 @@ interface Result {
   readonly content: ComponentChildren;
 }
 
-export function ActionForm(props: ActionFormProps): JSX.Element {
-  const { title, about, verb, children, obstacle, consequence, run } = props;
+interface ActionFormProps extends ConfirmedProps {
+  readonly title: string;
+  readonly about: string;
+}
+
+/** An action on a panel of its own. */
+export function ActionForm({ title, about, ...action }: ActionFormProps): JSX.Element {
+  return (
+    <section class="panel action" aria-label={title}>
+      <h2>{title}</h2>
+      <p class="muted">{about}</p>
+      <Confirmed {...action} />
+      {action.obstacle && <p class="muted small">{action.obstacle}</p>}
+    </section>
+  );
+}
+
+export function Confirmed({ verb, children, obstacle, consequence, run }: ConfirmedProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [warning, setWarning] = useState("");
+  const [warning, setWarning] = useState<ComponentChildren>();
   const [result, setResult] = useState<Result>();
   const [isBusy, setBusy] = useState(false);
-  const ask = (event: Event) => {
+  const ask = async (event: Event) => {
     event.preventDefault();
-    setWarning(consequence());
-    dialog.current!.showModal();
+    setWarning(await consequence());
+    dialog.current?.showModal();
   };
   const act = async () => {
     dialog.current!.close();
@@ -49,29 +64,28 @@ export function ActionForm(props: ActionFormProps): JSX.Element {
       report(await run(report));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      setResult({ isProblem: true, content: `Nothing was changed: ${error.message}` });
+      // Without an answer, or after an error of the agent or a proxy, the change may have been made.
+      const outcome = error.status >= 400 && error.status < 500 ? "Nothing was changed" : "Not confirmed";
+      setResult({ isProblem: true, content: `${outcome}: ${error.message}` });
     } finally {
       setBusy(false);
     }
   };
   const id = `action-${verb.toLowerCase().replaceAll(" ", "-")}`;
   return (
-    <section class="panel action" aria-labelledby={id}>
-      <h2 id={id}>{title}</h2>
-      <p class="muted">{about}</p>
+    <>
       <form onSubmit={ask}>
         <fieldset disabled={obstacle !== undefined || isBusy}>
           {children}
           <button type="submit">{isBusy ? "Working …" : `${verb} …`}</button>
         </fieldset>
       </form>
-      {obstacle && <p class="muted small">{obstacle}</p>}
       <div class={result?.isProblem ? "result problem" : "result"} role="status">
         {result?.content}
       </div>
       <dialog ref={dialog} aria-labelledby={`${id}-question`}>
         <h2 id={`${id}-question`}>{verb}?</h2>
-        <p>{warning}</p>
+        <div class="warning">{warning}</div>
         <div class="buttons">
           <button type="button" onClick={() => dialog.current!.close()}>
             Cancel
@@ -81,7 +95,7 @@ export function ActionForm(props: ActionFormProps): JSX.Element {
           </button>
         </div>
       </dialog>
-    </section>
+    </>
   );
 }
 

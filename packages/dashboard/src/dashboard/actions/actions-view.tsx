@@ -1,30 +1,21 @@
-/** Everything that the page can change in the pool. */
-import "./actions.css";
+/** The actions on members, events and encryption keys. */
 import type { JSX } from "preact";
 import { useDashboard } from "../common/dashboard.ts";
 import { RotateKeys } from "./keys.tsx";
 import { ChangeTags, ForceLeave, Join } from "./membership.tsx";
 import { AskQuery, SendEvent } from "./messages.tsx";
-import { ChangeSharedKey } from "./state.tsx";
 
 export function ActionsView(): JSX.Element {
-  const { api, link } = useDashboard();
-  // With a token, the agent would not have answered requests without it.
-  const isReadOnly = api.token === "" && link.state.type === "live";
-  const obstacle = isReadOnly ? "" : link.state.type === "live" ? undefined : "The agent is not connected.";
+  const reason = useDashboard().obstacle;
+  // The note gives the reason once for all forms.
+  const obstacle = reason && "";
   return (
     <>
-      {isReadOnly && (
-        <p class="note">
-          This agent has no token, so this page can only read. Start the agent with <code>-http-token=…</code> to act
-          from here.
-        </p>
-      )}
+      {reason && <p class="note">{reason}</p>}
       <div class="actions">
         <SendEvent obstacle={obstacle} />
         <AskQuery obstacle={obstacle} />
         <ChangeTags obstacle={obstacle} />
-        <ChangeSharedKey obstacle={obstacle} />
         <ForceLeave obstacle={obstacle} />
         <Join obstacle={obstacle} />
         <RotateKeys obstacle={obstacle} />

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useDashboard } from "../common/dashboard.ts";
-import { isolated, plural } from "../common/text.ts";
+import { plural, short } from "../common/text.ts";
 import { lookOf } from "../pool/look.ts";
 import { ActionForm, type ActionProps, Field } from "./action-form.tsx";
 
@@ -15,7 +15,7 @@ export function ChangeTags({ obstacle }: ActionProps): JSX.Element {
   const now = current.length === 0 ? `${pool.self} has no tags.` : `Now: ${current.join(", ")}.`;
   return (
     <ActionForm
-      title={`Tags of ${pool.self}`}
+      title={`Tags of ${short(pool.self)}`}
       about={`Tags tell all members what an agent does. An empty value removes the tag. ${now}`}
       verb="Change tag"
       obstacle={obstacle}
@@ -48,7 +48,7 @@ export function ForceLeave({ obstacle }: ActionProps): JSX.Element {
       verb="Force leave"
       obstacle={obstacle ?? (failed.length === 0 ? "No member has failed." : undefined)}
       consequence={() =>
-        `${isPruned ? `All members will remove ${isolated(name)} from their lists` : `All members will list ${isolated(name)} as left`} and stop trying to reach it. If its process still runs, it refutes this and is listed as alive again.`
+        `${isPruned ? `All members will remove ${short(name)} from their lists` : `All members will list ${short(name)} as left`} and stop trying to reach it. If its process still runs, it refutes this and is listed as alive again.`
       }
       run={async () => {
         await api.json(`v1/members/${encodeURIComponent(name)}/force-leave?prune=${isPruned}`, { method: "POST" });
@@ -59,7 +59,9 @@ export function ForceLeave({ obstacle }: ActionProps): JSX.Element {
         Member
         <select value={name} onChange={(event) => choose(event.currentTarget.value)}>
           {failed.map((one) => (
-            <option key={one}>{one}</option>
+            <option key={one} value={one}>
+              {short(one)}
+            </option>
           ))}
         </select>
       </label>

@@ -54,8 +54,32 @@ export interface Query extends Payload {
   readonly from: string;
 }
 
+/** Values are decimal texts, because they can exceed 2^53. */
+export type Counter = Readonly<Record<"name" | "value" | "own", string>>;
+
+export interface Aggregate {
+  readonly name: string;
+  readonly value: number;
+  readonly reading?: Readonly<Record<"mean" | "min" | "max" | "count" | "age", number>>;
+}
+
+export interface ChannelUse extends Readonly<Record<"listeners" | "published" | "delivered", number>> {
+  readonly name: string;
+  readonly scope: string;
+}
+
+export interface DeviceLists {
+  readonly versions: readonly { readonly version: string; readonly devices: number; readonly healthy: number }[];
+  readonly problems: readonly { readonly device: string; readonly problem: string }[];
+}
+
+export interface Devices extends Readonly<Record<"gateways" | "devices" | "away", number>> {
+  readonly rollouts: readonly (DeviceLists & { readonly name: string })[];
+}
+
 /** Counters since the start of the agent, except for `queues` and `healthScore`. */
 export interface Stats {
+  readonly time: string;
   readonly healthScore: number;
   readonly queues: Readonly<Record<"member" | "intent" | "event" | "query", number>>;
   readonly packets: Readonly<Record<"sent" | "received", number>>;

@@ -4,7 +4,6 @@ import { useContext, useEffect, useState } from "preact/hooks";
 import { Api } from "../api/client.ts";
 import { Link } from "../pool/link.ts";
 import { type Change, Pool } from "../pool/pool.ts";
-import { StatsHistory } from "../pool/stats-history.ts";
 
 /** Shortest time between two drawings of the views, except for the map's points: ms. */
 const REDRAW_MS = 250;
@@ -13,7 +12,6 @@ export class Dashboard {
   readonly api = new Api();
   readonly pool = new Pool();
   readonly link = new Link(this.api, this.pool);
-  readonly stats = new StatsHistory();
   readonly #views = new Set<() => void>();
   readonly #changes = new Set<(change: Change) => void>();
   #timer: number | undefined;
@@ -25,14 +23,20 @@ export class Dashboard {
     };
     this.link.onChange = () => this.redraw();
     void this.link.run();
-    // Also moves the ages on.
-    setInterval(() => void this.#everySecond(), 1000);
+    // Moves the ages on.
+    setInterval(() => document.hidden || this.redraw(), 1000);
   }
 
-  async #everySecond(): Promise<void> {
-    if (document.hidden) return;
-    if (this.link.state.type === "live") await this.stats.load(this.api);
-    this.redraw();
+  /** Why the page cannot change the pool now. */
+  get obstacle(): string | undefined {
+    if (this.link.state.type !== "live") return "The agent is not connected.";
+    // With a token, the agent would not have answered requests without it.
+    return this.api.token === "" ? "This page can only read: the agent was started without -http-token." : undefined;
+  }
+
+  /** Whether the agent announces this letter in `capabilities`. Agents refuse requests for functions that they lack. */
+  can(letter: "s" | "l"): boolean {
+    return this.pool.member(this.pool.self)?.capabilities.includes(letter) ?? false;
   }
 
   /** The time of the agent's clock. */

@@ -2,9 +2,8 @@
 import type { JSX } from "preact";
 import type { PoolEvent } from "../pool/pool.ts";
 import { eventWords } from "./event-words.ts";
-import { Mark } from "./mark.tsx";
-import { memberAddress } from "./route.ts";
-import { timeText } from "./text.ts";
+import { Mark, MemberLink } from "./mark.tsx";
+import { clipped, short, timeText } from "./text.ts";
 
 export function EventList({ events }: { readonly events: readonly PoolEvent[] }): JSX.Element {
   return (
@@ -17,11 +16,11 @@ export function EventList({ events }: { readonly events: readonly PoolEvent[] })
             {look ? <Mark look={look} /> : <span class="mark" />}
             <span>
               {event.type.startsWith("member-") ? (
-                <a href={memberAddress(event.subject)}>{event.subject}</a>
+                <MemberLink name={event.subject} />
               ) : (
-                <strong>{event.subject}</strong>
+                <strong>{short(event.subject)}</strong>
               )}{" "}
-              {text}
+              {clipped(text)}
             </span>
           </li>
         );

@@ -1,6 +1,7 @@
 /** Events in words, with the status that a member has after them. */
 import type { Look } from "../pool/look.ts";
 import type { PoolEvent } from "../pool/pool.ts";
+import { short } from "./text.ts";
 
 const WORDS: Readonly<Record<string, readonly [text: string, look?: Look]>> = {
   "member-join": ["joined", "alive"],
@@ -20,7 +21,7 @@ export interface EventWords {
 export function eventWords({ type, detail }: PoolEvent): EventWords {
   if (type === "notice") return { text: detail, look: undefined };
   if (type === "user-event") return { text: detail === "" ? "user event" : `user event: ${detail}`, look: undefined };
-  if (type === "query") return { text: `query of ${detail}`, look: undefined };
+  if (type === "query") return { text: `query of ${short(detail)}`, look: undefined };
   const [text, look] = WORDS[type] ?? [type];
-  return { text: type === "member-suspect" && detail !== "" ? `${text} by ${detail}` : text, look };
+  return { text: type === "member-suspect" && detail !== "" ? `${text} by ${short(detail)}` : text, look };
 }

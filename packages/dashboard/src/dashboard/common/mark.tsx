@@ -1,6 +1,8 @@
-/** The shape of a member status, as on the map. */
+/** The shape of a member status, as on the map, and links to members. */
 import type { JSX } from "preact";
 import { LOOK_WORDS, type Look } from "../pool/look.ts";
+import { memberAddress } from "./route.ts";
+import { short } from "./text.ts";
 
 const SHAPES: Readonly<Record<Look, JSX.Element>> = {
   alive: <circle cx="8" cy="8" r="5" fill="currentColor" />,
@@ -22,6 +24,11 @@ export function Mark({ look }: { readonly look: Look }): JSX.Element {
       {SHAPES[look]}
     </svg>
   );
+}
+
+/** A link to the page of a member. */
+export function MemberLink({ name }: { readonly name: string }): JSX.Element {
+  return <a href={memberAddress(name)}>{short(name)}</a>;
 }
 
 /** The shape with its word. */

@@ -4,11 +4,11 @@ import { memberAddress, parseRoute, takeToken } from "./route.ts";
 afterEach(() => vi.unstubAllGlobals());
 
 test.each(["web-1", "100%", "db 7/eu#1?", "<b>"])("the address of the member %s leads to its page", (name) => {
-  expect(parseRoute(memberAddress(name))).toEqual({ view: "members", member: name });
+  expect(parseRoute(memberAddress(name))).toEqual({ view: "members", name });
 });
 
 test("a name that was typed without encoding is taken as it is", () => {
-  expect(parseRoute("#members/100%")).toEqual({ view: "members", member: "100%" });
+  expect(parseRoute("#members/100%")).toEqual({ view: "members", name: "100%" });
 });
 
 test.each([

@@ -1,22 +1,23 @@
-/** The view in the address: `#members`, or `#members/NAME` for one member. */
+/** The view in the address: `#members`, `#members/NAME` for one member, or `#versions/NAME` for one roll-out. */
 import { useEffect, useState } from "preact/hooks";
 
-export const VIEWS = ["map", "members", "versions", "flow", "actions"] as const;
+export const VIEWS = ["map", "members", "data", "versions", "flow", "actions"] as const;
 export type ViewName = (typeof VIEWS)[number];
 
 export interface Route {
   readonly view: ViewName;
-  /** Name of the member whose page is open. */
-  readonly member?: string;
+  /** The member or roll-out whose page is open. */
+  readonly name?: string;
 }
 
 export function parseRoute(hash: string): Route {
-  const [view, member] = hash.replace(/^#/, "").split("/");
-  const known = VIEWS.find((name) => name === view) ?? "map";
-  return known === "members" && member ? { view: known, member: decoded(member) } : { view: known };
+  const [view, name] = hash.replace(/^#/, "").split("/");
+  const known = VIEWS.find((one) => one === view) ?? "map";
+  return name ? { view: known, name: decoded(name) } : { view: known };
 }
 
 export const memberAddress = (name: string): string => `#members/${encodeURIComponent(name)}`;
+export const rolloutAddress = (name: string): string => `#versions/${encodeURIComponent(name)}`;
 
 export function useRoute(): Route {
   const [route, setRoute] = useState(() => parseRoute(location.hash));

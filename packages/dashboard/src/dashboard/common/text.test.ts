@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { addressText, ageText, bytesText, isolated, millisecondsText, plural, timeText } from "./text.ts";
+import { addressText, ageText, bytesText, millisecondsText, plural, short, timeText } from "./text.ts";
 
 const [second, minute, hour, day] = [1000, 60_000, 3_600_000, 86_400_000] as const;
 test.each<[string, (value: number) => string, ...(readonly [number, string])[]]>([
@@ -18,9 +18,10 @@ test("addresses have the form that commands accept", () => {
   expect(addressText({ address: "fd00::1", port: 7946 })).toBe("[fd00::1]:7946");
 });
 
-test("only names with special characters are isolated from the text around them", () => {
-  expect(isolated("web-1 ~")).toBe("web-1 ~");
-  expect(isolated("מחשב")).toBe("\u2068מחשב\u2069");
+test("a long name loses its middle, and no half of a character", () => {
+  expect(short("web-1")).toBe("web-1");
+  expect(short("ip-10-0-3-17.eu-west-1.compute.internal")).toBe("ip-10-0-3-17.eu-…ompute.internal");
+  expect(short("😀".repeat(9), 4)).toBe("😀😀…😀");
 });
 
 beforeEach(() => void vi.useFakeTimers({ now: new Date(2026, 2, 2, 12) }));

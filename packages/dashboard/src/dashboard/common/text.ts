@@ -4,16 +4,27 @@
 export const addressText = ({ address, port }: { readonly address: string; readonly port: number }): string =>
   address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 
-export const countText = (count: number): string => count.toLocaleString("en");
+export const countText = (count: number | bigint): string => count.toLocaleString("en");
 
 /** `1 member`, `5 members`. */
 export const plural = (count: number, noun: string): string => `${countText(count)} ${noun}${count === 1 ? "" : "s"}`;
 
-/**
- * A name from the network, for use inside a sentence: its right-to-left characters must not reorder the words after it (Unicode
- * Standard Annex 9, FSI and PDI). Usual names stay free of invisible characters, so that they can be copied.
- */
-export const isolated = (name: string): string => (/^[ -~]*$/.test(name) ? name : `\u2068${name}\u2069`);
+/** Longest name that is shown in full: characters. */
+const NAME_LETTERS = 32;
+
+/** A long name without its middle. Host names often differ at the start, names of pods at the end. */
+export function short(name: string, most = NAME_LETTERS): string {
+  const letters = [...name];
+  if (letters.length <= most) return name;
+  const kept = Math.max(2, most - 1);
+  return `${letters.slice(0, Math.ceil(kept / 2)).join("")}…${letters.slice(-Math.floor(kept / 2)).join("")}`;
+}
+
+/** A long value without its end. */
+export const clipped = (text: string, most = 200): string => (text.length > most ? `${text.slice(0, most)}…` : text);
+
+/** Six significant digits, as `hearsay aggregate` prints them. */
+export const numberText = (value: number): string => String(Number(value.toPrecision(6)));
 
 const clock = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit", second: "2-digit" });
 const day = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" });

@@ -13,5 +13,5 @@ const NONE: readonly Coordinate[] = [];
 
 export function useCoordinates(dashboard: Dashboard, isNeeded = true): readonly Coordinate[] {
   const path = isNeeded ? "v1/coordinates" : undefined;
-  return usePolled<{ coordinates: Coordinate[] }>(dashboard, path, 10_000)?.coordinates ?? NONE;
+  return usePolled<{ coordinates: Coordinate[] }>(dashboard, path, 10_000).answer?.coordinates ?? NONE;
 }

@@ -3,24 +3,39 @@ import { useEffect, useState } from "preact/hooks";
 import { ApiError } from "../api/client.ts";
 import type { Dashboard } from "./dashboard.ts";
 
+/** Both are missing until the first request has ended. */
+export interface Polled<T> {
+  readonly answer?: T;
+  /** Why the last request has failed. An earlier answer is then dropped, because it may no longer be true. */
+  readonly problem?: string;
+}
+
+/** Time until a refused request is repeated: ms. Most refusals last, for example if replicated state is off. */
+const REFUSED_MS = 30_000;
+
 /** @param path of the API; undefined: nothing is needed now */
-export function usePolled<T>(dashboard: Dashboard, path: string | undefined, everyMs: number): T | undefined {
-  const [answer, setAnswer] = useState<T>();
+export function usePolled<T>(dashboard: Dashboard, path: string | undefined, everyMs: number): Polled<T> {
+  const [latest, setLatest] = useState<Polled<T> & { readonly path?: string }>({});
   const isLive = dashboard.link.state.type === "live";
   useEffect(() => {
     if (path === undefined || !isLive) return;
+    let timer: number | undefined;
+    let isOver = false;
     const load = async () => {
-      try {
-        setAnswer(await dashboard.api.json<T>(path));
-      } catch (error) {
-        if (!(error instanceof ApiError)) throw error;
-        // The agent refuses, for example because its replicated state is off. It will refuse again.
-        if (error.status !== 0) clearInterval(timer);
-      }
+      const result = await dashboard.api.json<T>(path).catch((error: unknown) => {
+        if (error instanceof ApiError) return error;
+        throw error;
+      });
+      if (isOver) return;
+      const hasFailed = result instanceof ApiError;
+      setLatest(hasFailed ? { path, problem: result.message } : { path, answer: result });
+      timer = window.setTimeout(load, hasFailed && result.status !== 0 ? REFUSED_MS : everyMs);
     };
-    const timer = setInterval(load, everyMs);
     void load();
-    return () => clearInterval(timer);
+    return () => {
+      isOver = true;
+      clearTimeout(timer);
+    };
   }, [dashboard, path, everyMs, isLive]);
-  return answer;
+  return latest.path === path ? latest : {};
 }

@@ -1,6 +1,8 @@
 /** The replicated keys that the members own. */
+import { useMemo } from "preact/hooks";
 import type { Dashboard } from "./dashboard.ts";
-import { usePolled } from "./use-polled.ts";
+import { clipped, plural } from "./text.ts";
+import { type Polled, usePolled } from "./use-polled.ts";
 
 export interface StateKey {
   /** The member whose key it is. */
@@ -10,13 +12,25 @@ export interface StateKey {
   readonly valueBase64?: string;
 }
 
-const NONE: readonly StateKey[] = [];
-
-/** @param query of `GET v1/state`. Only the first page is read: 1 MiB. */
-export function useStateKeys(dashboard: Dashboard, query: string): readonly StateKey[] {
-  return usePolled<{ entries: StateKey[] }>(dashboard, `v1/state${query}`, 5000)?.entries ?? NONE;
+/** A page of keys has up to 1 MiB. `next` is missing on the last one. */
+export interface KeyPage<T> {
+  readonly entries: readonly T[];
+  readonly next?: string;
 }
 
+/** Members report to roll-outs under this prefix. The pages of the roll-outs show the reports. */
+const INTERNAL = "rollout/";
+
+/** The first page of `GET v1/state` with this query, without internal keys. */
+export function useStateKeys(dashboard: Dashboard, query: string): Polled<KeyPage<StateKey>> & KeyPage<StateKey> {
+  const polled = usePolled<KeyPage<StateKey>>(dashboard, `v1/state${query}`, 3000);
+  const { answer } = polled;
+  const entries = useMemo(() => answer?.entries.filter(({ key }) => !key.startsWith(INTERNAL)) ?? [], [answer]);
+  return { ...polled, entries };
+}
+
+/** As the command line shows a value: texts unchanged, bytes as their number, all others as JSON. */
 export function valueText({ value, valueBase64 }: Pick<StateKey, "value" | "valueBase64">): string {
-  return typeof value === "string" ? value : (valueBase64 ?? JSON.stringify(value));
+  if (valueBase64 !== undefined) return `(${plural(atob(valueBase64).length, "byte")})`;
+  return clipped(typeof value === "string" ? value : JSON.stringify(value));
 }

@@ -1,6 +1,7 @@
 /** A chart of the last minutes with one or more lines. It moves to the left as new values arrive. */
 import type { JSX } from "preact";
-import { SAMPLES, type Sample } from "../pool/stats-history.ts";
+import { timeText } from "../common/text.ts";
+import { type Sample, SPAN_MS } from "./samples.ts";
 
 export interface Line {
   readonly title: string;
@@ -15,22 +16,30 @@ interface ChartProps {
   readonly samples: readonly Sample[];
   /** Smallest upper end of the scale, so that noise does not fill the chart. */
   readonly least: number;
+  /** Position of the pointer on the time axis of any chart: 0 … 1. */
+  readonly pointer: number | undefined;
+  onPointer(pointer: number | undefined): void;
   text(value: number): string;
 }
 
 const WIDTH = 320;
 const HEIGHT = 96;
 
-export function Chart({ title, lines, samples, least, text }: ChartProps): JSX.Element {
+export function Chart({ title, lines, samples, least, pointer, onPointer, text }: ChartProps): JSX.Element {
   const most = niceMaximum(Math.max(least, ...samples.flatMap((sample) => lines.map(({ value }) => sample[value]))));
-  const now = samples.at(-1);
+  const start = (samples.at(-1)?.time ?? 0) - SPAN_MS;
+  const share = (time: number) => (time - start) / SPAN_MS;
+  const distance = ({ time }: Sample) => Math.abs(share(time) - (pointer ?? 1));
+  const shown = samples.toSorted((a, b) => distance(a) - distance(b))[0];
+  const minutes = samples.length === 0 ? [] : [0, 1, 2].map((i) => (Math.ceil(start / 60_000) + i) * 60_000);
+  const x = (time: number) => (share(time) * WIDTH).toFixed(1);
   const points = (value: keyof Sample) =>
-    samples
-      .map((sample, i) => {
-        const x = WIDTH - ((samples.length - 1 - i) / (SAMPLES - 1)) * WIDTH;
-        return `${x.toFixed(1)},${(HEIGHT - (sample[value] / most) * HEIGHT).toFixed(1)}`;
-      })
-      .join(" ");
+    samples.map((sample) => `${x(sample.time)},${(HEIGHT - (sample[value] / most) * HEIGHT).toFixed(1)}`).join(" ");
+  const point = ({ clientX, currentTarget }: PointerEvent) => {
+    const { left, width } = (currentTarget as Element).getBoundingClientRect();
+    onPointer((clientX - left) / width);
+  };
+  const isPointed = pointer !== undefined && shown !== undefined;
   return (
     <figure class="chart">
       <figcaption>
@@ -39,19 +48,28 @@ export function Chart({ title, lines, samples, least, text }: ChartProps): JSX.E
           {lines.map(({ title: name, value, style }) => (
             <li key={value}>
               <span class={`dash ${style}`} />
-              {name} <strong>{now ? text(now[value]) : "–"}</strong>
+              {name} <strong>{shown ? text(shown[value]) : "–"}</strong>
             </li>
           ))}
         </ul>
       </figcaption>
-      <div class="plot">
+      <div class="plot" onPointerMove={point} onPointerDown={point} onPointerLeave={() => onPointer(undefined)}>
         <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
-          <path class="grid" d={`M0 0.5H${WIDTH}M0 ${HEIGHT / 2}H${WIDTH}M0 ${HEIGHT - 0.5}H${WIDTH}`} />
+          <path
+            class="grid"
+            d={`M0 0.5H${WIDTH}M0 ${HEIGHT / 2}H${WIDTH}M0 ${HEIGHT - 0.5}H${WIDTH}${minutes.map((time) => `M${x(time)} 0V${HEIGHT}`).join("")}`}
+          />
+          {isPointed && <path class="pointer" d={`M${x(shown.time)} 0V${HEIGHT}`} />}
           {lines.map(({ value, style }) => (
             <polyline key={value} class={style} points={points(value)} />
           ))}
         </svg>
         <span class="most">{text(most)}</span>
+        {(isPointed ? [shown.time] : minutes).map((time) => (
+          <time key={time} style={{ left: `${100 * share(time)}%`, translate: `${-100 * share(time)}%` }}>
+            {timeText(new Date(time)).slice(-8, isPointed ? undefined : -3)}
+          </time>
+        ))}
       </div>
     </figure>
   );

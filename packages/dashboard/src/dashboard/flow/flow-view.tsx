@@ -1,12 +1,15 @@
 /** What moves in the pool: charts of the agent's traffic, and the events as they arrive. */
 import "./flow.css";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
+import type { Stats } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { EventList } from "../common/event-list.tsx";
-import { bytesText, countText, millisecondsText } from "../common/text.ts";
+import { bytesText, countText, millisecondsText, short } from "../common/text.ts";
+import { usePolled } from "../common/use-polled.ts";
 import type { PoolEvent } from "../pool/pool.ts";
 import { Chart } from "./chart.tsx";
+import { samplesOf } from "./samples.ts";
 
 const KINDS: Readonly<Record<string, (event: PoolEvent) => boolean>> = {
   "all events": () => true,
@@ -18,8 +21,12 @@ const KINDS: Readonly<Record<string, (event: PoolEvent) => boolean>> = {
 const perSecond = (value: number): string => `${value < 10 ? value.toFixed(1) : countText(Math.round(value))}/s`;
 
 export function FlowView(): JSX.Element {
-  const { pool, stats } = useDashboard();
-  const { samples } = stats;
+  const dashboard = useDashboard();
+  const { pool } = dashboard;
+  const { answer, problem } = usePolled<{ samples: Stats[] }>(dashboard, "v1/stats/history", 2000);
+  const samples = useMemo(() => samplesOf(answer?.samples ?? []), [answer]);
+  const [pointer, onPointer] = useState<number>();
+  const common = { samples, pointer, onPointer };
   const [kind, setKind] = useState("all events");
   /** The events at the moment when the user stopped the list. */
   const [stopped, setStopped] = useState<readonly PoolEvent[]>();
@@ -27,11 +34,12 @@ export function FlowView(): JSX.Element {
   return (
     <div class="flow">
       <section aria-labelledby="charts-title">
-        <h2 id="charts-title">Traffic of {pool.self || "the agent"}</h2>
+        <h2 id="charts-title">Traffic of {short(pool.self) || "the agent"}</h2>
+        {problem !== undefined && <p class="problem">Not known: {problem}</p>}
         <div class="charts">
           <Chart
             title="Packets"
-            samples={samples}
+            {...common}
             least={5}
             text={perSecond}
             lines={[
@@ -41,7 +49,7 @@ export function FlowView(): JSX.Element {
           />
           <Chart
             title="Bandwidth"
-            samples={samples}
+            {...common}
             least={1000}
             text={(value) => `${bytesText(value)}/s`}
             lines={[
@@ -51,7 +59,7 @@ export function FlowView(): JSX.Element {
           />
           <Chart
             title="Round trip of probes"
-            samples={samples}
+            {...common}
             least={1}
             text={millisecondsText}
             lines={[
@@ -61,7 +69,7 @@ export function FlowView(): JSX.Element {
           />
           <Chart
             title="Waiting broadcasts"
-            samples={samples}
+            {...common}
             least={10}
             text={(value) => countText(Math.round(value))}
             lines={[
@@ -72,13 +80,13 @@ export function FlowView(): JSX.Element {
           />
           <Chart
             title="Health score (0 is healthy)"
-            samples={samples}
+            {...common}
             least={8}
             text={(value) => String(value)}
             lines={[{ title: "now", value: "healthScore", style: "first" }]}
           />
         </div>
-        <p class="muted small">The last three minutes.</p>
+        <p class="muted small">The last three minutes. Point at a chart to read earlier values.</p>
       </section>
       <section aria-labelledby="events-title">
         <h2 id="events-title">Events</h2>

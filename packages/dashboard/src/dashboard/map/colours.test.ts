@@ -43,3 +43,15 @@ test.each([true, false])("the eight most frequent values have colours of their o
   for (const text of ["v1", "v2", "unknown"]) expect(colourOf(member({ tags: { "a:b": text } }))).toBe("idle");
   expect(colourOf(member({}))).toBe("idle");
 });
+
+test("numbers have a continuous scale, and a failed member keeps the colour of its status", () => {
+  const members = ["0", "2.5", "10", "high", "99"].map((load) =>
+    member({ tags: { load }, status: load === "99" ? "failed" : "alive" }),
+  );
+  const { scale, legend, colourOf } = colouring("tag:load", { members, stateKeys: [], tokens, isDark: false });
+  expect(members.map(colourOf)).toEqual(["rgb(166 206 240)", "rgb(136 157 208)", "rgb(46 10 110)", "idle", "failed"]);
+  expect([scale?.map(({ value }) => value), legend]).toEqual([
+    [0, 10],
+    [{ colour: "idle", text: "no number", count: 1 }],
+  ]);
+});

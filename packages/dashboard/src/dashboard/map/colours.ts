@@ -1,4 +1,4 @@
-/** Colours of the points on the map, by status, by health, or by the value of a tag. */
+/** Colours of the points on the map, by status, by health, or by the value of a tag or key. */
 import type { Member } from "../api/types.ts";
 import { type StateKey, valueText } from "../common/use-state-keys.ts";
 import { LOOK_WORDS, LOOKS, lookOf } from "../pool/look.ts";
@@ -13,8 +13,17 @@ export function readTokens(): Tokens {
 }
 
 /** Paul Tol's palette "muted", which people with any form of colour blindness can tell apart. */
-const PALETTE = ["#332288", "#88ccee", "#44aa99", "#999933", "#cc6677", "#882255", "#ddcc77", "#aa4499"];
-const DARK_PALETTE = ["#8f86e8", "#88ccee", "#44aa99", "#b5b54a", "#e08a98", "#d0679a", "#ddcc77", "#c878bd"];
+const PALETTE = ["#332288", "#88ccee", "#aa4499", "#999933", "#882255", "#ddcc77", "#cc6677", "#44aa99"];
+const DARK_PALETTE = ["#8f86e8", "#88ccee", "#c878bd", "#b5b54a", "#d0679a", "#ddcc77", "#e08a98", "#44aa99"];
+/** Red, green and blue at both ends of the scale for numbers. Larger numbers stand out more from the page. */
+const SCALE = [
+  [166, 206, 240],
+  [46, 10, 110],
+] as const;
+const DARK_SCALE = [
+  [84, 70, 170],
+  [206, 240, 255],
+] as const;
 
 export interface LegendEntry {
   readonly colour: string;
@@ -26,6 +35,8 @@ export interface Colouring {
   colourOf(member: Member): string;
   /** Empty for statuses, which the page explains above the map. */
   readonly legend: readonly LegendEntry[];
+  /** For numbers: the least and the greatest one, with their colours. */
+  readonly scale?: readonly { readonly value: number; readonly colour: string }[];
 }
 
 /** `status`, `health`, `tag:` with the name of a tag, or `state:` with a key of replicated state. */
@@ -42,9 +53,39 @@ export function colouring(by: ColourBy, { members, stateKeys, tokens, isDark }: 
   if (by === "status") return { colourOf: (member) => tokens[lookOf(member)], legend: [] };
   if (by === "health") return byValue(members, healthOf, tokens, healthColours(tokens), isDark);
   const [, kind, name = ""] = /^(\w+):(.*)$/s.exec(by) ?? [];
-  if (kind === "tag") return byValue(members, ({ tags }) => tags[name], tokens, undefined, isDark);
-  const values = new Map(stateKeys.filter(({ key }) => key === name).map((entry) => [entry.member, valueText(entry)]));
-  return byValue(members, (member) => values.get(member.name), tokens, undefined, isDark);
+  const keys = new Map(stateKeys.flatMap((entry) => (entry.key === name ? [[entry.member, valueText(entry)]] : [])));
+  const valueFor = ({ tags, name: member }: Member) =>
+    kind !== "tag" ? keys.get(member) : Object.hasOwn(tags, name) ? tags[name] : undefined;
+  // The values of a member that may be gone must not hide its status.
+  const isWell = (member: Member) => lookOf(member) === "alive";
+  const well = members.filter(isWell);
+  const colours = byNumber(well, valueFor, tokens, isDark) ?? byValue(well, valueFor, tokens, undefined, isDark);
+  return { ...colours, colourOf: (member) => (isWell(member) ? colours.colourOf(member) : tokens[lookOf(member)]) };
+}
+
+/** A continuous scale. Undefined unless most values are numbers, and more than two of them differ. */
+function byNumber(
+  members: readonly Member[],
+  valueFor: (member: Member) => string | undefined,
+  tokens: Tokens,
+  isDark: boolean,
+): Colouring | undefined {
+  const numberOf = (member: Member) => Number(valueFor(member)?.trim() || Number.NaN);
+  const numbers = members
+    .map(numberOf)
+    .filter(Number.isFinite)
+    .sort((a, b) => a - b);
+  if (new Set(numbers).size <= 2 || 2 * numbers.length <= members.filter(valueFor).length) return undefined;
+  const [least, most] = [numbers[0]!, numbers.at(-1)!];
+  const [from, to] = isDark ? DARK_SCALE : SCALE;
+  const colourAt = (value: number) =>
+    `rgb(${from.map((start, i) => Math.round(start + ((to[i]! - start) * (value - least)) / (most - least))).join(" ")})`;
+  const count = members.length - numbers.length;
+  return {
+    colourOf: (member) => (Number.isFinite(numberOf(member)) ? colourAt(numberOf(member)) : tokens.idle),
+    legend: count === 0 ? [] : [{ colour: tokens.idle, text: "no number", count }],
+    scale: [least, most].map((value) => ({ value, colour: colourAt(value) })),
+  };
 }
 
 /** What is known of a member beyond its status: whether its process or only the way to it has failed. */

@@ -9,6 +9,8 @@ import type { Layout, Size } from "./layout.ts";
 const MARGIN = 40;
 /** Height of the line of members without a coordinate: px. */
 const LINE = 40;
+/** Largest pool whose members have their names on the map. */
+const MOST_NAMES = 300;
 const POWER_STEPS = 30;
 
 export function coordinateLayout(
@@ -37,7 +39,7 @@ export function coordinateLayout(
   const labels = missing === 0 ? [] : [{ x: 0, y: height - LINE, text: `without a coordinate · ${missing}` }];
   const radius = Math.min(9, Math.max(1.5, 120 / Math.sqrt(members.length + 1)));
   // Coordinates are in seconds.
-  return { places: result, radius, labels, pxPerMs: scale / 1000 };
+  return { places: result, radius, nameWidth: members.length <= MOST_NAMES ? 150 : 0, labels, pxPerMs: scale / 1000 };
 }
 
 /** The first two principal components of the vectors, around their centre. */

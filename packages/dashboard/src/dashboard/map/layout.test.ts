@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import type { Member } from "../api/types.ts";
 import { coordinateLayout } from "./coordinate-layout.ts";
-import { groupLayout, type Layout, memberAt, ringLayout } from "./layout.ts";
-import { zoneLayout } from "./zone-layout.ts";
+import { groupLayout } from "./group-layout.ts";
+import { type Layout, memberAt, ringLayout } from "./layout.ts";
 
 const members = (count: number): Member[] =>
   Array.from({ length: count }, (_, i) => ({
@@ -13,7 +13,6 @@ const members = (count: number): Member[] =>
 
 const ways: Readonly<Record<string, (pool: Member[], size: { width: number; height: number }) => Layout>> = {
   ring: (pool, size) => ringLayout(pool.length, size, 0),
-  zones: zoneLayout,
   groups: (pool, size) => groupLayout(pool, "zone", size),
   "groups without the tag": (pool, size) => groupLayout(pool, "rack", size),
 };
@@ -50,16 +49,13 @@ test("distances between coordinates are kept, in whatever dimensions the members
   expect(labels).toMatchObject([{ text: "without a coordinate · 1" }]);
 });
 
-test.each([2, 7, 20])("%i zones have discs that do not overlap", (count) => {
-  const pool = members(400).map((member, i) => ({ ...member, tags: { zone: `z${(i * i) % count}` } }));
-  const { zones = [], places, radius } = zoneLayout(pool, { width: 358, height: 640 });
-  expect(zones.length).toBeGreaterThan(1);
-  for (const [i, a] of zones.entries()) {
-    for (const b of zones.slice(i + 1)) expect(Math.hypot(a.x - b.x, a.y - b.y)).toBeGreaterThan(a.radius + b.radius);
-    for (const item of a.items) {
-      const distance = Math.hypot(places[2 * item]! - a.x, places[2 * item + 1]! - a.y);
-      expect(distance).toBeLessThanOrEqual(a.radius - radius / 2);
-    }
+test.each([2, 7, 400])("%i values have at most 21 fields, which contain their members", (count) => {
+  const pool = members(400).map((member, i) => ({ ...member, tags: { zone: `z${i % count}` } }));
+  const { groups = [], places } = groupLayout(pool, "zone", { width: 358, height: 576 });
+  expect(groups).toHaveLength(Math.min(count, 21));
+  for (const { items, left, top, width, height } of groups) {
+    const isInside = (x: number, y: number) => x > left && x < left + width && y > top && y < top + height;
+    expect(items.filter((item) => !isInside(places[2 * item]!, places[2 * item + 1]!))).toEqual([]);
   }
 });
 
@@ -84,6 +80,6 @@ test("a ring leaves space for names at all its sides, and several rows have larg
 test("zones have the order of their names, whatever their sizes, and members without one come last", () => {
   const tags = [{}, {}, {}, { zone: "c" }, { zone: "b" }, { zone: "b" }, { zone: "a" }] as const;
   const pool = members(7).map((member, i) => ({ ...member, tags: tags[i]! }));
-  const { zones = [] } = zoneLayout(pool, { width: 600, height: 600 });
+  const { groups: zones = [] } = groupLayout(pool, "zone", { width: 600, height: 600 });
   expect(zones.map(({ title }) => title)).toEqual(["a", "b", "c", "without zone"]);
 });

@@ -1,5 +1,4 @@
-/** Places the members on the map: on a ring, or in blocks by the value of a tag. `zone-layout.ts` and `coordinate-layout.ts` have more. */
-import type { Member } from "../api/types.ts";
+/** Places the members on the map: on a ring. `group-layout.ts` and `coordinate-layout.ts` have other ways. */
 
 export interface Label {
   readonly x: number;
@@ -7,14 +6,17 @@ export interface Label {
   readonly text: string;
 }
 
-/** The disc of a zone: px. */
-export interface ZonePlace extends Group {
-  readonly x: number;
-  readonly y: number;
-  readonly radius: number;
-  /** Of the name above it. */
+/** A rectangle on the map: px. */
+export interface Box extends Size {
+  readonly left: number;
   readonly top: number;
-  readonly width: number;
+}
+
+/** The members with one value of a tag. */
+export interface Group {
+  readonly title: string;
+  /** Positions in the pool's list. */
+  readonly items: readonly number[];
 }
 
 export interface Layout {
@@ -22,11 +24,12 @@ export interface Layout {
   readonly places: Float32Array;
   /** Radius of a point: px. */
   readonly radius: number;
-  /** Names of groups, above them. */
+  /** Space for the name of a member: px. 0: the map has no names. */
+  readonly nameWidth: number;
   readonly labels: readonly Label[];
   /** Radii of a ring around the centre. */
   readonly ring?: { readonly outer: number; readonly inner: number };
-  readonly zones?: readonly ZonePlace[];
+  readonly groups?: readonly (Group & Box)[];
   /** Length of a round-trip time of 1 ms, where distances mean times: px. */
   readonly pxPerMs?: number;
 }
@@ -48,20 +51,24 @@ const DEPTH = 0.6;
 export function ringLayout(count: number, { width, height }: Size, nameWidth: number): Layout {
   const nameHeight = nameWidth > 0 ? NAME_HEIGHT : 0;
   const outer = Math.max(50, Math.min(width / 2 - nameWidth, height / 2 - nameHeight) - MARGIN);
-  const { rows, spacing } = ringRows(count, outer);
+  const { rows, spacing } = ringRows(count, outer, nameWidth > 0);
   const places = new Float32Array(2 * count);
   for (const [i, [angle, distance]] of ringSpots(count, outer, rows, spacing).entries()) {
     places[2 * i] = width / 2 + distance * Math.sin(angle);
     places[2 * i + 1] = height / 2 - distance * Math.cos(angle);
   }
   const ring = { outer, inner: outer - (rows - 1) * spacing };
-  return { places, radius: radiusFor(spacing), labels: [], ring };
+  return { places, radius: radiusFor(spacing), nameWidth, labels: [], ring };
 }
 
 /** The rows of the ring with the largest points for which all members fit. */
-function ringRows(count: number, outer: number): { readonly rows: number; readonly spacing: number } {
+function ringRows(
+  count: number,
+  outer: number,
+  hasNames: boolean,
+): { readonly rows: number; readonly spacing: number } {
   const onOneRow = (2 * Math.PI * outer) / Math.max(1, count);
-  if (onOneRow >= MOST_SPACING) return { rows: 1, spacing: onOneRow };
+  if (hasNames || onOneRow >= MOST_SPACING) return { rows: 1, spacing: onOneRow };
   for (let spacing = MOST_SPACING; ; spacing *= 0.97) {
     const rows = Math.max(1, Math.floor((outer * DEPTH) / spacing));
     const length = 2 * Math.PI * rows * (outer - ((rows - 1) * spacing) / 2);
@@ -88,83 +95,6 @@ function ringSpots(
 }
 
 export const radiusFor = (spacing: number): number => Math.min(13, Math.max(1.4, spacing * 0.36));
-
-/** Space for the name above a block, and between blocks: px. */
-const TITLE = 24;
-const GAP = 28;
-
-/** Blocks of members with the same value of a tag. All members of a large pool fit, because the points become smaller. */
-export function groupLayout(members: readonly Member[], tag: string, { width, height }: Size): Layout {
-  const groups = groupBy(members, tag);
-  let cell = 30;
-  while (cell > 1.5 && !fits(groups, cell, width, height)) cell *= 0.92;
-  const places = new Float32Array(2 * members.length);
-  const labels: Label[] = [];
-  for (const { x, y, columns, title, items } of blocksOf(groups, cell, width)) {
-    labels.push({ x, y: y + 13, text: `${title} · ${items.length}` });
-    for (const [i, member] of items.entries()) {
-      places[2 * member] = x + ((i % columns) + 0.5) * cell;
-      places[2 * member + 1] = y + TITLE + (Math.floor(i / columns) + 0.5) * cell;
-    }
-  }
-  return { places, radius: radiusFor(cell), labels };
-}
-
-export interface Group {
-  readonly title: string;
-  /** Positions in the pool's list. */
-  readonly items: readonly number[];
-  /** The members without the tag. */
-  readonly isRest: boolean;
-}
-
-/** Largest groups first. */
-export function groupBy(members: readonly Member[], tag: string): readonly Group[] {
-  const items = new Map<string | undefined, number[]>();
-  for (const [i, member] of members.entries()) {
-    const value = member.tags[tag];
-    const group = items.get(value);
-    if (group) group.push(i);
-    else items.set(value, [i]);
-  }
-  const groups = [...items].map(([value, own]) => ({
-    title: value ?? `without ${tag}`,
-    items: own,
-    isRest: value === undefined,
-  }));
-  return groups.sort((a, b) => b.items.length - a.items.length || (a.title < b.title ? -1 : 1));
-}
-
-interface Block extends Group {
-  readonly x: number;
-  readonly y: number;
-  readonly columns: number;
-}
-
-/** Places blocks in lines from left to right. */
-function* blocksOf(groups: readonly Group[], cell: number, width: number): Generator<Block & { readonly end: number }> {
-  let x = 0;
-  let y = 0;
-  let lineEnd = 0;
-  for (const group of groups) {
-    const most = Math.max(1, Math.floor(width / cell));
-    const columns = Math.min(most, Math.ceil(Math.sqrt(group.items.length * 1.6)));
-    const across = Math.max(columns * cell, Math.min(150, 8 * (group.title.length + 6)));
-    if (x > 0 && x + across > width) {
-      x = 0;
-      y = lineEnd + GAP / 2;
-    }
-    const end = y + TITLE + Math.ceil(group.items.length / columns) * cell;
-    lineEnd = Math.max(lineEnd, end);
-    yield { ...group, x, y, columns, end };
-    x += across + GAP;
-  }
-}
-
-function fits(groups: readonly Group[], cell: number, width: number, height: number): boolean {
-  for (const { end } of blocksOf(groups, cell, width)) if (end > height) return false;
-  return true;
-}
 
 /** Position in the pool's list of the member next to a point; -1 if none is near. */
 export function memberAt({ places, radius }: Layout, x: number, y: number): number {

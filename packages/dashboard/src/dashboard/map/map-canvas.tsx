@@ -1,6 +1,7 @@
 /** The points of the map. The mouse or the arrow keys select a member; Enter or a second click opens its page. */
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
+import { placeForKey } from "../../slider-keys.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { memberAddress } from "../common/route.ts";
 import { countText, millisecondsText } from "../common/text.ts";
@@ -10,12 +11,12 @@ import type { Pool } from "../pool/pool.ts";
 import { useMedia, useSize } from "./browser-hooks.ts";
 import type { Colouring, Tokens } from "./colours.ts";
 import { coordinateLayout } from "./coordinate-layout.ts";
-import { groupLayout, type Layout, memberAt, ringLayout, type Size } from "./layout.ts";
+import { GroupLabels } from "./group-labels.tsx";
+import { groupLayout } from "./group-layout.ts";
+import { type Layout, memberAt, ringLayout, type Size } from "./layout.ts";
 import type { PlaceBy } from "./map-choices.tsx";
 import { Painter } from "./painter.ts";
 import type { Scene } from "./scene.ts";
-import { ZoneLabels } from "./zone-labels.tsx";
-import { zoneLayout } from "./zone-layout.ts";
 
 interface MapCanvasProps {
   readonly placeBy: PlaceBy;
@@ -30,10 +31,10 @@ interface MapCanvasProps {
   onHover(name: string): void;
 }
 
-/** Largest pool whose members all have their names on the map. */
+/** Largest pool whose members have their names on the ring. */
 const MOST_NAMES = 40;
-/** Largest number of zones that fit on a low map on a phone. */
-const MOST_LOW_ZONES = 6;
+/** Largest number of groups that fit on a low map on a phone. */
+const MOST_LOW_GROUPS = 2;
 
 export function MapCanvas(props: MapCanvasProps): JSX.Element {
   const { placeBy, colouring, colourBasis, tokens, selected, hovered, onSelect, onHover } = props;
@@ -63,7 +64,6 @@ export function MapCanvas(props: MapCanvasProps): JSX.Element {
   const scene: Scene = {
     ...{ members: pool.members, layout, colouring, tokens, size, isCalm },
     ...{ selected: place, hovered: pool.placeOf(hovered) },
-    hasNames: !placeBy.startsWith("tag:") && placeBy !== "zone" && pool.members.length <= MOST_NAMES,
     basis: [pool.shape, layout, tokens, ...colourBasis],
   };
   useEffect(() => painter.current?.show(scene));
@@ -89,7 +89,7 @@ export function MapCanvas(props: MapCanvasProps): JSX.Element {
     <div class="map-frame">
       <div
         ref={box}
-        class={layout.zones && layout.zones.length > MOST_LOW_ZONES ? "map high" : "map"}
+        class={layout.groups && layout.groups.length > MOST_LOW_GROUPS ? "map high" : "map"}
         role="slider"
         tabIndex={0}
         aria-label="Members on the map"
@@ -107,12 +107,12 @@ export function MapCanvas(props: MapCanvasProps): JSX.Element {
         {layout.ring && (
           <p class="map-count" aria-hidden="true">
             <strong>{countText(pool.count().alive)}</strong>
-            {`of ${countText(pool.members.length)} alive`}
+            {`of ${countText(pool.size)} alive`}
           </p>
         )}
         {layout.pxPerMs && <Ruler pxPerMs={layout.pxPerMs} />}
       </div>
-      {layout.zones && <ZoneLabels zones={layout.zones} members={pool.members} />}
+      {layout.groups && <GroupLabels groups={layout.groups} members={pool.members} />}
     </div>
   );
 }
@@ -132,39 +132,14 @@ function textOf(pool: Pool, place: number): string {
   return member === undefined ? "none selected" : `${member.name}, ${LOOK_WORDS[lookOf(member)]}`;
 }
 
-/** -1 to select none; undefined for keys without a meaning. */
-function placeForKey(key: string, from: number, count: number): number | undefined {
-  const page = Math.max(1, Math.round(count / 10));
-  switch (key) {
-    case "ArrowRight":
-    case "ArrowUp":
-      return (from + 1) % count;
-    case "ArrowLeft":
-    case "ArrowDown":
-      return (Math.max(0, from) - 1 + count) % count;
-    case "PageUp":
-      return Math.min(count - 1, from + page);
-    case "PageDown":
-      return Math.max(0, from - page);
-    case "Home":
-      return 0;
-    case "End":
-      return count - 1;
-    case "Escape":
-      return -1;
-    default:
-      return undefined;
-  }
-}
-
 /** Computes new places only after a change of the members, their tags, their coordinates or the size. */
 function useLayout(pool: Pool, placeBy: PlaceBy, coordinates: readonly Coordinate[], size: Size): Layout {
   return useMemo(() => {
     const { members } = pool;
-    if (placeBy === "zone") return zoneLayout(members, size);
+    if (placeBy === "zone") return groupLayout(members, "zone", size);
     if (placeBy === "coordinates") return coordinateLayout(members, coordinates, size);
     if (placeBy.startsWith("tag:")) return groupLayout(members, placeBy.slice("tag:".length), size);
     const longest = members.length > MOST_NAMES ? 0 : Math.max(0, ...members.map(({ name }) => name.length));
-    return ringLayout(members.length, size, Math.min(120, 7 * longest));
+    return ringLayout(members.length, size, Math.min(140, size.width / 5, 8 * longest));
   }, [pool, pool.shape, placeBy, coordinates, size]);
 }

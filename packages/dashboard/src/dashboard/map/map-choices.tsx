@@ -1,6 +1,7 @@
 /** The menus of the map: where its points are, and what their colours mean. */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
+import { short } from "../common/text.ts";
 import type { StateKey } from "../common/use-state-keys.ts";
 import type { Pool } from "../pool/pool.ts";
 import type { ColourBy } from "./colours.ts";
@@ -22,10 +23,12 @@ const MOST_CHOICES = 20;
 
 export function MapChoices({ pool, stateKeys, ...props }: MapChoicesProps): JSX.Element {
   const tags = useMemo(() => tagNames(pool), [pool, pool.shape]);
-  const keys = [...new Set(stateKeys.map(({ key }) => key))].slice(0, MOST_CHOICES);
+  // JSON documents and bytes make no legend.
+  const simple = stateKeys.filter(({ value }) => value !== undefined && typeof value !== "object");
+  const keys = [...new Set(simple.map(({ key }) => key))].slice(0, MOST_CHOICES);
   const optionOf = (tag: string) => (
     <option key={tag} value={`tag:${tag}`}>
-      tag {tag}
+      tag {short(tag)}
     </option>
   );
   return (
@@ -47,7 +50,7 @@ export function MapChoices({ pool, stateKeys, ...props }: MapChoicesProps): JSX.
           {tags.map(optionOf)}
           {keys.map((key) => (
             <option key={key} value={`state:${key}`}>
-              state key {key}
+              state key {short(key)}
             </option>
           ))}
         </select>

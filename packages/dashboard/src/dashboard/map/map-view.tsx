@@ -6,8 +6,8 @@ import { useDashboard } from "../common/dashboard.ts";
 import { EventList } from "../common/event-list.tsx";
 import { Mark } from "../common/mark.tsx";
 import { memberAddress } from "../common/route.ts";
-import { addressText, countText } from "../common/text.ts";
-import { useStateKeys } from "../common/use-state-keys.ts";
+import { addressText, countText, numberText, short } from "../common/text.ts";
+import { useStateKeys, valueText } from "../common/use-state-keys.ts";
 import { LOOK_WORDS, lookOf } from "../pool/look.ts";
 import { useMedia } from "./browser-hooks.ts";
 import { colouring, readTokens } from "./colours.ts";
@@ -22,7 +22,7 @@ export function MapView(): JSX.Element {
   const { pool } = dashboard;
   const isDark = useMedia("(prefers-color-scheme: dark)");
   const tokens = useMemo(readTokens, [isDark]);
-  const stateKeys = useStateKeys(dashboard, "");
+  const stateKeys = useStateKeys(dashboard, "").entries;
   const [colourBy, setColourBy] = useState("status");
   const [chosenPlace, setPlaceBy] = useState<string>();
   const hasZones = useMemo(
@@ -34,37 +34,52 @@ export function MapView(): JSX.Element {
   const [hovered, hover] = useState("");
   const colours = colouring(colourBy, { members: pool.members, stateKeys, tokens, isDark });
   const shown = pool.member(hovered) ?? pool.member(selected);
+  const name = colourBy.replace(/^\w+:/, "");
+  const entry = stateKeys.find(({ member, key }) => member === shown?.name && `state:${key}` === colourBy);
+  const value = entry
+    ? valueText(entry)
+    : Object.entries(shown?.tags ?? {}).find(([tag]) => `tag:${tag}` === colourBy)?.[1];
+  const [least, most] = colours.scale ?? [];
   return (
     <div class="map-view">
       <div>
         <MapChoices {...{ pool, stateKeys, placeBy, colourBy }} onPlaceBy={setPlaceBy} onColourBy={setColourBy} />
+        {(colours.legend.length > 0 || least) && (
+          <ul class="legend">
+            {least && most && (
+              <li>
+                {numberText(least.value)}{" "}
+                <span class="scale" style={{ background: `linear-gradient(90deg, ${least.colour}, ${most.colour})` }} />{" "}
+                {numberText(most.value)}
+              </li>
+            )}
+            {colours.legend.map(({ colour, text, count }) => (
+              <li key={text}>
+                <span class="swatch" style={{ background: colour }} />
+                {short(text)} <span class="muted">{countText(count)}</span>
+              </li>
+            ))}
+          </ul>
+        )}
         <MapCanvas
           {...{ placeBy, tokens, selected, hovered }}
           colouring={colours}
-          colourBasis={[colourBy, colourBy.startsWith("state:") && stateKeys]}
+          colourBasis={[colourBy, colourBy.startsWith("state:") && stateKeys, colourBy !== "status" && pool.count()]}
           onSelect={select}
           onHover={hover}
         />
         <p class="map-foot">
           {shown ? (
             <>
-              <Mark look={lookOf(shown)} /> <strong>{shown.name}</strong> {LOOK_WORDS[lookOf(shown)]},{" "}
-              {addressText(shown)} {shown.name === selected && <a href={memberAddress(shown.name)}>Why? All details</a>}
+              <Mark look={lookOf(shown)} /> <strong>{short(shown.name)}</strong> {LOOK_WORDS[lookOf(shown)]},{" "}
+              {addressText(shown)}
+              {value !== undefined && `, ${short(name)} = ${short(value)}`}{" "}
+              {shown.name === selected && <a href={memberAddress(shown.name)}>Why? All details</a>}
             </>
           ) : (
             <span class="muted">Choose a point to see its member.</span>
           )}
         </p>
-        {colours.legend.length > 0 && (
-          <ul class="legend">
-            {colours.legend.map(({ colour, text, count }) => (
-              <li key={text}>
-                <span class="swatch" style={{ background: colour }} />
-                {text} <span class="muted">{countText(count)}</span>
-              </li>
-            ))}
-          </ul>
-        )}
         <OtherZones />
       </div>
       <section class="latest" aria-labelledby="latest-title">

@@ -4,7 +4,10 @@ import type { Look } from "../pool/look.ts";
 /** Below this radius all points are squares, and those of failed or suspected members are larger. */
 export const isTiny = (radius: number): boolean => radius < 3;
 
-export function drawMark(context: CanvasRenderingContext2D, look: Look, x: number, y: number, radius: number): void {
+export const isTrouble = (look: Look): boolean => look === "failed" || look === "suspect";
+
+export function drawMark(context: CanvasRenderingContext2D, look: Look, x: number, y: number, usual: number): void {
+  const radius = isTrouble(look) ? Math.max(7, usual) : usual;
   context.beginPath();
   switch (look) {
     case "alive":
@@ -49,5 +52,5 @@ export function drawPixel(context: CanvasRenderingContext2D, look: Look, x: numb
 }
 
 export function pixelSize(look: Look, radius: number): number {
-  return Math.max(2, Math.round(2 * radius * (look === "failed" || look === "suspect" ? 1.7 : 1)));
+  return Math.max(2, Math.round(2 * radius * (isTrouble(look) ? 1.7 : 1)));
 }

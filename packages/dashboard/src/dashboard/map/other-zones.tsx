@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useDashboard } from "../common/dashboard.ts";
 import { Mark } from "../common/mark.tsx";
-import { countText } from "../common/text.ts";
+import { countText, short } from "../common/text.ts";
 import { usePolled } from "../common/use-polled.ts";
 
 /** `GET /v1/zones`. */
@@ -12,14 +12,9 @@ interface Zones {
   readonly lost: readonly string[];
 }
 
-/** Letter in `capabilities` of members that know other zones. Other agents refuse the request. */
-const LEVELS = "l";
-
 export function OtherZones(): JSX.Element | null {
   const dashboard = useDashboard();
-  const { pool } = dashboard;
-  const hasLevels = pool.member(pool.self)?.capabilities.includes(LEVELS);
-  const answer = usePolled<Zones>(dashboard, hasLevels ? "v1/zones" : undefined, 5000);
+  const { answer } = usePolled<Zones>(dashboard, dashboard.can("l") ? "v1/zones" : undefined, 5000);
   const others = answer?.zones.filter(({ name }) => name !== answer.zone) ?? [];
   if (answer === undefined || others.length + answer.lost.length === 0) return null;
   return (
@@ -28,13 +23,13 @@ export function OtherZones(): JSX.Element | null {
       <ul class="legend">
         {others.map(({ name, members, region }) => (
           <li key={name}>
-            <Mark look="alive" /> {name}{" "}
+            <Mark look="alive" /> {short(name)}{" "}
             <span class="muted">{[region ?? [], countText(members)].flat().join(", ")}</span>
           </li>
         ))}
         {answer.lost.map((name) => (
           <li key={name}>
-            <Mark look="failed" /> {name} <span class="muted">not reachable</span>
+            <Mark look="failed" /> {short(name)} <span class="muted">not reachable</span>
           </li>
         ))}
       </ul>

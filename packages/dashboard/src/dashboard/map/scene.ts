@@ -12,8 +12,6 @@ export interface Scene {
   /** Positions in the list; -1: none. */
   readonly selected: number;
   readonly hovered: number;
-  /** Draw the names of all members, away from the centre. */
-  readonly hasNames: boolean;
   /** Without moving pictures. */
   readonly isCalm: boolean;
   /** All members are drawn anew when one of these values has changed. Single changes are drawn one by one. */

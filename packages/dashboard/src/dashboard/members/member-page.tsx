@@ -6,7 +6,7 @@ import type { Evidence, Explanation } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { Status } from "../common/mark.tsx";
 import { Pairs } from "../common/pairs.tsx";
-import { addressText, millisecondsText, timeText } from "../common/text.ts";
+import { addressText, millisecondsText, short, timeText } from "../common/text.ts";
 import { useCoordinates } from "../common/use-coordinates.ts";
 import { useStateKeys, valueText } from "../common/use-state-keys.ts";
 import { healthOf } from "../map/colours.ts";
@@ -20,14 +20,14 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
   const latest = pool.events.find(({ subject }) => subject === name)?.number;
   const explanation = useExplanation(name, `${latest} ${dashboard.link.state.type}`);
   const rttMs = useCoordinates(dashboard).find(({ member: owner }) => owner === name)?.rttMs;
-  const keys = useStateKeys(dashboard, `?member=${encodeURIComponent(name)}`);
+  const { entries: keys, answer, problem } = useStateKeys(dashboard, `?member=${encodeURIComponent(name)}`);
   return (
     <article class="member">
       <p>
         <a href="#members">← All members</a>
       </p>
       <h2>
-        {name} {member && <Status look={lookOf(member)} />}
+        {short(name)} {member && <Status look={lookOf(member)} />}
       </h2>
       {explanation instanceof ApiError ? (
         <p class="problem">{explanation.message}</p>
@@ -36,7 +36,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
       )}
       <div class="columns">
         <section aria-labelledby="evidence-title">
-          <h3 id="evidence-title">Why: what {pool.self} has observed</h3>
+          <h3 id="evidence-title">Why: what {short(pool.self)} has observed</h3>
           {explanation instanceof ApiError || !explanation?.evidence.length ? (
             <p class="muted">Nothing yet. Answered pings are recorded only while a member is in doubt.</p>
           ) : (
@@ -48,6 +48,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
             <h3 id="facts-title">Facts</h3>
             <Pairs
               pairs={[
+                ...(short(name) === name ? [] : [["Name", name] as const]),
                 ["Address", addressText(member)],
                 ["Status since", timeText(new Date(member.since))],
                 ["Health", healthOf(member)],
@@ -64,7 +65,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
             )}
             <h3>State</h3>
             {keys.length === 0 ? (
-              <p class="muted">It has no replicated keys.</p>
+              <p class="muted">{answer ? "It has no replicated keys." : `Not known: ${problem ?? "no answer yet"}.`}</p>
             ) : (
               <Pairs pairs={keys.map((entry) => [entry.key, valueText(entry)])} />
             )}
@@ -76,7 +77,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
 }
 
 const roundTrip = (ms: number | undefined, self: string): string =>
-  ms === undefined ? "not measured" : `${millisecondsText(ms)} from ${self}`;
+  ms === undefined ? "not measured" : `${millisecondsText(ms)} from ${short(self)}`;
 
 /** Evidence that speaks against the member, and for it. */
 const AGAINST = /^(ping-unanswered|probe-failed|indirect-nack|stream-ping-failed|silent|refused|conflict)$/;

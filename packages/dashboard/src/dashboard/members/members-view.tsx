@@ -4,8 +4,8 @@ import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Member } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
-import { Status } from "../common/mark.tsx";
-import { memberAddress } from "../common/route.ts";
+import { MemberLink, Status } from "../common/mark.tsx";
+import { Search } from "../common/table.tsx";
 import { addressText, ageText, countText, millisecondsText } from "../common/text.ts";
 import { useCoordinates } from "../common/use-coordinates.ts";
 import { LOOK_WORDS, LOOKS, type Look, lookOf } from "../pool/look.ts";
@@ -44,15 +44,11 @@ export function MembersView(): JSX.Element {
   return (
     <>
       <div class="choices">
-        <label class="search">
-          Search{" "}
-          <input
-            type="search"
-            placeholder="name, address or tag=value"
-            value={choice.text}
-            onInput={(event) => setChoice({ ...choice, text: event.currentTarget.value })}
-          />
-        </label>
+        <Search
+          placeholder="name, address or tag=value"
+          value={choice.text}
+          onValue={(text) => setChoice({ ...choice, text })}
+        />
         <label>
           Status{" "}
           <select
@@ -135,7 +131,7 @@ function Row({ member, index, isSelf, age, rttMs }: RowProps): JSX.Element {
   return (
     <tr aria-rowindex={index}>
       <th scope="row" class="name">
-        <a href={memberAddress(member.name)}>{member.name}</a>
+        <MemberLink name={member.name} />
       </th>
       <td class="status">
         <Status look={lookOf(member)} />

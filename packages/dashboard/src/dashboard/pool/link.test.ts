@@ -118,7 +118,8 @@ test("a new connection ends the loads of the old one, and a refused load keeps t
   agent.reads.length = 0;
   agent.refused.add("v1/members");
   await vi.advanceTimersByTimeAsync(50_000);
-  expect(agent.reads).toEqual(["v1/members", "v1/members"]);
+  const count = (path: string) => agent.reads.filter((one) => one === path).length;
+  expect([count("v1/members"), count("v1/self")]).toEqual([2, 25]);
   expect(pool.members).toHaveLength(members.length);
 });
 

@@ -12,6 +12,8 @@ export type LinkState =
 
 /** Reason for ending a stream. */
 const HIDDEN = "hidden";
+/** A frozen agent keeps its stream open. So the page asks it at this interval, and gives up after two missing answers: ms. */
+const CHECK_MS = 2000;
 const FIRST_RETRY_MS = 500;
 const LAST_RETRY_MS = 5000;
 /** Time between two loads of the whole list, for the few changes without an event: ms, and ms for each member. */
@@ -44,7 +46,7 @@ export class Link {
       ending = new AbortController();
       let problem = "the agent has stopped, or cannot be reached";
       try {
-        await this.#follow(ending.signal, () => (retryMs = FIRST_RETRY_MS)).finally(() => ending.abort());
+        await this.#follow(ending, () => (retryMs = FIRST_RETRY_MS)).finally(() => ending.abort());
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         if (error.status === 401) {
@@ -71,9 +73,10 @@ export class Link {
     this.#wake();
   }
 
-  async #follow(signal: AbortSignal, connected: () => void): Promise<void> {
+  async #follow(ending: AbortController, connected: () => void): Promise<void> {
     const api = this.#api;
     const pool = this.#pool;
+    const { signal } = ending;
     // The stream first: no change between the list and the first event is lost.
     const resumed = this.#lastEventId;
     const events = await api.stream("v1/events", { lastEventId: resumed ?? "0", signal });
@@ -87,6 +90,15 @@ export class Link {
     connected();
     this.#set({ type: "live" });
     const reload = setInterval(() => void this.#reload(), RELOAD_MS + RELOAD_MS_PER_MEMBER * members.length);
+    let unanswered = 0;
+    const check = setInterval(() => {
+      if (++unanswered > 2) ending.abort();
+      else
+        api.json("v1/self", { signal }).then(
+          () => (unanswered = 0),
+          () => {},
+        );
+    }, CHECK_MS);
     try {
       for await (const { id, type, data } of events) {
         if (type === "missed") {
@@ -102,6 +114,7 @@ export class Link {
       }
     } finally {
       clearInterval(reload);
+      clearInterval(check);
     }
   }
 

@@ -63,6 +63,11 @@ export class Pool {
     return counts;
   }
 
+  /** The number that "1 of 28" refers to everywhere: members that have not left. */
+  get size(): number {
+    return this.#members.length - this.count().left;
+  }
+
   replace(members: readonly Member[]): void {
     this.#order([...members]);
     this.onChange(undefined);

@@ -1,12 +1,13 @@
 /** The agent's statistics of the last minutes, as rates and values for the charts. */
-import type { Api } from "../api/client.ts";
 import type { Stats } from "../api/types.ts";
 
-/** Number of samples that the charts show. */
-export const SAMPLES = 180;
+/** Time that the charts show: ms. */
+export const SPAN_MS = 180_000;
 
 /** One value for each chart line. Rates are for each second. */
 export interface Sample {
+  /** End of the interval, by the clock of the agent: ms. */
+  readonly time: number;
   readonly packetsSent: number;
   readonly packetsReceived: number;
   readonly bytesSent: number;
@@ -19,22 +20,16 @@ export interface Sample {
   readonly healthScore: number;
 }
 
-export class StatsHistory {
-  samples: readonly Sample[] = [];
-  #last: { readonly stats: Stats; readonly at: number } | undefined;
-
-  /** Adds a sample. Called once a second. */
-  async load(api: Api): Promise<void> {
-    const stats = await api.json<Stats>("v1/stats").catch(() => undefined);
-    if (stats === undefined) return;
-    const at = performance.now();
-    const last = this.#last;
-    this.#last = { stats, at };
-    // Counters begin at 0 again when the agent was restarted.
-    if (last === undefined || stats.packets.sent < last.stats.packets.sent) return;
-    const sample = sampleOf(stats, last.stats, (at - last.at) / 1000, this.samples.at(-1));
-    this.samples = [...this.samples.slice(1 - SAMPLES), sample];
+/** One sample for each interval between two readings of the counters. */
+export function samplesOf(history: readonly Stats[]): readonly Sample[] {
+  const samples: Sample[] = [];
+  for (const [i, now] of history.slice(1).entries()) {
+    const seconds = (Date.parse(now.time) - Date.parse(history[i]!.time)) / 1000;
+    // The agent's clock was set back: earlier samples have no place on the time axis.
+    if (seconds <= 0) samples.length = 0;
+    else samples.push(sampleOf(now, history[i]!, seconds, samples.at(-1)));
   }
+  return samples.filter(({ time }) => time >= samples.at(-1)!.time - SPAN_MS);
 }
 
 function sampleOf(now: Stats, before: Stats, seconds: number, last: Sample | undefined): Sample {
@@ -42,6 +37,7 @@ function sampleOf(now: Stats, before: Stats, seconds: number, last: Sample | und
   const { limitsMs } = now.probes;
   const counts = now.probes.counts.map((count, i) => count - before.probes.counts[i]!);
   return {
+    time: Date.parse(now.time),
     packetsSent: rate("packets", "sent"),
     packetsReceived: rate("packets", "received"),
     bytesSent: rate("bytes", "sent"),
@@ -49,7 +45,7 @@ function sampleOf(now: Stats, before: Stats, seconds: number, last: Sample | und
     memberQueue: now.queues.member + now.queues.intent,
     eventQueue: now.queues.event,
     queryQueue: now.queues.query,
-    // Without a probe in this second, the last value still holds.
+    // Without a probe in this interval, the last value still holds.
     probeMedianMs: quantile(limitsMs, counts, 0.5) ?? last?.probeMedianMs ?? 0,
     probeSlowMs: quantile(limitsMs, counts, 0.99) ?? last?.probeSlowMs ?? 0,
     healthScore: now.healthScore,

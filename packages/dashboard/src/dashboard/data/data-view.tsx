@@ -1,0 +1,184 @@
+/** The replicated data of the pool: keys, counters, aggregates, channels and devices. One search applies to all of them. */
+import "./data.css";
+import type { ComponentChildren, JSX } from "preact";
+import { useRef, useState } from "preact/hooks";
+import type { Aggregate, ChannelUse, Counter, Devices } from "../api/types.ts";
+import { useDashboard } from "../common/dashboard.ts";
+import { Mark, MemberLink } from "../common/mark.tsx";
+import { Search, Table } from "../common/table.tsx";
+import { ageText, countText, numberText, plural, short } from "../common/text.ts";
+import { usePolled } from "../common/use-polled.ts";
+import { type KeyPage, useStateKeys, valueText } from "../common/use-state-keys.ts";
+import { Listen } from "./listen.tsx";
+import { type Draft, type SharedKey, WriteKey } from "./write-key.tsx";
+
+const EVERY_MS = 2000;
+const KEY_LETTERS = 64;
+const PARTIAL = "The page shows and searches only the first 1 MiB. “hearsay state list” has all keys.";
+
+export function PoolDataView(): JSX.Element {
+  const dashboard = useDashboard();
+  const { pool, obstacle } = dashboard;
+  const [search, setSearch] = useState("");
+  const [scope, setScope] = useState("zone");
+  const [draft, setDraft] = useState<Draft>({ key: "", value: "" });
+  const [channel, setChannel] = useState("");
+  const side = useRef<HTMLDivElement>(null);
+  const shared = usePolled<KeyPage<SharedKey>>(dashboard, `v1/shared?scope=${scope}`, EVERY_MS);
+  const own = useStateKeys(dashboard, "");
+  const counters = usePolled<{ counters: Counter[] }>(dashboard, `v1/counters?scope=${scope}`, EVERY_MS);
+  const aggregates = usePolled<{ aggregates: Aggregate[] }>(dashboard, "v1/aggregates", EVERY_MS);
+  const channels = usePolled<{ channels: ChannelUse[] }>(dashboard, "v1/channels", EVERY_MS);
+  const devices = usePolled<Devices>(dashboard, "v1/devices", EVERY_MS);
+
+  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
+  const found = <T,>(rows: readonly T[] | undefined, textOf: (row: T) => string) =>
+    rows?.filter((row) => words.every((word) => textOf(row).toLowerCase().includes(word)));
+  const none = (text: string, command: string) => (words.length > 0 ? "No match." : `${text} “hearsay ${command}”.`);
+  const partial = (page: KeyPage<unknown> | undefined) => page?.next && <p class="note">{PARTIAL}</p>;
+  /** A button that passes a row to one of the panels. */
+  const button = (verb: string, name: string, panel: number, act: () => void): ComponentChildren => {
+    const onClick = () => {
+      act();
+      side.current!.children[panel]!.querySelector("button")!.focus();
+    };
+    return (
+      obstacle === undefined && (
+        <button type="button" aria-label={`${verb} ${name}`} onClick={onClick}>
+          {verb}
+        </button>
+      )
+    );
+  };
+  const self = short(pool.self);
+  return (
+    <div class="data">
+      <div>
+        <div class="choices">
+          <Search placeholder="name, value or member" value={search} onValue={setSearch} />
+          {dashboard.can("l") && (
+            <label>
+              Shared keys, counters and channels of{" "}
+              <select value={scope} onChange={(event) => setScope(event.currentTarget.value)}>
+                <option value="zone">this zone</option>
+                <option value="region">this region</option>
+                <option value="all">all zones</option>
+              </select>
+            </label>
+          )}
+        </div>
+        <Table
+          title="Shared keys"
+          head={["Key", "Value", "Written", "#Action"]}
+          rows={found(shared.answer?.entries, (row) => `${row.key} ${valueText(row)} ${row.writer}`)}
+          problem={shared.problem}
+          none={none("None. Write one here, or with", "state set -shared KEY VALUE")}
+          cells={(row) => [
+            short(row.key, KEY_LETTERS),
+            <code key="value">{valueText(row)}</code>,
+            `${ageText(dashboard.now() - Date.parse(row.time))} ago by ${short(row.writer)}`,
+            button("Edit", row.key, 0, () => setDraft({ key: row.key, value: JSON.stringify(row.value) ?? "" })),
+          ]}
+        >
+          {partial(shared.answer)}
+        </Table>
+        <Table
+          title="Counters"
+          head={["Name", "#Value", `#Added by ${self}`]}
+          rows={found(counters.answer?.counters, ({ name }) => name)}
+          problem={counters.problem}
+          none={none("None. Start one with", "counter add NAME")}
+          cells={({ name, value, own }) => [short(name, KEY_LETTERS), countText(BigInt(value)), countText(BigInt(own))]}
+        />
+        <Table
+          title="Aggregates"
+          head={["Name", `#Value of ${self}`, "#Mean", "#Min", "#Max", "#Members", "#Age"]}
+          rows={found(aggregates.answer?.aggregates, ({ name }) => name)}
+          problem={aggregates.problem}
+          none={none("This agent takes part in none. Give it a value with", "aggregate set NAME VALUE")}
+          cells={({ name, value, reading }) => [
+            short(name, KEY_LETTERS),
+            numberText(value),
+            ...(reading
+              ? [
+                  ...[reading.mean, reading.min, reading.max].map(numberText),
+                  countText(Math.round(reading.count)),
+                  ageText(reading.age),
+                ]
+              : ["no result yet", "", "", "", ""]),
+          ]}
+        />
+        <Table
+          title={`Channels at ${self}`}
+          head={["Name", "#Listeners", "#Published", "#Delivered", "#Action"]}
+          rows={found(
+            channels.answer?.channels.filter((row) => row.scope === scope),
+            ({ name }) => name,
+          )}
+          problem={channels.problem}
+          none={none("No client of this agent has used one. Listen here, or with", "channel listen NAME")}
+          cells={({ name, listeners, published, delivered }) => [
+            short(name, KEY_LETTERS),
+            ...[listeners, published, delivered].map(countText),
+            button("Listen", name, 1, () => setChannel(name)),
+          ]}
+        />
+        <Table
+          title="Devices"
+          head={["Roll-out", "Version", "#Devices", "#Healthy"]}
+          rows={found(
+            devices.answer?.rollouts.flatMap(({ name, versions }) => versions.map((row) => ({ name, ...row }))),
+            ({ name, version }) => `${name} ${version}`,
+          )}
+          problem={devices.problem}
+          none={
+            devices.answer?.gateways
+              ? "No versions to show."
+              : none("No gateway has seen one. Gateways run", "agent -devices")
+          }
+          cells={({ name, version, devices, healthy }) => [
+            name,
+            short(version),
+            countText(devices),
+            countText(healthy),
+          ]}
+        >
+          {devices.answer && devices.answer.gateways > 0 && <DeviceFacts {...devices.answer} />}
+        </Table>
+        <Table
+          title="Keys of members"
+          head={["Key", "Member", "Value"]}
+          rows={found(own.answer && own.entries, (row) => `${row.key} ${valueText(row)} ${row.member}`)}
+          problem={own.problem}
+          none={none("None. A member writes its own keys with", "state set KEY VALUE")}
+          cells={(row) => [
+            short(row.key, KEY_LETTERS),
+            <MemberLink key="member" name={row.member} />,
+            <code key="value">{valueText(row)}</code>,
+          ]}
+        >
+          {partial(own.answer)}
+        </Table>
+      </div>
+      <div class="side" ref={side}>
+        <WriteKey scope={scope} draft={draft} onDraft={setDraft} />
+        <Listen scope={scope} channel={channel} onChannel={setChannel} />
+      </div>
+    </div>
+  );
+}
+
+function DeviceFacts({ devices, away, gateways, rollouts }: Devices): JSX.Element {
+  return (
+    <>
+      <p>{`${plural(devices, "device")} at ${plural(gateways, "gateway")}, and ${countText(away)} that have missed more than three check-ins.`}</p>
+      {rollouts.flatMap(({ name, problems }) =>
+        problems.map(({ device, problem }) => (
+          <p key={`${name} ${device}`}>
+            <Mark look="failed" /> <strong>{short(device)}</strong> {`${name}: ${problem}`}
+          </p>
+        )),
+      )}
+    </>
+  );
+}

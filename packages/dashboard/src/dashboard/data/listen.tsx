@@ -1,0 +1,76 @@
+/** Subscribes to a channel, and shows its latest messages as `hearsay channel listen` prints them. */
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { Field } from "../actions/action-form.tsx";
+import { useDashboard } from "../common/dashboard.ts";
+import { short } from "../common/text.ts";
+import { valueText } from "../common/use-state-keys.ts";
+
+interface ListenProps {
+  /** Empty: none. */
+  readonly channel: string;
+  readonly scope: string;
+  onChannel(channel: string): void;
+}
+
+/** Data of the events `message`, `missed` and `problem`. */
+type Received = { from: string; value?: unknown; reason: string; message: string };
+
+const MOST_MESSAGES = 10;
+
+export function Listen({ channel, scope, onChannel }: ListenProps): JSX.Element {
+  const { api, obstacle } = useDashboard();
+  const [typed, setTyped] = useState("");
+  const [status, setStatus] = useState("");
+  const [lines, setLines] = useState<readonly (readonly [from: string, text: string])[]>([]);
+  useEffect(() => {
+    setStatus("");
+    if (channel === "" || obstacle !== undefined) return;
+    const ending = new AbortController();
+    const { signal } = ending;
+    const listen = async () => {
+      setLines([]);
+      setStatus("Subscribing …");
+      const events = await api.stream(`v1/channels/${encodeURIComponent(channel)}?scope=${scope}`, { signal });
+      setStatus(`Listening to ${short(channel)}. Newest first:`);
+      for await (const event of events) {
+        const data = event.data as Received;
+        const add = (from: string, text: string) =>
+          setLines((old) => [[from, text], ...old.slice(0, MOST_MESSAGES - 1)]);
+        if (event.type === "message") add(short(data.from), valueText(data));
+        else if (event.type === "missed") add("Missed", data.reason);
+        else if (event.type === "problem") return data.message;
+      }
+      return "the connection has ended";
+    };
+    void listen()
+      .catch((error: Error) => error.message)
+      .then((reason) => signal.aborted || setStatus(`Not listening: ${reason}`));
+    return () => ending.abort();
+  }, [api, channel, scope, obstacle]);
+  const toggle = (event: Event) => {
+    event.preventDefault();
+    onChannel(channel === "" ? typed : "");
+  };
+  return (
+    <section class="panel action" aria-label="Listen to a channel">
+      <h2>Listen to a channel</h2>
+      <form onSubmit={toggle}>
+        <fieldset disabled={obstacle !== undefined}>
+          {channel === "" && <Field title="Channel" value={typed} onValue={setTyped} />}
+          <button type="submit">{channel === "" ? "Listen" : "Stop listening"}</button>
+        </fieldset>
+      </form>
+      <p class="muted small" role="status">
+        {obstacle ?? status}
+      </p>
+      <ol class="messages">
+        {lines.map(([from, text], i) => (
+          <li key={i}>
+            <strong>{from}</strong> {text}
+          </li>
+        ))}
+      </ol>
+    </section>
+  );
+}

@@ -1,0 +1,108 @@
+/** The page is never greener than the truth, and shows the texts of users as text. */
+import { expect, test } from "vitest";
+import { all, type Browser, fire } from "../../test/browser.ts";
+import { FakeAgent, members } from "../../test/fake-agent.ts";
+import { visiting } from "../../test/visiting.ts";
+import { lookOfRollout, type Rollout } from "./versions/rollout.ts";
+
+const textOf = (browser: Browser, selector: string) => browser.page.querySelector(selector)?.textContent;
+
+test.each<[Rollout["phase"], counts: object, finding: string | undefined, look: string]>([
+  ["complete", {}, undefined, "alive"],
+  ["running", {}, undefined, "leaving"],
+  ["running", { failed: 1 }, undefined, "failed"],
+  ["complete", { unhealthy: 1 }, undefined, "failed"],
+  ["complete", { pending: 1 }, undefined, "leaving"],
+  ["complete", {}, "warning", "suspect"],
+  ["paused", {}, "stuck", "failed"],
+  ["stopped", {}, undefined, "left"],
+  ["back", {}, undefined, "failed"],
+])(
+  "a roll-out that is %s with %j and the finding %s looks %s, for members and devices",
+  (phase, counts, state, look) => {
+    const well = { healthy: 5, unhealthy: 0, pending: 0, failed: 0 };
+    const rollout = { phase, members: well, findings: { first: state ? [{ state }] : [] } };
+    for (const part of ["members", "devices"])
+      expect(lookOfRollout({ ...rollout, [part]: { ...well, ...counts } } as unknown as Rollout)).toBe(look);
+  },
+);
+
+test("the headline and the ring count the same members", async () => {
+  await visiting(new FakeAgent(), async (browser) => {
+    await browser.enter("Place by", "ring");
+    expect([textOf(browser, "h1"), textOf(browser, ".map-count")]).toEqual([
+      "2 of 6 members have failed",
+      "2of 6 alive",
+    ]);
+  });
+});
+
+test("an agent that keeps its stream open but answers nothing counts as lost after six seconds", async () => {
+  const agent = new FakeAgent();
+  await visiting(agent, async (browser) => {
+    agent.isFrozen = true;
+    await browser.wait(6500);
+    expect([textOf(browser, "h1"), browser.page.querySelector("main")!.className]).toEqual([
+      "No connection to web-1",
+      "outdated",
+    ]);
+  });
+});
+
+test("data that the agent refuses is not known, and returns when the agent answers again", async () => {
+  const agent = new FakeAgent();
+  await visiting(agent, async (browser) => {
+    await browser.press("Data");
+    agent.refused.add("v1/counters?scope=zone");
+    await browser.wait(2000);
+    expect(textOf(browser, '[aria-label="Counters"]')).toBe("Counters Not known: this is off");
+    agent.refused.clear();
+    await browser.wait(30_000);
+    expect(textOf(browser, '[aria-label="Counters"]')).toContain("9,007,199,254,740,993");
+  });
+});
+
+test("the search applies to all data, and rows lead to their panels", async () => {
+  await visiting(new FakeAgent(), async (browser) => {
+    await browser.press("Data");
+    await browser.press("Edit");
+    expect(all(browser.section("Write a shared key"), "input")).toMatchObject([
+      { value: "a/b" },
+      { value: '{"on":true}' },
+    ]);
+    await browser.press("Listen", "Channels at");
+    expect(browser.section("Listen to a channel").textContent).toContain(
+      "Not listening: the connection has endeddb-1 [1]",
+    );
+    await browser.enter("Search", "DB-1");
+    expect(all(browser.page, "tbody th").map(({ textContent }) => textContent)).toEqual(["a/b", "blob"]);
+  });
+});
+
+test("the pointer reads the same earlier moment in all charts", async () => {
+  await visiting(new FakeAgent(), async (browser) => {
+    await browser.press("Flow");
+    expect(textOf(browser, ".chart ul")).toContain("sent 50/s");
+    fire(all(browser.page, ".plot")[1]!, "pointermove", { clientX: 200 });
+    await browser.wait();
+    expect([textOf(browser, ".chart ul"), textOf(browser, ".plot time")]).toEqual([
+      "received 12/ssent 10/s",
+      "11:58:00",
+    ]);
+  });
+});
+
+test("no view shows a character that turns the text around, or a long name in full", async () => {
+  const agent = new FakeAgent();
+  const name = `a\u202e${"b".repeat(100)}`;
+  agent.members = [members[0]!, { ...members[3]!, name, tags: { "x\u202e": "<b>\u202e" } }];
+  await visiting(agent, async (browser) => {
+    agent.send("member-failed", { member: agent.members[1] });
+    for (const view of ["Map", "Members", "Flow", "Actions"]) {
+      await browser.press(view);
+      const shown = browser.page.textContent + browser.drawn().join();
+      expect(shown).toContain("a\\u202ebbb");
+      expect(shown).not.toMatch(/\u202e|b{40}/);
+    }
+  });
+});
