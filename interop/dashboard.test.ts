@@ -119,7 +119,7 @@ esac
       for (const colour of ["health", "tag role"]) {
         await page.getByRole("combobox", { name: "Colour by" }).selectOption(colour);
       }
-      await page.getByRole("listitem").filter({ hasText: "db 4" }).waitFor();
+      await page.locator(".legend li").filter({ hasText: "db 4" }).waitFor();
       await page.getByText("alice joined").waitFor({ state: "detached" });
     });
   });
@@ -202,7 +202,7 @@ esac
     await command("state set -shared feature/search old", "bob");
     await command("state set load 0.25", "bob");
     await command("counter add visits 1234", "bob");
-    await command("aggregate set -round=100ms -epoch=5 cpu 0.125");
+    await command("aggregate set -round=100ms -epoch=10 cpu 0.125");
     await visiting("Data", {}, async (visit) => {
       const { page } = visit;
       const rows = (title: string) => expect.poll(() => rowsOf(page, title));

@@ -4,6 +4,7 @@ import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { DEFAULT_RPC_ADDR, withAgent } from "../client/rpc-connection.ts";
 import { printable } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";
+import { columnsOf } from "../terminal-line.ts";
 import { Choice } from "./top/choice.ts";
 import { MemberWatch, statusOf } from "./top/member-watch.ts";
 import { changeText, clock, listed, topLines } from "./top/screen.ts";
@@ -44,7 +45,11 @@ async function showScreen(call: Call, ending: AbortController): Promise<void> {
     const text = await withHearsayAgent(call, "Error", "keeps no evidence", (client) =>
       client.why(name, { signal: ending.signal }),
     ).then(
-      (explanation) => whyText(explanation, terminal!.width - 1),
+      (explanation) => {
+        // `wrap` counts characters, so wide ones need spare columns.
+        const { summary } = explanation;
+        return whyText(explanation, Math.max(30, terminal!.width - 1 - columnsOf(summary) + summary.length));
+      },
       (error: Error) => printable(error.message),
     );
     if (choice.why !== undefined && choice.name === name) choice.why = text.trimEnd().split("\n");
