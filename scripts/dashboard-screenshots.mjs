@@ -9,7 +9,7 @@ import { startSimulatedAgent } from "../bench/simulated-agent.mjs";
 import { root, runMain, SetupError } from "./bootstrap.mjs";
 import { findPeers } from "./peers.mjs";
 
-const wide = { viewport: { width: 1280, height: 800 } };
+const wide = { viewport: { width: 1280, height: 830 } };
 const phone = { viewport: { width: 390, height: 844 } };
 
 /** @type {readonly { name: string, view: string, members: number, choices?: Record<string, string>, options: import("playwright-core").BrowserContextOptions }[]} */

@@ -83,7 +83,7 @@ export function FlowView(): JSX.Element {
             {...common}
             least={8}
             text={(value) => String(value)}
-            lines={[{ title: "now", value: "healthScore", style: "first" }]}
+            lines={[{ title: "score", value: "healthScore", style: "first" }]}
           />
         </div>
         <p class="muted small">The last three minutes. Point at a chart to read earlier values.</p>
