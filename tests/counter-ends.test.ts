@@ -76,3 +76,17 @@ test("a new counter each minute: each expires in time, and the table does not gr
   pool.world.run(10 * minute);
   expect(tableSizes(pool)).toEqual([0, 0, 0]);
 });
+
+test("expired counters give way in a full table, and the members keep equal tables", () => {
+  const pool = new ExtendedPool({ seed: 1, size: 3, extensions: () => ({ counters: { maxCounters: 50 } }) });
+  pool.addConverged(3);
+  add(pool, pool.nodes[0]!, "lasting", 1);
+  for (const [round, node] of pool.nodes.entries()) {
+    for (let i = 0; i < 49; i++) add(pool, node, `${round}/${i}`, 1, 10_000);
+    expect(() => add(pool, node, "one more", 1)).toThrow("no room");
+    pool.world.run(8000);
+    expect([values(pool, `${round}/48`), values(pool, "lasting")]).toEqual(Array(2).fill([1, 1, 1]));
+    expect(new Set(pool.living().map(({ machine }) => machine.counters.checksums().join())).size).toBe(1);
+    pool.world.run(4000);
+  }
+});

@@ -21,6 +21,7 @@ export function copy(link: Link): (CounterPort & Copy<readonly GenerationDelta[]
   const table = new CounterTable({ writer: name, counterGeneration: 0, ...limits });
   const counters = new CounterInstances(table, (key) => state.getShared(key)?.value, Date.now);
   table.isVoid = (counter) => counters.isVoid(counter);
+  table.makeRoom = () => counters.dropExpired();
   const calls = link.calls<CounterCalls>();
   let droppedAt = 0;
   return {

@@ -11,6 +11,9 @@
  * The time of a counter's last deletion is stored in a shared key. All instances created before it are void on every member,
  * and so are counts for them that arrive late. An instance also becomes void when it expires. Every member can determine
  * this from the instance's name. So the table removes void instances, and refuses them if a returning member sends them.
+ *
+ * A full table does not keep expired instances for their grace time. Its member raises a watermark, a shared key, up to which all
+ * members regard expired instances as void.
  */
 import { utf8Length } from "@hearsay/wire";
 import { CounterError } from "./counter-errors.ts";
@@ -23,7 +26,14 @@ export const deletionPrefix = "\0counter/";
 /** How long a deletion is kept: ms, 7 days. A member or state file that was away for longer brings the counter back. */
 export const deletionKeptMs = 7 * 24 * 3600 * 1000;
 /** Time that an expired instance stays in the table, hidden, since clocks may differ by 5 minutes: ms. */
-const graceMs = 6 * 60 * 1000;
+export const graceMs = 6 * 60 * 1000;
+
+/** After a search of a full table has freed fewer places than this, the next search waits for that time: ms. */
+const manyPlaces = 1024;
+const searchPauseMs = 1000;
+
+/** Name of the shared key that holds the watermark. No counter has the empty name. */
+export const watermarkKey = deletionPrefix;
 
 /** Name of the shared key that holds the time of the counter's deletion. */
 export function deletionKey(counter: string): string {
@@ -49,6 +59,9 @@ export function decodeDeletion(value: Uint8Array | undefined): number {
 
 export class CounterInstances {
   readonly table: CounterTable;
+  /** Instances that expire up to this time are void: wall-clock ms. */
+  watermark = 0;
+  #searchedAt = Number.NEGATIVE_INFINITY;
   /** Reads the value of a shared key. */
   readonly #getShared: (key: string) => Uint8Array | undefined;
   /** Wall-clock ms. */
@@ -88,7 +101,11 @@ export class CounterInstances {
     const deletedAt = this.deletedAt(counter);
     if (ttlMs === undefined && deletedAt === 0) return counter;
     const now = this.#wallMs();
-    const name = instanceName(counter, Math.max(now, deletedAt + 1), ttlMs ? now + ttlMs : Number.POSITIVE_INFINITY);
+    const name = instanceName(
+      counter,
+      Math.max(now, deletedAt + 1),
+      ttlMs ? Math.max(now, this.watermark) + ttlMs : Number.POSITIVE_INFINITY,
+    );
     const most = maxCounterNameBytes - (name.length - counter.length);
     if (utf8Length(counter) <= most) return name;
     throw new CounterError("counter-name", `the counter's name takes ${utf8Length(counter)} bytes, where ${most} may`);
@@ -112,7 +129,19 @@ export class CounterInstances {
   /** Whether the table may remove and refuse an instance, because no member counts it any more. */
   isVoid(name: string): boolean {
     const instance = parseInstance(name);
-    return instance.end + graceMs <= this.#wallMs() || this.#isDeleted(instance);
+    return instance.end <= Math.max(this.#wallMs() - graceMs, this.watermark) || this.#isDeleted(instance);
+  }
+
+  /** Drops all expired instances. Returns whether there were any. */
+  dropExpired(): boolean {
+    const now = this.#wallMs();
+    if (Math.abs(now - this.#searchedAt) < searchPauseMs) return false;
+    const ends = this.table.names().map((name) => parseInstance(name).end);
+    const latest = ends.reduce((most, end) => (end <= now && end > most ? end : most), 0);
+    this.watermark = Math.max(this.watermark, latest);
+    const count = latest > 0 ? this.table.drop() : 0;
+    if (count < manyPlaces) this.#searchedAt = now;
+    return count > 0;
   }
 
   #isDeleted({ counter, born }: CounterInstance): boolean {

@@ -65,6 +65,8 @@ export class CounterTable {
   readonly #generations = new GenerationBuckets();
   /** Whether an instance is refused from other members, because `drop` has removed it or would remove it. */
   isVoid: (name: string) => boolean = () => false;
+  /** Called when the table is full. Returns whether it has dropped instances. */
+  makeRoom: () => boolean = () => false;
   #dropCount = 0;
   readonly #numbers: CounterNumbers;
   /** Values by number of the counter. */
@@ -115,7 +117,7 @@ export class CounterTable {
         "counter-amount",
         `cannot add ${amount} to "${counter}": a whole number up to 2^53 - 1 belongs`,
       );
-    const number = this.#numberOf(counter);
+    const number = this.#numberOf(counter) ?? (this.makeRoom() ? this.#numberOf(counter) : undefined);
     if (number === undefined)
       throw new CounterError(
         "counters-full",
@@ -277,7 +279,8 @@ export class CounterTable {
     if (!known && this.#generations.size >= this.limits.maxGenerations) return "full";
     // Merge all tallies or none: if one were omitted while the version rose, it would never be sent again.
     const fresh = new Set(delta.tallies.map(({ counter }) => counter).filter((name) => !this.has(name)));
-    if (this.#numbers.size + fresh.size > this.limits.maxCounters) return "full";
+    if (this.#numbers.size + fresh.size > this.limits.maxCounters)
+      return this.makeRoom() ? this.merge(received) : "full";
     if (!known && tallies.length === 0) return "known";
     const own = this.#own;
     const ownContent = own.content;

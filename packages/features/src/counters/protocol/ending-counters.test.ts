@@ -77,3 +77,27 @@ test("void counters are dropped when the wall clock passes a full minute", () =>
   counters.add("m", 1, 1000);
   expect(sizeAt(dropped + 59_999)).toBe(before);
 });
+
+test("a full table takes saved and received counters in place of expired ones, and others follow its watermark", () => {
+  const state = new ReplicatedState({ name: "a", generation: 1, rng: new Rng(1) });
+  state.start(0, 1_800_000_000_000);
+  const [writer, full, roomy] = [9, 2, 9].map((maxCounters, i) => {
+    const table = new CounterTable({ writer: `w${i}`, counterGeneration: 1, maxCounters });
+    return new EndingCounters(table, state, new CapablePeers());
+  }) as [EndingCounters, EndingCounters, EndingCounters];
+  for (const one of [full, roomy]) for (const name of ["old", "live"]) one.add(name, 1, name === "old" ? 1000 : 9000);
+  writer.add("new", 1, undefined);
+  const restore = () => full.instances.table.restore(writer.instances.table.save()).refused;
+  expect(restore()).toBe(1);
+  for (const one of [full, roomy]) one.onInput(2000);
+  expect([restore(), full.instances.names().toSorted()]).toEqual([0, ["live", "new"]]);
+  for (const one of [full, roomy]) one.sweep();
+  expect(roomy.instances.table.size).toBe(1);
+});
+
+test("expired counters keep their places while a member of revision 2 is alive", () => {
+  const { counters, table } = setUp();
+  counters.add("n", 1, 1000);
+  counters.onInput(2000);
+  expect([table.makeRoom(), counters.instances.dropExpired()]).toEqual([false, true]);
+});

@@ -6,9 +6,18 @@
 
 import { Capability } from "@hearsay/mesh/capabilities";
 import type { CapablePeers } from "@hearsay/mesh/capable-peers";
+import { StateError } from "../../state/protocol/config/errors.ts";
 import type { ReplicatedState } from "../../state/protocol/replicated-state.ts";
 import { CounterError } from "./counter-errors.ts";
-import { CounterInstances, deletionKeptMs, deletionKey, encodeDeletion } from "./counter-instances.ts";
+import {
+  CounterInstances,
+  decodeDeletion,
+  deletionKeptMs,
+  deletionKey,
+  encodeDeletion,
+  graceMs,
+  watermarkKey,
+} from "./counter-instances.ts";
 import { firstReleaseCounters } from "./counter-limits.ts";
 import type { CounterTable } from "./counter-table.ts";
 
@@ -17,6 +26,10 @@ import type { CounterTable } from "./counter-table.ts";
  * about the same time.
  */
 const dropEveryMs = 60_000;
+/** The first revision of the protocol that follows the watermark. An earlier member would refuse the new counters. */
+const watermarkRevision = 3;
+/** How long the watermark stays a shared key: ms. The grace time of its instances ends earlier. */
+const watermarkKeptMs = 15 * 60_000;
 
 export class EndingCounters {
   readonly instances: CounterInstances;
@@ -25,6 +38,8 @@ export class EndingCounters {
   #now = 0;
   /** Number of the wall-clock interval of the last drop. */
   #droppedIn = 0;
+  /** The highest watermark that was written to or read from the shared key. */
+  #sharedWatermark = 0;
 
   constructor(table: CounterTable, state: ReplicatedState, peers: CapablePeers) {
     this.#state = state;
@@ -36,6 +51,8 @@ export class EndingCounters {
     );
     // If one member kept void counters and others dropped them, every exchange would find a difference.
     table.isVoid = (name) => this.#oldMember === undefined && this.instances.isVoid(name);
+    const knowsWatermark = (name: string) => (peers.find(name)!.revision ?? 0) >= watermarkRevision;
+    table.makeRoom = () => peers.living(Capability.counters).every(knowsWatermark) && this.instances.dropExpired();
   }
 
   /** Sets the time for the methods below: monotonic ms. To be called first on every input. */
@@ -70,10 +87,31 @@ export class EndingCounters {
 
   /** Drops void counters, at most once in each interval of the wall clock. */
   sweep(): void {
+    this.#shareWatermark();
     const interval = Math.floor(this.#state.wallAt(this.#now) / dropEveryMs);
     if (interval === this.#droppedIn) return;
     this.#droppedIn = interval;
     this.instances.table.drop();
+  }
+
+  /** Members whose tables differ would exchange them again and again, so all follow the highest watermark. */
+  #shareWatermark(): void {
+    const { instances } = this;
+    const stored = this.#state.getShared(watermarkKey)?.value;
+    const shared = decodeDeletion(stored);
+    // A watermark far in the future would void every counter with a time to live.
+    if (shared > instances.watermark && shared <= this.#state.wallAt(this.#now) + graceMs) {
+      instances.watermark = shared;
+      instances.table.drop();
+    }
+    try {
+      if (instances.watermark > (stored ? shared : this.#sharedWatermark))
+        this.#state.setShared(watermarkKey, encodeDeletion(instances.watermark), this.#now, watermarkKeptMs);
+    } catch (error) {
+      // With a full shared map the tables differ until the grace time ends.
+      if (!(error instanceof StateError)) throw error;
+    }
+    this.#sharedWatermark = instances.watermark;
   }
 
   /** A live member that supports counters but not their deletion and expiry. */
