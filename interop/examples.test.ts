@@ -17,6 +17,7 @@ const said: Record<string, RegExp> = {
     /db-1 heard: deploy v2.1.7\nweb-1 heard[^\n]*\nweb-2 heard[^\n]*\nload: web-1 0.71, web-2 0.34 \(acknowledged by web-1, web-2\)\nall of them, early: db-1 1.20, web-1 0.71\ngiven up: ABORTED/,
   "state.mjs":
     /web-1 knows it: \{ cpu: 0.42, jobs: 3 \}\n[^\n]*\{ enabled: false \}\nvisits: 42n\nload: mean (20\.0|19\.9|20\.1) of 2 members, at most 30\nafter the restart: 42n \{ enabled: false \}/,
+  "sharded-cache.mjs": /cache-3 has restarted\n0 of \d+ keys are lost/,
   "testing.mjs": /^\S pass 2$/m,
   "keys.mjs":
     /installed: new 2\/2; old 2\/2, 2 encrypt with it\nused: new 2\/2, 2 encrypt with it; old 2\/2\nremoved: new 2\/2, 2 encrypt with it\nin the file: new\nstill together: alive\n2\/2 nodes reported failure: removing the primary key is not allowed/,

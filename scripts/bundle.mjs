@@ -55,7 +55,7 @@ const groups = [
 export async function bundle() {
   rmSync(dist, { recursive: true, force: true });
   const input = Object.fromEntries(
-    ["index", "client", "sim", "testing", "bin"].map((name) => [name, `${entryOf(name)}.js`]),
+    ["index", "client", "sim", "testing", "rate-limit", "bin"].map((name) => [name, `${entryOf(name)}.js`]),
   );
   const plugins = [workerAsText(await workerText())];
   const build = await rolldown({ input, platform: "node", plugins });

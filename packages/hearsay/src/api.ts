@@ -10,6 +10,7 @@ import type { IdentityApi, IdentityOptions } from "@hearsay/features/identity/no
 import type { LevelsApi, LevelsEvents, LevelsNodeOptions } from "@hearsay/features/levels/node/levels-api";
 import type { ProcessEvents } from "@hearsay/features/processes/node/feature";
 import type { RequestApi } from "@hearsay/features/requests/node/request-api";
+import type { RingApi } from "@hearsay/features/ring/node/ring-api";
 import type { RolloutApi, RolloutNodeOptions } from "@hearsay/features/rollouts/node/rollout-api";
 import type { KeysApi, KeysOptions, StateEvents } from "@hearsay/features/state/node/state-api";
 import type { BaseEventMap, BaseNode } from "@hearsay/node/api/api";
@@ -24,7 +25,8 @@ export interface HearsayNode
     IdentityApi,
     LevelsApi,
     ChannelApi,
-    RequestApi {}
+    RequestApi,
+    RingApi {}
 
 /**
  * The functions that a node shares with Serf. All errors are `NodeError`s with a stable `code`. After an error nothing was

@@ -11,6 +11,7 @@ import { identityFeature } from "@hearsay/features/identity/node/feature";
 import { levelsFeature } from "@hearsay/features/levels/node/feature";
 import { processesFeature } from "@hearsay/features/processes/node/feature";
 import { requestsFeature } from "@hearsay/features/requests/node/feature";
+import { ringFeature } from "@hearsay/features/ring/node/feature";
 import { rolloutsFeature } from "@hearsay/features/rollouts/node/feature";
 import { stateFeature } from "@hearsay/features/state/node/feature";
 import type { Feature } from "@hearsay/node/feature";
@@ -30,4 +31,5 @@ export const features: readonly Feature[] = [
   rolloutsFeature,
   requestsFeature,
   processesFeature,
+  ringFeature,
 ];

@@ -11,6 +11,8 @@ export { Capability, requiredLetters, signingLetters } from "@hearsay/core";
 
 /** The reserved tag. */
 export const capabilityTag = "hs";
+/** The reserved tag of a member that no longer wants to own keys. */
+export const drainTag = "hs-drain";
 
 /** The revision of the protocol that this code speaks. docs/serf.md lists the abilities of each revision. */
 export const protocolRevision = 3;

@@ -166,6 +166,8 @@ export interface ApiPart<Members extends object = object> {
   metrics?(): readonly MetricFamily[];
   /** Adds fields to a new object of a member. */
   complete?(member: Member): void;
+  /** Called when a member may have changed, also if no event reports it. */
+  onMemberChange?(): void;
   onMessage?(message: unknown, scope: Scope): void;
   /** Returns true for the feature's own queries, which the program does not receive. */
   onQuery?(query: IncomingQuery): boolean;

@@ -51,7 +51,7 @@ export class MemberSelector<M extends Selectable> {
   /** Names of the owners of a key, best first. Suspects and leaving members are candidates. */
   owners(key: string, count: number, tags: Tags): string[] {
     const candidates = this.#kept(this.#candidates, tags, () => {
-      const present = this.#members.filter((m) => (m.state === "alive" || m.state === "suspect") && hasTags(m, tags));
+      const present = this.#members.filter((m) => isCandidate(m, tags));
       return new Candidates(present.map(({ name }) => name));
     });
     return candidates.rank(key, count);
@@ -85,6 +85,11 @@ export function serving<M extends Selectable>(members: readonly M[], tags: Tags,
   const all = members.filter((m) => isServing(m) && m.name !== except && hasTags(m, tags));
   const stable = all.filter(({ damped }) => !damped);
   return stable.length > 0 ? stable : all;
+}
+
+/** Whether a member can own keys among the members with these tags. */
+export function isCandidate(member: Selectable, tags: Tags): boolean {
+  return (member.state === "alive" || member.state === "suspect") && hasTags(member, tags);
 }
 
 function isServing({ state, status = "alive", stopping }: Selectable): boolean {

@@ -1,6 +1,6 @@
 /** Converts a member of the protocol machine to the public `Member`. */
 
-import { Capability, capabilitiesOf, capabilityTag } from "@hearsay/mesh/capabilities";
+import { Capability, capabilitiesOf, capabilityTag, drainTag } from "@hearsay/mesh/capabilities";
 import { publicKeyTag } from "@hearsay/mesh/key-tag";
 import type { SerfMember } from "@hearsay/serf";
 import type { Member } from "./api/api.ts";
@@ -32,8 +32,9 @@ export function memberFor(member: SerfMember, clock: WallClock, traits: Partial<
 /** Separates the reserved tags, so that a program can pass the other tags to `setTags` again. */
 function dividedTags(all: Readonly<Record<string, string>>): Pick<Member, "tags" | "reservedTags"> {
   if (!Object.hasOwn(all, capabilityTag)) return { tags: all, reservedTags: {} };
-  const { [capabilityTag]: value, ...tags } = all;
-  if (!capabilitiesOf(all).includes(Capability.signatures)) return { tags, reservedTags: { [capabilityTag]: value! } };
+  const { [capabilityTag]: value, [drainTag]: drained, ...tags } = all;
+  const reservedTags = { [capabilityTag]: value!, ...(drained !== undefined && { [drainTag]: drained }) };
+  if (!capabilitiesOf(all).includes(Capability.signatures)) return { tags, reservedTags };
   const { [publicKeyTag]: key = "", ...rest } = tags;
-  return { tags: rest, reservedTags: { [capabilityTag]: value!, [publicKeyTag]: key } };
+  return { tags: rest, reservedTags: { ...reservedTags, [publicKeyTag]: key } };
 }

@@ -368,6 +368,9 @@ class PublicNode extends Observable<BaseEventMap, MemberEvent> implements BaseNo
 
   readonly #listener: NodeListener = {
     onEvent: (event) => this.#onEvent(event),
+    onChanged: () => {
+      for (const part of this.#parts.values()) part.onMemberChange?.();
+    },
     onLost: (count) => this.skipEvents(count),
     onFailure: (error: NodeError) => {
       this.#failure = error;

@@ -78,6 +78,7 @@ const pages = [
   "queries.md",
   "channels.md",
   "requests.md",
+  "ring.md",
   "keys.md",
   "errors.md",
   "many-nodes.md",
@@ -239,18 +240,6 @@ test("recipes.md: presence", async () => {
   await expect.poll(() => notes).toContainEqual(["two", "ann", true]);
   await open[0]!.leave();
   await expect.poll(() => two.isOnline("ann")).toBe(false);
-});
-
-test("recipes.md: a rate limit", async () => {
-  const node = await create({ name: "web-1" });
-  const program = sample("recipes.md", "isAllowed");
-  const { isAllowed } = await run<{ isAllowed(client: string, limit?: number): Promise<boolean> }>(
-    program,
-    { node, Date: { now: () => 60_000_000 } },
-    "isAllowed",
-  );
-  const answers = [await isAllowed("a", 2), await isAllowed("a", 2), await isAllowed("a", 2), await isAllowed("b", 2)];
-  expect(answers).toEqual([true, true, false, true]);
 });
 
 test("recipes.md: the owner of a key", async () => {

@@ -55,6 +55,7 @@ import { types } from "node:util";
  * | `OVERLOADED` | this node or the member has too many open requests | try again later |
  * | `HANDLER_FAILED` | the handler of a request threw; `cause` has its message and code | the handler has run |
  * | `REPLY_LOST` | a request was sent, and its reply cannot arrive | the handler may have run |
+ * | `NO_OWNER` | a ring is empty, or its members do not agree on the owner of a key | try again later |
  * | `TIMED_OUT` | a change has not spread in time, or a request has no reply | it may still spread; the handler may have run |
  * | `CLOSED` | the node was closed before or during the call | a call under way may have taken effect |
  * | `LEFT` | the node is leaving or has left the pool | |
@@ -109,6 +110,7 @@ export type NodeErrorCode =
   | "OVERLOADED"
   | "HANDLER_FAILED"
   | "REPLY_LOST"
+  | "NO_OWNER"
   | "TIMED_OUT"
   | "CLOSED"
   | "LEFT"

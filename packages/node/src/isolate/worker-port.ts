@@ -409,6 +409,7 @@ export class WorkerPort implements NodePort {
       const lost = batch.droppedOthers;
       this.#logger?.warn({ lost }, `${lost} events and queries were lost: the main thread was blocked for too long`);
     }
+    for (const name of [...batch.members.map((one) => one.name), ...batch.forgotten]) this.#listener.onChanged?.(name);
     for (const event of batch.events) this.#listener.onEvent(event);
     for (const copy of this.#copies.values()) copy.report?.();
   }

@@ -6,7 +6,7 @@
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { profiles, type SwimConfig, swimSettings } from "@hearsay/core";
-import { capabilityTag } from "@hearsay/mesh/capabilities";
+import { capabilityTag, drainTag } from "@hearsay/mesh/capabilities";
 import { publicKeyTag } from "@hearsay/mesh/key-tag";
 import { serfDefaults } from "@hearsay/serf";
 import { NodeError, optionError, show } from "../api/errors.ts";
@@ -152,7 +152,7 @@ export function checkTags(option: string, tags: unknown, isSigning = false): Rea
   }
   for (const [key, value] of Object.entries(tags)) {
     if (typeof value !== "string") throw optionError(`${option}.${key}`, value, "is no text; tags are texts");
-    if (key === capabilityTag)
+    if (key === capabilityTag || key === drainTag)
       throw optionError(`${option}.${key}`, value, "cannot be set: this tag says what the node itself speaks");
     if (isSigning && key === publicKeyTag)
       throw optionError(`${option}.${key}`, value, "cannot be set: this tag has the node's public key");

@@ -73,7 +73,7 @@ export class NodeRequests {
   }
 
   get isUsed(): boolean {
-    return this.#lastCall > 0 || this.handlers.size > 0 || this.#counts.handled > 0;
+    return this.#lastCall > 0 || this.#counts.handled > 0;
   }
 
   numbers() {

@@ -1,0 +1,131 @@
+// @ts-check
+/**
+ * HTTP requests a second through express-rate-limit on three server processes: with `hearsay/rate-limit`, and with `rate-limit-redis` on
+ * a Redis of this run. With `--memory`: the heap of three members under 100,000 new clients a minute, for ten minutes of virtual time.
+ * Needs `npm run build`.
+ *
+ *   node bench/rate-limit.mjs [--runs 5] [--ms 1000] [--redis /path/redis-server] [--save]
+ *   node --expose-gc bench/rate-limit.mjs --memory [--save]
+ */
+import { fork, spawn } from "node:child_process";
+import { once } from "node:events";
+import { Agent, get } from "node:http";
+import { createServer } from "node:net";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { createNode } from "hearsay";
+import { expressStore } from "hearsay/rate-limit";
+import { load, median, save } from "./compare.mjs";
+
+const { values } = parseArgs({
+  options: {
+    runs: { type: "string", default: "5" },
+    ms: { type: "string", default: "1000" },
+    redis: { type: "string", default: "redis-server" },
+    memory: { type: "boolean", default: false },
+    save: { type: "boolean", default: false },
+    serve: { type: "string" },
+  },
+});
+const tags = { role: "web" };
+const portOf = (/** @type {import("node:net").Server} */ server) =>
+  /** @type {import("node:net").AddressInfo} */ (server.address()).port;
+const metric = (/** @type {import("hearsay").HearsayNode} */ node, /** @type {string} */ name) =>
+  node.metrics().find((one) => one.name === `hearsay_rate_limit_${name}`)?.samples[0]?.value ?? 0;
+
+async function serve(/** @type {{ name: string, seed: string, redisPort: number }} */ { name, seed, redisPort }) {
+  const { default: express } = await import("express");
+  const { rateLimit } = await import("express-rate-limit");
+  const { RedisStore } = await import("rate-limit-redis");
+  const { createClient } = await import("redis");
+  const redis = await createClient({ socket: { host: "127.0.0.1", port: redisPort } }).connect();
+  const node = await createNode({ name, bind: "127.0.0.1:0", seeds: [seed], tags });
+  const stores = {
+    redis: new RedisStore({ sendCommand: (...args) => redis.sendCommand(args) }),
+    hearsay: expressStore(node, { tags }),
+  };
+  const ports = Object.values(stores).map(async (store) => {
+    const limit = rateLimit({ windowMs: 60_000, limit: 100, store, keyGenerator: (request) => request.url });
+    const server = express()
+      .use(limit, (_, response) => response.end("ok"))
+      .listen(0, "127.0.0.1");
+    await once(server, "listening");
+    return portOf(server);
+  });
+  const ready = await Promise.all(ports);
+  process.on("message", () => process.send?.(metric(node, "fallbacks_total"))).on("disconnect", () => process.exit());
+  while (node.alive(tags).length < 2) await new Promise((resolve) => setTimeout(resolve, 20));
+  process.send?.(ready);
+}
+
+async function speed() {
+  const probe = createServer().listen(0, "127.0.0.1");
+  await once(probe, "listening");
+  const redisPort = portOf(probe);
+  await once(probe.close(), "close");
+  const redis = spawn(values.redis, ["--port", `${redisPort}`, "--bind", "127.0.0.1", "--save", ""]);
+  process.on("exit", () => redis.kill());
+  await new Promise((resolve, reject) => {
+    redis.on("exit", () => reject(new Error("Redis has ended")));
+    redis.stdout.on("data", (text) => /Ready to accept/.test(text) && resolve(undefined));
+  });
+  const seed = await createNode({ name: "seed", bind: "127.0.0.1:0" });
+  const servers = ["a", "b", "c"].map((name) =>
+    fork(fileURLToPath(import.meta.url), [
+      "--serve",
+      JSON.stringify({ name, seed: `127.0.0.1:${seed.port}`, redisPort }),
+    ]),
+  );
+  const answers = () => Promise.all(servers.map(async (server) => (await once(server, "message"))[0]));
+  const ports = await answers();
+  const agent = new Agent({ keepAlive: true });
+  /** @type {(store: number, client: unknown, i: number) => Promise<number | undefined>} */
+  const ask = (store, client, i) =>
+    new Promise((resolve, reject) => {
+      get({ host: "127.0.0.1", port: ports[i % 3][store], path: `/${client}`, agent }, (response) =>
+        response.resume().on("end", () => resolve(response.statusCode)),
+      ).on("error", reject);
+    });
+  let count = 0;
+  const rateOf = async (/** @type {number} */ store) =>
+    (await load(() => ask(store, ++count % 10_000, count), 64, Number(values.ms))).rate;
+  const runs = [];
+  // The first two runs warm up.
+  for (let i = -2; i < Number(values.runs); i++) runs.push({ redis: await rateOf(0), hearsay: await rateOf(1) });
+  runs.splice(0, 2);
+  const statuses = await Promise.all(Array.from({ length: 600 }, (_, i) => ask(1, "one", i)));
+  for (const server of servers) server.send("fallbacks");
+  const result = {
+    redis: median(runs.map((run) => run.redis)),
+    hearsay: median(runs.map((run) => run.hearsay)),
+    ratio: Number(median(runs.map((run) => run.hearsay / run.redis)).toFixed(2)),
+    passedOf600: statuses.filter((status) => status === 200).length,
+    fallbacks: (await answers()).reduce((sum, one) => sum + one),
+  };
+  console.table(result);
+  if (values.save) save("rate-limit", { ...result, runs });
+  process.exit();
+}
+
+async function memory() {
+  if (!globalThis.gc) throw new Error("--memory needs node --expose-gc");
+  const { createTestPool } = await import("hearsay/testing");
+  const pool = await createTestPool({ nodes: 3 });
+  const stores = pool.nodes.map((node) => expressStore(node));
+  const sum = (/** @type {string} */ name) => pool.nodes.reduce((total, node) => total + metric(node, name), 0);
+  const minutes = [];
+  for (let minute = 1; minute <= 10; minute++) {
+    for (let step = 0; step < 100; step++) {
+      for (let i = 0; i < 1000; i++) void stores[i % 3]?.increment(`10.${minute}.${step}.${i}`);
+      await pool.advance(600);
+    }
+    globalThis.gc();
+    const heapMb = Math.round(process.memoryUsage().heapUsed / 2 ** 20);
+    minutes.push({ minute, heapMb, keys: sum("keys"), hits: sum("hits_total"), fallbacks: sum("fallbacks_total") });
+  }
+  console.table(minutes);
+  if (values.save) save("rate-limit-memory", { minutes });
+}
+
+if (values.serve) await serve(JSON.parse(values.serve));
+else await (values.memory ? memory() : speed());

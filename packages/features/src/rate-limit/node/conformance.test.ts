@@ -1,0 +1,74 @@
+/** The samples of docs/rate-limit.md with the real libraries, on three servers. */
+
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import type { AddressInfo } from "node:net";
+import fastifyLimit from "@fastify/rate-limit";
+import express from "express";
+import { rateLimit as expressLimit } from "express-rate-limit";
+import fastify from "fastify";
+import type { HearsayNode } from "hearsay";
+import { expressStore, fastifyStore } from "hearsay/rate-limit";
+import { afterEach, expect, onTestFinished, test } from "vitest";
+import { Nodes, variants } from "../../../../node/src/testing/variants.ts";
+
+const nodes = new Nodes(variants[0]!);
+afterEach(() => nodes.close());
+/** A busy machine must not cause local counts. */
+const patient = { timeoutMs: 30_000 };
+const page = readFileSync(new URL("../../../../../docs/rate-limit.md", import.meta.url), "utf8");
+const samples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, code]) => code!.replaceAll(/^import .*/gm, ""));
+
+function runSample(index: number, names: Record<string, unknown>): Promise<void> {
+  return new Function(...Object.keys(names), `return (async () => {${samples[index]}})()`)(...Object.values(names));
+}
+
+async function withExpress(node: HearsayNode): Promise<() => Promise<number>> {
+  const app = express();
+  await runSample(0, { app, node, rateLimit: expressLimit, expressStore: () => expressStore(node, patient) });
+  const server = app.get("/", (_, response) => response.end()).listen(0, "127.0.0.1");
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  return () => fetch(url).then((response) => response.text().then(() => response.status));
+}
+
+async function withFastify(node: HearsayNode): Promise<() => Promise<number>> {
+  const app = fastify();
+  await runSample(1, { app, node, rateLimit: fastifyLimit, fastifyStore: () => fastifyStore(node, patient) });
+  app.get("/", async () => "");
+  return async () => (await app.inject("/")).statusCode;
+}
+
+test.each([withExpress, withFastify])("exactly 100 of 600 quick requests pass (%o)", async (serve) => {
+  const servers = await Promise.all((await nodes.pool(["a", "b", "c"])).map(serve));
+  const statuses: number[] = [];
+  const client = async (_: unknown, i: number) => {
+    for (let n = 0; n < 20; n++) statuses.push(await servers[i % 3]!());
+  };
+  await Promise.all(Array.from({ length: 30 }, client));
+  expect([200, 429].map((status) => statuses.filter((one) => one === status).length)).toEqual([100, 500]);
+});
+
+test("Fastify's routes count separately, and its penalties, reads and refunds work", async () => {
+  const [a] = await nodes.pool(["a", "b"]);
+  expressLimit({ store: expressStore(nodes.open[1]!) });
+  const app = fastify();
+  await app.register(fastifyLimit, { max: 1, timeWindow: 100_000, store: fastifyStore(a, patient) });
+  const limit = app.createRateLimit({ max: 5 });
+  app.get("/one", { config: { rateLimit: { exponentialBackoff: true } } }, async () => "");
+  app.get("/two", { config: { rateLimit: { continueExceeding: true } } }, async () => "");
+  app.get("/own", async (request) => {
+    const results = [
+      await limit(request),
+      await limit(request, { increment: false }),
+      await limit(request, { refund: true }),
+    ];
+    return results.map((result) => (result.isAllowed ? -1 : result.remaining));
+  });
+  const waits: unknown[] = [];
+  for (const path of ["/one", "/two"])
+    for (let i = 0; i < 4; i++) waits.push((await app.inject(path)).headers["retry-after"]);
+  expect(waits).toEqual([undefined, "100", "200", "400", undefined, "100", "100", "100"]);
+  expect((await app.inject("/own")).json()).toEqual([4, 4, 5]);
+});

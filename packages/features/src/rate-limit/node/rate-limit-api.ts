@@ -1,0 +1,37 @@
+/** The public types of `hearsay/rate-limit`. */
+
+export interface RateLimitOptions {
+  /** The members that count. Each of them must have a store. Default: all members. */
+  readonly tags?: Readonly<Record<string, string>>;
+  /** Separates the counts of limits that have equal keys and windows. Default: none. */
+  readonly prefix?: string;
+  /** Time after which a hit is counted locally if its owner has not answered: ms. Default 250. Higher: more exact, with longer waits. */
+  readonly timeoutMs?: number;
+}
+
+export interface ExpressCount {
+  totalHits: number;
+  resetTime: Date;
+}
+
+/** A `Store` of express-rate-limit. */
+export interface ExpressStore {
+  prefix: string;
+  init(options: { readonly windowMs: number }): void;
+  get(key: string): Promise<ExpressCount | undefined>;
+  increment(key: string): Promise<ExpressCount>;
+  decrement(key: string): Promise<void>;
+  resetKey(key: string): Promise<void>;
+}
+
+export type FastifyCall = (
+  key: string,
+  callback: (error: Error | null, result: { current: number; ttl: number }) => void,
+  timeWindow: number,
+  max: number,
+) => void;
+
+/** A store of @fastify/rate-limit. */
+export interface FastifyStore extends Record<"incr" | "read" | "decr", FastifyCall> {
+  child(routeOptions: object): FastifyStore;
+}

@@ -1,0 +1,76 @@
+/** Rings in a node. Every member answers the requests of rings, also if its program has made none. */
+
+import crypto from "node:crypto";
+import { NodeError } from "@hearsay/node/api/errors";
+import type { ApiPart, Calls, Feature, Host, Service } from "@hearsay/node/feature";
+import { checkWantedTags } from "@hearsay/node/options/call-checks";
+import { requestsOf } from "../../requests/node/feature.ts";
+import { decodeValue } from "../../requests/node/value-codec.ts";
+import { DrainTag, hasDrained } from "../protocol/drain-tag.ts";
+import {
+  drainedHandler,
+  NodeRing,
+  type OwnerReply,
+  type OwnerRequest,
+  ownerHandler,
+  type RingHost,
+} from "./node-ring.ts";
+import type { RingApi } from "./ring-api.ts";
+
+/** Beyond this number of rings, a ring that only a caller has named is not kept. */
+const MAX_KEPT = 100;
+
+type Drains = Service & Pick<RingHost, "announceDrain">;
+
+const drainsOf = ({ scope }: Host): Drains => ({
+  async announceDrain(ring) {
+    if (!scope.run(DrainTag, (tag) => tag.add(ring)))
+      throw new NodeError("TAGS_TOO_LARGE", "the tags leave no space to announce the drain; shorten them by 20 bytes");
+  },
+});
+
+export const ringFeature: Feature<Drains, Calls<Drains>> = {
+  name: "ring",
+  extensions: ({ isExtended }) => (isExtended ? [(scope) => new DrainTag(scope)] : []),
+  open: drainsOf,
+  api(api, { announceDrain }): ApiPart<RingApi> {
+    const { node, settings } = api;
+    const requests = requestsOf(api);
+    const ending = new AbortController();
+    const host: RingHost = { name: settings.name, node, requests, ended: ending.signal, metrics: [], announceDrain };
+    const rings = new Map<string, NodeRing>();
+    const ringOf = (tags: unknown, isKept: boolean): NodeRing => {
+      const entries = Object.entries(checkWantedTags(tags)).sort(([a], [b]) => (a < b ? -1 : 1));
+      const text = JSON.stringify(entries);
+      const known = rings.get(text);
+      if (known) return known;
+      const ring = new NodeRing(
+        host,
+        crypto.hash("sha256", text, "base64url").slice(0, 8),
+        Object.fromEntries(entries),
+      );
+      if (isKept) rings.set(text, ring);
+      return ring;
+    };
+    requests.handlers.set(ownerHandler, async (request, context): Promise<OwnerReply> => {
+      const [tags, key, name, value] = request as OwnerRequest;
+      const owner = ringOf(tags, rings.size < MAX_KEPT).owner(key)?.name;
+      const handler = requests.handlers.get(name);
+      if (owner !== host.name) return { outcome: "not-owner", owner };
+      return handler
+        ? { outcome: "replied", value: await handler(decodeValue(value), context) }
+        : { outcome: "no-handler" };
+    });
+    requests.handlers.set(drainedHandler, (ring, { from }) =>
+      hasDrained(node.member(from)?.reservedTags ?? {}, String(ring)),
+    );
+    return {
+      members: { ring: (tags = {}) => ringOf(tags, true) },
+      onMemberChange() {
+        for (const ring of rings.values()) ring.refresh();
+      },
+      metrics: () => host.metrics.flatMap((read) => read()),
+      end: () => ending.abort(),
+    };
+  },
+};

@@ -1,0 +1,163 @@
+/** One ring in the main thread: its members as this node sees them, and the requests to the owners of keys. */
+
+import { revisionOf } from "@hearsay/mesh/capabilities";
+import { connectionRevision } from "@hearsay/mesh/connections/contract";
+import type { Member } from "@hearsay/node/api/api";
+import { NodeError, show, throwIfAborted } from "@hearsay/node/api/errors";
+import type { MetricFamily } from "@hearsay/node/api/metric-api";
+import { isCandidate } from "@hearsay/node/member-selector";
+import type { NodePort } from "@hearsay/node/node-port";
+import { checkOwnedKey, checkOwnerCount } from "@hearsay/node/options/call-checks";
+import { Candidates } from "@hearsay/node/rendezvous";
+import { SafeEmitter } from "@hearsay/node/safe-emitter";
+import { pause } from "@hearsay/node/time/pause";
+import { type NodeRequests, requestOptions } from "../../requests/node/node-requests.ts";
+import type { RequestOptions } from "../../requests/node/request-api.ts";
+import { checkHandlerName, encodeLimited, failureOf } from "../../requests/node/request-errors.ts";
+import { hasDrained } from "../protocol/drain-tag.ts";
+import type { Ring, RingEventMap } from "./ring-api.ts";
+
+export const ownerHandler = "hearsay:ring";
+export const drainedHandler = "hearsay:drained";
+/** First and longest wait before another attempt: ms. */
+const FIRST_WAIT_MS = 10;
+const LONGEST_WAIT_MS = 160;
+/** Members that a drain asks at once. */
+const DRAIN_WIDTH = 64;
+/** No handler has run, and the cause usually ends soon. */
+const transient = ["UNKNOWN_MEMBER", "MEMBER_GONE", "UNREACHABLE", "NO_HANDLER"];
+
+type Tags = Readonly<Record<string, string>>;
+export type OwnerRequest = readonly [tags: Tags, key: string, name: string, value: Uint8Array];
+/** `owner`: the member that the callee regards as the owner instead of itself. */
+export type OwnerReply = { readonly outcome: "replied" | "no-handler" | "not-owner"; value?: unknown; owner?: unknown };
+
+/** The parts of a node that its rings share. */
+export interface RingHost {
+  readonly name: string;
+  readonly node: NodePort;
+  readonly requests: NodeRequests;
+  /** Fires when the node has stopped. */
+  readonly ended: AbortSignal;
+  /** Sources of further metrics of the node. */
+  readonly metrics: (() => readonly MetricFamily[])[];
+  announceDrain(ring: string): Promise<void>;
+}
+
+export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
+  readonly #host: RingHost;
+  readonly #id: string;
+  readonly #tags: Tags;
+  #version = Number.NaN;
+  #members = new Map<string, Member>();
+  #candidates = new Candidates([]);
+
+  constructor(host: RingHost, id: string, tags: Tags) {
+    super();
+    this.#host = host;
+    this.#id = id;
+    this.#tags = tags;
+    this.refresh();
+  }
+
+  static hostOf = (ring: Ring): RingHost => (ring as NodeRing).#host;
+
+  /** Follows the member list, and emits `change`. Every read calls it, so no read is ahead of the event. */
+  refresh(): void {
+    const { node } = this.#host;
+    if (node.membersVersion === this.#version) return;
+    this.#version = node.membersVersion;
+    const [before, candidates] = [this.#members, this.#candidates];
+    const members = node
+      .members()
+      .filter((one) => isCandidate(one, this.#tags) && !hasDrained(one.reservedTags, this.#id));
+    this.#members = new Map(members.map((one) => [one.name, one]));
+    const added = [...this.#members.keys()].filter((name) => !before.has(name)).sort();
+    const removed = candidates.names.filter((name) => !this.#members.has(name));
+    if (added.length + removed.length === 0) return;
+    this.#candidates = new Candidates(this.#members.keys());
+    const previousOwner = (key: string) => before.get(candidates.rank(checkOwnedKey(key), 1)[0]!);
+    this.emit("change", { added, removed, previousOwner });
+  }
+
+  owner(key: string): Member | undefined {
+    return this.owners(key, 1)[0];
+  }
+
+  owners(key: string, count: number): Member[] {
+    this.refresh();
+    const names = this.#candidates.rank(checkOwnedKey(key), checkOwnerCount(count));
+    return names.map((name) => ({ ...this.#members.get(name)! }));
+  }
+
+  async request<R>(key: string, name: string, value?: unknown, options?: RequestOptions): Promise<R> {
+    const attempts = this.#attempts("ring.request", options);
+    checkHandlerName(name);
+    const request: OwnerRequest = [this.#tags, key, name, encodeLimited(value)];
+    /** The owner according to the last member asked, whose member list may be newer. */
+    let named: string | undefined;
+    for (;;) {
+      const to = named ?? this.owner(key)?.name;
+      if (to === undefined) throw new NodeError("NO_OWNER", `the ring ${show(this.#tags)} has no members`);
+      const reply = await attempts.ask<OwnerReply>(to, ownerHandler, request);
+      if (reply instanceof NodeError) {
+        reply.message = reply.message.replace(show(ownerHandler), () => show(name));
+        if (!transient.includes(reply.code)) throw reply;
+        named = undefined;
+        await attempts.wait(reply);
+      } else if (reply.outcome === "replied") return reply.value as R;
+      else if (named === undefined && typeof reply.owner === "string") named = reply.owner;
+      else {
+        named = undefined;
+        const disputed = new NodeError("NO_OWNER", `the members do not agree on the owner of ${show(key)}; try again`);
+        await attempts.wait(reply.outcome === "no-handler" ? failureOf(reply.outcome, to, name) : disputed);
+      }
+    }
+  }
+
+  async drain(options?: RequestOptions): Promise<void> {
+    const attempts = this.#attempts("ring.drain", options);
+    const { node, name: own } = this.#host;
+    await this.#host.announceDrain(this.#id);
+    this.refresh();
+    const confirmed = new Set([own]);
+    const mustConfirm = (one: Member | undefined) =>
+      one?.status === "alive" && !confirmed.has(one.name) && revisionOf(one.reservedTags) >= connectionRevision;
+    const confirm = async ({ name }: Member) => {
+      const text = `member ${show(name)} has not confirmed the drain within timeoutMs`;
+      while (mustConfirm(node.member(name))) {
+        if ((await attempts.ask(name, drainedHandler, this.#id)) === true) confirmed.add(name);
+        else await attempts.wait(new NodeError("TIMED_OUT", text));
+      }
+    };
+    for (let waiting: Member[]; (waiting = node.members().filter(mustConfirm)).length > 0; )
+      await Promise.all(waiting.slice(0, DRAIN_WIDTH).map(confirm));
+  }
+
+  /** Requests that share one time limit, with an exponential backoff between them. */
+  #attempts(method: string, options: RequestOptions | undefined) {
+    const { timeoutMs, signal } = requestOptions(method, options);
+    const { requests, node, ended } = this.#host;
+    const { time } = node.scheduler;
+    const end = time.now() + timeoutMs;
+    let waitMs = FIRST_WAIT_MS;
+    requests.requireOpen();
+    throwIfAborted(signal, method);
+    return {
+      /** Resolves to the reply, or to the error. */
+      ask: <R>(to: string, name: string, value: unknown) =>
+        requests
+          .request(to, name, value, { timeoutMs: Math.max(1, end - time.now()), ...(signal && { signal }) })
+          .catch((error) => error) as Promise<R | NodeError>,
+      /** Throws `problem` if no time is left for another attempt. */
+      async wait(problem: NodeError) {
+        const hasTime = time.now() + 2 * waitMs < end;
+        if (hasTime) await pause(time, waitMs, signal ? AbortSignal.any([signal, ended]) : ended);
+        requests.requireOpen();
+        throwIfAborted(signal, method);
+        if (!hasTime) throw problem;
+        waitMs = Math.min(2 * waitMs, LONGEST_WAIT_MS);
+      },
+    };
+  }
+}

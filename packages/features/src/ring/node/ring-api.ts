@@ -1,0 +1,40 @@
+/** The public types of rings. */
+
+import type { Member } from "@hearsay/node/api/api";
+import type { TypedEmitter } from "@hearsay/node/api/emitter-api";
+import type { RequestOptions } from "../../requests/node/request-api.ts";
+
+export interface RingChange {
+  /** Names of the members that have entered the ring, and of those that are no longer in it. */
+  readonly added: readonly string[];
+  readonly removed: readonly string[];
+  /** The owner of a key before this change. Undefined if the ring was empty. */
+  previousOwner(key: string): Member | undefined;
+}
+
+export interface RingEventMap {
+  change: [change: RingChange];
+}
+
+/** The members among which keys are divided: those with the ring's tags that are alive or suspect, and have not drained it. */
+export interface Ring extends TypedEmitter<RingEventMap> {
+  /** Undefined if the ring is empty. */
+  owner(key: string): Member | undefined;
+  /** Up to `count` members: the owner first, then those that own the key after the earlier ones have gone. */
+  owners(key: string, count: number): Member[];
+  /**
+   * Runs a handler of the key's owner, at most once. The handler runs only on a member that regards itself as the owner.
+   * @throws NodeError NO_OWNER, and the errors of `HearsayNode.request`
+   */
+  request<R = unknown>(key: string, name: string, value?: unknown, options?: RequestOptions): Promise<R>;
+  /**
+   * Takes this process out of the ring for good. Resolves when every living member that has rings has confirmed that.
+   * @throws NodeError TIMED_OUT, ABORTED: the drain still spreads. TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
+   */
+  drain(options?: RequestOptions): Promise<void>;
+}
+
+export interface RingApi {
+  /** The ring of the members that have all of these tags. Equal tags give the same object. */
+  ring(tags?: Readonly<Record<string, string>>): Ring;
+}
