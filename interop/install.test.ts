@@ -80,6 +80,11 @@ describe("the tarball", () => {
   const folder = join(work, "tools");
   beforeAll(() => installIn(folder, tarball, ...tools.split(" ")), limitMs);
 
+  test("names the missing package when hearsay/socket.io is imported without Socket.IO", async () => {
+    const importing = run(folder, process.execPath, "--input-type=module", "-e", 'import "hearsay/socket.io"');
+    await expect(importing).rejects.toThrow("Cannot find package 'socket.io-adapter'");
+  });
+
   test("has nothing that publint or attw object to", async () => {
     expect(await run(folder, "npx", "publint", "--strict", "node_modules/hearsay")).toContain("All good!");
     expect(await run(folder, "npx", "attw", tarball, "--format", "ascii")).toContain("No problems found");

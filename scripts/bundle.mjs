@@ -15,6 +15,8 @@ const entries = join(root, "packages/hearsay/dist");
 /** The compiled file of an entry point, without its extension. @param {string} name */
 const entryOf = (name) => join(entries, name === "testing" ? "test-pool/index" : name);
 const dist = join(root, "dist");
+/** The optional peer dependency. Only `hearsay/socket.io` imports it. */
+const external = ["socket.io-adapter"];
 const comments = { legal: false, annotation: true, jsdoc: false };
 
 /**
@@ -55,10 +57,10 @@ const groups = [
 export async function bundle() {
   rmSync(dist, { recursive: true, force: true });
   const input = Object.fromEntries(
-    ["index", "client", "sim", "testing", "rate-limit", "bin"].map((name) => [name, `${entryOf(name)}.js`]),
+    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "bin"].map((name) => [name, `${entryOf(name)}.js`]),
   );
   const plugins = [workerAsText(await workerText())];
-  const build = await rolldown({ input, platform: "node", plugins });
+  const build = await rolldown({ input, platform: "node", external, plugins });
   const { output } = await build.write({
     dir: dist,
     comments,
@@ -148,7 +150,7 @@ async function declarations(name) {
     load: (id) => (id.endsWith("client-routes.d.ts") ? clientTypes() : undefined),
   };
   const plugins = [routeTypes, dts({ dtsInput: true, sourcemap: false })];
-  const build = await rolldown({ input, platform: "node", plugins });
+  const build = await rolldown({ input, platform: "node", external, plugins });
   const { output } = await build.generate({ codeSplitting: false });
   const types = output.find((file) => file.type === "chunk" && file.fileName.endsWith(".d.ts"));
   if (types?.type !== "chunk") throw new Error(`no declarations for ${name}`);

@@ -45,7 +45,7 @@ const leftOut = [
       "packages/experiments/src/{registry.test.ts,{data,membership,spread,strategies,zones}/**}",
       "packages/sim/src/*/{latency,phi-pool,examples,state-pool}.test.ts",
       "packages/features/src/**/{aggregate-pool,counter-newcomer,heartbeat-watch,swarm}.test.ts",
-      "packages/features/src/{requests/node/requests,ring/node/ring,rate-limit/node/stores}.test.ts",
+      "packages/features/src/{requests/node/requests,ring/node/ring,rate-limit/node/stores,socket-io/node/faults}.test.ts",
       "packages/hearsay/src/commands/plan.test.ts",
     ],
   },

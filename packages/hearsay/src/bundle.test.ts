@@ -25,6 +25,7 @@ test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["sim.js", ["content", "msgpack", "protocol", "registry", "settings", "sim"]],
   ["testing.js", ["msgpack", "node", "node-version", "protocol", "settings", "sim"]],
   ["rate-limit.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
+  ["socket.io.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
   ["bin.js", []],
   ["chunks/cli.js", ["settings"]],
   ["chunks/client.js", ["msgpack"]],

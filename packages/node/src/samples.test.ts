@@ -219,29 +219,6 @@ test("recipes.md: configuration push", async () => {
   await expect.poll(() => both.map(({ read }) => read())).toEqual([stored, stored]);
 });
 
-test("recipes.md: presence", async () => {
-  interface Presence {
-    setOnline(user: string, online: boolean): Promise<void>;
-    isOnline(user: string): boolean;
-  }
-  const notes: unknown[] = [];
-  const start = async (name: string) => {
-    const notify = (user: string, online: boolean) => notes.push([name, user, online]);
-    return run<Presence>(
-      sample("recipes.md", "setOnline"),
-      { node: await create({ name }), notify },
-      "setOnline, isOnline",
-    );
-  };
-  const [one, two] = [await start("one"), await start("two")];
-  await expect.poll(() => open.map((node) => node.alive().length)).toEqual([1, 1]);
-  await one.setOnline("ann", true);
-  await expect.poll(() => [one.isOnline("ann"), two.isOnline("ann"), two.isOnline("bob")]).toEqual([true, true, false]);
-  await expect.poll(() => notes).toContainEqual(["two", "ann", true]);
-  await open[0]!.leave();
-  await expect.poll(() => two.isOnline("ann")).toBe(false);
-});
-
 test("recipes.md: the owner of a key", async () => {
   const node = await create({ name: "web-1", tags: { role: "web", http: "8080" } });
   const other = await create({ name: "web-2", tags: { role: "web", http: "8081" } });

@@ -42,6 +42,7 @@ import { types } from "node:util";
  * | `ALREADY_OPEN` | this node takes part in the aggregate already, or has a handler with this name | |
  * | `TOO_MANY_AGGREGATES` | this node takes part in 256 aggregates, or in 8 over all zones | |
  * | `CHANNEL_FULL` | too many messages of this node wait for a subscriber, or it or its zone uses too many channels | publish fewer a second |
+ * | `MESSAGES_MISSED` | Socket.IO messages of another server were no longer kept when this server could receive them | the clients of this server lack them |
  * | `ROLLOUT` | the roll-out does not exist, or its phase does not allow the change | |
  * | `STATE_FILE` | `stateFile` or its log cannot be read, created or written | after the start: the change takes effect but is not saved |
  * | `ZONES_NOT_READY` | the keys of all zones cannot be changed: a zone cannot be reached, or the key is missing or in use in one | |
@@ -97,6 +98,7 @@ export type NodeErrorCode =
   | "ALREADY_OPEN"
   | "TOO_MANY_AGGREGATES"
   | "CHANNEL_FULL"
+  | "MESSAGES_MISSED"
   | "ROLLOUT"
   | "STATE_FILE"
   | "ZONES_NOT_READY"

@@ -1,0 +1,140 @@
+// @ts-check
+/**
+ * `hearsay/socket.io` beside `@socket.io/redis-adapter`. Each has three server processes with WebSocket clients, and their runs alternate.
+ * A client makes its server broadcast about 100 bytes to all clients. Needs `redis-server` and `npm run build`.
+ *
+ *   node bench/socket-io.mjs [--runs 5] [--ms 600] [--clients 2] [--isolate] [--encrypt] [--save]
+ */
+import { fork, spawn } from "node:child_process";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { Server } from "socket.io";
+import { io as connect } from "socket.io-client";
+import { load, median, save } from "./compare.mjs";
+
+const { values } = parseArgs({
+  options: {
+    runs: { type: "string", default: "5" },
+    ms: { type: "string", default: "600" },
+    clients: { type: "string", default: "2" },
+    isolate: { type: "boolean", default: false },
+    encrypt: { type: "boolean", default: false },
+    save: { type: "boolean", default: false },
+    serve: { type: "string" },
+    peer: { type: "string" },
+  },
+});
+const { isolate, encrypt, serve, peer } = values;
+const value = { user: 4711, action: "read", tags: ["a", "b"], text: "x".repeat(40) };
+const BURST = 50;
+
+async function listening(server = createServer()) {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return { server, port: /** @type {import("node:net").AddressInfo} */ (server.address()).port };
+}
+
+async function runServer() {
+  const { server, port } = await listening();
+  const io = new Server(server);
+  let gossip;
+  if (serve === "redis") {
+    const [{ createAdapter }, { createClient }] = [await import("@socket.io/redis-adapter"), await import("redis")];
+    const client = () =>
+      createClient({ url: `redis://${peer}` })
+        .on("error", () => {})
+        .connect();
+    io.adapter(createAdapter(await client(), await client()));
+  } else {
+    const [{ createAdapter }, { createNode }] = [await import("hearsay/socket.io"), await import("hearsay")];
+    const keys = encrypt ? [Buffer.alloc(32, 1)] : [];
+    const node = await createNode({ name: `s${port}`, bind: "127.0.0.1:0", seeds: peer ? [peer] : [], isolate, keys });
+    io.adapter(createAdapter(node));
+    gossip = `127.0.0.1:${node.port}`;
+  }
+  await io.of("/").adapter.init();
+  io.on("connection", (socket) => {
+    socket.on("say", (id, count) => {
+      for (let i = 0; i < count; i++) io.emit("said", id, value);
+    });
+    socket.on("fetch", async (done) => done((await io.fetchSockets()).length));
+  });
+  process.send?.({ port, gossip });
+  process.on("disconnect", () => process.exit());
+}
+
+/** @param {string} kind
+ *  @param {string} [address] of Redis */
+async function startServers(kind, address) {
+  const children = [];
+  /** @type {import("socket.io-client").Socket[]} */
+  const clients = [];
+  /** @type {Map<number, { left: number, resolve(value?: unknown): void }>} */
+  const open = new Map();
+  for (let i = 0; i < 3; i++) {
+    const flags = [...process.argv.slice(2), "--serve", kind, ...(address ? ["--peer", address] : [])];
+    const child = fork(fileURLToPath(import.meta.url), flags);
+    const [{ port, gossip }] = await once(child, "message");
+    address ??= gossip;
+    children.push(child);
+    for (let j = 0; j < Number(values.clients); j++) {
+      const client = connect(`http://127.0.0.1:${port}`, { transports: ["websocket"], forceNew: true });
+      await new Promise((resolve) => client.once("connect", () => resolve(0)));
+      client.on("said", (id) => {
+        const call = open.get(id);
+        if (!call) throw new Error(`${kind}: a broadcast has arrived twice`);
+        if (--call.left === 0 && open.delete(id)) call.resolve();
+      });
+      clients.push(client);
+    }
+  }
+  let lastId = 0;
+  const next = () => /** @type {import("socket.io-client").Socket} */ (clients[++lastId % clients.length]);
+  /** Resolves when all clients have all broadcasts. @param {number} count */
+  const say = (count) =>
+    new Promise((resolve) => {
+      next().emit("say", lastId, count);
+      open.set(lastId, { left: count * clients.length, resolve });
+    });
+  const fetch = () => next().emitWithAck("fetch");
+  for (const _ of clients) while ((await fetch()) < clients.length);
+  const ms = Number(values.ms);
+  const measure = async () => ({
+    us: (await load(() => say(1), 1, ms)).us,
+    rate: (await load(() => say(1), 64, ms)).rate,
+    burstRate: (await load(() => say(BURST), 6, ms)).rate * BURST,
+    fetchUs: (await load(fetch, 1, ms / 2)).us,
+  });
+  return { children, clients, measure };
+}
+
+async function compare() {
+  const { server, port } = await listening();
+  await once(server.close(), "close");
+  const store = spawn("redis-server", ["--bind", "127.0.0.1", "--port", `${port}`, "--save", ""], { stdio: "ignore" });
+  process.on("exit", () => store.kill()).on("SIGTERM", () => process.exit(1));
+  const [redis, hearsay] = await Promise.all([startServers("redis", `127.0.0.1:${port}`), startServers("hearsay")]);
+  const runs = [];
+  // The first two runs warm up.
+  for (let i = -2; i < Number(values.runs); i++)
+    runs.push({ redis: await redis.measure(), hearsay: await hearsay.measure() });
+  runs.splice(0, 2);
+  console.log("| | Redis adapter | Hearsay | ratio |\n| --- | ---: | ---: | ---: |");
+  for (const [field, title] of /** @type {const} */ ([
+    ["us", "median time from one client to all, µs"],
+    ["rate", "broadcasts a second, 64 under way"],
+    ["burstRate", `broadcasts a second, in bursts of ${BURST}`],
+    ["fetchUs", "median time of `fetchSockets` for a client, µs"],
+  ])) {
+    const ratio = median(runs.map((run) => run.hearsay[field] / run.redis[field])).toFixed(2);
+    const [other, own] = [median(runs.map((run) => run.redis[field])), median(runs.map((run) => run.hearsay[field]))];
+    console.log(`| ${title} | ${other} | ${own} | ${ratio} |`);
+  }
+  if (values.save) save("socket-io", { isolate, encrypt, clientsPerServer: Number(values.clients), runs });
+  for (const client of [...redis.clients, ...hearsay.clients]) client.close();
+  for (const child of [...redis.children, ...hearsay.children]) child.disconnect();
+  store.kill();
+}
+
+await (serve ? runServer() : compare());

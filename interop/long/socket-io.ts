@@ -1,0 +1,8 @@
+/** Socket.IO servers with six crashes, a rolling restart, and a pause in which the others declare the server failed. */
+import { test } from "vitest";
+import { runFaults } from "../socket-io-faults.ts";
+
+test("no broadcast is lost or doubled", async () => {
+  const { fetchMs, received } = await runFaults({ crashes: 6, pauseMs: 20_000 });
+  console.log(`${received} broadcasts received; fetchSockets resolved ${fetchMs.join(", ")} ms after a crash`);
+});

@@ -1,0 +1,178 @@
+/** Three Socket.IO servers with real clients, on nodes with real sockets. */
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { variants } from "@hearsay/node/testing/variants";
+import { createNode, type NodeOptions } from "hearsay";
+import { createAdapter } from "hearsay/socket.io";
+import { Server } from "socket.io";
+import { type Socket as Client, io as connect } from "socket.io-client";
+import { afterEach, describe, expect, test } from "vitest";
+import { closedAddress, loopback } from "../../../../../tests/loopback.ts";
+
+const cleanUps: (() => unknown)[] = [];
+const errors: unknown[] = [];
+afterEach(async () => {
+  for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp();
+  expect(errors.splice(0)).toEqual([]);
+});
+
+async function serve(options: NodeOptions, create = createNode) {
+  const node = await create({ bind: `${loopback}:0`, ...options });
+  const http = createServer();
+  const io = new Server(http, { adapter: createAdapter(node), cleanupEmptyChildNamespaces: true });
+  io.of("/").adapter.on("error", (error) => errors.push(error));
+  io.of(/^\/team-/).on("connection", (socket) => socket.on("disconnect", () => socket.nsp.emit("gone", node.name)));
+  cleanUps.push(() => io.close().then(() => node.close()));
+  await Promise.all([once(http.listen(0, loopback), "listening"), io.of("/").adapter.init()]);
+  const url = `http://${loopback}:${(http.address() as AddressInfo).port}`;
+  const open = async (nsp = "/") => {
+    const client: Client = connect(url + nsp, { transports: ["websocket"], forceNew: true, reconnection: false });
+    const heard: unknown[][] = [];
+    cleanUps.push(() => client.close());
+    client.onAny((...event) => heard.push(event.filter((part) => typeof part !== "function")));
+    client.on("who", (done) => done({ name: node.name, bytes: Buffer.from(node.name) }));
+    await new Promise<void>((resolve) => client.once("connect", resolve));
+    return { client, heard, socket: io.of(nsp).sockets.get(client.id!)! };
+  };
+  return { node, io, open, ...(await open()) };
+}
+
+const answerOf = (name: string) => ({ name, bytes: Buffer.from(name) });
+
+describe.each(variants.filter(({ missing }) => !missing))("$where", ({ isolate, create }) => {
+  async function start() {
+    const a = await serve({ name: "a", isolate }, create);
+    const seeds = [`${loopback}:${a.node.port}`];
+    const [b, c] = [
+      await serve({ name: "b", isolate, seeds }, create),
+      await serve({ name: "c", isolate, seeds }, create),
+    ];
+    const all = [a, b, c];
+    await expect.poll(() => Promise.all(all.map(({ io }) => io.of("/").adapter.serverCount()))).toEqual([3, 3, 3]);
+    /** The events of each client up to now. A broadcast with acknowledgements comes after the earlier ones of its server. */
+    const heard = async () => {
+      await a.io.timeout(60_000).emitWithAck("who");
+      return all.map(({ heard }) => heard.splice(0).slice(0, -1));
+    };
+    return { a, b, c, heard };
+  }
+
+  test("broadcasts reach all clients, rooms, or all but some, with bytes at any depth", async () => {
+    const { a, b, c, heard } = await start();
+    const value = { text: "\0é", list: [Buffer.from([1, 2]), { large: Buffer.alloc(100_000, 7) }] };
+    a.io.emit("all", value, 2);
+    expect(JSON.stringify(await heard())).toBe(JSON.stringify(Array(3).fill([["all", value, 2]])));
+    b.socket.join("room");
+    a.io.to("room").emit("room");
+    a.io.except("room").emit("except");
+    a.socket.broadcast.emit("others");
+    a.io.to(c.socket.id).emit("one");
+    a.io.local.emit("local");
+    expect((await heard()).map((events) => events.join())).toEqual([
+      "except,local",
+      "room,others",
+      "except,others,one",
+    ]);
+  });
+
+  test("joins, leaves, broadcasts and fetchSockets of one server keep their order", async () => {
+    const { a, heard } = await start();
+    const counts = [];
+    for (let i = 0; i < 50; i++) {
+      a.io.socketsJoin("room");
+      a.io.to("room").emit("in", i);
+      counts.push(a.io.in("room").fetchSockets());
+      a.io.socketsLeave("room");
+      a.io.to("room").emit("out", i);
+      counts.push(a.io.in("room").fetchSockets());
+    }
+    expect((await Promise.all(counts)).map(({ length }) => length)).toEqual(counts.map((_, i) => (i % 2 ? 0 : 3)));
+    expect(await heard()).toEqual(Array(3).fill(Array.from({ length: 50 }, (_, i) => ["in", i])));
+  });
+
+  test("local clients are served during the call", async () => {
+    const { a, heard } = await start();
+    a.io.emit("first");
+    a.socket.emit("second");
+    a.io.socketsJoin("room");
+    expect(a.socket.rooms).toContain("room");
+    expect((await heard())[0]).toEqual([["first"], ["second"]]);
+  });
+
+  test("acknowledgements come from the clients of all living servers", async () => {
+    const { a, b, c } = await start();
+    const names = (answers: { name: string }[]) => answers.toSorted((x, y) => x.name.localeCompare(y.name));
+    await b.open();
+    expect(names(await a.io.timeout(60_000).emitWithAck("who"))).toEqual(["a", "b", "b", "c"].map(answerOf));
+    expect(await a.io.local.timeout(60_000).emitWithAck("who")).toEqual([answerOf("a")]);
+    expect(await a.io.to("empty").timeout(60_000).emitWithAck("who")).toEqual([]);
+    c.client.off("who");
+    await expect(a.io.timeout(300).emitWithAck("who")).rejects.toThrow("timed out");
+    const asking = a.io.timeout(60_000).emitWithAck("who");
+    await expect.poll(() => c.heard.length).toBe(3);
+    await c.node.leave();
+    expect(names(await asking)).toEqual(["a", "b", "b"].map(answerOf));
+  });
+
+  test("fetchSockets gives remote sockets that can be used", async () => {
+    const { a, b, c } = await start();
+    b.socket.data = { user: "ann", picture: Buffer.from([1]) };
+    const [remote] = await a.io.in(b.socket.id).fetchSockets();
+    expect(remote).toMatchObject({ id: b.socket.id, data: b.socket.data, handshake: { url: b.socket.handshake.url } });
+    remote!.join("room");
+    expect(await remote!.timeout(60_000).emitWithAck("who")).toEqual(answerOf("b"));
+    expect(b.socket.rooms).toContain("room");
+    remote!.disconnect();
+    expect((await a.io.fetchSockets()).map(({ id }) => id)).toEqual([a.socket.id, c.socket.id]);
+    expect(await a.io.local.fetchSockets()).toHaveLength(1);
+  });
+
+  test("fetchSockets takes more than 4 MiB from one server", async () => {
+    const { a, b } = await start();
+    for (let i = 0; i < 1000; i++) {
+      const id = `copy-${i}`;
+      const copy = { id, handshake: {}, rooms: [], data: "x".repeat(5000), _onclose() {} };
+      b.io.of("/").sockets.set(id, copy as never);
+      b.io.of("/").adapter.addAll(id, new Set(["copies"]));
+    }
+    const sockets = await a.io.in("copies").timeout(60_000).fetchSockets();
+    expect(new Set(sockets.map(({ id }) => id)).size).toBe(1000);
+  });
+
+  test("a dynamic namespace works from its first client to its last one", async () => {
+    const { a, b } = await start();
+    const [one, two, elsewhere] = [await a.open("/team-1"), await b.open("/team-1"), await b.open("/team-2")];
+    expect(await one.socket.nsp.fetchSockets()).toHaveLength(2);
+    // Socket.IO closes the adapter before the handler of "disconnect" runs.
+    two.client.close();
+    await expect.poll(() => one.heard).toEqual([["gone", "b"]]);
+    expect([await one.socket.nsp.fetchSockets(), elsewhere.heard]).toEqual([[one.socket], []]);
+    await b.open("/team-1");
+    expect(await one.socket.nsp.timeout(60_000).emitWithAck("who")).toHaveLength(2);
+  });
+});
+
+test("a server that has not joined its pool serves its clients, and does not take itself for the only one", async () => {
+  const a = await serve({ name: "a", seeds: [await closedAddress()] });
+  a.io.emit("here");
+  await expect.poll(() => a.heard).toEqual([["here"]]);
+  await expect(a.io.timeout(50).fetchSockets()).rejects.toThrow("the node has not joined its pool");
+  const asking = a.io.timeout(60_000).fetchSockets();
+  const b = await serve({ name: "b" });
+  await a.node.join([`${loopback}:${b.node.port}`]);
+  expect(await asking).toContain(a.socket);
+});
+
+test("the samples of docs/socket-io.md", async () => {
+  const page = readFileSync(new URL("../../../../../docs/socket-io.md", import.meta.url), "utf8");
+  const samples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text!.replace(/^import .*/gm, ""));
+  const a = await serve({ name: "a" });
+  const node = await createNode({ name: "b", bind: `${loopback}:0`, seeds: [`${loopback}:${a.node.port}`] });
+  const io = new Server(createServer());
+  cleanUps.push(() => io.close().then(() => node.close()));
+  const run = new Function("io", "createNode", "createAdapter", `return (async () => { ${samples.join("")} })()`);
+  await run(io, () => node, createAdapter);
+  expect(await io.fetchSockets()).toMatchObject([{ id: a.socket.id }]);
+});
