@@ -28,6 +28,7 @@ export class Recorder implements Extension {
   }
 
   onDisconnect(name: string, cause: string, at: number) {
+    this.isInUse = false;
     this.disconnects.push({ name, cause, at });
   }
 }

@@ -46,6 +46,29 @@ describe("a connection", () => {
     expect(tableOf(a).isOpen("b")).toBe(true);
   });
 
+  test("is opened again by the side that still uses it, so that it learns of the peer's end", () => {
+    const { pool, world, a, b } = start();
+    recorderOf(a).isInUse = true;
+    pool.send(a, b, 1);
+    world.run(2.5 * connectionLimits.idleMs);
+    world.crash(b);
+    world.run(5);
+    expect([tableOf(a).counters.opened, causesAt(a)]).toEqual([3, ["lost"]]);
+  });
+
+  test("has an id that no stream of Serf has", () => {
+    const { pool, world, a, b } = start();
+    pool.send(a, b, 1);
+    const ids = new Set<number>();
+    world.runUntil(() => b.machine.connections !== undefined, 10);
+    for (const table of [tableOf(a), tableOf(b)]) {
+      const handle = table.handleBytes.bind(table);
+      table.handleBytes = (id, bytes, now) => ids.add(Math.sign(id)) && handle(id, bytes, now);
+    }
+    world.run(2000);
+    expect([...ids]).toEqual([-1]);
+  });
+
   test.each([0, 0.1, 0.3, 0.5, 0.8, 1.2, 2])("is one if both members dial, %f ms apart", (ms) => {
     for (const swap of [false, true]) {
       const { pool, world, a, b } = start();
@@ -62,7 +85,6 @@ describe("a connection", () => {
   test("loses no frame that meets its idle close", () => {
     for (let ms = -2; ms < 4; ms += 0.25) {
       const { pool, world, a, b } = start();
-      recorderOf(b).isInUse = true;
       pool.send(a, b, 1);
       world.runUntil(() => idsAt(b).length > 0, 100);
       world.run(connectionLimits.idleMs - 1 + ms);
@@ -142,6 +164,21 @@ describe("a loss is reported", () => {
     expect(causesAt(a)).toEqual(["lost"]);
   });
 
+  test("when the peer falls silent while this node's socket is full", () => {
+    const { pool, world, a, b } = start(5);
+    pool.send(a, b, 1);
+    world.run(2000);
+    world.network.cut(a, b);
+    pool.send(a, b, 2, 4_000_000);
+    pool.send(b, a, 3);
+    world.run(100);
+    world.network.cut(b, a);
+    world.crash(b, { host: true });
+    tableOf(a).onPeer = () => {};
+    world.run(connectionLimits.silenceMs + 1500);
+    expect([idsAt(a), causesAt(a)]).toEqual([[3], ["lost"]]);
+  });
+
   test("not after a pause of the sender", () => {
     const { pool, world, a, b } = start(2, { config: { suspicionMult: 100 } });
     pool.send(a, b, 1);
@@ -173,6 +210,18 @@ describe("limits", () => {
     world.runUntil(() => (most = Math.max(most, tableOf(a).size)) < 0, 1000, 5);
     expect(most).toBe(connectionLimits.connections);
     expect([others.filter((node) => idsAt(node).length !== 1).length, causesAt(a)]).toEqual([0, []]);
+  });
+
+  test("a connection takes nothing before its confirmation", () => {
+    const { pool, world, a, b } = start();
+    pool.send(a, b, 1);
+    world.runUntil(() => b.machine.connections !== undefined, 10);
+    const table = tableOf(b);
+    const handle = table.handleBytes.bind(table);
+    // A batch that announces a frame of 4 MiB.
+    table.handleBytes = (id, _, now) => handle(id, Uint8Array.of(0, 0, 0, 4, 1, 64, 0, 0), now);
+    world.run(10);
+    expect([dropsOf(b)["extension-malformed"], table.size]).toEqual([1, 0]);
   });
 
   test("a malformed frame is counted, and ends the connection", () => {

@@ -87,6 +87,8 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   #dials = 0;
   #incomingBytes = 0;
   #wakeAt = never;
+  /** After a vain search for an idle connection, the time of the next one. */
+  #searchAt = 0;
 
   constructor(scope: TableHost) {
     this.#scope = scope;
@@ -164,7 +166,8 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     const pair = this.#pair(from.name);
     this.#endHandshake(pair);
     const nonce = scope.randomBytes(nonceBytes);
-    pair.accepted = this.#addLink(scope.streams.nextAccepted++, from, nonce, hello.nonce);
+    pair.accepted = this.#addLink(scope.streams.newId(), from, nonce, hello.nonce);
+    pair.accepted.isConfirmed = false;
     pair.acceptedUntil = this.#wake(scope.now + connectionLimits.openMs);
     return { bytes: scope.streams.reply(source, handshake.welcome(nonce, hello.nonce)), keep: pair.accepted.id };
   }
@@ -216,7 +219,9 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
         this.#scope.drop(result, source);
         this.#onEnd(link);
       } else if (link === pair.link) {
-        pair.silentAt = never;
+        // No further write would set the time limit again.
+        if (!link.isFull && !link.isClosing) pair.silentAt = never;
+        else this.#expectAnswer(pair, now);
         if (result && pair.answerAt === never) pair.answerAt = this.#wake(now + answerMs);
         if (link.isDone) this.#finish(pair);
         else if (link.isClosing) this.#wantWrite(pair);
@@ -241,7 +246,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
 
   #connect(pair: Pair): void {
     const scope = this.#scope;
-    if (pair.link || pair.queue.bytes === 0) return;
+    if (pair.link || (pair.queue.bytes === 0 && !this.#isUsed(pair))) return;
     if (pair.giveUpAt === never) pair.giveUpAt = this.#wake(scope.now + connectionLimits.openMs);
     if (pair.dial || pair.accepted || pair.dialAt !== never) return;
     if (!this.#makeRoom()) {
@@ -291,6 +296,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       return false;
     // The peer has given up the earlier connection, or has restarted.
     if (pair.link) this.#lose(pair, "lost");
+    link.isConfirmed = true;
     pair.accepted = undefined;
     pair.acceptedUntil = never;
     this.#open(pair, link);
@@ -312,11 +318,14 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
 
   /** Returns whether one more connection is allowed now. */
   #makeRoom(): boolean {
-    if (this.size < connectionLimits.crowded) return true;
-    let oldest: Pair | undefined;
-    for (const pair of this.#pairs.values())
-      if (pair.usedAt < (oldest?.usedAt ?? never) && this.#isIdle(pair)) oldest = pair;
-    if (oldest) this.#retire(oldest);
+    const { now } = this.#scope;
+    if (this.size >= connectionLimits.crowded && now >= this.#searchAt) {
+      let oldest: Pair | undefined;
+      for (const pair of this.#pairs.values())
+        if (pair.usedAt < (oldest?.usedAt ?? never) && this.#isIdle(pair)) oldest = pair;
+      if (oldest) this.#retire(oldest);
+      else this.#searchAt = now + retryMs / 2;
+    }
     return this.size < connectionLimits.connections;
   }
 
@@ -339,15 +348,17 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       link.isFull = !out.write(link.id, length);
       this.counters.bytesSent += length;
       pair.answerAt = never;
-      if (end > 0 && pair.silentAt === never) {
-        pair.silentAt = this.#wake(now + connectionLimits.silenceMs);
-        pair.isOverdue = false;
-      }
+      if (end > 0 && pair.silentAt === never) this.#expectAnswer(pair, now);
     }
     this.counters.queuedBytes -= before - queue.bytes;
     if (link.isDone) this.#finish(pair);
     // The rest of the queue follows in the next turn, with the frames that extensions have held back.
     else if (before > batchBytes / 4 && !link.isFull && !link.isClosing) this.#wantWrite(pair);
+  }
+
+  #expectAnswer(pair: Pair, now: number): void {
+    pair.silentAt = this.#wake(now + connectionLimits.silenceMs);
+    pair.isOverdue = false;
   }
 
   // Timers and ends
@@ -370,15 +381,19 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     if (now >= pair.usedAt + connectionLimits.idleMs) {
       pair.usedAt = now;
       if (this.#isIdle(pair)) this.#retire(pair);
-      else if (!pair.link && !pair.accepted && pair.queue.bytes === 0) return void this.#pairs.delete(pair.name);
+      else if (!pair.link && !pair.accepted && pair.giveUpAt === never) return void this.#pairs.delete(pair.name);
     }
     this.#wake(
       Math.min(pair.acceptedUntil, pair.giveUpAt, pair.dialAt, pair.silentAt, pair.usedAt + connectionLimits.idleMs),
     );
   }
 
-  #isIdle({ name, queue }: Pair): boolean {
-    return this.isOpen(name) && queue.bytes === 0 && !this.#scope.extensions.some((one) => one.usesConnection?.(name));
+  #isIdle(pair: Pair): boolean {
+    return pair.link?.isClosing === false && pair.queue.bytes === 0 && !this.#isUsed(pair);
+  }
+
+  #isUsed({ name }: Pair): boolean {
+    return this.#scope.extensions.some((one) => one.usesConnection?.(name));
   }
 
   #retire(pair: Pair): void {

@@ -22,9 +22,13 @@ export class ZoneStreams {
     this.#sealer = sealer;
   }
 
+  newId(): number {
+    return --this.#lastId;
+  }
+
   open(stream: Stream): number {
     const { to, timeoutMs, kind = "user" } = stream;
-    const id = --this.#lastId;
+    const id = this.newId();
     this.#open.set(id, stream);
     this.requests.push({ id, kind, to, timeoutMs, reply: stream.onEnd !== undefined });
     return id;

@@ -36,7 +36,7 @@ export interface Connections {
   /**
    * Queues a frame, and connects if necessary, also during a backoff. The frames of one turn of the event loop are written together.
    * @param parts the frame is their concatenation. The list and the bytes must not change until the frame is sent or dropped
-   * @returns undefined if nothing was queued: the peer has no connections, or a limit of queued bytes or of connections is reached
+   * @returns undefined if nothing was queued: the peer has no connections, or a limit of queued bytes is reached
    */
   send(to: string, parts: readonly Uint8Array[]): Frame | undefined;
   /** Bytes of frames for this peer that are not written yet. At most 16 MiB; a sender of much data stays below 1 MiB or so. */

@@ -50,6 +50,8 @@ export class Link {
   readonly peerNonce: Uint8Array;
   /** The content of the confirmation, until it is written. */
   confirm: Uint8Array | undefined;
+  /** False while this node waits for the peer's confirmation, and takes no other item. */
+  isConfirmed = true;
   /** The socket takes no more bytes for now. */
   isFull = false;
   /** One side has begun to close the connection. */
@@ -187,7 +189,7 @@ export class Link {
       const length = lengthAt(items, at);
       const size = kind === Item.large ? 0 : length;
       at += headBytes + size;
-      if (at > items.length) return "extension-malformed";
+      if (at > items.length || (!this.isConfirmed && kind !== Item.confirm)) return "extension-malformed";
       if (kind === Item.large) {
         if (this.#large || length > maxFrameBytes) return "stream-too-large";
         if (!this.#host.reserve(length)) return "queue-full";

@@ -16,6 +16,7 @@ export class End<M extends Machine<E>, E> {
   readonly node: SimNode<M, E>;
   readonly id: number;
   peer!: End<M, E>;
+  hasDialled = false;
   readonly #host: StreamsHost<M, E>;
   readonly #generation: number;
   /** Written chunks that the peer has not read; undefined stands for the end of the stream. */
@@ -126,6 +127,7 @@ export class KeptConnection<M extends Machine<E>, E> extends Connection<M, E> {
   constructor(host: StreamsHost<M, E>, from: SimNode<M, E>, request: StreamRequest, onEnd: (end: End<M, E>) => void) {
     super(host, from, request);
     this.#dialling = new End(host, from, request.id);
+    this.#dialling.hasDialled = true;
     this.#onEnd = onEnd;
   }
 

@@ -106,9 +106,8 @@ export class Streams<M extends Machine<E>, E> {
   reset(node: SimNode<M, E>, way: "into" | "from"): void {
     const streams = way === "into" ? this.#accepted : this.#opened;
     for (const stream of streams.get(node.index) ?? []) stream.endByPeer();
-    // The side that has dialled has the negative id.
     for (const end of this.#endsOf(node))
-      if (end.id < 0 === (way === "from")) for (const side of [end, end.peer]) side.reset();
+      if (end.hasDialled === (way === "from")) for (const side of [end, end.peer]) side.reset();
   }
 
   /** The host has another address: nothing more arrives on its open streams. */

@@ -173,7 +173,7 @@ export class NodeRequests {
       else Job.stop(this.#jobs.get(notice[1]), new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
     }
     // A request that arrives together with its cancellation, as after a pause, runs no handler.
-    for (const notice of notices) if (notice[0] === "run") void this.#run(notice);
+    for (const notice of notices) if (notice[0] === "run") this.#run(notice);
   }
 
   #settle([, number, value, outcome]: Notice & { 0: "end" }): void {
@@ -193,13 +193,26 @@ export class NodeRequests {
     }
   }
 
-  async #run([, key, value, , name]: Notice & { 0: "run" }): Promise<void> {
+  /** Synchronous, because a suspended function would keep `value`, which is a view of a much larger buffer. */
+  #run([, key, value, , name]: Notice & { 0: "run" }): void {
     const handler = this.handlers.get(name);
     const job = this.#jobs.get(key)!;
+    if (!handler || Job.isStopped(job)) {
+      this.#jobs.delete(key);
+      this.#submit(["answer", key, emptyBytes, "no-handler"]);
+      return;
+    }
+    this.#counts.handled++;
     try {
-      if (!handler || Job.isStopped(job)) return this.#submit(["answer", key, emptyBytes, "no-handler"]);
-      this.#counts.handled++;
-      this.#submit(["answer", key, encodeLimited(await handler(decodeValue(value), job)), "replied"]);
+      void this.#reply(key, handler(decodeValue(value), job));
+    } catch (error) {
+      void this.#reply(key, Promise.reject(error));
+    }
+  }
+
+  async #reply(key: string, reply: unknown): Promise<void> {
+    try {
+      this.#submit(["answer", key, encodeLimited(await reply), "replied"]);
     } catch (error) {
       this.#submit(["answer", key, encodeLimited(describeThrown(error)), "threw"]);
     } finally {

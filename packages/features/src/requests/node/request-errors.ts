@@ -17,7 +17,7 @@ export const failures: Readonly<Record<Exclude<Outcome, "replied">, readonly [No
   unreachable: ["UNREACHABLE", "the member cannot be reached by TCP on its gossip port"],
   "no-handler": ["NO_HANDLER", "the member has no handler with this name"],
   overloaded: ["OVERLOADED", "too many handlers of the member are running; try again later"],
-  full: ["OVERLOADED", "this node has too many open requests, unsent bytes or connections; try again later"],
+  full: ["OVERLOADED", "this node has too many open requests or unsent bytes; try again later"],
   threw: ["HANDLER_FAILED", "the handler threw"],
   lost: ["REPLY_LOST", "the connection has ended; the handler may have run"],
   "reply-dropped": ["REPLY_LOST", "the handler has run, but too many replies of the member wait to be sent"],

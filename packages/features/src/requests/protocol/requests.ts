@@ -60,6 +60,8 @@ export class Requests implements Extension {
   readonly #jobs = new Map<string, Job>();
   /** Replies that wait because their connection's queue is full. */
   readonly #replies = new Map<Job, readonly Uint8Array[]>();
+  /** Number of calls and wanted jobs by member. */
+  readonly #uses = new Map<string, number>();
   #toSelf: Message[] = [];
   #notices: Notice[] = [];
   #heldBytes = 0;
@@ -108,9 +110,7 @@ export class Requests implements Extension {
   }
 
   usesConnection(name: string): boolean {
-    for (const { from, isWanted } of this.#jobs.values()) if (from === name && isWanted) return true;
-    for (const { to } of this.#calls.values()) if (to === name) return true;
-    return false;
+    return this.#uses.has(name);
   }
 
   nextDeadline(): number {
@@ -138,6 +138,7 @@ export class Requests implements Extension {
     if (frame) {
       const deadline = now + timeoutMs;
       this.#calls.set(number, { to, deadline, frame, isLarge: head.length + value.length > smallFrameBytes });
+      this.#use(to, 1);
       this.#deadline = Math.min(this.#deadline, deadline);
     } else this.#end(number, refusal ?? "full");
   }
@@ -162,6 +163,8 @@ export class Requests implements Extension {
   }
 
   #end(number: number, outcome: Outcome, value: Uint8Array = emptyBytes): void {
+    const call = this.#calls.get(number);
+    if (call) this.#use(call.to, -1);
     this.#calls.delete(number);
     this.#notify(["end", number, value, outcome]);
   }
@@ -182,6 +185,7 @@ export class Requests implements Extension {
     }
     const job = { key, from, id, deadline: now + timeoutMs, bytes: value.length, isWanted: true };
     this.#jobs.set(job.key, job);
+    this.#use(from, 1);
     this.#heldBytes += job.bytes;
     this.#deadline = Math.min(this.#deadline, job.deadline);
     this.#notify(["run", job.key, value, from, name]);
@@ -203,14 +207,22 @@ export class Requests implements Extension {
   #stop(job: Job | undefined, cause: (Notice & { 0: "stop" })[3]): void {
     if (!job?.isWanted) return;
     job.isWanted = false;
+    this.#use(job.from, -1);
     if (this.#replies.has(job)) this.#release(job);
     else this.#notify(["stop", job.key, emptyBytes, cause]);
   }
 
   #release(job: Job): void {
+    if (job.isWanted) this.#use(job.from, -1);
     this.#jobs.delete(job.key);
     this.#replies.delete(job);
     this.#heldBytes -= job.bytes;
+  }
+
+  #use(name: string, change: 1 | -1): void {
+    const count = (this.#uses.get(name) ?? 0) + change;
+    if (count > 0) this.#uses.set(name, count);
+    else this.#uses.delete(name);
   }
 
   /** A frame to this node waits for the end of the turn, so that a loop of such requests does not starve the event loop. */
