@@ -18,25 +18,28 @@ export class RequestService implements Service {
     this.submit(runs.map(([, job]) => ["answer", job, new Uint8Array(0), "no-handler"]));
   };
   readonly #host: Host;
+  readonly #machine: Requests;
   readonly #stopped = new AbortController();
 
   constructor(host: Host) {
     this.#host = host;
+    this.#machine = host.scope.find(Requests)!;
   }
 
   submit(commands: readonly Command[]): void {
     if (this.#stopped.signal.aborted) return;
+    if (this.#machine.deferred?.push(commands)) return;
     this.#host.scope.run(Requests, (machine, now) => {
       for (const command of commands) machine.carryOut(command, now);
     });
   }
 
   onEvent({ type }: ExtensionEvent): void {
-    if (type === "requests") this.onNotices(this.#host.scope.find(Requests)!.takeNotices());
+    if (type === "requests") this.onNotices(this.#machine.takeNotices());
   }
 
   async handOver(): Promise<void> {
-    const machine = this.#host.scope.find(Requests)!;
+    const machine = this.#machine;
     const { time } = this.#host.platform.scheduler;
     const { signal } = this.#stopped;
     machine.isLeaving = true;

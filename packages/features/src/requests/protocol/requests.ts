@@ -52,6 +52,8 @@ export class Requests implements Extension {
   readonly frameTypes = [requestMessageType];
   /** From now on the node takes no requests. */
   isLeaving = false;
+  /** Set while a turn is due after notices. Commands that are added here need no drain of their own. */
+  deferred: (readonly Command[])[] | undefined;
   readonly #scope: ZoneScope;
   /** A request's id is this plus its call's number. Random, so that a reply to an earlier process matches no call. */
   readonly #firstId: number;
@@ -73,7 +75,7 @@ export class Requests implements Extension {
   }
 
   get isBusy(): boolean {
-    return this.#calls.size + this.#jobs.size > 0;
+    return this.#calls.size + this.#jobs.size + (this.deferred?.length ?? 0) > 0;
   }
 
   /** The new notices. The event `requests` announces them. */
@@ -96,6 +98,9 @@ export class Requests implements Extension {
   }
 
   onTurn(now: number): void {
+    const { deferred = [] } = this;
+    this.deferred = undefined;
+    for (const commands of deferred) for (const command of commands) this.carryOut(command, now);
     for (const [job, parts] of this.#replies) if (this.#send(job.from, parts)) this.#release(job);
     if (this.#toSelf.length === 0) return;
     const messages = this.#toSelf;
@@ -145,7 +150,7 @@ export class Requests implements Extension {
 
   #refusal(to: string): Outcome | undefined {
     const { name, connections, serf } = this.#scope;
-    if (to === name || connections?.supports(to)) return this.#calls.size < MAX_OPEN ? undefined : "full";
+    if (to === name || connections.supports(to)) return this.#calls.size < MAX_OPEN ? undefined : "full";
     const status = serf.member(to)?.status;
     if (status === undefined) return "unknown";
     return status === "alive" ? "old" : "gone";
@@ -228,13 +233,16 @@ export class Requests implements Extension {
   /** A frame to this node waits for the end of the turn, so that a loop of such requests does not starve the event loop. */
   #send(to: string, parts: readonly Uint8Array[]): Frame | undefined {
     const { name, connections } = this.#scope;
-    if (to !== name) return connections?.send(to, parts);
+    if (to !== name) return connections.send(to, parts);
     this.#toSelf.push({ ...readMessage(parts[0]!)!, value: parts[1]! });
-    connections?.requestTurn();
+    connections.requestTurn();
     return ownFrame;
   }
 
   #notify(notice: Notice): void {
-    if (this.#notices.push(notice) === 1) this.#scope.emit({ type: "requests" });
+    if (this.#notices.push(notice) > 1) return;
+    this.#scope.emit({ type: "requests" });
+    this.deferred ??= [];
+    this.#scope.connections.requestTurn();
   }
 }
