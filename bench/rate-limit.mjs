@@ -4,7 +4,7 @@
  * a Redis of this run. With `--memory`: the heap of three members under 100,000 new clients a minute, for ten minutes of virtual time.
  * Needs `npm run build`.
  *
- *   node bench/rate-limit.mjs [--runs 5] [--ms 1000] [--redis /path/redis-server] [--save]
+ *   node bench/rate-limit.mjs [--runs 5] [--ms 1400] [--redis /path/redis-server] [--save]
  *   node --expose-gc bench/rate-limit.mjs --memory [--save]
  */
 import { fork, spawn } from "node:child_process";
@@ -20,7 +20,7 @@ import { load, median, save } from "./compare.mjs";
 const { values } = parseArgs({
   options: {
     runs: { type: "string", default: "5" },
-    ms: { type: "string", default: "1000" },
+    ms: { type: "string", default: "1400" },
     redis: { type: "string", default: "redis-server" },
     memory: { type: "boolean", default: false },
     save: { type: "boolean", default: false },
@@ -39,6 +39,7 @@ async function serve(/** @type {{ name: string, seed: string, redisPort: number 
   const { RedisStore } = await import("rate-limit-redis");
   const { createClient } = await import("redis");
   const redis = await createClient({ socket: { host: "127.0.0.1", port: redisPort } }).connect();
+  redis.on("error", () => process.exit(1));
   const node = await createNode({ name, bind: "127.0.0.1:0", seeds: [seed], tags });
   const stores = {
     redis: new RedisStore({ sendCommand: (...args) => redis.sendCommand(args) }),
@@ -49,6 +50,7 @@ async function serve(/** @type {{ name: string, seed: string, redisPort: number 
     const server = express()
       .use(limit, (_, response) => response.end("ok"))
       .listen(0, "127.0.0.1");
+    server.keepAliveTimeout = 60_000;
     await once(server, "listening");
     return portOf(server);
   });
@@ -90,9 +92,9 @@ async function speed() {
   const rateOf = async (/** @type {number} */ store) =>
     (await load(() => ask(store, ++count % 10_000, count), 64, Number(values.ms))).rate;
   const runs = [];
-  // The first two runs warm up.
-  for (let i = -2; i < Number(values.runs); i++) runs.push({ redis: await rateOf(0), hearsay: await rateOf(1) });
-  runs.splice(0, 2);
+  // The first four runs warm up.
+  for (let i = -4; i < Number(values.runs); i++) runs.push({ redis: await rateOf(0), hearsay: await rateOf(1) });
+  runs.splice(0, 4);
   const statuses = await Promise.all(Array.from({ length: 600 }, (_, i) => ask(1, "one", i)));
   for (const server of servers) server.send("fallbacks");
   const result = {
