@@ -3,7 +3,7 @@
  * `hearsay/socket.io` beside `@socket.io/redis-adapter`. Each has three server processes with WebSocket clients, and their runs alternate.
  * A client makes its server broadcast about 100 bytes to all clients. Needs `redis-server` and `npm run build`.
  *
- *   node bench/socket-io.mjs [--runs 5] [--ms 600] [--clients 2] [--isolate] [--encrypt] [--save]
+ *   node bench/socket-io.mjs [--runs 5] [--ms 400] [--clients 2] [--isolate] [--encrypt] [--save]
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -17,7 +17,7 @@ import { load, median, save } from "./compare.mjs";
 const { values } = parseArgs({
   options: {
     runs: { type: "string", default: "5" },
-    ms: { type: "string", default: "600" },
+    ms: { type: "string", default: "400" },
     clients: { type: "string", default: "2" },
     isolate: { type: "boolean", default: false },
     encrypt: { type: "boolean", default: false },
@@ -99,6 +99,8 @@ async function startServers(kind, address) {
     });
   const fetch = () => next().emitWithAck("fetch");
   for (const _ of clients) while ((await fetch()) < clients.length);
+  // The compiler needs some thousand calls to optimise the servers.
+  const warmUp = async () => [await load(() => say(1), 3, 5000), await load(fetch, 3, 1500)];
   const ms = Number(values.ms);
   const measure = async () => ({
     us: (await load(() => say(1), 1, ms)).us,
@@ -106,7 +108,7 @@ async function startServers(kind, address) {
     burstRate: (await load(() => say(BURST), 6, ms)).rate * BURST,
     fetchUs: (await load(fetch, 1, ms / 2)).us,
   });
-  return { children, clients, measure };
+  return { children, clients, warmUp, measure };
 }
 
 async function compare() {
@@ -116,10 +118,11 @@ async function compare() {
   process.on("exit", () => store.kill()).on("SIGTERM", () => process.exit(1));
   const [redis, hearsay] = await Promise.all([startServers("redis", `127.0.0.1:${port}`), startServers("hearsay")]);
   const runs = [];
-  // The first two runs warm up.
-  for (let i = -2; i < Number(values.runs); i++)
+  for (const servers of [redis, hearsay]) await servers.warmUp();
+  // The first run warms up, too.
+  for (let i = -1; i < Number(values.runs); i++)
     runs.push({ redis: await redis.measure(), hearsay: await hearsay.measure() });
-  runs.splice(0, 2);
+  runs.shift();
   console.log("| | Redis adapter | Hearsay | ratio |\n| --- | ---: | ---: | ---: |");
   for (const [field, title] of /** @type {const} */ ([
     ["us", "median time from one client to all, µs"],
