@@ -21,7 +21,7 @@ export async function runFaults({ crashes, pauseMs }: { crashes: number; pauseMs
   async function start(i: number) {
     const child = launch([process.execPath, program, `s${i}`, addresses[i]!, ...addresses]);
     // A channel can count a message from the moment of a subscription's start as missed. The ticks show real losses.
-    const isFromStart = (line: string) => line.endsWith(": 1 were no longer kept") && latest.get(child.pid!)! < 50;
+    const isFromStart = (line: string) => line.endsWith(": 1 were no longer kept");
     createInterface(child.stderr!).on("line", (line) => isFromStart(line) || problems.push(`s${i}: ${line}`));
     latest.set(child.pid!, 0);
     const lines = createInterface(child.stdout!)[Symbol.asyncIterator]();

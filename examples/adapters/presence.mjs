@@ -15,12 +15,13 @@ export function createPresence(node, onChange) {
     else online.delete(user);
     onChange(user, isOnline);
   }
-  function reviewMember({ name }) {
+  function reviewMember(name) {
     for (const { key } of node.state.of(name).entries(prefix)) review(key);
   }
   node.on("state-change", ({ key }) => key.startsWith(prefix) && review(key));
-  for (const event of ["member-join", "member-leave", "member-failed"]) node.on(event, reviewMember);
-  node.members().forEach(reviewMember);
+  // Unlike member events, a ring also reports members that flap.
+  node.ring({}).on("change", ({ added, removed }) => [...added, ...removed].forEach(reviewMember));
+  for (const { name } of node.members()) reviewMember(name);
 
   async function count(user, change) {
     const open = (connections.get(user) ?? 0) + change;

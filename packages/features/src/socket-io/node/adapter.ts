@@ -8,9 +8,7 @@ import { Adapter, ClusterAdapter, MessageType } from "socket.io-adapter";
 import { type Message, type ServerNode, Servers } from "./servers.ts";
 
 /** Socket.IO's time limit for a question to all servers: ms. */
-const DEFAULT_TIMEOUT_MS = 5000;
-/** Most sockets in one part of an answer. A part may have 4 MiB. */
-const PART_SOCKETS = 256;
+const TIMEOUT_MS = 5000;
 /** The methods of `ClusterAdapter` would serve the local clients after the publish. */
 const local = Adapter.prototype;
 
@@ -93,13 +91,20 @@ class HearsayAdapter extends ClusterAdapter {
   protected override doPublish = (message: ClusterMessage) => this.#servers.publish(message).then(() => "");
 
   protected override async doPublishResponse(to: string, { type, data }: ClusterResponse): Promise<void> {
-    const answer = (items: unknown[], total?: number) =>
-      this.#servers.answer(to, { id: +data.requestId, items, total });
+    const [id, servers] = [Number(data.requestId), this.#servers];
+    const answer = (items: unknown[], total?: number) => servers.answer(to, { id, items, total });
     if (type === MessageType.BROADCAST_CLIENT_COUNT) return answer([], data.clientCount);
     if (type === MessageType.BROADCAST_ACK) return answer([data.packet]);
     if (type === MessageType.SERVER_SIDE_EMIT_RESPONSE) return answer([data.packet], 1);
-    for (let at = 0; at === 0 || at < data.sockets.length; at += PART_SOCKETS)
-      await answer(data.sockets.slice(at, at + PART_SOCKETS), data.sockets.length);
+    // A part that is too large or too deep is halved. A client chooses its `auth`, which must not fail the whole call.
+    const send = (items: { handshake: object }[], total = data.sockets.length): Promise<void> =>
+      servers.answer(to, { id, items, total }, async (error) => {
+        const half = items.length >> 1;
+        if (half > 0) return send(items.slice(0, half)).then(() => send(items.slice(half)));
+        servers.report(`a socket is sent to ${to} without handshake.auth`, error);
+        await answer([{ ...items[0], handshake: { ...items[0]!.handshake, auth: {} } }], total);
+      });
+    return send(data.sockets as { handshake: object }[]);
   }
 
   /** With `onItem`, the message is a question. */
@@ -108,8 +113,7 @@ class HearsayAdapter extends ClusterAdapter {
     if (flags?.local) return Promise.resolve();
     const opts = { rooms: [...rooms], except: [...except], flags };
     const message = { type, nsp: this.nsp.name, data: { opts, ...data } };
-    if (!onItem) return this.#servers.publish(message);
-    return this.#servers.ask(message, flags?.timeout || DEFAULT_TIMEOUT_MS, onItem);
+    return onItem ? this.#servers.ask(message, flags?.timeout || TIMEOUT_MS, onItem) : this.#servers.publish(message);
   }
 
   readonly #receive = (uid: string, { type, nsp, data, ids }: Message) => {

@@ -141,6 +141,16 @@ describe.each(variants.filter(({ missing }) => !missing))("$where", ({ isolate, 
     expect(new Set(sockets.map(({ id }) => id)).size).toBe(1000);
   });
 
+  test("a client's auth that cannot be sent does not fail fetchSockets", async () => {
+    const { a, b } = await start();
+    const { socket } = await b.open();
+    b.socket.handshake.auth = { token: "kept" };
+    socket.handshake.auth = JSON.parse(`${'{"a":'.repeat(600)}1${"}".repeat(600)}`);
+    const sockets = await a.io.in([b.socket.id, socket.id]).fetchSockets();
+    expect(sockets.map(({ handshake }) => handshake.auth)).toEqual([{ token: "kept" }, {}]);
+    expect(errors.splice(0)).toMatchObject([{ message: expect.stringContaining("without handshake.auth") }]);
+  });
+
   test("a dynamic namespace works from its first client to its last one", async () => {
     const { a, b } = await start();
     const [one, two, elsewhere] = [await a.open("/team-1"), await b.open("/team-1"), await b.open("/team-2")];

@@ -72,8 +72,7 @@ export class Servers {
 
   /** The other living servers. Undefined while the node has not joined its pool. */
   async others(): Promise<string[] | undefined> {
-    if (this.#isJoining()) return undefined;
-    return (await this.#channel.subscribers()).filter((name) => name !== this.#node.name);
+    return this.#isJoining() ? undefined : (await this.#channel.subscribers()).filter((n) => n !== this.#node.name);
   }
 
   async publish(message: Message): Promise<void> {
@@ -109,9 +108,10 @@ export class Servers {
   }
 
   /** The asking server reports a missing answer. This server reports only the causes that its program can remove. */
-  async answer(to: string, answer: Answer): Promise<void> {
+  async answer(to: string, answer: Answer, onBadValue?: (error: NodeError) => Promise<void>): Promise<void> {
     await this.#node.request(to, this.#channel.name, answer).catch((error: NodeError) => {
-      if (/^(BAD_VALUE|VALUE_TOO_LARGE|OVERLOADED)$/.test(error.code)) this.report(`an answer to ${to} failed`, error);
+      if (onBadValue && error.code.includes("VALUE")) return onBadValue(error);
+      return /VALUE|OVERLOADED/.test(error.code) && this.report(`an answer to ${to} failed`, error);
     });
   }
 
