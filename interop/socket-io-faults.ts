@@ -56,8 +56,8 @@ export async function runFaults({ crashes, pauseMs }: { crashes: number; pauseMs
   const fetchMs: number[] = [];
   for (let round = 0; round < crashes; round++) {
     const i = round % 3;
-    // The watchers of a new process connect within 2 s. Before that, only probes detect its crash.
-    await untilAllHave(servers[i]!.pid, crashes > 1 ? 30 : 1);
+    // A new process has its watch streams within 2 s. Before that, a crash may be detected only by probes.
+    for (const { pid } of servers) await untilAllHave(pid, 30);
     const began = performance.now();
     servers[i]!.child.kill("SIGKILL");
     await once(servers[i]!.child, "exit");

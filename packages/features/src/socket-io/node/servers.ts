@@ -1,7 +1,4 @@
-/**
- * Connects one Socket.IO server with the others of its application. Messages and questions of all namespaces travel on one channel,
- * and answers as requests. A question ends when each living server has answered (scatter-gather).
- */
+/** Connects one Socket.IO server with the others: messages and questions (scatter-gather) on one channel, answers as requests. */
 
 import type { BaseNode } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
