@@ -27,6 +27,56 @@ test.each<[Rollout["phase"], counts: object, finding: string | undefined, look: 
   },
 );
 
+/** The first roll-out of the agent, with changes. */
+async function replaceRollout(agent: FakeAgent, changes: Partial<Rollout>): Promise<void> {
+  const answer = await agent.fetch("v1/rollouts", { headers: { authorization: `Bearer ${agent.token}` } });
+  const { rollouts } = (await answer.json()) as { rollouts: Rollout[] };
+  agent.own.set("v1/rollouts", { rollouts: [{ ...rollouts[0], ...changes }] });
+}
+
+test("the warning of a roll-out stays while a member is unhealthy, and while the state is not known", async () => {
+  const agent = new FakeAgent();
+  await visiting(agent, async (browser) => {
+    const warning = () => browser.wait(5000).then(() => textOf(browser, ".note.failed"));
+    const findings = { count: 1, first: [{ name: "db-1", state: "unhealthy", text: "" }] } as const;
+    for (const phase of ["stopped", "complete", "back"] as const) {
+      await replaceRollout(agent, { phase, findings });
+      expect(await warning(), phase).toContain("Roll-out app 2.0");
+    }
+    await replaceRollout(agent, { findings: { count: 0, first: [] } });
+    expect(await warning()).toBeUndefined();
+    agent.refused.add("v1/rollouts");
+    expect(await warning()).toContain("not known: this is off");
+  });
+});
+
+test("a confirmed rollback does not hit a roll-out that has replaced the one in the dialog", async () => {
+  const agent = new FakeAgent();
+  await visiting(agent, async (browser) => {
+    await browser.visit("#versions/app");
+    await browser.press("Roll back …");
+    await replaceRollout(agent, { version: "3.0", time: new Date().toISOString() });
+    await browser.press("Roll back");
+    expect(agent.changes).toEqual([]);
+  });
+});
+
+test("a dialog writes the value that it has shown, and a key with bytes has no editor", async () => {
+  const agent = new FakeAgent();
+  const entry = { key: "blob", valueBase64: "AAEC", writer: "db-1", time: new Date().toISOString() };
+  await visiting(agent, async (browser) => {
+    await browser.press("Data");
+    await browser.press("Edit");
+    await browser.press("Write key …");
+    await browser.enter("Value", "other");
+    await browser.press("Write key");
+    expect(agent.changes).toEqual(['PUT v1/shared/a%2Fb?scope=zone {"value":{"on":true}}']);
+    agent.own.set("v1/shared?scope=zone", { entries: [entry] });
+    await browser.wait(2000);
+    expect(browser.section("Shared keys").textContent).toMatch(/blob.3 bytes.*db-1$/);
+  });
+});
+
 test("the headline and the ring count the same members", async () => {
   await visiting(new FakeAgent(), async (browser) => {
     await browser.enter("Place by", "ring");

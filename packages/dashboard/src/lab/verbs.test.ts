@@ -48,3 +48,9 @@ test("a pause lasts long enough for a suspicion, with any number of members", ()
   // 3 s and 1.5 log10 4 s; five rounds; nine heartbeats.
   expect(pauses).toEqual([3903, 1000, 1800].map((ms) => ({ type: "pause", member: 2, ms })));
 });
+
+test("a crash names the selected member only if the new pool has it", () => {
+  const crashes = [49, 77].map((selected) => offerOf("crash", defaultSettings, frame, selected));
+  expect(crashes.map(({ label }) => label)).toEqual(["Crash 49", "Crash a member"]);
+  expect(crashes[0]!.action!()).toEqual({ type: "crash", member: 49 });
+});

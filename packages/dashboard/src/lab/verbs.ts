@@ -47,12 +47,10 @@ export function offerOf(verb: Verb, settings: LabSettings, frame: Frame, selecte
       const size = Math.min(members, mostHearsayNodes);
       const effect = settings.crashReports ? "its process ends" : `in a new pool of ${size}`;
       const hint = mode !== "swim" ? "only with SWIM" : isDead ? "it is dead" : effect;
-      return offer(
-        "crash",
-        `Crash ${target}`,
-        hint,
-        mode === "swim" && !isDead && (() => ({ type: "crash", member: member() % size })),
-      );
+      const can = mode === "swim" && !isDead;
+      // The new pool may lack the selected member.
+      const label = `Crash ${selected !== undefined && selected >= size ? "a member" : target}`;
+      return offer("crash", label, hint, can && (() => ({ type: "crash", member: member() % size })));
     }
     case "pause": {
       const ms = pauseMs(settings);

@@ -47,12 +47,13 @@ export function ActionForm({ title, about, ...action }: ActionFormProps): JSX.El
 
 export function Confirmed({ verb, children, obstacle, consequence, run }: ConfirmedProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [warning, setWarning] = useState<ComponentChildren>();
+  /** The dialog carries out what it has described, even if the fields have changed while it was prepared. */
+  const [asked, setAsked] = useState<{ readonly warning: ComponentChildren; readonly run: typeof run }>();
   const [result, setResult] = useState<Result>();
   const [isBusy, setBusy] = useState(false);
   const ask = async (event: Event) => {
     event.preventDefault();
-    setWarning(await consequence());
+    setAsked({ run, warning: await consequence() });
     dialog.current?.showModal();
   };
   const act = async () => {
@@ -61,7 +62,7 @@ export function Confirmed({ verb, children, obstacle, consequence, run }: Confir
     setResult(undefined);
     const report = (content: ComponentChildren) => setResult({ isProblem: false, content });
     try {
-      report(await run(report));
+      report(await asked!.run(report));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       // Without an answer, or after an error of the agent or a proxy, the change may have been made.
@@ -85,7 +86,7 @@ export function Confirmed({ verb, children, obstacle, consequence, run }: Confir
       </div>
       <dialog ref={dialog} aria-labelledby={`${id}-question`}>
         <h2 id={`${id}-question`}>{verb}?</h2>
-        <div class="warning">{warning}</div>
+        <div class="warning">{asked?.warning}</div>
         <div class="buttons">
           <button type="button" onClick={() => dialog.current!.close()}>
             Cancel

@@ -77,7 +77,9 @@ export function PoolDataView(): JSX.Element {
             short(row.key, KEY_LETTERS),
             <code key="value">{valueText(row)}</code>,
             `${ageText(dashboard.now() - Date.parse(row.time))} ago by ${short(row.writer)}`,
-            button("Edit", row.key, 0, () => setDraft({ key: row.key, value: JSON.stringify(row.value) ?? "" })),
+            // The form cannot hold bytes, and would offer to delete the key.
+            row.value !== undefined &&
+              button("Edit", row.key, 0, () => setDraft({ key: row.key, value: JSON.stringify(row.value) })),
           ]}
         >
           {partial(shared.answer)}
@@ -95,7 +97,7 @@ export function PoolDataView(): JSX.Element {
           head={["Name", `#Value of ${self}`, "#Mean", "#Min", "#Max", "#Members", "#Age"]}
           rows={found(aggregates.answer?.aggregates, ({ name }) => name)}
           problem={aggregates.problem}
-          none={none("This agent takes part in none. Give it a value with", "aggregate set NAME VALUE")}
+          none={none("None. Give this agent a value with", "aggregate set NAME VALUE")}
           cells={({ name, value, reading }) => [
             short(name, KEY_LETTERS),
             numberText(value),
@@ -107,7 +109,9 @@ export function PoolDataView(): JSX.Element {
                 ]
               : ["no result yet", "", "", "", ""]),
           ]}
-        />
+        >
+          <p class="muted small">Only aggregates in which this agent has a value.</p>
+        </Table>
         <Table
           title={`Channels at ${self}`}
           head={["Name", "#Listeners", "#Published", "#Delivered", "#Action"]}
@@ -116,13 +120,15 @@ export function PoolDataView(): JSX.Element {
             ({ name }) => name,
           )}
           problem={channels.problem}
-          none={none("No client of this agent has used one. Listen here, or with", "channel listen NAME")}
+          none={none("None. Listen here, or with", "channel listen NAME")}
           cells={({ name, listeners, published, delivered }) => [
             short(name, KEY_LETTERS),
             ...[listeners, published, delivered].map(countText),
             button("Listen", name, 1, () => setChannel(name)),
           ]}
-        />
+        >
+          <p class="muted small">Only channels and messages of this agent’s clients. A pool has no list of its channels.</p>
+        </Table>
         <Table
           title="Devices"
           head={["Roll-out", "Version", "#Devices", "#Healthy"]}

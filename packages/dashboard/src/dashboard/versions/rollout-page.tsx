@@ -2,6 +2,7 @@
 import "./versions.css";
 import type { JSX } from "preact";
 import { Confirmed } from "../actions/action-form.tsx";
+import { ApiError } from "../api/client.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { Mark, MemberLink } from "../common/mark.tsx";
 import { rolloutAddress } from "../common/route.ts";
@@ -10,6 +11,7 @@ import { ageText, clipped, countText, short, timeText } from "../common/text.ts"
 import {
   type Findings,
   HEALTHS,
+  hasTrouble,
   healthText,
   lookOfRollout,
   phaseText,
@@ -61,6 +63,13 @@ function Details({ rollout }: { readonly rollout: Rollout }): JSX.Element {
     aggregate && `${aggregate.name} at most ${aggregate.most}`,
   ];
   const isLearning = phase === "running" && rollout.devices?.isLearning;
+  /** The agent changes the present roll-out of a name. The page may show an earlier one, for example after it was hidden. */
+  const send = async (change: string) => {
+    const { rollouts } = await api.json<{ rollouts: Rollout[] }>("v1/rollouts");
+    if (!rollouts.some((one) => one.name === name && one.time === rollout.time))
+      throw new ApiError(409, "REPLACED", `another roll-out has replaced ${title}`);
+    return api.json<undefined>(`v1/rollouts/${encodeURIComponent(name)}`, { method: "POST", body: { change } });
+  };
   return (
     <>
       <div class="rollout-head">
@@ -77,9 +86,7 @@ function Details({ rollout }: { readonly rollout: Rollout }): JSX.Element {
                 verb={verb}
                 obstacle={obstacle}
                 consequence={() => `${title}: ${consequence}`}
-                run={() =>
-                  api.json<undefined>(`v1/rollouts/${encodeURIComponent(name)}`, { method: "POST", body: { change } })
-                }
+                run={() => send(change)}
               />
             </div>
           ))}
@@ -178,14 +185,15 @@ function FindingsTable({
   );
 }
 
-/** Names the unfinished roll-outs that have trouble, above the other views: all members can be alive while a version fails. */
+/** Names the roll-outs that have trouble, above the other views: all members can be alive while a version fails. */
 export function RolloutAlerts(): JSX.Element | null {
   const dashboard = useDashboard();
-  const all = useRollouts(dashboard, 5000, dashboard.can("s")).answer?.rollouts ?? [];
-  const troubled = all.filter((one) => /running|paused/.test(one.phase) && lookOfRollout(one) === "failed");
-  if (dashboard.link.state.type !== "live" || troubled.length === 0) return null;
+  const { answer, problem } = useRollouts(dashboard, 5000, dashboard.can("s"));
+  const troubled = answer?.rollouts.filter(hasTrouble) ?? [];
+  if (dashboard.link.state.type !== "live" || (troubled.length === 0 && problem === undefined)) return null;
   return (
     <section class="note failed" aria-label="Roll-outs with trouble">
+      {problem !== undefined && <p>The state of the roll-outs is not known: {problem}</p>}
       {troubled.map((one) => (
         <p key={one.name}>
           <a href={rolloutAddress(one.name)}>{`Roll-out ${one.name} ${short(one.version)}`}</a>{" "}

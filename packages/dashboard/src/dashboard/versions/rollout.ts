@@ -1,7 +1,7 @@
 /** A roll-out of `GET /v1/rollouts`, and its state in the words of `hearsay rollout status`. */
 import type { DeviceLists } from "../api/types.ts";
 import type { Dashboard } from "../common/dashboard.ts";
-import { countText } from "../common/text.ts";
+import { countText, short } from "../common/text.ts";
 import { type Polled, usePolled } from "../common/use-polled.ts";
 import type { Look } from "../pool/look.ts";
 
@@ -72,6 +72,12 @@ export function lookOfRollout(rollout: Rollout): Look {
   return phase === "complete" && pending + looks.length === 0 ? "alive" : "leaving";
 }
 
+/** A roll-out that has ended still has trouble while its version is unhealthy or stuck somewhere. */
+export const hasTrouble = (rollout: Rollout): boolean =>
+  /running|paused/.test(rollout.phase)
+    ? lookOfRollout(rollout) === "failed"
+    : (rollout.findings?.first ?? []).some(({ state }) => state === "unhealthy" || state === "stuck");
+
 /** Members and devices of the present stage. */
 export function stageCounts({ members, devices }: Rollout): StageCounts {
   return Object.fromEntries(
@@ -91,7 +97,7 @@ export function versionCounts({ versions, devices }: Rollout) {
 export function healthText(rollout: Rollout): string {
   const { phase, version } = rollout;
   const having = versionCounts(rollout).reduce((sum, row) => sum + (row.version === version ? row.count : 0), 0);
-  if (phase === "back") return `${countText(having)} still on ${version}`;
+  if (phase === "back") return `${countText(having)} still on ${short(version)}`;
   const counts = stageCounts(rollout);
   const shown = HEALTHS.filter((health) => health === "healthy" || counts[health] > 0);
   return shown.map((health) => `${countText(counts[health])} ${health}`).join(", ");
