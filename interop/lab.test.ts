@@ -51,7 +51,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
       await next();
       await expect.poll(() => headline(visit)).toMatch(/^Member \d+ is cleared/);
       await next();
-      await expect.poll(() => headline(visit)).toContain("Each side suspects the other one");
+      await expect.poll(() => headline(visit)).toContain("The network is cut. Each side");
       await next();
       await expect.poll(() => headline(visit)).toContain("The pool is whole again");
     });

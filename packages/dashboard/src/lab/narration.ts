@@ -188,7 +188,7 @@ function ofPool({ knows, suspects, audience, milestones }: StoryFrame, cause: "c
     return { headline: "The network is cut.", detail: "No member has noticed it yet." };
   }
   return {
-    headline: "The network is cut. Each side suspects the other one.",
+    headline: `The network is cut. Each side ${knows === audience ? "has declared members dead" : "suspects the other one"}.`,
     detail: `${countText(knows)} of ${countText(audience)} members have given up at least one member of the other side. Both sides go on working.`,
   };
 }

@@ -71,7 +71,7 @@ const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: strin
   claims: [
     [({ knows }) => knows >= 10, "lies", "accused"],
     [isCleared, "lies"],
-    [({ suspects, milestones }) => suspects === 0 && milestones.firstKnows === undefined, "lies"],
+    [({ suspects, milestones: at }) => suspects === 0 && at.firstSuspects! > 0 && at.firstKnows === undefined, "lies"],
   ],
 };
 
@@ -111,6 +111,7 @@ test("every step stops at the state that it describes", async () => {
       expect(drawnWords(), text).toEqual(expect.arrayContaining([...named, ...words]));
       if (story)
         expect(textOf(".ring-count strong").replace(",", ""), text).toBe(String(story.knows || story.suspects));
+      if (story?.knows === story?.audience) expect(textOf(".headline"), text).not.toContain("suspects");
       before = story;
       await browser.press(i === steps.length - 1 ? "End the tour" : "Next");
     }

@@ -91,7 +91,7 @@ export const tours: readonly Tour[] = [
     title: "A death and its detection",
     steps: [
       {
-        text: "Each second, every member pings a random other one. These are the grey lines.",
+        text: "Each second, every member pings a random other one. Grey lines show the pings while time runs.",
         pool: { members: 50 },
         until: 2000,
         result: () => "Every ping gets its ack, so no member is suspected.",
@@ -172,7 +172,7 @@ export const tours: readonly Tour[] = [
         result: asking,
       },
       {
-        text: "These members reach the target on other paths, and pass its ack on.",
+        text: "The helpers reach the target on other paths, and pass its ack on.",
         until: 10_000,
         result: () => "Ten seconds later, still no member was suspected.",
       },
@@ -289,11 +289,11 @@ export const tours: readonly Tour[] = [
         result: () => "All members list it as alive again. But member 4 can repeat its lie at any time.",
       },
       {
-        text: "The same lie in a pool with signed claims. Each member signs what it says about itself, and the others believe nothing else.",
+        text: "The same lie in a pool with signed claims. Member 7 has not signed it, so the others take it only as a suspicion.",
         pool: { members: 20, signedClaims: true },
         actions: lie,
         until: 3000,
-        result: () => "Three seconds later, no member has held member 7 dead.",
+        result: () => "Member 7 has refuted the suspicion, and no member has held it dead.",
       },
     ],
   },

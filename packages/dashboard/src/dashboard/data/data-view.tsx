@@ -127,7 +127,9 @@ export function PoolDataView(): JSX.Element {
             button("Listen", name, 1, () => setChannel(name)),
           ]}
         >
-          <p class="muted small">Only channels and messages of this agent’s clients. A pool has no list of its channels.</p>
+          <p class="muted small">
+            Only channels and messages of this agent’s clients. A pool has no list of its channels.
+          </p>
         </Table>
         <Table
           title="Devices"
