@@ -19,7 +19,7 @@ function fakePool(names: readonly string[]) {
         request: (name: string) => (names.includes(name) ? asked.push(name) : undefined),
         answer: (id: number, _head: unknown, _data: unknown, done: () => void) => {
           asked.push(`answer ${id}`);
-          done();
+          if (id > 0) done();
         },
       }),
     },
@@ -101,4 +101,19 @@ test("a closed node sends neither requests nor answers", async () => {
   ask("a");
   await turns();
   expect([replies, zone.asked]).toEqual([["a: undefined"], ["answer 1"]]);
+});
+
+test("an answer whose end is never reported ends at a time limit among bridges, and at `close`", async () => {
+  const bridges = fakePool(["c.us"]);
+  const { network, time } = stand(bridges);
+  const ended: string[] = [];
+  void network.answer(-1, undefined, new Uint8Array(1)).then(() => ended.push("zone"));
+  const send = network.answerIn(bridges, -1);
+  void send(undefined, new Uint8Array(1)).then(() => ended.push("bridges"));
+  time.advance(60_000);
+  await turns();
+  expect(ended).toEqual(["bridges"]);
+  network.close();
+  await turns();
+  expect(ended).toEqual(["bridges", "zone"]);
 });

@@ -48,6 +48,9 @@ interface OpenRequest {
   readonly limit: unknown;
 }
 
+/** Time after which an answer in the pool of the bridges counts as ended, since that pool may have closed: ms. */
+const bridgeAnswerMs = 60_000;
+
 /** The key pair of a node without signed claims, in the folder of files. */
 export const keyFile = "publisher.json";
 
@@ -61,6 +64,8 @@ export class MemberNetwork implements FileNetwork {
   readonly #options: MemberNetworkOptions;
   readonly #zone: FilePool;
   readonly #requests = new Map<string, OpenRequest>();
+  /** Ends the answers that are on their way. A machine that has stopped reports no end, and each holds an upload and an open file. */
+  readonly #answers = new Set<() => void>();
   /** Replies that are large frames, and so have a buffer of their own. */
   readonly #frames = new WeakSet<Uint8Array>();
   #isClosed = false;
@@ -120,8 +125,15 @@ export class MemberNetwork implements FileNetwork {
     return (head, data) =>
       new Promise((resolve) => {
         const { machine } = pool;
-        if (this.#isClosed || this.#options.commands.closed) resolve(false);
-        else pool.run((now) => machine.run(now, () => machine.scope.get(FileStreams).answer(id, head, data, resolve)));
+        if (this.#isClosed || this.#options.commands.closed) return resolve(false);
+        const end = (isWritten?: boolean) => {
+          this.#answers.delete(end);
+          if (limit !== undefined) this.time.clearTimer(limit);
+          resolve(isWritten);
+        };
+        const limit = pool === this.#zone ? undefined : this.time.setTimer(() => end(), bridgeAnswerMs);
+        this.#answers.add(end);
+        pool.run((now) => machine.run(now, () => machine.scope.get(FileStreams).answer(id, head, data, end)));
       });
   }
 
@@ -164,6 +176,7 @@ export class MemberNetwork implements FileNetwork {
   close(): void {
     this.#isClosed = true;
     for (const key of [...this.#requests.keys()]) this.#settle(key, undefined);
+    for (const end of this.#answers) end();
   }
 
   #keyOf(pool: FilePool, id: number): string {
