@@ -59,7 +59,8 @@ test("an answer has to repeat the number of the question, and proves the latest 
 test.each([
   [alive(5), alive(4), true],
   [alive(5), alive(5), false],
-  [alive(5), left(1), false],
+  [alive(5), left(4), true],
+  [alive(5), left(5), false],
   [left(5), alive(9), true],
   [left(5), left(1), false],
 ])("with a question about %o, the proof of %o leaves it open: %s", (wanted, proven, isOpen) => {

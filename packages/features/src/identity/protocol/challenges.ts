@@ -104,7 +104,7 @@ export class Challenges {
   /** The member has proven a claim in another way: ends the challenge if no newer one lacks a proof. */
   onProven(name: string, { kind, incarnation }: ClaimAge): void {
     const wanted = this.#open.get(name)?.wanted;
-    if (wanted && (kind === "left" || (wanted.kind === "alive" && wanted.incarnation <= incarnation))) this.drop(name);
+    if (wanted?.kind === "alive" ? wanted.incarnation <= incarnation : kind === "left") this.drop(name);
   }
 
   /** A process has answered, and was refused. The challenge goes on. */

@@ -208,8 +208,8 @@ test("only the answer to this node's own question proves a claim, and the member
 });
 
 /** Another member passes on a claim. */
-function gossip(claims: SignedClaims, name: string, incarnation: number, signer = name): void {
-  const state = { ...viewOf(name, "alive", incarnation), kind: "alive", start: 5 };
+function gossip(claims: SignedClaims, name: string, incarnation: number, signer = name, kind = "alive"): void {
+  const state = { ...viewOf(name, "alive", incarnation), kind, start: 5 };
   const body = encodeClaim(state as Claim);
   const signature = signerOf(signer).sign(signedBytes("", new Uint8Array(16), body));
   const claim = { ...state, body, signature } as unknown as SignedClaim;
@@ -230,6 +230,17 @@ test("a new claim of a living member counts if it has signed it, and is passed o
   for (const incarnation of [5, 5, 4]) gossip(claims, "a", incarnation);
   claims.handleTimeout(0);
   expect([applied, sent]).toEqual([["a 5"], ["claims", "claims"]]);
+});
+
+test.each(["before", "after"])("a member that returns is asked for a proof if its signed leave arrives %s", (when) => {
+  const claims = claimsOf({ mode: "observe" });
+  members.set("a", viewOf("a"));
+  claims.adopt("a", { hk: keyOf("a") });
+  if (when === "after") hear(claims, 4);
+  gossip(claims, "a", 3, "a", "left");
+  if (when === "before") hear(claims, 4);
+  claims.handleTimeout(500);
+  expect(sent).toContain("challenge");
 });
 
 test("an answer that a newer claim has overtaken changes nothing", () => {

@@ -280,8 +280,8 @@ export class SignedClaims extends KnownKeys implements ClaimGuard {
 
   #challenge(name: string, to: Endpoint, wanted: Pick<ClaimAge, "kind" | "incarnation">, delayMs: number): void {
     const latest = this.latest.get(name);
-    // The proof came first.
-    if (delayMs > 0 && latest && (latest.kind === "left" || latest.incarnation >= wanted.incarnation)) return;
+    // The proof came first. A signed leave proves no later return: in the mode `observe` the member may still count as living.
+    if (delayMs > 0 && latest && latest.incarnation >= wanted.incarnation) return;
     this.#challenges.start(name, to, wanted, delayMs, this.source, this.now);
   }
 
