@@ -44,6 +44,7 @@ import { decodeClaimMessage, encodeClaimMessage } from "../../packages/features/
 import * as zoneKeys from "../../packages/features/src/levels/protocol/key-messages.ts";
 import * as levels from "../../packages/features/src/levels/protocol/messages.ts";
 import * as levelsQueries from "../../packages/features/src/levels/protocol/query-messages.ts";
+import * as processes from "../../packages/features/src/processes/protocol/messages.ts";
 import * as devices from "../../packages/features/src/rollouts/protocol/device-messages.ts";
 import { decodeValue, encodeValue } from "../../packages/features/src/state/node/value-codec.ts";
 import { decodeClockNotice, encodeClockNotice } from "../../packages/features/src/state/protocol/clock-notice.ts";
@@ -468,6 +469,12 @@ function extendedTargets(
       (parts) => new TreeEncoder(2 ** 20).encode(parts)[0],
     ),
     decoder("signed claims", bodies.get(0xed), decodeClaimMessage, encodeClaimMessage),
+    decoder(
+      "process message",
+      Object.values(processes.Kind).map((kind) => processes.encode({ kind, nonce: 1, id: 2, generation: 1e12 })),
+      processes.decode,
+      (message) => Buffer.concat([processes.encode(message), message.proof]),
+    ),
   ];
 }
 

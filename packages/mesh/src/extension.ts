@@ -208,6 +208,8 @@ export interface ZoneScope extends Scope {
   readonly announced: string;
   /** The attestor of an extension that is earlier in the list. */
   readonly attestor: Attestor | undefined;
+  /** Set while this node hands over its data: see `Handoff.avoid`. */
+  readonly handoff: { avoid(name: string): void } | undefined;
   /** Traffic of all extensions by packet, envelopes included. */
   readonly traffic: Readonly<Record<"packetsSent" | "bytesSent" | "packetsReceived" | "bytesReceived", number>>;
   readonly extensions: readonly Extension[];

@@ -18,7 +18,8 @@ const leastUnanswered = 4;
 export class Handoff {
   readonly #data: readonly HeldData[];
   /** Capable members that are alive and not about to leave. */
-  readonly #candidates: () => readonly CapablePeer[];
+  readonly #living: () => readonly CapablePeer[];
+  readonly #avoided = new Set<string>();
   #peer: CapablePeer | undefined;
   #askAt = Number.POSITIVE_INFINITY;
   #changeAt = Number.POSITIVE_INFINITY;
@@ -29,7 +30,7 @@ export class Handoff {
 
   constructor(data: readonly HeldData[], candidates: () => readonly CapablePeer[]) {
     this.#data = data;
-    this.#candidates = candidates;
+    this.#living = candidates;
   }
 
   /** Whether any member could receive the data. */
@@ -72,6 +73,17 @@ export class Handoff {
     if (name !== this.#peer?.name) return;
     this.#changeAt = now + this.#retryMs;
     this.#unanswered = 0;
+  }
+
+  /** A member says that it leaves, which enforced claims do not show. That may be forged, so it is still the last choice. */
+  avoid(name: string): void {
+    this.#avoided.add(name);
+  }
+
+  #candidates(): readonly CapablePeer[] {
+    const all = this.#living();
+    const staying = all.filter(({ name }) => !this.#avoided.has(name));
+    return staying.length > 0 ? staying : all;
   }
 
   /** Chooses another member if the present one is leaving or no longer alive. */

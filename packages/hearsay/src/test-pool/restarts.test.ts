@@ -149,6 +149,34 @@ test.each<[string, TestNodeOptions, (pool: TestPool) => void]>([
   expect(pool.now() - from).toBeGreaterThan(1000);
 });
 
+test.each<[string, TestNodeOptions, number, number]>([
+  ["all", plain, 2, 2],
+  ["all", plain, 8, 8],
+  ["most, with enforced claims,", enforce, 6, 8],
+])("%s members leave together in under a second (%#)", async (_, options, leaving, count) => {
+  await using pool = await poolOf(count, options);
+  await pool.nodes[0]!.shared.set("first", "word");
+  await pool.advance("3s");
+  const from = pool.now();
+  const leave = (node: HearsayNode) => node.shared.set(node.name, 1).then(() => node.leave());
+  await pool.until(Promise.all(pool.nodes.slice(0, leaving).map(leave)));
+  expect(pool.now() - from).toBeLessThan(1000);
+  await pool.advance("3s");
+  for (const node of pool.nodes.slice(leaving)) expect(node.shared.entries()).toHaveLength(leaving + 1);
+});
+
+test("the keys of a member arrive after it has started with a clock that was years ahead", async () => {
+  await using pool = await poolOf(3, plain);
+  pool.setClock(0, "20000h");
+  const node = await pool.restart(0);
+  await pool.advance("5s");
+  pool.setClock(0, 0);
+  await pool.advance("5s");
+  await node.state.set("user", "ann");
+  await pool.advance("10s");
+  expect(pool.nodes.map(({ state }) => state.of("node-0").get("user"))).toEqual(["ann", "ann", "ann"]);
+});
+
 test("messages of a channel that are published just before a short leave arrive", async () => {
   await using pool = await poolOf(8, plain);
   const got: unknown[] = [];
@@ -183,6 +211,10 @@ test("late, repeated and malformed packets cause no event, and a pool at rest se
   await pool.advance("1m");
   expect([seen(), idsOf(pool, "node-0").length]).toEqual([[""], 1]);
   expect(pool.nodes[1]!.stats().drops).toEqual({ "extension-malformed": 3 });
-  // An answer, and a question back.
-  expect(packets() - before).toBe(2);
+  // An answer, and a question back for each message.
+  expect(packets() - before).toBe(3);
+  // Many invented ids: a question, and one more for those that came after it.
+  for (let id = 0; id < 100; id++) deliver(1, 0, 0, 0, 1, 9, 9, 9, id, ...Array(8).fill(0));
+  await pool.advance("1m");
+  expect([seen(), packets() - before]).toEqual([[""], 5]);
 });

@@ -33,6 +33,7 @@ export class ConfirmedLeave {
       if (this.#wanted !== undefined && kind >= this.#wanted) this.#open.delete(name);
       return;
     }
+    this.#scope.handoff?.avoid(name);
     const status = serf.member(name)?.status;
     if (status === "left") this.#scope.send(endpoint, encode({ kind: Kind.left }));
     // With enforced claims a member needs no intent, and is never in the status leaving.
@@ -67,7 +68,8 @@ export class ConfirmedLeave {
       const peer = peers.find(name);
       this.#open.delete(name);
       if (!peer?.alive) continue;
-      this.#open.add(name);
+      // A member that leaves, too, closes without an answer if it is the last one.
+      if (this.#wanted === Kind.leaving || serf.member(name)?.status !== "leaving") this.#open.add(name);
       if (!waitsForProof) serf.sendLeave(peer.endpoint, now);
       this.#scope.send(peer.endpoint, encode({ kind: Kind.leaveQuestion }));
     }

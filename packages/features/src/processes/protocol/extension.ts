@@ -41,9 +41,9 @@ const poolPerSecond = 10_000;
 const burst = 32;
 
 interface Question {
-  readonly nonce: number;
-  /** The id that has caused the question. */
-  readonly hint: number | undefined;
+  nonce: number;
+  /** An id that has appeared since the question was opened. An answer with another one may be of an earlier process. */
+  hint: number | undefined;
   pauseMs: number;
   askAt: number;
 }
@@ -127,7 +127,7 @@ export class Processes implements Extension {
     for (const name of this.#waiting) {
       if (now < this.#freeAt) break;
       this.#freeAt = Math.max(this.#freeAt, now - burst * gapMs) + gapMs;
-      this.#open(name, undefined, now);
+      this.#open(name, now);
     }
     this.#askAt = this.#waiting.size > 0 ? this.#freeAt : Number.POSITIVE_INFINITY;
     for (const [name, question] of this.#questions) {
@@ -162,7 +162,7 @@ export class Processes implements Extension {
     const kept = { ...claim, addr: addr!.slice(), meta: meta!.slice(), vsn: vsn?.slice() ?? null };
     if (!held?.claim) {
       this.#held.set(name, { claim: kept, until: now + holdMs });
-      this.#open(name, undefined, now);
+      this.#open(name, now);
     } else if (claim.incarnation >= held.claim.incarnation) held.claim = kept;
     return true;
   }
@@ -174,9 +174,9 @@ export class Processes implements Extension {
     this.#scope.serf.applyProven(claim, now);
   }
 
-  #open(name: string, hint: number | undefined, now: number): void {
+  #open(name: string, now: number): void {
     this.#waiting.delete(name);
-    this.#questions.set(name, { nonce: this.#random(), hint, pauseMs: firstPauseMs, askAt: now });
+    this.#questions.set(name, { nonce: this.#random(), hint: undefined, pauseMs: firstPauseMs, askAt: now });
     this.#askAt = now;
   }
 
@@ -208,7 +208,8 @@ export class Processes implements Extension {
   #onAnswer(from: CapablePeer, message: ProcessMessage, now: number): void {
     const { name } = from;
     const { attestor } = this.#scope;
-    if (this.#questions.get(name)?.nonce !== message.nonce) return void this.#onHint(from, message.id, now);
+    const question = this.#questions.get(name);
+    if (question?.nonce !== message.nonce) return void this.#onHint(from, message.id, now);
     if (attestor?.mustProve(name) && attestor.judge(name, message.proof, () => encode(message)) === "refused") return;
     if (message.kind === Kind.answerToRestarted && !this.#hasRestarted) {
       this.#hasRestarted = true;
@@ -216,14 +217,19 @@ export class Processes implements Extension {
     }
     this.#setId(name, message.id);
     // While keys are hidden the question is repeated: the answer may be older than they are.
-    if (this.#state.setGenerationOf(name, message.generation)) this.#questions.delete(name);
+    const isShown = this.#state.setGenerationOf(name, message.generation);
+    if (isShown && (question.hint ?? message.id) === message.id) this.#questions.delete(name);
+    else Object.assign(question, { nonce: this.#random(), hint: undefined });
     this.#release(this.#held.get(name), now);
   }
 
-  /** Any peer can send an id, and an earlier process may have sent it. */
+  /** Any peer can send an id, and an earlier process may have sent it. An open question stays valid, or a flood would void each answer. */
   #onHint({ name, alive, revision = 0 }: CapablePeer, id: number, now: number): void {
-    const isNew = id !== this.#ids.get(name) && id !== this.#questions.get(name)?.hint;
-    if (isNew && alive && revision >= processRevision) this.#open(name, id, now);
+    if (id === this.#ids.get(name) || !alive || revision < processRevision) return;
+    const question = this.#questions.get(name);
+    if (!question) return void this.#open(name, now);
+    Object.assign(question, { hint: id, pauseMs: firstPauseMs, askAt: Math.min(question.askAt, now + firstPauseMs) });
+    this.#askAt = Math.min(this.#askAt, question.askAt);
   }
 
   #setId(name: string, id: number): void {

@@ -259,7 +259,9 @@ export class NodeMaps {
     }
     const map = this.find(delta.owner);
     if (map === undefined || this.#unlisted.has(delta.owner)) return "unknown-owner";
-    if (delta.generation < (this.#announced.get(delta.owner) ?? 0)) return "stale";
+    const announced = this.#announced.get(delta.owner) ?? 0;
+    // An owner whose clock was far ahead lowers its generation.
+    if (delta.generation < announced && this.isCredible(announced)) return "stale";
     const { maxKeysPerOwner, maxOwnerBytes, maxOwnersBytes } = this.#config;
     const { bytes } = map;
     const outcome = map.apply(
