@@ -182,6 +182,9 @@ it.each([
   for (const node of nodes) world.act(node, (machine, now) => machine.subscribe("news", new Map(), 0, now));
   // Until the comparisons after the subscriptions have ended.
   world.run(120_000);
+  // The first message opens the connections.
+  world.act(nodes[2]!, (machine, now) => machine.publish("news", new Uint8Array(9), now));
+  world.run(5000);
   const received = new Set<number>();
   world.onEvent = (node, event) => {
     if (event.type === "channel-message") received.add(node.index);

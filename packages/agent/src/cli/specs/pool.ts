@@ -100,8 +100,8 @@ itself is the second member. An agent knows the coordinates of members that it h
     name: "top",
     summary: "Shows the members live, with their latest changes",
     about: `Shows the members as this agent sees them, until q or Ctrl-C. Members that have failed or are suspected come
-first. / filters the list, the arrow keys select a member, and Enter shows why it has its status. If the output
-is not a terminal, it prints the members and then each change as a line.`,
+first. / filters the list, the arrow keys select a member, and Enter shows why it has its status. If the
+output is not a terminal, it prints the members and then each change as a line.`,
     flags: RPC_FLAGS,
     load: () => import("../commands/top.ts"),
   },
