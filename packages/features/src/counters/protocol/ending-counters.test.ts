@@ -95,6 +95,23 @@ test("a full table takes saved and received counters in place of expired ones, a
   expect(roomy.instances.table.size).toBe(1);
 });
 
+test("the watermark of a member with a fast clock drops no counter that is live by this node's clock", () => {
+  const state = new ReplicatedState({ name: "a", generation: 1, rng: new Rng(1) });
+  state.start(0, 1_800_000_000_000);
+  const [fast, exact] = ["fast", "exact"].map((writer) => {
+    const counters = new EndingCounters(new CounterTable({ writer, counterGeneration: 1 }), state, new CapablePeers());
+    counters.add("n", 1, 120_000);
+    return counters;
+  }) as [EndingCounters, EndingCounters];
+  fast.onInput(180_000);
+  expect(fast.instances.dropExpired()).toBe(true);
+  for (const one of [fast, exact]) one.sweep();
+  expect(exact.instances.value("n")).toBe(1n);
+  exact.onInput(120_000);
+  exact.sweep();
+  expect(exact.instances.table.size).toBe(0);
+});
+
 test("expired counters keep their places while a member of revision 2 is alive", () => {
   const { counters, table } = setUp();
   counters.add("n", 1, 1000);

@@ -15,7 +15,6 @@ import {
   deletionKeptMs,
   deletionKey,
   encodeDeletion,
-  graceMs,
   watermarkKey,
 } from "./counter-instances.ts";
 import { firstReleaseCounters } from "./counter-limits.ts";
@@ -99,8 +98,8 @@ export class EndingCounters {
     const { instances } = this;
     const stored = this.#state.getShared(watermarkKey)?.value;
     const shared = decodeDeletion(stored);
-    // A watermark far in the future would void every counter with a time to live.
-    if (shared > instances.watermark && shared <= this.#state.wallAt(this.#now) + graceMs) {
+    // The watermark of a member with a fast clock waits for this node's clock, because it would void live counters.
+    if (shared > instances.watermark && shared <= this.#state.wallAt(this.#now)) {
       instances.watermark = shared;
       instances.table.drop();
     }
