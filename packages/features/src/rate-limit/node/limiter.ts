@@ -1,6 +1,7 @@
 /** Counts the hits of all stores of a node at the owners of their keys, and counts for the other members. */
 
 import crypto from "node:crypto";
+import { toUSVString } from "node:util";
 import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
@@ -44,6 +45,14 @@ const isHit = (hit: unknown): hit is Hit =>
   hit.length >= 3 &&
   hit.every((field, i) => i === 0 || Number.isFinite(field));
 
+const finite = (value: number | undefined) => (Number.isFinite(value) ? value! : Number.MAX_SAFE_INTEGER);
+
+/** A client may choose the key, and the ring refuses a lone surrogate. JSON has no infinite numbers. */
+function sendable([name, windowMs, amount, max, penalty]: Hit): Hit {
+  const key = name.length > MAX_KEY_LENGTH ? crypto.hash("sha256", name, "base64") : toUSVString(name);
+  return penalty ? [key, finite(windowMs), amount, finite(max), penalty] : [key, finite(windowMs), amount];
+}
+
 function tableOf(host: RingHost): Table {
   const known = tables.get(host);
   if (known) return known;
@@ -81,8 +90,7 @@ export class Limiter {
 
   /** Never rejects. */
   count(given: Hit): Promise<Count> {
-    const [name, ...rest] = given;
-    const hit: Hit = name.length > MAX_KEY_LENGTH ? [crypto.hash("sha256", name, "base64"), ...rest] : given;
+    const hit = sendable(given);
     const owner = this.#ring.owner(hit[0])?.name;
     this.#table.measures.hits++;
     return new Promise((resolve) => {

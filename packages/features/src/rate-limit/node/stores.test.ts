@@ -1,6 +1,6 @@
 /** The store for Express in the test pool, and the table of windows. */
 import type { HearsayNode } from "hearsay";
-import { expressStore, type RateLimitOptions } from "hearsay/rate-limit";
+import { expressStore, fastifyStore, type RateLimitOptions } from "hearsay/rate-limit";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { Windows } from "./windows.ts";
@@ -46,6 +46,20 @@ test("long keys stay distinct", async () => {
   const { pool, stores } = await setUp();
   const counts = await pool.until(Promise.all([0, 1, 0].map((end, i) => stores[i]!.increment("x".repeat(999) + end))));
   expect(counts.map(({ totalHits }) => totalHits).sort()).toEqual([1, 1, 2]);
+});
+
+test("a key with a lone surrogate is counted", async () => {
+  const { pool, stores } = await setUp();
+  const counts = await pool.until(Promise.all(stores.map((store) => store.increment("a\ud800"))));
+  expect(counts.map(({ totalHits }) => totalHits).sort()).toEqual([1, 2, 3]);
+});
+
+test("infinite limits and windows are counted by the owner", async () => {
+  const { pool, first } = await setUp();
+  const store = new (fastifyStore(first))({ continueExceeding: true });
+  const hit = (key: string) => new Promise((resolve) => store.incr(key, resolve, Infinity, Infinity));
+  await pool.until(Promise.all(keys.map(hit)));
+  expect(metric(first, "rate_limit_fallbacks_total")).toBe(0);
 });
 
 test("the keys of a silent owner are counted locally after the time limit, with a metric", async () => {
