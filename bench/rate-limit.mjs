@@ -4,7 +4,7 @@
  * a Redis of this run. With `--memory`: the heap of three members under 100,000 new clients a minute, for ten minutes of virtual time.
  * Needs `npm run build`.
  *
- *   node bench/rate-limit.mjs [--runs 5] [--ms 1400] [--redis /path/redis-server] [--save]
+ *   node bench/rate-limit.mjs [--runs 20] [--ms 300] [--redis /path/redis-server] [--save]
  *   node --expose-gc bench/rate-limit.mjs --memory [--save]
  */
 import { fork, spawn } from "node:child_process";
@@ -19,8 +19,8 @@ import { load, median, save } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
-    runs: { type: "string", default: "5" },
-    ms: { type: "string", default: "1400" },
+    runs: { type: "string", default: "20" },
+    ms: { type: "string", default: "300" },
     redis: { type: "string", default: "redis-server" },
     memory: { type: "boolean", default: false },
     save: { type: "boolean", default: false },
@@ -92,9 +92,14 @@ async function speed() {
   const rateOf = async (/** @type {number} */ store) =>
     (await load(() => ask(store, ++count % 10_000, count), 64, Number(values.ms))).rate;
   const runs = [];
-  // The first four runs warm up.
-  for (let i = -4; i < Number(values.runs); i++) runs.push({ redis: await rateOf(0), hearsay: await rateOf(1) });
-  runs.splice(0, 4);
+  // Short runs in alternating order give both stores the same machine. The first 8 s warm up the compiler.
+  for (let i = -Math.ceil(4000 / Number(values.ms)); i < Number(values.runs); i++) {
+    const run =
+      i % 2
+        ? { redis: await rateOf(0), hearsay: await rateOf(1) }
+        : { hearsay: await rateOf(1), redis: await rateOf(0) };
+    if (i >= 0) runs.push(run);
+  }
   const statuses = await Promise.all(Array.from({ length: 600 }, (_, i) => ask(1, "one", i)));
   for (const server of servers) server.send("fallbacks");
   const result = {
