@@ -62,8 +62,8 @@ export class Carrier {
   /** @param connects whether the message is worth opening a connection */
   send(to: string, message: Message, connects = false): void {
     if (connects || this.isOpen(to)) {
-      const frame = message.type === "data" ? encodeRun(message) : encode(message);
-      if (this.#connections!().send(to, [frame])) return;
+      const frame = message.type === "data" ? encodeRun(message) : [encode(message)];
+      if (this.#connections!().send(to, frame)) return;
     }
     this.#queue(to, message);
   }
@@ -74,7 +74,7 @@ export class Carrier {
     let packets: Data[] | undefined;
     for (const to of targets) {
       if (this.reaches(to)) {
-        frame ??= [encodeRun(run)];
+        frame ??= encodeRun(run);
         if (this.#connections!().send(to, frame)) continue;
       }
       packets ??= split(run, this.packetBytes);

@@ -243,7 +243,7 @@ export class Channels {
   }
 
   /** Handles a packet or a frame. A malformed one is only counted. */
-  handlePacket(from: string, bytes: Uint8Array, now: number): void {
+  handlePacket(from: string, bytes: Uint8Array, now: number, isFrame = false): void {
     this.#now = now;
     const limit = generationLimit(this.#peers.wallAt?.(now) ?? now);
     const list = this.#directory && isListMessage(bytes) ? decodeListMessage(bytes, limit) : undefined;
@@ -251,7 +251,7 @@ export class Channels {
       if (this.#peers.isListed?.(from)) this.#directory!.handle(from, list, now);
       return;
     }
-    const message = decodeChannelMessage(bytes);
+    const message = decodeChannelMessage(bytes, isFrame);
     if (!message || highestGenerationIn(message) > limit) {
       this.stats.malformed++;
       return;

@@ -64,8 +64,9 @@ export class ChannelsExtension extends Channels implements Extension {
     return true;
   }
 
-  onFrame(from: CapablePeer, body: Uint8Array, now: number): boolean {
-    return this.onMessage(from, body, now);
+  onFrame({ name }: CapablePeer, body: Uint8Array, now: number): boolean {
+    this.handlePacket(name, body, now, true);
+    return true;
   }
 
   override handleTimeout(now: number): void {

@@ -209,8 +209,8 @@ export function encodeChannelMessage(message: ChannelMessage): Uint8Array {
   return writer.finish();
 }
 
-/** The records must be consecutive, and of one zone. */
-export function encodeRun({ channel, sender, generation, first, index, segment, reply, records }: Data): Uint8Array {
+/** The parts of a frame. The records must be consecutive, and of one zone. */
+export function encodeRun({ channel, sender, generation, first, index, segment, reply, records }: Data): Uint8Array[] {
   writer.reset();
   writer.byte(channelMessageType).array(11).uint(kinds.indexOf("run")).text(channel).text(sender);
   writer.uint(generation).uint(first).uint(index);
@@ -220,8 +220,10 @@ export function encodeRun({ channel, sender, generation, first, index, segment, 
     .bool(reply);
   writer.uint(records[0]?.seq ?? 1).array(records.length);
   for (const { bytes, isEnd } of records) writer.uint(2 * bytes.length + Number(isEnd));
-  for (const { bytes } of records) writer.raw(bytes);
-  return writer.finish();
+  // The connection copies each part, which costs less than a further buffer.
+  const parts = [writer.finish()];
+  for (const { bytes } of records) parts.push(bytes);
+  return parts;
 }
 
 /** Divides a run of records into packets of this size. Only the last one asks for a reply. */
@@ -255,14 +257,14 @@ function readPart(reader: Reader): Part {
   return { isBridge: flags % 2 === 1, isUser: flags >= 2 };
 }
 
-/** Undefined if the message is malformed. Payloads are copied. */
-export function decodeChannelMessage(bytes: Uint8Array): ChannelMessage | undefined {
+/** Undefined if the message is malformed. Payloads are copied, but for those of a long run in a frame. */
+export function decodeChannelMessage(bytes: Uint8Array, isFrame = false): ChannelMessage | undefined {
   if (bytes[0] !== channelMessageType) return undefined;
   const reader = new Reader(bytes, 1);
   const fields = reader.array();
   const type = kinds[reader.uint(kinds.length - 1)]!;
   const channel = reader.text();
-  const message = decodeFields(reader, type, channel, fields - 2);
+  const message = decodeFields(reader, type, channel, fields - 2, isFrame);
   return reader.ok && reader.remaining === 0 && channel !== "" ? message : undefined;
 }
 
@@ -271,6 +273,7 @@ function decodeFields(
   type: (typeof kinds)[number],
   channel: string,
   fields: number,
+  isFrame: boolean,
 ): ChannelMessage | undefined {
   if (type === "hello") {
     if (fields < 2 || fields > 4) return undefined;
@@ -307,7 +310,7 @@ function decodeFields(
   const segment = count === 0 ? undefined : ([number, count] as const);
   if (sender === "" || first === 0 || index < first) return undefined;
   if (type === "run") {
-    const records = fields === 9 ? decodeBlock(reader) : undefined;
+    const records = fields === 9 ? decodeBlock(reader, isFrame) : undefined;
     return records && { type: "data", channel, sender, generation, first, index, segment, reply, records, isRun: true };
   }
   const records = Array.from({ length: reader.array() }, () => decodeRecord(reader));
@@ -316,13 +319,14 @@ function decodeFields(
   return fields === 8 ? message : { ...message, droppedMs: reader.uint(maxIndex) };
 }
 
-/** The records of a run. They share one copy of the block. */
-function decodeBlock(reader: Reader): ChannelRecord[] | undefined {
+/** The records of a run. They share the block. A short one is copied, because a frame pins other bytes. */
+function decodeBlock(reader: Reader, isFrame: boolean): ChannelRecord[] | undefined {
   let seq = reader.uint(maxIndex);
   if (seq === 0 || reader.remaining > maxRunBytes) return undefined;
   const sizes: number[] = [];
   for (let count = reader.array(); count > 0; count--) sizes.push(reader.uint(2 * maxRunBytes));
-  const block = new Uint8Array(reader.bytes.subarray(reader.offset, reader.end));
+  const view = new Uint8Array(reader.bytes.buffer, reader.bytes.byteOffset + reader.offset, reader.remaining);
+  const block = isFrame && view.length >= maxRunBytes / 4 ? view : view.slice();
   reader.offset = reader.end;
   let at = 0;
   const records = sizes.map((size) => {

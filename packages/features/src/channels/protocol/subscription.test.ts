@@ -20,6 +20,7 @@ function setUp() {
   const context = {
     ...{ name: "me", generation: 5, rng: new Rng(1), retention: { maxMessages: 99, maxBytes: 1e6, maxAgeMs: 1e6 } },
     isListed: () => false,
+    carrier: { isOpen: () => false },
     isAlive: (name: string) => !dead.has(name),
     onMessage: ({ from, seq, missed }: ReceivedMessage) => void received.push(`${from}${seq} -${missed}`),
   } as unknown as ChannelContext;

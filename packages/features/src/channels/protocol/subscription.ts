@@ -9,6 +9,7 @@ import type { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
 import type { Senders } from "./senders.ts";
 import type { Subscribers } from "./subscribers.ts";
+import { isStreaming } from "./supply.ts";
 import { type ChannelContext, type ChannelPosition, isElsewhere } from "./types.ts";
 import type { ZoneLink } from "./zone-link.ts";
 
@@ -313,7 +314,7 @@ export class Subscription {
     if (first > feed.last + 1) this.#onGap(feed, first, last, from === sender && last >= first, now);
     else if (last > feed.last) feed.gap = undefined;
     const isStuck = feed.gap?.last === feed.last && now - feed.gap.since > 2 * gapMs;
-    if (last > feed.last && !isStuck) this.#parts.touch(now);
+    if (last > feed.last && !isStuck && !isStreaming(feed, this.#context, now)) this.#parts.touch(now);
     return feed;
   }
 

@@ -9,7 +9,7 @@ const supplyPackets = 64;
 export const resendMs = 100;
 /**
  * Messages younger than this may still be on their way to another zone, and are not sent to it a second time unless later ones have
- * arrived: ms. For a sender with connections, that time is `resendMs`.
+ * arrived: ms.
  */
 const transitMs = 300;
 
@@ -45,19 +45,21 @@ export class Supply {
    * @param next index of the first later record that the member holds; 0 if it holds none
    */
   send(to: string, feed: Feed, from: number, next: number, now: number): void {
+    // While the sender streams to this node, it probably does so to the member too: only one that is stuck needs records from here.
+    const isStreamed = next === 0 && isStreaming(feed, this.#context, now);
+    if (isStreamed && !this.#sent?.has(sentKey(to, feed))) this.noteSent(to, feed, 0, Number.NEGATIVE_INFINITY);
     const sent = this.#sent?.get(sentKey(to, feed));
     let start = from;
     if (sent) {
       // Later packets say nothing about this record: a steady stream must not put off its repetition.
       const isLost = sent.lacked === from ? now - sent.lackedAt >= resendMs : next > 0;
       if (isLost || sent.lacked !== from) [sent.lacked, sent.lackedAt] = [from, now];
+      if (!isLost && isStreamed && now - sent.at > transitMs) return;
       if (!isLost && now - sent.at < resendMs) start = Math.max(from, sent.index + 1);
     }
     let end = next > 0 ? Math.min(next - 1, feed.last) : feed.last;
-    const isFar = isElsewhere(to, this.#context);
-    if (next === 0 && (isFar || this.#context.carrier.isOpen(feed.sender))) {
-      const youngMs = isFar ? transitMs : resendMs;
-      while (end >= start && now - (feed.record(end)?.at ?? Number.NEGATIVE_INFINITY) < youngMs) end--;
+    if (next === 0 && isElsewhere(to, this.#context)) {
+      while (end >= start && now - (feed.record(end)?.at ?? Number.NEGATIVE_INFINITY) < transitMs) end--;
     }
     const packets = this.#packets.write(feed, start, end, supplyPackets, now);
     const last = packets.at(-1);
@@ -73,6 +75,11 @@ export class Supply {
       if (now - Math.max(at, lackedAt) > transitMs) this.#sent!.delete(key);
     if (this.#sent?.size === 0) this.#sent = undefined;
   }
+}
+
+/** Whether this node has just received records of a sender to which it has a connection. */
+export function isStreaming(feed: Feed, { carrier }: ChannelContext, now: number): boolean {
+  return now - feed.latestAt < transitMs && carrier.isOpen(feed.sender);
 }
 
 function sentKey(to: string, { sender, generation }: Feed): string {
