@@ -52,6 +52,7 @@ export class ChannelChecker implements Checker {
       const read = async () => {
         for await (const message of subscription) this.#onMessage(reader, message);
       };
+      if (scope === "zone") void this.#readOthers(process).catch(() => {});
       read().catch((error) => process.ending ?? this.#run.report("channels: loop throws", `${process.name}: ${error}`));
     }
   }
@@ -80,6 +81,21 @@ export class ChannelChecker implements Checker {
         if (isKept && isPassed) yield { kind: "channels: skipped", text };
         if ((isKept || !sender.ending) && !isPassed) yield { kind: "channels: never delivered", text };
       }
+  }
+
+  /** A second subscription, with `self: false`. Its node is among the subscribers, and no member is that has never subscribed. */
+  async #readOthers({ api, name, machine }: Process): Promise<void> {
+    const channel = api.channel("news");
+    const subscription = channel.subscribe({ self: false });
+    await subscription.ready;
+    const check = (names: string[]) => {
+      const known = this.#readers.map(({ process }) => process.machine.name);
+      if (!names.includes(machine.name) || names.some((one) => !known.includes(one)))
+        this.#run.report("channels: subscribers", `${name} lists ${names.join(", ")}`);
+    };
+    channel.subscribers().then(check, () => {});
+    for await (const { from } of subscription)
+      if (from === machine.name) this.#run.report("channels: self", `${name} receives its own message`);
   }
 
   #isOwed(reader: Reader, message: Message): boolean {

@@ -10,6 +10,7 @@ import type { Service } from "@hearsay/node/feature";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { ChannelEvent, Channels } from "../protocol/channels.ts";
+import type { ChannelEvents } from "../protocol/extension.ts";
 import { publishLimitMs } from "../protocol/publications.ts";
 import { channelRefusal } from "../protocol/types.ts";
 import { BEGIN, type SavedPosition } from "./channel-api.ts";
@@ -134,8 +135,11 @@ export class ChannelCalls implements ChannelPort, Service {
     return asking.finally(end);
   }
 
-  onEvent(event: ChannelEvent): void {
+  onEvent(event: ChannelEvent | ChannelEvents): void {
     switch (event.type) {
+      case "channel-events":
+        for (const one of event.events) this.onEvent(one);
+        break;
       case "channel-message":
       case "channel-forgotten":
         this.#options.listener(event);

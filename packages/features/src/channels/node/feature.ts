@@ -23,7 +23,7 @@ export const channelsFeature: Feature<ChannelCalls | undefined, ChannelPort> = {
   name: "channels",
   wideScopes: ["all"],
   extensions: ({ isExtended, channels }: NodeSettings & WithChannels) =>
-    isExtended ? [channelsExtension(channels)] : [],
+    isExtended ? [channelsExtension(channels, true)] : [],
   open({ settings, commands, scope, platform, logger, post }) {
     if (!settings.isExtended) return undefined;
     const { time } = platform.scheduler;
@@ -44,7 +44,8 @@ function channelApi({ settings, node, port }: ApiHost<WithChannels>): ApiPart<Ch
   const make = (scope: Scope) =>
     new ChannelsImplementation(port(channelsFeature, scope)!, {
       ...{ scope, maxBytes, name: ownName(settings, scope) },
-      date: () => node.date(),
+      isIsolated: !(port(channelsFeature, scope) instanceof ChannelCalls),
+    date: () => node.date(),
     });
   const [zone, all] = [make("zone"), settings.place && make("all")];
   const of = (scope: Scope) => (scope === "zone" ? zone : all!);

@@ -16,6 +16,11 @@ import type { ChannelPort, LogEntry } from "./channel-port.ts";
 
 const publishOptions = ["signal", "minReceivers"];
 
+/** After this many messages to one channel, as many share a buffer of at most this size. */
+const BURST = 64;
+const SLAB_BYTES = 64 * 1024;
+const noBytes = new Uint8Array(0);
+
 interface Subscribed {
   readonly log: ChannelLog;
   readonly ready: Promise<void>;
@@ -27,6 +32,8 @@ interface Settings {
   readonly name: string;
   /** Of a message as stored. */
   readonly maxBytes: number;
+  /** Whether messages are cloned for a worker, each with its whole buffer. */
+  readonly isIsolated?: boolean;
   date(): Date;
 }
 
@@ -36,6 +43,8 @@ export class ChannelsImplementation {
   readonly #subscribed = new Map<string, Subscribed>();
   /** Channels whose last subscription has ended. Until the port confirms that, its messages may still arrive. */
   readonly #ending = new Map<string, Promise<void>>();
+  /** The latest messages, if they all went to one channel. */
+  #burst = { channel: "", count: 0, slab: noBytes, used: 0 };
 
   constructor(port: ChannelPort, settings: Settings) {
     this.#port = port;
@@ -74,11 +83,21 @@ export class ChannelsImplementation {
       if (!Number.isSafeInteger(minReceivers) || minReceivers < 0)
         throw optionError("minReceivers", minReceivers, "is no number of subscribers; want a whole number from 0");
       if (minReceivers > 0) this.#requireZone("minReceivers");
-      return this.#port.publish(name, encodeValue(value, this.#settings.maxBytes), minReceivers, signal);
+      if (name !== this.#burst.channel) this.#burst = { channel: name, count: 0, slab: noBytes, used: 0 };
+      const bytes = encodeValue(value, this.#settings.maxBytes, this.#allocate);
+      return this.#port.publish(name, bytes, minReceivers, signal);
     } catch (error) {
       return Promise.reject(error);
     }
   }
+
+  /** A buffer for each message is dear. Only messages of one channel share one, because they are dropped together. */
+  readonly #allocate = (length: number): Uint8Array => {
+    const burst = this.#burst;
+    if (++burst.count < BURST || length > SLAB_BYTES / 4 || this.#settings.isIsolated) return new Uint8Array(length);
+    if (burst.used + length > burst.slab.length) [burst.slab, burst.used] = [new Uint8Array(Math.min(SLAB_BYTES, BURST * length)), 0];
+    return burst.slab.subarray(burst.used, (burst.used += length));
+  };
 
   #requireZone(what: string): void {
     if (this.#settings.scope !== "zone")

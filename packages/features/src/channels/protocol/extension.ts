@@ -7,13 +7,23 @@ import type { Extension, ExtensionFactory, Scope, ZoneScope } from "@hearsay/mes
 import { zoneIn } from "@hearsay/mesh/own-zone";
 import type { Tags } from "@hearsay/serf";
 import { StateExtension } from "../../state/protocol/extension.ts";
-import { type ChannelPeers, type ChannelSettings, Channels } from "./channels.ts";
+import { type ChannelEvent, type ChannelPeers, type ChannelSettings, Channels } from "./channels.ts";
 
 const types = [channelMessageType];
 
-/** Follows the state in the list, and has its generation. */
-export function channelsExtension(settings: Partial<ChannelSettings> = {}): ExtensionFactory {
-  return (scope) => new ChannelsExtension(scope, zonePeers(scope), scope.get(StateExtension), settings);
+/** All events of one input or command. The way of an event through a node costs as much as the rest of a short message. */
+export interface ChannelEvents {
+  readonly type: "channel-events";
+  readonly events: readonly ChannelEvent[];
+}
+
+/**
+ * Follows the state in the list, and has its generation.
+ * @param isBatched whether the zone's events are emitted as `ChannelEvents`
+ */
+export function channelsExtension(settings: Partial<ChannelSettings> = {}, isBatched = false): ExtensionFactory {
+  return (scope) =>
+    Object.assign(new ChannelsExtension(scope, zonePeers(scope), scope.get(StateExtension), settings), { isBatched });
 }
 
 /** `publish`, `subscribe` and `unsubscribe` belong in `Scope.run`. */
@@ -22,6 +32,7 @@ export class ChannelsExtension extends Channels implements Extension {
   readonly types = types;
   readonly frameTypes = types;
   readonly mayDetour = true;
+  isBatched = false;
   readonly #scope: Scope;
   readonly #state: StateExtension;
 
@@ -74,7 +85,12 @@ export class ChannelsExtension extends Channels implements Extension {
   }
 
   review(): void {
-    for (let event = this.pollEvent(); event; event = this.pollEvent()) this.#scope.emit(event);
+    let event = this.pollEvent();
+    if (!event) return;
+    const events: ChannelEvent[] = [];
+    for (; event; event = this.pollEvent()) events.push(event);
+    if (this.isBatched) this.#scope.emit({ type: "channel-events", events });
+    else for (const one of events) this.#scope.emit(one);
   }
 
   drops(): Record<string, number> {

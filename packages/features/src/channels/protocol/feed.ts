@@ -86,7 +86,10 @@ export class Feed {
   #startSeq: number;
   /** Whether messages before the first one that arrives belong to the subscription. Their number is not known. */
   lacksStart = false;
-  readonly #records = new Map<number, Stored>();
+  /** From the index `#base` on, with holes for the records that are missing. */
+  #records: (Stored | undefined)[] = [];
+  #base: number;
+  #size = 0;
   #first: number;
   #last: number;
   /** The last record that was read. */
@@ -105,6 +108,7 @@ export class Feed {
     this.generation = generation;
     this.createdAt = now;
     this.#first = position.index + 1;
+    this.#base = this.#first;
     this.#last = position.index;
     this.#read = position;
     this.known = position;
@@ -140,7 +144,7 @@ export class Feed {
   }
 
   get isEmpty(): boolean {
-    return this.#records.size === 0;
+    return this.#size === 0;
   }
 
   get bytes(): number {
@@ -149,19 +153,19 @@ export class Feed {
 
   /** Number of records held. */
   get size(): number {
-    return this.#records.size;
+    return this.#size;
   }
 
   /** Number of kept messages with records after this index. */
   messagesAfter(index: number): number {
     if (index >= this.#last) return 0;
-    const next = this.#records.get(Math.max(index + 1, this.#first));
-    return next ? this.#records.get(this.#last)!.seq - next.seq + 1 : 0;
+    const next = this.record(Math.max(index + 1, this.#first));
+    return next ? this.record(this.#last)!.seq - next.seq + 1 : 0;
   }
 
   /** Payload bytes of the kept records after this index. */
   bytesAfter(index: number): number {
-    return this.#offset - (this.#records.get(Math.max(index + 1, this.#first))?.offset ?? this.#offset);
+    return this.#offset - (this.record(Math.max(index + 1, this.#first))?.offset ?? this.#offset);
   }
 
   /** Whether the feed has all records that any member is known to hold. */
@@ -171,10 +175,10 @@ export class Feed {
 
   get position(): Position {
     const { sender, generation } = this;
-    const seq = this.#records.get(this.#last)?.seq ?? Math.max(0, this.#read.seq);
+    const seq = this.record(this.#last)?.seq ?? Math.max(0, this.#read.seq);
     let next = 0;
-    if (this.#records.size > this.#last - this.#first + 1) {
-      for (const index of this.#records.keys()) if (index > this.#last && (next === 0 || index < next)) next = index;
+    if (this.#size > this.#last - this.#first + 1) {
+      for (next = this.#last + 1; !this.record(next); ) next++;
     }
     return { sender, generation, first: this.#first, last: this.#last, seq, next };
   }
@@ -185,11 +189,11 @@ export class Feed {
    */
   positionAt(time: number, before = Number.POSITIVE_INFINITY): Position {
     let end = Math.min(this.#last, before - 1);
-    for (let one = this.#records.get(end); one && !(one.isEnd && one.at < time); ) one = this.#records.get(--end);
+    for (let one = this.record(end); one && !(one.isEnd && one.at < time); ) one = this.record(--end);
     end = Math.max(end, this.#first - 1);
     const { sender, generation } = this;
-    const next = this.#records.get(end + 1)?.seq ?? Math.max(0, this.#read.seq) + 1;
-    const seq = this.#records.get(end)?.seq ?? next - 1;
+    const next = this.record(end + 1)?.seq ?? Math.max(0, this.#read.seq) + 1;
+    const seq = this.record(end)?.seq ?? next - 1;
     return { sender, generation, first: end + 1, last: end, seq, next: 0 };
   }
 
@@ -208,18 +212,20 @@ export class Feed {
 
   /** When the last record was published: ms. -Infinity if it is not held. */
   get latestAt(): number {
-    return this.#records.get(this.#last)?.at ?? Number.NEGATIVE_INFINITY;
+    return this.record(this.#last)?.at ?? Number.NEGATIVE_INFINITY;
   }
 
   record(index: number): Stored | undefined {
-    return this.#records.get(index);
+    return index >= this.#base ? this.#records[index - this.#base] : undefined;
   }
 
   /** Stores a record. Returns false if it is known already, or too far ahead. */
   add(index: number, record: ChannelRecord, now: number): boolean {
-    if (index <= this.#last || index > this.#last + maxBeyondGap || this.#records.has(index)) return false;
+    if (index <= this.#last || index > this.#last + maxBeyondGap || this.record(index)) return false;
     const { seq, isEnd, bytes } = record;
-    this.#records.set(index, { seq, isEnd, bytes, at: now - (record.ageMs ?? 0), offset: 0 });
+    while (this.#base + this.#records.length < index) this.#records.push(undefined);
+    this.#records[index - this.#base] = { seq, isEnd, bytes, at: now - (record.ageMs ?? 0), offset: 0 };
+    this.#size++;
     this.#bytes += bytes.length;
     if (this.#read.seq === unknownSeq && index === this.#first) {
       this.#read = { index: index - 1, seq: record.seq - 1 };
@@ -233,7 +239,8 @@ export class Feed {
   /** No member holds the records before `index` any more: continues there. */
   skipTo(index: number, now: number): void {
     if (index <= this.#last + 1) return;
-    for (const old of [...this.#records.keys()]) if (old < index) this.#forget(old);
+    for (const old of this.#records.splice(0, index - this.#base)) if (old) this.#uncount(old);
+    this.#base = index;
     this.#count = 0;
     this.#first = index;
     this.#last = index - 1;
@@ -254,13 +261,13 @@ export class Feed {
     // Most calls during a long message end here.
     if (start > this.#lastEnd) return undefined;
     let end = start;
-    let last = this.#records.get(end)!;
+    let last = this.record(end)!;
     if (last.isEnd) {
       this.#read = { index: end, seq: last.seq };
       return { index: end, seq: last.seq, value: last.bytes, at: last.at };
     }
     const parts = [last.bytes];
-    while (!last.isEnd) parts.push((last = this.#records.get(++end)!).bytes);
+    while (!last.isEnd) parts.push((last = this.record(++end)!).bytes);
     this.#read = { index: end, seq: last.seq };
     return { index: end, seq: last.seq, value: concat(parts), at: last.at };
   }
@@ -274,14 +281,20 @@ export class Feed {
     while (this.#count > 0 && this.#first <= limit) {
       const isWithin = this.#count <= retention.maxMessages && this.#bytes <= retention.maxBytes;
       let end = this.#first;
-      let last = this.#records.get(end)!;
+      let last = this.record(end)!;
       if (isWithin && now - last.at <= retention.maxAgeMs) return;
-      while (!last.isEnd) last = this.#records.get(++end)!;
+      while (!last.isEnd) last = this.record(++end)!;
       if (end > limit || (isWithin && now - last.at <= retention.maxAgeMs)) return;
       this.droppedAt = last.at;
       this.#mark(last);
-      while (this.#first <= end) this.#forget(this.#first++);
+      for (; this.#first <= end; this.#first++) {
+        this.#uncount(this.record(this.#first)!);
+        this.#records[this.#first - this.#base] = undefined;
+      }
       this.#count--;
+      if (2 * (this.#first - this.#base) < this.#records.length) continue;
+      this.#records = this.#records.slice(this.#first - this.#base);
+      this.#base = this.#first;
     }
   }
 
@@ -302,7 +315,7 @@ export class Feed {
   }
 
   #advance(): void {
-    for (let next = this.#records.get(this.#last + 1); next; next = this.#records.get(this.#last + 1)) {
+    for (let next = this.record(this.#last + 1); next; next = this.record(this.#last + 1)) {
       this.#last++;
       next.offset = this.#offset;
       this.#offset += next.bytes.length;
@@ -312,11 +325,9 @@ export class Feed {
     }
   }
 
-  #forget(index: number): void {
-    const record = this.#records.get(index);
-    if (!record) return;
-    this.#records.delete(index);
-    this.#bytes -= record.bytes.length;
+  #uncount({ bytes }: Stored): void {
+    this.#size--;
+    this.#bytes -= bytes.length;
   }
 }
 

@@ -17,6 +17,8 @@ import type { ZoneLink } from "./zone-link.ts";
 
 /** A large group is asked for its positions this many times in each window, so that the window need not wait for the answers. */
 const pollsPerWindow = 4;
+/** Longest time since the last answers at which runs count as a rapid sequence: ms. */
+const rapidMs = 10;
 
 /** The parts of the channel. */
 interface ChannelParts {
@@ -51,7 +53,7 @@ export class Outflow {
    */
   flush(now: number): void {
     const { publications, subscribers, packets, supply, zones, comparisons } = this.#parts;
-    const { carrier, retention } = this.#context;
+    const { carrier } = this.#context;
     const own = this.#own;
     const { unsentFrom } = publications;
     if (unsentFrom > own.last) return;
@@ -77,11 +79,7 @@ export class Outflow {
     }
     for (const [i, packet] of runs.entries()) zones.send({ ...packet, reply: i === runs.length - 1 }, now);
     comparisons.onChange(now);
-    const share = Math.max(
-      own.messagesAfter(this.#polled) / retention.maxMessages,
-      own.bytesAfter(this.#polled) / retention.maxBytes,
-    );
-    if (isSmall || share * pollsPerWindow < 1) return;
+    if (isSmall || this.#shareAfter(this.#polled) * pollsPerWindow < 1) return;
     this.#polled = own.last;
     this.poll(living);
   }
@@ -154,6 +152,20 @@ export class Outflow {
     this.#stream([name], now);
   }
 
+  /** In a rapid sequence of short runs, the answers of the first subscriber publish the messages. The others answer only some. */
+  #mayBeQuiet(name: string, first: string, now: number): boolean {
+    const { publications } = this.#parts;
+    const { held, ackedAt } = publications.receiver(name);
+    const isRapid = now - Math.min(ackedAt, publications.receiver(first).ackedAt) < rapidMs;
+    return isRapid && !publications.needsAll && this.#shareAfter(held) * pollsPerWindow < 1;
+  }
+
+  /** The share of the window that the records after this index take. */
+  #shareAfter(index: number): number {
+    const { maxMessages, maxBytes } = this.#context.retention;
+    return Math.max(this.#own.messagesAfter(index) / maxMessages, this.#own.bytesAfter(index) / maxBytes);
+  }
+
   #streams(name: string): boolean {
     const { subscribers } = this.#parts;
     return isDirect(subscribers.living) && subscribers.has(name);
@@ -175,7 +187,9 @@ export class Outflow {
       }
       const run = targets.length > 0 ? packets.run(own, sent + 1, own.last, frameBytes, now) : undefined;
       if (!run) return;
-      carrier.sendRun(targets, run);
+      const quiet = targets.slice(1).filter((name) => this.#mayBeQuiet(name, targets[0]!, now));
+      carrier.sendRun(quiet.length > 0 ? targets.filter((name) => !quiet.includes(name)) : targets, run);
+      if (quiet.length > 0) carrier.sendRun(quiet, { ...run, reply: false });
       for (const name of targets) publications.receiver(name).sent = run.index + run.records.length - 1;
     }
   }

@@ -18,14 +18,18 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /**
  * Encodes a value into new bytes.
  * @param mostBytes largest size as stored
+ * @param allocate makes the bytes
  * @throws NodeError BAD_VALUE, with the part of the value that JSON cannot hold; VALUE_TOO_LARGE
  */
-export function encodeValue(value: unknown, mostBytes = Number.POSITIVE_INFINITY): Uint8Array {
+export function encodeValue(value: unknown, mostBytes = Number.POSITIVE_INFINITY, allocate = (length: number): Uint8Array => new Uint8Array(length)): Uint8Array {
   // Accepts a Uint8Array of any realm: some test runners have their own class.
   const isBytes = types.isUint8Array(value);
   const content = isBytes ? value : encoder.encode(JSON.stringify(plainCopy(value, mostBytes)));
   if (content.length >= mostBytes) throw tooLarge(mostBytes);
-  return withKind(isBytes ? Kind.bytes : Kind.json, content);
+  const stored = allocate(1 + content.length);
+  stored[0] = isBytes ? Kind.bytes : Kind.json;
+  stored.set(content, 1);
+  return stored;
 }
 
 /** @param stored not changed; the result is a copy */
@@ -58,11 +62,4 @@ function isTooDeep(text: string): boolean {
     if (depth > MAX_DEPTH) return true;
   }
   return false;
-}
-
-function withKind(kind: number, bytes: Uint8Array): Uint8Array {
-  const stored = new Uint8Array(1 + bytes.length);
-  stored[0] = kind;
-  stored.set(bytes, 1);
-  return stored;
 }
