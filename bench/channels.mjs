@@ -192,7 +192,8 @@ async function publisher() {
     "10 kB at rest: median latency, µs": latency(10_000),
   }).filter(([title]) => title.includes(values.only));
   // Lets the compiler finish, which takes many turns of the event loop.
-  for (const publish of Object.values(systems)) for (let i = 0; i < 2400; i += Number(values.ms)) await rate(100, 1)(publish);
+  for (const publish of Object.values(systems))
+    for (let i = 0; i < 2400; i += Number(values.ms)) await rate(100, 1)(publish);
   console.log(`| | channel |${peers.map((kind) => ` ${kind} | ratio |`).join("")}`);
   console.log(`| --- | ---: |${" ---: | ---: |".repeat(peers.length)}`);
   /** @type {Record<string, Record<string, number>[]>} */

@@ -27,6 +27,7 @@ const limited = new Set([
   "NameMap.#values",
   "RateLimiter.#causes",
   "RecentIntents.#intents",
+  "Relay.#zones[][]",
   "ZoneReport.#failures",
   "ZoneTable.#zones[].summaries[].failures",
 ]);

@@ -20,6 +20,7 @@ function setUp() {
     subscribe() {},
     unsubscribe() {},
     askListeners() {},
+    withdraw() {},
   };
   const commands = { closed: false, requireOpen() {} };
   const time = { now: () => 0, wallNow: () => 0 } as TimeSource;

@@ -18,7 +18,7 @@ import type { ChannelPort, LogEntry } from "./channel-port.ts";
 import type { PublishWatch } from "./publish-watch.ts";
 
 /** The functions of the protocol machine that this file uses. */
-export type ChannelMachine = Pick<Channels, "publish" | "subscribe" | "unsubscribe" | "askListeners">;
+export type ChannelMachine = Pick<Channels, "publish" | "subscribe" | "unsubscribe" | "askListeners" | "withdraw">;
 
 export interface ChannelCallsOptions {
   readonly commands: Pick<CommandRunner, "closed" | "requireOpen">;
@@ -50,6 +50,7 @@ interface Call extends Waiter {
   readonly signal: AbortSignal | undefined;
   /** Since when it waits for space: ms. */
   since: number;
+  promise?: Promise<void>;
 }
 
 export class ChannelCalls implements ChannelPort, Service {
@@ -74,15 +75,17 @@ export class ChannelCalls implements ChannelPort, Service {
   }
 
   publish(channel: string, value: Uint8Array, receivers: number, signal: AbortSignal | undefined): Promise<void> {
+    let call: Call | undefined;
     const publishing = withSignal<void>(signal, "publish", (resolve, reject) => {
       this.#options.commands.requireOpen();
       if (this.#waitingCount + this.#batch.length >= MAX_WAITING) this.#flush();
       if (this.#waitingCount >= MAX_WAITING)
         throw new NodeError("CHANNEL_FULL", `${MAX_WAITING} messages wait to be published; publish fewer a second`);
-      const count = this.#batch.push({ channel, value, receivers, signal, resolve, reject, since: 0 });
-      if (count === 1) void resolved.then(this.#flush);
-      else if (count === MAX_BATCH) this.#flush();
+      call = { channel, value, receivers, signal, resolve, reject, since: 0 };
+      if (this.#batch.push(call) === 1) void resolved.then(this.#flush);
     });
+    if (call && signal) call.promise = publishing;
+    if (this.#batch.length >= MAX_BATCH) this.#flush();
     return this.#options.watch?.watch(publishing) ?? publishing;
   }
 
@@ -232,9 +235,17 @@ export class ChannelCalls implements ChannelPort, Service {
   #send(call: Call, machine: ChannelMachine, now: number): boolean {
     if (call.signal?.aborted) return true;
     try {
-      const id = machine.publish(call.channel, call.value, now, call.receivers);
+      const id = machine.publish(call.channel, call.value, now, call.receivers, call.since || now);
       if (id === undefined) return false;
       this.#published.set(id, call);
+      // After an abort, the message must not hold up the window.
+      if (call.receivers > 0 && call.signal) {
+        const withdraw = () =>
+          this.#take(id) &&
+          !this.#options.commands.closed &&
+          this.#options.run((one) => one.withdraw(call.channel, id));
+        void call.promise?.catch(withdraw);
+      }
     } catch (error) {
       call.reject(withCode(error));
     }

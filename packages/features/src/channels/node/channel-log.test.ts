@@ -176,3 +176,12 @@ test("a message over the limit of size is kept until the next one", async () => 
   log.push({ ...large, seq: 2, index: 2, ordinal: 2, value: encodeValue("small") });
   expect(log.start).toBe(1);
 });
+
+test("a sweep drops the messages that had been read at the one before", async () => {
+  const { log, push, open } = setUp();
+  const reader = open();
+  for (const value of ["1", "2"]) push(value);
+  await reader.next();
+  expect([1, 2, 3].map(() => log.sweep() ?? log.start)).toEqual([0, 1, 1]);
+  expect((await reader.next()).value).toMatchObject({ value: "2", missed: 0 });
+});

@@ -38,6 +38,7 @@ export class ChannelLog {
   #offset = 0;
   #start = 0;
   #bytes = 0;
+  #readUpTo = 0;
   /** By sender: the latest message. */
   readonly #latest = new Map<string, Place>();
   readonly #readers = new Set<LogReader>();
@@ -69,15 +70,23 @@ export class ChannelLog {
     if (!isRead) return;
     this.#messages.push(message);
     this.#bytes += bytesOf(message);
-    while (this.end - this.#start > MAX_MESSAGES || (this.#bytes > MAX_BYTES && this.#start < this.end - 1)) {
-      this.#bytes -= bytesOf(this.at(this.#start)!);
-      this.#messages[this.#start++ - this.#offset] = undefined;
-    }
-    if (this.#start - this.#offset >= TRIM_AFTER) {
-      this.#messages = this.#messages.slice(this.#start - this.#offset);
-      this.#offset = this.#start;
-    }
+    while (this.end - this.#start > MAX_MESSAGES || (this.#bytes > MAX_BYTES && this.#start < this.end - 1))
+      this.#drop();
     for (const reader of this.#readers) reader.wake();
+  }
+
+  /** Drops the messages that all subscriptions had read at the last call. They were kept for a further subscription with a position. */
+  sweep(): void {
+    while (this.#start < this.#readUpTo) this.#drop();
+    this.#readUpTo = Math.min(this.end, ...[...this.#readers].map(({ place }) => place));
+  }
+
+  #drop(): void {
+    this.#bytes -= bytesOf(this.at(this.#start)!);
+    this.#messages[this.#start++ - this.#offset] = undefined;
+    if (this.#start - this.#offset < TRIM_AFTER && this.#start < this.end) return;
+    this.#messages = this.#messages.slice(this.#start - this.#offset);
+    this.#offset = this.#start;
   }
 
   at(place: number): LogEntry | undefined {
@@ -90,6 +99,7 @@ export class ChannelLog {
       if (this.#readers.size === 0) this.#onUnused();
     });
     this.#readers.add(reader);
+    this.#readUpTo = Math.min(this.#readUpTo, reader.place);
     return reader;
   }
 
@@ -99,7 +109,7 @@ export class ChannelLog {
   }
 }
 
-const bytesOf = (entry: LogEntry) => (entry.type === "channel-message" ? entry.value.length : 0);
+export const bytesOf = (entry: LogEntry) => (entry.type === "channel-message" ? entry.value.length : 0);
 
 class LogReader implements ChannelSubscription {
   readonly ignored: string | undefined;
@@ -134,6 +144,10 @@ class LogReader implements ChannelSubscription {
     this.#onEnd = onEnd;
     if (signal?.aborted) queueMicrotask(this.close);
     else signal?.addEventListener("abort", this.close, { once: true });
+  }
+
+  get place(): number {
+    return this.#place;
   }
 
   get position(): SavedPosition {

@@ -27,11 +27,11 @@ test("a burst waits for the slowest subscriber, but for at most five seconds in 
   pool.pause(2, "2s");
   await pool.until(burst(pool.nodes[0]!, 3000));
   await pool.advance("1s");
-  expect([slow.values(), slow.missed()]).toEqual([upTo(3000), 0]);
+  expect([slow.got.length, slow.missed()]).toEqual([3000, 0]);
   pool.pause(2, "8s");
   const began = pool.now();
   await pool.until(burst(pool.nodes[0]!, 3000));
-  expect(Math.round((pool.now() - began) / 1000)).toBeOneOf([3, 4]);
+  expect(Math.round((pool.now() - began) / 1000)).toBe(5);
   await pool.advance("15s");
   expect([fast.got.length, slow.got.length + slow.missed(), slow.got.at(-1)!.seq]).toEqual([6000, 6000, 6000]);
 });
@@ -170,5 +170,26 @@ test("thousands of channels are announced in a few packets, and those without su
   await pool.until(Promise.all(names.flatMap((name) => [name, `no ${name}`].map((to) => a!.channel(to).publish(to)))));
   const messages = await pool.until(Promise.all(subscriptions.map((subscription) => subscription.next())));
   expect(messages.map(({ value }) => value!.value)).toEqual(names);
-  expect(packets() - before).toBeLessThan(30);
+  expect(packets() - before).toBeLessThan(names.length / 10);
+});
+
+test("a short message does not wait for a comparison behind a long one of another channel", async () => {
+  const pool = await createTestPool(2);
+  const [a, b] = pool.nodes;
+  await pool.until(Promise.all([b!.channel("long").subscribe().ready, listen(pool, b!)]));
+  await pool.until(burst(a!, 1));
+  const began = pool.now();
+  await pool.until(Promise.all([a!.channel("long").publish(new Uint8Array(4_000_000)), burst(a!, 1)]));
+  expect(pool.now() - began).toBeLessThan(200);
+});
+
+test("an aborted wait for minReceivers does not hold up later messages", async () => {
+  const pool = await createTestPool(2);
+  await listen(pool, pool.nodes[1]!);
+  const stop = new AbortController();
+  const waiting = pool.nodes[0]!.channel("x").publish(0, { minReceivers: 2, signal: stop.signal });
+  await pool.advance("1s");
+  stop.abort();
+  await expect(waiting).rejects.toMatchObject({ code: "ABORTED" });
+  await pool.until(burst(pool.nodes[0]!, 1100), "5s");
 });

@@ -45,7 +45,7 @@ function channelApi({ settings, node, port }: ApiHost<WithChannels>): ApiPart<Ch
     new ChannelsImplementation(port(channelsFeature, scope)!, {
       ...{ scope, maxBytes, name: ownName(settings, scope) },
       isIsolated: !(port(channelsFeature, scope) instanceof ChannelCalls),
-    date: () => node.date(),
+      date: () => node.date(),
     });
   const [zone, all] = [make("zone"), settings.place && make("all")];
   const of = (scope: Scope) => (scope === "zone" ? zone : all!);

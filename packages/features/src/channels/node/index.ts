@@ -11,7 +11,7 @@ import {
   type SavedPosition,
   type SubscribeOptions,
 } from "./channel-api.ts";
-import { ChannelLog } from "./channel-log.ts";
+import { bytesOf, ChannelLog } from "./channel-log.ts";
 import type { ChannelPort, LogEntry } from "./channel-port.ts";
 
 const publishOptions = ["signal", "minReceivers"];
@@ -19,6 +19,9 @@ const publishOptions = ["signal", "minReceivers"];
 /** After this many messages to one channel, as many share a buffer of at most this size. */
 const BURST = 64;
 const SLAB_BYTES = 64 * 1024;
+/** Messages that were read are dropped after once or twice this many further bytes of all channels, each with `ENTRY_BYTES`. */
+const SWEEP_BYTES = 32 * 1024 * 1024;
+const ENTRY_BYTES = 256;
 const noBytes = new Uint8Array(0);
 
 interface Subscribed {
@@ -43,6 +46,7 @@ export class ChannelsImplementation {
   readonly #subscribed = new Map<string, Subscribed>();
   /** Channels whose last subscription has ended. Until the port confirms that, its messages may still arrive. */
   readonly #ending = new Map<string, Promise<void>>();
+  #unswept = 0;
   /** The latest messages, if they all went to one channel. */
   #burst = { channel: "", count: 0, slab: noBytes, used: 0 };
 
@@ -69,6 +73,10 @@ export class ChannelsImplementation {
 
   onMessage(message: LogEntry): void {
     if (!this.#ending.has(message.channel)) this.#subscribed.get(message.channel)?.log.push(message);
+    this.#unswept += bytesOf(message) + ENTRY_BYTES;
+    if (this.#unswept < SWEEP_BYTES) return;
+    this.#unswept = 0;
+    for (const { log } of this.#subscribed.values()) log.sweep();
   }
 
   /** Called when the node has stopped: ends all subscriptions. */
@@ -95,7 +103,8 @@ export class ChannelsImplementation {
   readonly #allocate = (length: number): Uint8Array => {
     const burst = this.#burst;
     if (++burst.count < BURST || length > SLAB_BYTES / 4 || this.#settings.isIsolated) return new Uint8Array(length);
-    if (burst.used + length > burst.slab.length) [burst.slab, burst.used] = [new Uint8Array(Math.min(SLAB_BYTES, BURST * length)), 0];
+    if (burst.used + length > burst.slab.length)
+      [burst.slab, burst.used] = [new Uint8Array(Math.min(SLAB_BYTES, BURST * length)), 0];
     return burst.slab.subarray(burst.used, (burst.used += length));
   };
 

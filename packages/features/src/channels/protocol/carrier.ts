@@ -19,12 +19,18 @@ const maxWaiting = 65_536;
 
 type Message = ChannelMessage | List | Listed;
 
+interface Source {
+  resume(name: string, now: number): void;
+}
+
 export class Carrier {
   /** Largest message in a packet: bytes. */
   readonly packetBytes: number;
   readonly #connections: (() => Connections) | undefined;
   readonly #stats: { unsent: number };
   readonly #packets = new Fifo<{ readonly to: string; readonly message: Message }>();
+  /** By member: the channels whose runs wait for its connection. */
+  readonly #deferred = new Map<string, Set<Source>>();
   #burstAt = Number.NEGATIVE_INFINITY;
   #burstLeft = burstPackets;
 
@@ -55,7 +61,26 @@ export class Carrier {
     return this.#connections?.().isOpen(name) === true;
   }
 
-  isBusy(name: string): boolean {
+  /** Whether a connection takes no further run now. If so, the source is resumed later. */
+  defers(name: string, source: Source): boolean {
+    if (!this.#isBusy(name)) return false;
+    this.#deferred.set(name, (this.#deferred.get(name) ?? new Set()).add(source));
+    return true;
+  }
+
+  /** Lets the deferred sources send in turn, as far as their connections take runs again. */
+  resume(now: number): void {
+    for (const [name, sources] of this.#deferred) {
+      for (const source of sources) {
+        if (this.#isBusy(name)) break;
+        sources.delete(source);
+        source.resume(name, now);
+      }
+      if (sources.size === 0) this.#deferred.delete(name);
+    }
+  }
+
+  #isBusy(name: string): boolean {
     return (this.#connections?.().queuedBytes(name) ?? 0) >= busyBytes;
   }
 

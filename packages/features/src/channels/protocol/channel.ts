@@ -17,7 +17,7 @@ import type { Start } from "./list-messages.ts";
 import type { ChannelMessage, Data, Part, Positions } from "./messages.ts";
 import { Outflow } from "./outflow.ts";
 import { DataPackets } from "./packets.ts";
-import { Publications } from "./publications.ts";
+import { Publications, type Wait } from "./publications.ts";
 import { Reports } from "./reports.ts";
 import { Senders } from "./senders.ts";
 import { Subscribers } from "./subscribers.ts";
@@ -143,11 +143,10 @@ export class Channel {
   /**
    * Publishes a message. An event with this id follows. Returns false if the window is full. Throws a RangeError if the bridges of this
    * zone have just refused the channel.
-   * @param receivers see `Channels.publish`
    */
-  publish(id: number, value: Uint8Array, receivers: number, now: number): boolean {
+  publish(id: number, value: Uint8Array, wait: Wait, now: number): boolean {
     if (this.#context.others) this.#checkRefusal(now);
-    if (!this.publications.add(id, value, receivers, this.packets.maxRecordBytes, now)) return false;
+    if (!this.publications.add(id, value, wait, this.packets.maxRecordBytes, now)) return false;
     this.subscription.deliver(this.#context.name, now);
     this.#evictLater(now);
     if (this.#context.others || this.subscribers.living.length === 0) this.settle(now);
@@ -271,7 +270,7 @@ export class Channel {
     if (now >= this.greetings.nextDeadline) this.#greet(now);
     if (now >= publications.sendAt) this.outflow.flush(now);
     if (now >= publications.nextDeadline) {
-      publications.handleTimeout(this.subscribers.living, now);
+      publications.handleTimeout(this.#awaited, now);
       this.settle(now);
       if (publications.needsAll) this.comparisons.onStream(now);
     }
@@ -347,8 +346,14 @@ export class Channel {
       living.length > 0 || others !== undefined || !this.greetings.isDone || directory?.isComplete === false;
     if (this.zones.isBridge && publications.isPending)
       publications.confirm(Math.min(publications.heldBy(living), this.zones.passed(this.senders.own, now)));
-    publications.review(living, now);
+    publications.review(this.#awaited, now);
     publications.settle(isAwaited, now);
+  }
+
+  /** The subscribers that the window waits for. "" stands for the living members that have not said whether they subscribe. */
+  get #awaited(): readonly string[] {
+    const { living } = this.subscribers;
+    return this.#context.directory?.isComplete === false ? [...living, ""] : living;
   }
 
   // Receiving

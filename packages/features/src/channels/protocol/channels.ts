@@ -8,6 +8,19 @@ import { Budget } from "./budget.ts";
 import { Carrier } from "./carrier.ts";
 import { Channel } from "./channel.ts";
 import { Directory } from "./directory.ts";
+import { eventSink } from "./event-sink.ts";
+import {
+  askMs,
+  callChannel,
+  channelBytes,
+  cleanMs,
+  maxAsking,
+  maxChannels,
+  maxClosed,
+  maxDue,
+  newBridgeMs,
+  spaceMs,
+} from "./limits.ts";
 import { decodeListMessage, isListMessage, type Start } from "./list-messages.ts";
 import {
   type ChannelMessage,
@@ -30,30 +43,6 @@ import {
 } from "./types.ts";
 
 export { type ChannelEvent, type ChannelPeers, type ChannelSettings, channelDefaults };
-
-/** Over several zones: most channels of a node that are in use. */
-const maxChannels = 1024;
-/** Closed channels of which a node remembers the number of its last message. */
-const maxClosed = 16_384;
-/** Channels without subscribers stay open for their messages: one for this many bytes of `maxTotalBytes`, and at least `maxChannels`. */
-const channelBytes = 4096;
-/**
- * Over several zones, a new bridge greets the members of its zone that use channels in this one, which has no messages. They then greet
- * the bridge in their channels.
- */
-const callChannel = "\0";
-/** A bridge closes the channels that no program uses any more at this interval: ms. */
-const cleanMs = 60_000;
-/** A bridge that takes part in as many channels as it can looks at these intervals for some that no program uses any more: ms. */
-const spaceMs = 1000;
-/** And at this one, it asks the members whether they still use theirs: ms. */
-const askMs = 60_000;
-/** Packets that may wait when it asks about a further channel. The others are asked about another time. */
-const maxAsking = 2048;
-/** Most channels whose timers run in one call. More would delay probes. */
-const maxDue = 4096;
-/** A new bridge may not know the bridges of other zones yet: ms. */
-const newBridgeMs = 3000;
 
 export class Channels {
   /**
@@ -116,15 +105,16 @@ export class Channels {
    * Publishes a message, whose bytes must not change afterwards. An event with the returned id follows. Returns undefined if the window
    * is full: `channel-space` follows. Throws a RangeError for an invalid name, a message over `maxBytes`, or too many channels.
    * @param receivers the number of subscribers on other members that must have it. 0: one, if there is any
+   * @param since when its time limit began
    */
-  publish(name: string, value: Uint8Array, now: number, receivers = 0): number | undefined {
+  publish(name: string, value: Uint8Array, now: number, receivers = 0, since = now): number | undefined {
     this.#now = now;
     if (value.length > this.settings.maxBytes) {
       throw new RangeError(`channel: a message has ${value.length} bytes, where at most ${this.settings.maxBytes} may`);
     }
     const id = ++this.#lastId;
     const channel = this.#open(name);
-    const isPublished = channel.publish(id, value, receivers, now);
+    const isPublished = channel.publish(id, value, { receivers, at: since }, now);
     if (this.#peers.connections) {
       if (this.#unsent.size === 0) this.#peers.connections().requestTurn();
       this.#unsent.add(channel);
@@ -152,6 +142,11 @@ export class Channels {
     this.#in(this.#all.get(name), (channel) => channel.unsubscribe(now));
   }
 
+  /** A message no longer waits for its number of subscribers. */
+  withdraw(name: string, id: number): void {
+    this.#all.get(name)?.publications.withdraw(id);
+  }
+
   /** Bytes that all channels hold. */
   get bytes(): number {
     return this.#budget.bytes;
@@ -173,7 +168,10 @@ export class Channels {
   /** In one zone: has `listeners` brought up to date. Members of earlier revisions do not announce the end of a subscription. */
   askListeners(name: string, now: number): void {
     this.#now = now;
-    this.#in(this.#open(name), ({ greetings }) => greetings.addAll(this.#members.greeted, now));
+    this.#in(this.#open(name), ({ greetings, subscribers }) => {
+      greetings.addAll(this.#members.greeted, now);
+      for (const peer of subscribers.living) this.#directory?.ask(peer, now);
+    });
   }
 
   /** The living members that subscribe, this node included. Undefined while one has not said whether it does. */
@@ -205,12 +203,14 @@ export class Channels {
 
   onDisconnect(name: string, _cause: unknown, now: number): void {
     this.#now = now;
+    this.#directory?.ask(name, now);
     this.#inAll((channel) => channel.onDisconnect(name, now));
   }
 
   /** Sends the messages of this turn of the event loop. */
   onTurn(now: number): void {
     this.#now = now;
+    this.#carrier.resume(now);
     if (this.#unsent.size === 0) return;
     for (const channel of this.#unsent) {
       channel.outflow.flush(now);
@@ -263,6 +263,7 @@ export class Channels {
     const channel = this.#all.get(message.channel) ?? this.#relayed(from, message);
     if (channel) {
       channel.handle(from, message, now);
+      if (message.type === "ack") this.#carrier.resume(now);
       if (message.type === "data" || message.type === "positions") this.#budget.onChange(channel, bytes.length, now);
       this.#review(channel);
     } else if (message.type === "hello" || message.type === "data" || (message.type === "positions" && message.reply)) {
@@ -450,7 +451,7 @@ export class Channels {
   }
 
   #makeContext(): Omit<ChannelContext, "generation"> {
-    const [peers, events, carrier] = [this.#peers, this.#events, this.#carrier];
+    const [peers, carrier] = [this.#peers, this.#carrier];
     const { name, zone, others } = peers;
     return {
       ...{ name, zone, carrier, directory: this.#directory, rng: this.#rng, retention: this.settings },
@@ -462,17 +463,7 @@ export class Channels {
       zoneOf: (peer) => peers.zoneOf?.(peer),
       others: others && { bridges: () => others.bridges(), now: () => this.#now },
       send: (to, message) => carrier.send(to, message),
-      onMessage: (message) => events.push(message),
-      onPublished: (id) => events.push({ type: "channel-published", id }),
-      onTimeout: (channel, id, holders, needed) =>
-        events.push({ type: "channel-timeout", channel, id, holders, needed }),
-      onSpace: (channel) => events.push({ type: "channel-space", channel }),
-      onReady: (channel) => events.push({ type: "channel-ready", channel }),
-      onForgotten: (channel, from) => events.push({ type: "channel-forgotten", channel, from }),
-      onRefused: (channel, ids) => {
-        this.stats.full += Math.max(1, ids.length);
-        events.push({ type: "channel-refused", channel, ids });
-      },
+      ...eventSink(this.#events, this.stats),
     };
   }
 

@@ -91,3 +91,16 @@ test("a list or a run that is cut off is malformed", () => {
     for (let end = 0; end < bytes.length; end++) expect(decode(bytes.subarray(0, end))).toBeUndefined();
   }
 });
+
+test("a late packet of an ended process does not end the subscription of the next one", () => {
+  const pool = new Pool(2);
+  const [a, b] = pool.nodes as [Node, Node];
+  a.machine.publish("other", value("1"), pool.now);
+  pool.stop(b);
+  pool.start(b);
+  b.machine.subscribe("x", pool.now);
+  pool.run(100);
+  const batch = { generation: 1, latest: 0, base: 0, upTo: 0, sentAt: 0, of: 1, opens: 1 };
+  a.machine.handlePacket(b.name, encodeListMessage({ type: "listed", ...batch, starts: [] }), pool.now);
+  expect(a.machine.listeners("x")).toEqual([b.name]);
+});

@@ -43,7 +43,9 @@ export interface DirectoryHost {
 
 class Peer {
   readonly name: string;
+  /** Of its process, and since when that is known: ms. */
   generation = 0;
+  generationAt = 0;
   /** Its subscriptions, with the time at which each began: ms. */
   listings: Map<string, { readonly version: number; since: number }> | undefined;
   /** See `OwnList`. */
@@ -210,6 +212,11 @@ export class Directory {
     const peer = this.#peers.get(from);
     if (!peer) return;
     if (message.generation !== peer.generation) {
+      // A lower generation is that of an ended process, unless it answers a later list: then the clock was set back.
+      const isFresh = message.type === "listed" && message.sentAt >= peer.generationAt;
+      this.ask(from, now);
+      if (message.generation < peer.generation && !isFresh) return;
+      peer.generationAt = Math.floor(now);
       this.#clear(peer, now);
       peer.generation = message.generation;
       peer.floor = 0;

@@ -152,6 +152,11 @@ export class Outflow {
     this.#stream([name], now);
   }
 
+  /** The connection to a subscriber takes runs again. */
+  resume(name: string, now: number): void {
+    if (this.#streams(name) && this.#context.carrier.reaches(name)) this.#stream([name], now);
+  }
+
   /** In a rapid sequence of short runs, the answers of the first subscriber publish the messages. The others answer only some. */
   #mayBeQuiet(name: string, first: string, now: number): boolean {
     const { publications } = this.#parts;
@@ -181,7 +186,7 @@ export class Outflow {
       let targets: string[] = [];
       for (const name of names) {
         const at = publications.receiver(name).sent;
-        if (at > sent || at === own.last || carrier.isBusy(name)) continue;
+        if (at > sent || at === own.last || carrier.defers(name, this)) continue;
         if (at < sent) [sent, targets] = [at, []];
         targets.push(name);
       }

@@ -16,7 +16,7 @@ function setUp(limits = {}) {
     carrier: {},
   } as unknown as ChannelContext);
   const add = (id: number, now = 0, size = 1) => {
-    const isAdded = publications.add(id, new Uint8Array(size).fill(id), 0, 10, now);
+    const isAdded = publications.add(id, new Uint8Array(size).fill(id), { receivers: 0, at: now }, 10, now);
     // This node's own subscription.
     while (feed.read());
     return isAdded;
@@ -39,8 +39,8 @@ test("a message is sent at once, unless others wait for their subscribers: then 
 test("a message is divided into records", () => {
   const { feed, publications } = setUp();
   const value = Uint8Array.from({ length: 20 }, (_, i) => i);
-  publications.add(1, value, 0, 10, 0);
-  publications.add(2, new Uint8Array(0), 0, 10, 0);
+  publications.add(1, value, { receivers: 0, at: 0 }, 10, 0);
+  publications.add(2, new Uint8Array(0), { receivers: 0, at: 0 }, 10, 0);
   const records = [1, 2, 3].map((index) => feed.record(index)!);
   expect(records.map(({ seq, isEnd, bytes }) => [seq, isEnd, bytes[0], bytes.length])).toEqual([
     [1, false, 0, 10],

@@ -18,13 +18,17 @@ const slowMs = 250;
 const patienceMs = 5000;
 const periodMs = 60_000;
 
-interface Pending {
+export interface Wait {
+  /** Number of subscribers that it waits for; 0: one, if there is any. */
+  readonly receivers: number;
+  /** When the wait began: ms. */
+  readonly at: number;
+}
+
+interface Pending extends Wait {
   readonly id: number;
   /** Index of the last record of the message. */
   readonly index: number;
-  /** Number of subscribers that it waits for; 0: one, if there is any. */
-  readonly receivers: number;
-  readonly at: number;
 }
 
 /** What this node knows of one subscriber. */
@@ -117,7 +121,7 @@ export class Publications {
   }
 
   /** Adds a message, in records of this size. Returns false if the window is full: `onSpace` follows. */
-  add(id: number, value: Uint8Array, receivers: number, maxRecordBytes: number, now: number): boolean {
+  add(id: number, value: Uint8Array, { receivers, at: since }: Wait, maxRecordBytes: number, now: number): boolean {
     if (this.#isFull(value.length)) {
       this.#refusedBytes = value.length;
       this.#checkAt = Math.min(this.#checkAt, now + checkMs);
@@ -132,7 +136,7 @@ export class Publications {
     }
     if (!this.#context.carrier.hasConnections)
       this.#sendAt = Math.min(this.#sendAt, this.isPending ? now + collectMs : now);
-    (receivers > 0 ? this.#demanding : this.#pending).push({ id, index: feed.last, receivers, at: now });
+    (receivers > 0 ? this.#demanding : this.#pending).push({ id, index: feed.last, receivers, at: since });
     return true;
   }
 
@@ -177,6 +181,10 @@ export class Publications {
   /** Gives up the messages that wait for other members. Returns their ids. Subscribers of this zone may have them. */
   refuse(): number[] {
     return Array.from({ length: this.#pending.length }, () => this.#pending.shift()!.id);
+  }
+
+  withdraw(id: number): void {
+    this.#demanding = this.#demanding.filter((pending) => pending.id !== id);
   }
 
   /** No subscriber holds messages of this process: it was renumbered. */

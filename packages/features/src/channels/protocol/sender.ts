@@ -195,7 +195,10 @@ export class Sender {
     this.#begin = place.generation;
     this.#excluded = place.generation;
     const feed = this.find(place.generation);
-    if (feed) feed.rewind(place);
+    // The member that has named the start may have subscribed later than this node.
+    if (feed?.isEmpty && !this.isFar && place.index < feed.last)
+      this.#feeds = [new Feed(this.name, place.generation, feed.createdAt, place)];
+    else if (feed) feed.rewind(place);
     else this.#resume = place;
   }
 

@@ -233,6 +233,9 @@ export class Subscription {
   startAt(from: string, { sender, generation, last, seq, droppedMs = 0 }: Position, now: number): void {
     if (!this.isActive || sender === this.#context.name) return;
     const known = this.#sender(sender, now);
+    // A later estimate of the start would count a message from before the subscription as missed.
+    if (from === sender && !this.#isContinued && this.#context.directory?.answerOf(this.#channel, from) === generation)
+      return;
     if (known) {
       const feed = known.beginBefore(generation, { index: last, seq }, from === sender, now);
       if (feed) this.#reports.send(from, [feed.position], { reply: false });
@@ -296,9 +299,6 @@ export class Subscription {
     let isNew = false;
     for (let i = 0; i < records.length; i++) if (feed.add(index + i, records[i]!, now)) isNew = true;
     const known = this.#senders.get(sender);
-    // As in `#feedFor`: the sender needs a higher generation.
-    if (from === sender && known?.latest && known.latest !== feed)
-      this.#reports.send(from, [known.latest.position], { reply: false });
     if (isNew && known?.goneAt !== undefined && this.#isElsewhere(sender)) known.goneAt = now;
     return { feed, isNew };
   }
@@ -400,7 +400,8 @@ export class Subscription {
     const feed = known.feed(generation, now, this.#zones.isBridge);
     if (feed && isNew && sender !== this.#context.name) this.#askForEarlier(sender, now);
     // The sender's clock was set back: it learns from this that it needs a higher generation.
-    if (!feed && from === sender && known.latest) this.#reports.send(from, [known.latest.position], { reply: false });
+    if (from === sender && known.latest && known.latest !== feed)
+      this.#reports.send(from, [known.latest.position], { reply: false });
     return feed;
   }
 

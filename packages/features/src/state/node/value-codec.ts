@@ -21,7 +21,11 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
  * @param allocate makes the bytes
  * @throws NodeError BAD_VALUE, with the part of the value that JSON cannot hold; VALUE_TOO_LARGE
  */
-export function encodeValue(value: unknown, mostBytes = Number.POSITIVE_INFINITY, allocate = (length: number): Uint8Array => new Uint8Array(length)): Uint8Array {
+export function encodeValue(
+  value: unknown,
+  mostBytes = Number.POSITIVE_INFINITY,
+  allocate = (length: number): Uint8Array => new Uint8Array(length),
+): Uint8Array {
   // Accepts a Uint8Array of any realm: some test runners have their own class.
   const isBytes = types.isUint8Array(value);
   const content = isBytes ? value : encoder.encode(JSON.stringify(plainCopy(value, mostBytes)));

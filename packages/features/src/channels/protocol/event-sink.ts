@@ -1,0 +1,20 @@
+/** Turns the callbacks of channels into events. */
+import type { Fifo } from "@hearsay/core";
+import type { ChannelContext, ChannelEvent } from "./types.ts";
+
+type Sink = Pick<ChannelContext, Extract<keyof ChannelContext, `on${string}`>>;
+
+export function eventSink(events: Fifo<ChannelEvent>, stats: { full: number }): Sink {
+  return {
+    onMessage: (message) => events.push(message),
+    onPublished: (id) => events.push({ type: "channel-published", id }),
+    onTimeout: (channel, id, holders, needed) => events.push({ type: "channel-timeout", channel, id, holders, needed }),
+    onSpace: (channel) => events.push({ type: "channel-space", channel }),
+    onReady: (channel) => events.push({ type: "channel-ready", channel }),
+    onForgotten: (channel, from) => events.push({ type: "channel-forgotten", channel, from }),
+    onRefused: (channel, ids) => {
+      stats.full += Math.max(1, ids.length);
+      events.push({ type: "channel-refused", channel, ids });
+    },
+  };
+}
