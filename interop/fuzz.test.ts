@@ -1,5 +1,5 @@
 /** The short form of `fuzz.mjs`: saved inputs, and some new ones. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -27,7 +27,9 @@ it("no input throws, costs much, or changes a node that refuses it; and every de
 
 /** Names of the functions that read input from members, from RPC clients, and from the local network. */
 function exportedDecoders(): readonly string[] {
-  const protocols = readdirSync(join(root, "packages/features/src")).map((name) => `features/src/${name}/protocol`);
+  const protocols = readdirSync(join(root, "packages/features/src"))
+    .map((name) => `features/src/${name}/protocol`)
+    .filter((folder) => existsSync(join(root, "packages", folder)));
   const pure = ["wire/src", "serf/src", "mesh/src", ...protocols];
   const folders = [...pure, "agent/src/rpc", "agent/src/discovery"];
   return folders.flatMap((folder) => {

@@ -74,8 +74,8 @@ describe.skipIf(!nginx || !hasChromium)("behind nginx", () => {
     await page.getByRole("link", { name: "Flow" }).click();
     await cli("event", "through-nginx");
     await page.getByText("through-nginx").first().waitFor();
-    await page.getByRole("link", { name: "Actions" }).click();
-    const form = page.getByRole("region", { name: "Shared key" });
+    await page.getByRole("link", { name: "Data" }).click();
+    const form = page.getByRole("region", { name: "Write a shared key" });
     const write = async (value: string) => {
       await form.getByRole("textbox", { name: "Key" }).fill("config/web");
       await form.getByRole("textbox", { name: "Value" }).fill(value);

@@ -7,6 +7,7 @@ import { type Runtime, Session } from "node:inspector";
 /** Tables with a limit in numbers, below which they are not cleaned. */
 export const limitedTables = new Set([
   "AnswerableQueries.#waiting",
+  "ChannelsExtension.#closed[].marks",
   "Checks.#checks",
   "Checks.#names",
   "EvidenceLog.#byName",
@@ -14,6 +15,7 @@ export const limitedTables = new Set([
   "Fifo.#items",
   "GenerationBuckets.#buckets",
   "MessageQueue.#waiting",
+  "OwnList.#log",
   "RpcConnection.#feeds",
   "RpcConnection.#stopped",
   "Supply.#sent",

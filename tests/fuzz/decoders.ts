@@ -20,6 +20,7 @@ import {
   encodeAggregateMessage,
 } from "../../packages/features/src/aggregates/protocol/aggregate-codec.ts";
 import { decodeTreeParts, TreeEncoder } from "../../packages/features/src/broadcast-tree/protocol/messages.ts";
+import { decodeListMessage, encodeListMessage } from "../../packages/features/src/channels/protocol/list-messages.ts";
 import { decodeChannelMessage, encodeChannelMessage } from "../../packages/features/src/channels/protocol/messages.ts";
 import {
   decodeCounterMessage,
@@ -45,6 +46,7 @@ import * as zoneKeys from "../../packages/features/src/levels/protocol/key-messa
 import * as levels from "../../packages/features/src/levels/protocol/messages.ts";
 import * as levelsQueries from "../../packages/features/src/levels/protocol/query-messages.ts";
 import * as processes from "../../packages/features/src/processes/protocol/messages.ts";
+import * as requests from "../../packages/features/src/requests/protocol/messages.ts";
 import * as devices from "../../packages/features/src/rollouts/protocol/device-messages.ts";
 import { decodeValue, encodeValue } from "../../packages/features/src/state/node/value-codec.ts";
 import { decodeClockNotice, encodeClockNotice } from "../../packages/features/src/state/protocol/clock-notice.ts";
@@ -418,6 +420,9 @@ function stateTargets(bodies: ReadonlyMap<number, readonly Uint8Array[]>): reado
     decoder("counter name", [encodeUtf8("hits\0abcd1234abcd1234")], (bytes) => parseInstance(readUtf8Lossy(bytes))),
     decoder("aggregate message", bodies.get(0xe9), decodeAggregateMessage, encodeAggregateMessage),
     decoder("channel message", bodies.get(0xec), decodeChannelMessage, encodeChannelMessage),
+    decoder("channel frame", bodies.get(0xec), (bytes) => decodeChannelMessage(bytes, true)),
+    decoder("list of subscriptions", bodies.get(0xec), decodeListMessage, encodeListMessage),
+    decoder("request", [requests.requestHead(1, "name", 1000), requests.headOf("replied", 1)], requests.readMessage),
   ];
 }
 
