@@ -37,9 +37,10 @@ afterAll(() => rmSync(work, { recursive: true, force: true }));
 
 describe.each([
   ["tarball", () => tarball],
-  ["git address", () => `git+file://${encodeURI(clone)}`],
+  // npm builds the whole project for this one.
+  ...(process.env.FULL === "true" ? [["git address", () => `git+file://${encodeURI(clone)}`] as const] : []),
   ["folder", () => clone],
-])("installed from a %s", (kind, source) => {
+] as const)("installed from a %s", (kind, source) => {
   const folder = join(work, `from a ${kind}`);
 
   test("installs", { timeout: limitMs }, async () => {

@@ -17,7 +17,9 @@ import { bringHttpPeers, bringPeers, bringPm2, findPeers, missing, missingShells
 
 const args = process.argv.slice(2);
 const whole = args.length === 0;
-const inCi = !["", "0", "false", undefined].includes(process.env.CI);
+const isSet = (/** @type {string} */ name) => !["", "0", "false", undefined].includes(process.env[name]);
+const isFull = isSet("FULL");
+const inCi = isFull || isSet("CI");
 
 /** Tests that run only with `CI=true`: a description, and their files as glob patterns. */
 const leftOut = [
@@ -57,6 +59,12 @@ const leftOut = [
       "tests/signed-swarm.test.ts",
     ],
   },
+];
+
+/** Tests that CI has no time for. They run with `FULL=true`, as before a release. */
+const onlyFull = [
+  "interop/{rollout-faults,state-cluster,rpc-load,http-load}.test.ts",
+  "packages/sim/src/plan/{plan,health,memory}.test.ts",
 ];
 
 /**
@@ -102,7 +110,8 @@ function selections() {
     const named = args.some((arg) => arg.startsWith("--project"));
     return [{ selected: named ? args : ["--project", "unit", "--project", "interop", ...args], nice: 0 }];
   }
-  const excluded = inCi ? [] : leftOut.flatMap(({ files }) => files.flatMap((glob) => ["--exclude", glob]));
+  const globs = isFull ? [] : inCi ? onlyFull : leftOut.flatMap(({ files }) => files);
+  const excluded = globs.flatMap((glob) => ["--exclude", glob]);
   return lanes.flatMap(({ projects, nice }) => {
     const wanted = projects.filter((name) => inCi || name.startsWith("unit-")).flatMap((name) => ["--project", name]);
     return wanted.length === 0 ? [] : [{ selected: [...wanted, ...excluded], nice }];
@@ -130,6 +139,7 @@ async function tellWhatDidNotRun(skipped) {
   for (const hint of hints) console.log(`  for ${hint}`);
   if (inCi) {
     if (skipped.length > 0) console.log("a test that did not run is a failure here, because CI is set");
+    if (!isFull) console.log(`left out, unless FULL=true: ${onlyFull.join(", ")}`);
     return;
   }
   for (const { what, files } of leftOut) console.log(`left out: ${what} (${files.join(", ")})`);

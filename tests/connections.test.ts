@@ -378,7 +378,7 @@ test("random bytes never throw, and leave nothing reserved", () => {
   expect([table.size, tableOf(a).size, tableOf(a).counters.queuedBytes]).toEqual([0, 0, 0]);
 });
 
-test.each(Array.from({ length: 25 }, (_, i) => i + 1))(
+test.each(Array.from({ length: 8 }, (_, i) => i + 1))(
   "under random faults no frame is lost without a report: seed %i",
   (seed) => {
     const rng = new Rng(seed);

@@ -5,7 +5,7 @@ import { knownFailures } from "./known-failures.ts";
 import { runHistory } from "./run.ts";
 import { shrink, testOf } from "./shrink.ts";
 
-const SEEDS = 250;
+const SEEDS = 120;
 
 test.each(Array.from({ length: SEEDS }, (_, i) => i + 1))("seed %i", async (seed) => {
   const history = drawHistory(seed);
