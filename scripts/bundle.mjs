@@ -57,7 +57,10 @@ const groups = [
 export async function bundle() {
   rmSync(dist, { recursive: true, force: true });
   const input = Object.fromEntries(
-    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "bin"].map((name) => [name, `${entryOf(name)}.js`]),
+    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "bin"].map((name) => [
+      name,
+      `${entryOf(name)}.js`,
+    ]),
   );
   const plugins = [workerAsText(await workerText())];
   const build = await rolldown({ input, platform: "node", external, plugins });

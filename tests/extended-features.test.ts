@@ -90,7 +90,8 @@ test("the largest message of an extension fits a packet", () => {
 });
 
 test("channels, aggregates and phi accrual work between two members", () => {
-  const [a, b] = [network.add({}), network.add({})];
+  // This network has no long-lived connections.
+  const [a, b] = [network.add({}, {}, { revision: 2 }), network.add({}, {}, { revision: 2 })];
   a.subscribe("news", new Map(), 0, network.now);
   for (const [machine, load] of [
     [a, 1],

@@ -11,7 +11,9 @@ const source = ["core", "mesh", "node", "agent", "features"]
 const [, joinErrors, logLines] = page.split(/^## (?:Join errors|By log line)$/m).map(rowsOf);
 
 test("conditions", () => {
-  const inCode = [...source.matchAll(/[.#](?:warn|error)\(\s*"([a-z-]+)",/g)].map(([, condition]) => condition!);
+  const inCode = [...source.matchAll(/[.#](?:warn|error)\(\s*(?:\{ condition: )?"([a-z-]+)",/g)].map(
+    ([, condition]) => condition!,
+  );
   expect(inCode.length).toBeGreaterThan(20);
   const onPage = logLines!.filter((cells) => cells.length === 4).map(([, condition]) => condition!.replaceAll("`", ""));
   expect([...onPage].sort()).toEqual([...new Set(inCode)].sort());

@@ -17,9 +17,11 @@ function setUp(changes: object = {}) {
   return { api, log, zone: zone!, all: all! };
 }
 
-test("channels with equal names differ by scope and region", () => {
+test("channels with equal names differ by scope and region", async () => {
   const { api, log } = setUp();
   for (const scope of ["zone", "all", "region"] as const) void api.channel("x", { scope }).publish(1);
+  // The messages of a turn enter the machine together.
+  await Promise.resolve();
   expect(log).toEqual(["zone x", "all x", "all \0eu\0x"]);
 });
 
@@ -29,6 +31,7 @@ test("a warning follows when no bridge has taken a message for 15 seconds, and n
   void api.channel("x").publish(1);
   expect(zone.time.timers).toEqual([]);
   const published = [1, 2, 3].map((value) => api.channel("x", { scope: "all" }).publish(value));
+  await Promise.resolve();
   time.advance(10_000);
   // The machines number their messages from the first call.
   calls.onEvent({ type: "channel-published", id: 2 });
