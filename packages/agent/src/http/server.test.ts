@@ -187,12 +187,12 @@ test("a route without a body answers before it has received one", async () => {
   expect(status).toBe(400);
 });
 
-test("a client that sends all of a too large body before it reads gets the answer", async () => {
+test.each(["keep-alive", "close"])("a client that sends all of a too large body gets the answer: %s", async (kind) => {
   const socket = connect(guarded.server.port, "127.0.0.1");
   const size = 16 * 1024 * 1024;
-  const head = `host: x\r\nauthorization: Bearer ${TOKEN}\r\ncontent-length: ${size}`;
+  const head = `host: x\r\nauthorization: Bearer ${TOKEN}\r\nconnection: ${kind}\r\ncontent-length: ${size}`;
   socket.write(`POST /v1/events HTTP/1.1\r\n${head}\r\n\r\n`);
-  await new Promise((sent) => socket.write(new Uint8Array(size), sent));
+  expect(await new Promise((sent) => socket.write(new Uint8Array(size), sent))).toBeFalsy();
   const [answer] = await once(socket, "data");
   expect(String(answer)).toMatch(/^HTTP\/1\.1 413 /);
   socket.destroy();

@@ -61,6 +61,8 @@ const IDLE_TIMEOUT_MS = 60_000;
 const ANSWER_TIMEOUT_MS = 50_000;
 /** Time that the requests of one turn of the event loop may take before other tasks get a turn: ms. */
 const TURN_MS = 5;
+/** Longest wait for the rest of a refused body before its connection is closed: ms. */
+const LINGER_MS = 5000;
 /** Longest time for clients to read their last answers when the server closes: ms. */
 const CLOSE_GRACE_MS = 5000;
 
@@ -274,7 +276,15 @@ export class HttpServer implements AsyncDisposable {
       "content-length": Buffer.byteLength(text),
       "cache-control": "no-store",
     });
-    response.end(text);
+    const { req: request } = response;
+    if (request.complete || response.shouldKeepAlive) return void response.end(text);
+    // Closing a socket with unread bytes resets it, and a proxy such as nginx then loses the answer.
+    response.write(text);
+    const timer = setTimeout(() => response.end(), LINGER_MS).unref();
+    request.resume().once("close", () => {
+      clearTimeout(timer);
+      response.end();
+    });
   }
 
   /** Stops listening and ends all connections. Clients that are reading an answer get the rest of it, within a time limit. */
