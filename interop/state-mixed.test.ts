@@ -27,9 +27,10 @@ const health =
 
 /**
  * At the deadline of a query, a Serf agent reads empty records from its closed channels, and may write them after its client has ended
- * (`serf ipc_query_response_stream.go Stream`). This also happens between Serf's own agent and command.
+ * (`serf ipc_query_response_stream.go Stream`). This also happens between Serf's own agent and command. A client that ends with such a
+ * record unread resets its connection.
  */
-const lateRecord = /agent\.ipc: Failed to stream (ack|response|query end) to /;
+const lateRecord = /agent\.ipc: (Failed to stream (ack|response|query end) to |failed to decode .* reset by peer)/;
 
 describe.skipIf(!hasSerf)("three Serf agents with three busy Hearsay agents", () => {
   const pool = new Pool("busy");

@@ -12,3 +12,5 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => node.leave(
 await node.ready();
 console.log(`${node.name}: ready; ${node.alive().length} others`);
 process.send?.("ready");
+// A member that reuses the name of one that has left can count as leaving for a moment. No event reports that.
+setInterval(() => console.log(`${node.name}: running; ${node.alive().length} others`), 3000).unref();
