@@ -99,7 +99,7 @@ async function startServers(kind, address) {
     });
   const fetch = () => next().emitWithAck("fetch");
   for (const _ of clients) while ((await fetch()) < clients.length);
-  // The compiler needs some thousand calls to optimise the servers.
+  // The compiler needs several thousand calls to optimise the servers.
   const warmUp = async () => [await load(() => say(1), 3, 5000), await load(fetch, 3, 1500)];
   const ms = Number(values.ms);
   const measure = async () => ({

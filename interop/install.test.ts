@@ -67,7 +67,7 @@ describe.each([
       const files = resolution === "node10" ? ["types.cts"] : ["types.cts", "types.mts"];
       const flags = ["--noEmit", "--strict", "--target", "es2022", "--moduleResolution", resolution, ...modules];
       const tsc = join(root, "node_modules/typescript-5.4/bin/tsc");
-      // The declarations themselves are equal in all installations, so checking those of the tarball is enough.
+      // The declarations themselves are equal in all installations, so checking the tarball is enough.
       expect(declarations(join(folder, "node_modules/hearsay"))).toEqual(packedTypes);
       const libraries = [kind === "tarball" ? "--skipDefaultLibCheck" : "--skipLibCheck"];
       expect(await run(folder, process.execPath, tsc, ...flags, ...libraries, ...files)).toBe("");

@@ -19,7 +19,7 @@ const heads = [0, 1].map((flag) => Uint8Array.of(connectionMessageType, flag));
 
 export class PacketDetour implements Extension {
   readonly #scope: ZoneScope;
-  /** The ends of the evidence by peer: this node's own, and that of the peer. */
+  /** By peer: when this node's evidence expires, and when the peer's evidence does. */
   readonly #own = new Map<string, number>();
   readonly #told = new Map<string, number>();
   #allUntil = 0;

@@ -4,7 +4,7 @@ import { countText } from "./text.ts";
 
 interface TableProps<T> {
   readonly title: string;
-  /** Titles of the columns. A title that begins with `#` is that of a column of numbers. */
+  /** Titles of the columns. A leading `#` marks a column of numbers. */
   readonly head: readonly string[];
   /** Undefined while the agent has not answered. */
   readonly rows: readonly T[] | undefined;

@@ -55,7 +55,7 @@ export class Budget {
     else this.#keeping.delete(channel);
   }
 
-  /** Drops old messages, those of the largest channels first. */
+  /** Drops old messages, beginning with the largest channels. */
   #shrink(now: number): void {
     this.#changes = 0;
     const target = this.#limit * (1 - freedShare);

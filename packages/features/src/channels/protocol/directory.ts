@@ -55,7 +55,7 @@ class Peer {
   cursor = 0;
   /** By process, the oldest first: up to which version it has answered. */
   answers: { readonly generation: number; readonly version: number }[] = [];
-  /** Whether it has sent a list, and so keeps those of others. */
+  /** Whether it has sent a list, and so keeps the lists of other members. */
   isUser = false;
   /** Whether it must answer even if it has all changes. */
   isAsked = true;
@@ -212,7 +212,7 @@ export class Directory {
     const peer = this.#peers.get(from);
     if (!peer) return;
     if (message.generation !== peer.generation) {
-      // A lower generation is that of an ended process, unless it answers a later list: then the clock was set back.
+      // A lower generation belongs to an ended process, unless it answers a later list: then the clock was set back.
       const isFresh = message.type === "listed" && message.sentAt >= peer.generationAt;
       this.ask(from, now);
       if (message.generation < peer.generation && !isFresh) return;

@@ -390,6 +390,6 @@ export function isSameProcess(a: number, b: number): boolean {
 /** The generation that a process takes in order to supersede another one. */
 export function generationAbove(other: number, own: number): number {
   const raised = own + Math.ceil((other - own) / generationStep) * generationStep;
-  // Near the limit, or at the own generation, the other one is forged.
+  // Near the limit, or at this node's generation, the other generation is forged.
   return raised > other && raised < maxGeneration / 2 ? raised : other + 1;
 }

@@ -44,7 +44,7 @@ export class FileStreams implements Extension {
   #serves: boolean;
   /** The replies and receipts that are due, by kind, number and peer. */
   readonly #awaited = new Map<string, { readonly peer: string; readonly until: number; readonly onEnd: OnFrame }>();
-  /** By a negative number, unlike that of an accepted stream. */
+  /** By a negative number; accepted streams have positive numbers. */
   readonly #accepted = new Map<number, { readonly peer: string; readonly number: number }>();
   #lastId = 0;
   #deadline = Number.POSITIVE_INFINITY;
