@@ -3,7 +3,7 @@
  * Channels beside the publish/subscribe of Redis or NATS: one publisher, and a process for each subscriber. The runs of the systems
  * alternate. Needs `npm run build`, and the servers on the PATH.
  *
- *   node bench/channels.mjs [--with redis,nats] [--subscribers 2] [--encrypt] [--runs 5] [--ms 600] [--only TEXT] [--save]
+ *   node bench/channels.mjs [--with redis,nats] [--subscribers 2] [--encrypt] [--runs 5] [--ms 600] [--only TEXT]
  *
  * The clients of the servers write each command at once, as ioredis does by default, and await the server's answer. `--encrypt` applies
  * only to channels. A rate counts the time until the last subscriber has the last message.
@@ -14,7 +14,7 @@ import { connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { median, save } from "./compare.mjs";
+import { median } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -24,7 +24,6 @@ const { values } = parseArgs({
     runs: { type: "string", default: "5" },
     ms: { type: "string", default: "600" },
     only: { type: "string", default: "" },
-    save: { type: "boolean", default: false },
     child: { type: "string" },
   },
 });
@@ -196,8 +195,6 @@ async function publisher() {
     for (let i = 0; i < 2400; i += Number(values.ms)) await rate(100, 1)(publish);
   console.log(`| | channel |${peers.map((kind) => ` ${kind} | ratio |`).join("")}`);
   console.log(`| --- | ---: |${" ---: | ---: |".repeat(peers.length)}`);
-  /** @type {Record<string, Record<string, number>[]>} */
-  const results = {};
   for (const [title, measure] of measures) {
     /** @type {Record<string, number>[]} */
     const runs = [];
@@ -208,14 +205,12 @@ async function publisher() {
       for (const [kind, publish] of Object.entries(systems)) run[kind] = await measure(publish);
       if (i > 0) runs.push(run);
     }
-    results[title] = runs;
     const of = (/** @type {string} */ kind) => median(runs.map((run) => Number(run[kind])));
     const ratio = (/** @type {string} */ kind) => median(runs.map((run) => Number(run.channel) / Number(run[kind])));
     console.log(
       `| ${title} | ${of("channel")} |${peers.map((kind) => ` ${of(kind)} | ${ratio(kind).toFixed(2)} |`).join("")}`,
     );
   }
-  if (values.save) save("channels", { subscribers: children.length, encrypt: values.encrypt, ms: values.ms, results });
   for (const child of children) child.removeAllListeners("exit").disconnect();
   process.exit();
 }

@@ -3,7 +3,7 @@
  * The Hearsay part of the cluster benchmark: N raw memberlist nodes in this process. It does the same work as
  * peers/memberlist/cluster.go, and reports the results under the same names.
  *
- *   node --expose-gc bench/cluster.mjs cluster --n=100 --parts=rest,broadcast,crash
+ *   node --expose-gc bench/cluster.mjs cluster --n=100
  *   node bench/cluster.mjs rush --n=300 --limit=60
  */
 import { readFileSync } from "node:fs";
@@ -19,10 +19,8 @@ const { positionals, values: flags } = parseArgs({
   options: {
     n: { type: "string", default: "100" },
     net: { type: "string", default: "44" },
-    parts: { type: "string", default: "rest,broadcast,crash" },
     rest: { type: "string", default: "30" },
     broadcasts: { type: "string", default: "9" },
-    crashes: { type: "string", default: "3" },
     limit: { type: "string", default: "180" },
   },
 });
@@ -56,11 +54,11 @@ class Node {
     });
     this.pool
       .on("member-join", () => void this.alive++)
-      .on("member-leave", ({ name }) => {
+      .on("member-leave", () => {
         this.alive--;
-        this.cluster.died(name);
+        this.cluster.deaths++;
       })
-      .on("member-suspect", ({ name }) => this.cluster.suspected(name));
+      .on("member-suspect", () => void this.cluster.suspicions++);
     return this;
   }
 
@@ -96,14 +94,10 @@ class Cluster {
   failedJoins = 0;
   suspicions = 0;
   deaths = 0;
-  // The broadcast or the crashed node that is being measured.
+  // The broadcast that is being measured.
   message = 0;
   /** @type {number[]} */
   arrivals = [];
-  victim = "";
-  accused = 0;
-  /** @type {number[]} */
-  ends = [];
 
   /** @param {number} number */
   async open(number) {
@@ -131,18 +125,6 @@ class Cluster {
 
   complete() {
     return this.nodes.every((node) => node.alive === this.nodes.length);
-  }
-
-  /** @param {string} name */
-  suspected(name) {
-    this.suspicions++;
-    if (name === this.victim) this.accused ||= performance.now();
-  }
-
-  /** @param {string} name */
-  died(name) {
-    this.deaths++;
-    if (name === this.victim) this.ends.push(performance.now());
   }
 
   /** @param {number} number */
@@ -190,7 +172,7 @@ async function rush() {
   return result;
 }
 
-/** Nodes join in waves; then the requested parts are measured. */
+/** Nodes join in waves; then they are measured at rest and with broadcasts. */
 async function scenario() {
   trim();
   const empty = rss();
@@ -208,15 +190,9 @@ async function scenario() {
   const result = { n: count, join };
   if (complete) {
     await sleep(10_000); // until the gossip about the joins has ended
-    const parts = flags.parts.split(",");
-    let idle = 0;
-    if (parts.includes("rest")) {
-      const rest = await restPart(cluster, empty, emptyLive);
-      idle = (rest.cpuMsPerNodeSecond * count) / 1000;
-      result.rest = rest;
-    }
-    if (parts.includes("broadcast")) result.broadcast = await broadcastPart(cluster, idle);
-    if (parts.includes("crash")) result.crash = await crashPart(cluster);
+    const rest = await restPart(cluster, empty, emptyLive);
+    result.rest = rest;
+    result.broadcast = await broadcastPart(cluster, (rest.cpuMsPerNodeSecond * count) / 1000);
   }
   await cluster.close();
   return result;
@@ -285,32 +261,6 @@ async function broadcastPart(cluster, idle) {
     series.add("copies", cluster.copies - copies);
     series.add("cpuMs", cpu * 1000);
     series.add("cpuUsPerPacket", (cpu * 1e6) / sent);
-  }
-  return series.values;
-}
-
-/** Stops one node without a leave, and measures when the other nodes detect that. Then the node returns.
- *  @param {Cluster} cluster */
-async function crashPart(cluster) {
-  const series = new Series();
-  for (let i = 0; i < Number(flags.crashes); i++) {
-    const victim = cluster.node(1 + ((i * 37 + 11) % (count - 1)));
-    Object.assign(cluster, { victim: victim.name, accused: 0, ends: [] });
-    const begin = performance.now();
-    await victim.pool?.close();
-    const complete = await waitFor(60_000, () => cluster.ends.length >= count - 1);
-    if (complete) {
-      series.add("firstSuspicionMs", cluster.accused - begin);
-      series.add("firstDeadMs", Number(cluster.ends[0]) - begin);
-      series.add("allMs", Number(cluster.ends[count - 2]) - begin);
-    } else {
-      series.add("incomplete", cluster.ends.length);
-    }
-    cluster.victim = "";
-    await victim.start();
-    await victim.join(cluster.node(0));
-    await waitFor(limitMs, () => cluster.complete());
-    await sleep(3000);
   }
   return series.values;
 }

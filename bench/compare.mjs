@@ -1,7 +1,7 @@
 // @ts-check
-/** What the benchmarks of requests and of the rate limit share: closed-loop load, medians, and the file of results. */
-import { writeFileSync } from "node:fs";
-import { cpus } from "node:os";
+/** What several benchmarks share: medians, closed-loop load, and the Go program with memberlist. */
+import { join } from "node:path";
+import { root, run, SetupError } from "../scripts/bootstrap.mjs";
 
 export const median = (/** @type {number[]} */ values) => values.toSorted((a, b) => a - b)[values.length >> 1] ?? NaN;
 
@@ -28,13 +28,10 @@ export async function load(call, callers, ms) {
   };
 }
 
-/** @param {string} name
- *  @param {object} result */
-export function save(name, result) {
-  const time = new Date().toISOString().slice(0, 19).replaceAll(":", "-");
-  const machine = { node: process.version, cpu: cpus()[0]?.model, cores: cpus().length };
-  writeFileSync(
-    new URL(`results/${name}-${time}.json`, import.meta.url),
-    `${JSON.stringify({ machine, ...result }, null, 2)}\n`,
-  );
+/** Builds `peers/memberlist`, and returns the path of the program. */
+export async function memberlistProgram() {
+  const cwd = join(root, "bench/peers/memberlist");
+  const { code, output } = await run("go", ["build", "-o", "memberlist-bench", "."], { cwd });
+  if (code !== 0) throw new SetupError(`the comparison with memberlist needs Go, and \`go build\` failed:\n${output}`);
+  return join(cwd, "memberlist-bench");
 }

@@ -4,16 +4,16 @@
  * Time and CPU time for a file from one agent to one and to four others without limits of rate, compared with `python3 -m http.server`,
  * `curl` and `sha256sum`. Then the bytes that a second version moves, which differs in 1 % of its chunks. Linux.
  *
- *   node bench/content-speed.mjs [--megabytes 200] [--runs 5] [--receivers 1,4] [--copy] [--encrypt] [--save]
+ *   node bench/content-speed.mjs [--megabytes 200] [--runs 3] [--receivers 1,4] [--copy] [--encrypt]
  *
- * `--copy` adds `hearsay fetch -o`, which writes a second copy. `--save` keeps the figures in bench/results/. Options of Node.js, such
+ * `--copy` adds `hearsay fetch -o`, which writes a second copy. Options of Node.js, such
  * as `--cpu-prof`, are passed to the agents.
  */
 import { execFile, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
-import { cpus, tmpdir } from "node:os";
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs, promisify } from "node:util";
 import { root } from "../scripts/bootstrap.mjs";
@@ -23,11 +23,10 @@ import { digestOf, until, writeRandom, writtenBy } from "./content/swarm.mjs";
 const { values } = parseArgs({
   options: {
     megabytes: { type: "string", default: "200" },
-    runs: { type: "string", default: "5" },
+    runs: { type: "string", default: "3" },
     receivers: { type: "string", default: "1,4" },
     copy: { type: "boolean", default: false },
     encrypt: { type: "boolean", default: false },
-    save: { type: "boolean", default: false },
   },
 });
 const size = 1e6 * Number(values.megabytes);
@@ -114,7 +113,7 @@ try {
 
   /** @type {{ receivers: number, way: string, seconds: number, cpuPerGb: number }[]} */
   const runs = [];
-  console.log(`| ${values.megabytes} MB to | way | median, s | ratio | CPU s a GB | each run, s |`);
+  console.log(`| receivers of ${values.megabytes} MB | way | median, s | ratio | CPU s a GB | each run, s |`);
   console.log("| ---: | --- | ---: | ---: | ---: | --- |");
   for (const count of counts) {
     const receivers = agents.slice(0, count);
@@ -146,17 +145,10 @@ try {
   await publisher.run("publish", "-version=2", source);
   const before = await writtenBy(publisher);
   const { results, seconds } = await timed([receiver], (agent) => agent.run("fetch", "-version=2", "image"));
-  const secondVersion = { seconds, movedShare: ((await writtenBy(publisher)) - before) / size };
+  const movedShare = ((await writtenBy(publisher)) - before) / size;
   if ((await digestOf(String(results[0]))) !== (await digestOf(source))) throw new Error("the second version is wrong");
-  console.log(`\nsecond version: ${(100 * secondVersion.movedShare).toFixed(1)} % moved, in ${seconds.toFixed(2)} s`);
-
-  if (values.save) {
-    const time = new Date().toISOString().slice(0, 19);
-    const machine = { cpu: cpus()[0]?.model, cores: cpus().length, node: process.version };
-    const figures = { time, machine, size, encrypted: values.encrypt, runs, secondVersion };
-    const path = join(root, "bench/results", `files-${time.replaceAll(":", "-")}.json`);
-    writeFileSync(path, `${JSON.stringify(figures, null, 2)}\n`);
-  }
+  console.log("\n| second version | share of its bytes that is sent | s |\n| --- | ---: | ---: |");
+  console.log(`| 1 % of the chunks differ | ${(100 * movedShare).toFixed(1)} % | ${seconds.toFixed(2)} |`);
 } finally {
   const running = servers.filter((child) => child.exitCode === null);
   await Promise.all(running.map((child) => child.kill() && once(child, "exit")));

@@ -4,14 +4,14 @@
  * Time until all members of a pool have a file, while three processes are killed and started again, compared with downloads from one
  * HTTP server. Each process, and the server, sends at most the same number of bytes a second.
  *
- *   node bench/content.mjs [--megabytes 1000] [--members 20] [--rate 20] [--kills 3] [--http 50] [--folder DIR]
+ *   node bench/content.mjs [--megabytes 100] [--members 20] [--rate 5] [--kills 3] [--http 2] [--folder DIR]
  *
  * `--rate`: MB a second. `--http`: size of the file for the server in MB; its time is proportional to the size, because the limit of the
  * server decides. 0 leaves the server out. Needs twenty times the size of the file on the disk.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, get } from "node:http";
-import { availableParallelism, cpus, tmpdir, totalmem } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -20,11 +20,11 @@ import { digestOf, distribute, writeRandom } from "./content/swarm.mjs";
 
 const { values } = parseArgs({
   options: {
-    megabytes: { type: "string", default: "1000" },
+    megabytes: { type: "string", default: "100" },
     members: { type: "string", default: "20" },
-    rate: { type: "string", default: "20" },
+    rate: { type: "string", default: "5" },
     kills: { type: "string", default: "3" },
-    http: { type: "string", default: "50" },
+    http: { type: "string", default: "2" },
     folder: { type: "string", default: tmpdir() },
   },
 });
@@ -74,9 +74,6 @@ const folder = mkdtempSync(join(values.folder, "hearsay-bench-content-"));
 try {
   const source = join(folder, "image");
   await writeRandom(source, /** @type {number} */ (megabytes));
-  console.log(
-    `${availableParallelism()} × ${cpus()[0]?.model}, ${Math.round(totalmem() / 2 ** 30)} GiB, Node ${process.versions.node}\n`,
-  );
   const onProgress = (/** @type {string} */ text) => console.error(text);
   const options = { folder, source, members: Number(members), kills: Number(kills), uploadRate, host, onProgress };
   const { seconds, copiesSentBySource, paths, wrongDeaths } = await distribute(options);
@@ -85,7 +82,7 @@ try {
   for (const path of paths.slice(0, 4)) if ((await digestOf(path)) !== wanted) throw new Error(`${path} is wrong`);
   const [half, all] = [seconds[Math.floor(seconds.length / 2)], seconds.at(-1)];
   console.log(
-    `| ${megabytes} MB to ${members} members, ${values.rate} MB/s each | half | all | copies sent by the source |`,
+    `| ${megabytes} MB to ${members} members, ${values.rate} MB/s each | until half have it | until all have it | copies sent by the source |`,
   );
   console.log("| --- | ---: | ---: | ---: |");
   console.log(
@@ -94,8 +91,7 @@ try {
   if (httpMegabytes) {
     const measured = await fromOneServer(1e6 * httpMegabytes);
     const whole = (measured * /** @type {number} */ (megabytes)) / httpMegabytes;
-    console.log(`| One HTTP server (measured with ${httpMegabytes} MB) | | ${whole.toFixed(0)} s | ${members} |`);
-    console.log(`\nratio: ${(whole / /** @type {number} */ (all)).toFixed(1)}`);
+    console.log(`| One HTTP server (extrapolated from ${httpMegabytes} MB) | | ${whole.toFixed(0)} s | ${members} |`);
   }
   console.log(`\nliving members declared dead: ${wrongDeaths}`);
 } finally {

@@ -3,21 +3,23 @@
  * Time from SIGKILL of a member's process until all other members have declared it failed, compared with memberlist in the same
  * run.
  *
- *   node bench/crash.mjs [--n 10,100,400] [--repeat 20] [--mixed]
+ *   node bench/crash.mjs [--n 10,100] [--repeat 5]
  *
- * The victim is a process of its own. The other members share a few processes. `--mixed`: a pool of 20, half of them real Serf
- * agents, of which only those are timed. Without Go, only Hearsay is measured.
+ * The victim is a process of its own. The other members share a few processes. The last pool has 20 members, half of them real Serf
+ * agents, of which only those are timed. The pools form one after the other; then all of them lose their victims side by side. Needs Go
+ * and `serf`.
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { root, run, runMain } from "../scripts/bootstrap.mjs";
+import { root, runMain, SetupError } from "../scripts/bootstrap.mjs";
 import { build } from "../scripts/build.mjs";
 import { findPeers } from "../scripts/peers.mjs";
+import { median, memberlistProgram } from "./compare.mjs";
 
-/** @typedef {{ name: string, line: readonly string[] }} Program */
+/** @typedef {(repeat: number) => Promise<number[]>} Pool kills victims, and returns the time for each: ms */
 
 const processes = 3;
 /** Longest wait until the victim is known to all: ms. */
@@ -26,9 +28,8 @@ const limitMs = 60_000;
 const joinLimitMs = 120_000;
 /** Time between the last report of the victim's join and its end: ms. */
 const settleMs = 3000;
-/** Time without a join after which the pool counts as steady: ms. 400 members repeat each other's joins for some 15 s. */
-const quietMs = 20_000;
-const peer = join(root, "bench/peers/memberlist");
+/** Second byte of the next pool's loopback addresses. */
+let nextNet = 64 + Math.floor(Math.random() * 150);
 /** @type {Set<import("node:child_process").ChildProcess>} */
 const running = new Set();
 
@@ -70,17 +71,17 @@ class Members {
 }
 
 /**
- * Waits until no member has reported a join for some seconds. Returns false if that does not happen in time: members then keep
- * failing and returning, because the machine is too slow for so many.
+ * Waits until no member has reported a join for some seconds. 400 members repeat each other's joins for about 15 s.
  * @param {readonly { members: Members }[]} watching
+ * @param {number} n
  */
-async function becomesQuiet(watching) {
+async function untilSteady(watching, n) {
   const start = performance.now();
-  while (performance.now() - Math.max(...watching.map(({ members }) => members.latestJoin)) < quietMs) {
-    if (performance.now() - start > joinLimitMs) return false;
+  while (performance.now() - Math.max(...watching.map(({ members }) => members.latestJoin)) < Math.max(2000, 50 * n)) {
+    if (performance.now() - start > joinLimitMs)
+      throw new SetupError(`members keep failing and returning: this machine is too slow for ${n}`);
     await sleep(100);
   }
-  return true;
 }
 
 /**
@@ -123,13 +124,12 @@ async function killOneByOne(watching, startVictim, repeat) {
 }
 
 /**
- * Undefined if the pool does not become steady.
- * @param {Program} program
+ * @param {readonly string[]} line starts members
  * @param {number} n
- * @param {number} repeat
+ * @returns {Promise<Pool>}
  */
-async function measure({ line }, n, repeat) {
-  const net = 64 + Math.floor(Math.random() * 190);
+async function startPool(line, n) {
+  const net = nextNet++;
   const seed = `127.${net}.0.0:7946`;
   /** @param {number} first
    *  @param {number} count */
@@ -142,29 +142,28 @@ async function measure({ line }, n, repeat) {
   const watching = [await start(0, 1)];
   const share = Math.ceil((n - 2) / processes);
   for (let first = 1; first < n - 1; first += share) watching.push(await start(first, Math.min(share, n - 1 - first)));
-  const steady = await becomesQuiet(watching);
+  await untilSteady(watching, n);
   const victim = async (/** @type {number} */ i) => {
     const { members } = await start(n + i, 1);
     return { name: `node-${String(n + i).padStart(5, "0")}`, members };
   };
-  const times = steady ? await killOneByOne(watching, victim, repeat) : undefined;
-  for (const child of running) child.kill("SIGKILL");
-  return times;
+  return (repeat) => killOneByOne(watching, victim, repeat);
 }
 
 /**
  * Half of the pool are Serf agents, which learn of the death from the others.
- * @param {Program} program
+ * @param {readonly string[]} line starts Hearsay's members
  * @param {string} serf
- * @param {number} repeat
+ * @returns {Promise<Pool>}
  */
-async function measureMixed({ line }, serf, repeat) {
-  const net = 64 + Math.floor(Math.random() * 190);
+async function startMixedPool(line, serf) {
+  const net = nextNet++;
   const seed = `127.${net}.0.0:7946`;
   const ours = new Members([...line, `--net=${net}`, "--first=0", "--n=1"]);
   await ours.ready;
   const rest = new Members([...line, `--net=${net}`, "--first=1", "--n=8", `--seed=${seed}`]);
   await rest.ready;
+  /** @type {{ members: Members, count: number }[]} */
   const watching = [];
   for (let i = 0; i < 10; i++) {
     const address = `127.${net}.1.${i}`;
@@ -174,53 +173,43 @@ async function measureMixed({ line }, serf, repeat) {
       count: 1,
     });
   }
-  await sleep(8000);
+  await Promise.all(watching.map(({ members }) => members.ready));
+  await untilSteady(watching, 20);
   const victim = async (/** @type {number} */ i) => {
     const members = new Members([...line, `--net=${net}`, `--first=${20 + i}`, "--n=1", `--seed=${seed}`]);
     await members.ready;
     return { name: `node-${String(20 + i).padStart(5, "0")}`, members };
   };
-  const times = await killOneByOne(watching, victim, repeat);
-  for (const child of running) child.kill("SIGKILL");
-  return times;
+  return (repeat) => killOneByOne(watching, victim, repeat);
 }
 
 async function main() {
   const { values } = parseArgs({
     options: {
-      n: { type: "string", default: "10,100,400" },
-      repeat: { type: "string", default: "20" },
-      mixed: { type: "boolean", default: false },
+      n: { type: "string", default: "10,100" },
+      repeat: { type: "string", default: "5" },
     },
   });
-  const repeat = Number(values.repeat);
   await build();
-  const hearsay = { name: "Hearsay", line: [process.execPath, join(root, "bench/crash-members.mjs")] };
-  console.log("| pool | | median ms | worst ms |\n| --- | --- | --- | --- |");
-  /** @param {string} pool
-   *  @param {string} name
-   *  @param {readonly number[]} times */
-  const print = (pool, name, times) => {
-    const sorted = times.toSorted((a, b) => a - b);
-    console.log(`| ${pool} | ${name} | ${sorted[sorted.length >> 1]?.toFixed(0)} | ${sorted.at(-1)?.toFixed(0)} |`);
-  };
-  if (values.mixed) {
-    const { serf } = await findPeers();
-    if (!serf) throw new Error("--mixed needs HashiCorp's serf: set HEARSAY_SERF to its path");
-    print("20, half Serf", "Serf agents", await measureMixed(hearsay, serf, repeat));
-    return 0;
+  const { serf } = await findPeers();
+  if (!serf) throw new SetupError("this needs HashiCorp's serf: set HEARSAY_SERF to its path");
+  const memberlist = [await memberlistProgram(), "members"];
+  const hearsay = [process.execPath, join(root, "bench/crash-members.mjs")];
+  const sizes = values.n.split(",").map(Number);
+  const pools = [];
+  for (const n of sizes) pools.push(await startPool(memberlist, n), await startPool(hearsay, n));
+  pools.push(await startMixedPool(hearsay, serf));
+  // The pools begin at different times, so that their victims do not start and end together.
+  const times = await Promise.all(pools.map((pool, i) => sleep(800 * i).then(() => pool(Number(values.repeat)))));
+  const ms = times.map((list) => ({ median: Math.round(median(list)), worst: Math.round(Math.max(...list)) }));
+  console.log("| pool | memberlist | Hearsay | ratio | memberlist, worst | Hearsay, worst |");
+  console.log("| --- | ---: | ---: | ---: | ---: | ---: |");
+  for (const [i, n] of sizes.entries()) {
+    const [other, own] = ms.slice(2 * i);
+    const ratio = (Number(own?.median) / Number(other?.median)).toFixed(2);
+    console.log(`| ${n} members | ${other?.median} | ${own?.median} | ${ratio} | ${other?.worst} | ${own?.worst} |`);
   }
-  const binary = join(peer, "memberlist-bench");
-  const { code } = await run("go", ["build", "-o", binary, "."], { cwd: peer });
-  const programs = code === 0 ? [{ name: "memberlist", line: [binary, "members"] }, hearsay] : [hearsay];
-  for (const n of values.n.split(",").map(Number)) {
-    for (const program of programs) {
-      // memberlist's times vary by seconds: a few repetitions show them.
-      const times = await measure(program, n, program === hearsay ? repeat : Math.min(repeat, 5));
-      if (times === undefined) console.log(`| ${n} | ${program.name} | members keep failing and returning | |`);
-      else print(String(n), program.name, times);
-    }
-  }
+  console.log(`| 10 Hearsay members, as 10 Serf agents see them | | ${ms.at(-1)?.median} | | | ${ms.at(-1)?.worst} |`);
   return 0;
 }
 

@@ -31,7 +31,6 @@ try {
     const end = /** @type {PerformanceResourceTiming} */ (list).responseEnd;
     return { arrived: end, drawn: performance.getEntriesByName("map-drawn")[0]?.startTime ?? 0 };
   });
-  console.log(`first picture: ${(drawn - arrived).toFixed(0)} ms after the member list`);
   const frames = await page.evaluate(async (seconds) => {
     /** @type {number[]} */
     const times = [];
@@ -42,9 +41,9 @@ try {
   const gaps = frames.slice(1).map((time, i) => time - /** @type {number} */ (frames[i]));
   gaps.sort((a, b) => a - b);
   const rate = (1000 * gaps.length) / gaps.reduce((sum, gap) => sum + gap, 0);
-  const at = (/** @type {number} */ share) => gaps[Math.floor(share * (gaps.length - 1))]?.toFixed(1);
+  console.log("| first picture after the member list, ms | frames a second | longest time between frames, ms |");
   console.log(
-    `frames: ${rate.toFixed(1)} a second; time between two: median ${at(0.5)}, 99 % ${at(0.99)}, longest ${at(1)} ms`,
+    `| ---: | ---: | ---: |\n| ${(drawn - arrived).toFixed(0)} | ${rate.toFixed(1)} | ${gaps.at(-1)?.toFixed(0)} |`,
   );
 } finally {
   await browser.close();

@@ -22,8 +22,8 @@ const { values: flags } = parseArgs({
 });
 const count = Number(flags.events);
 
-console.log("| way | members | payload, bytes | events | all arrived, s | events a second |");
-console.log("| --- | --- | --- | --- | --- | --- |");
+console.log("| way | members | payload, bytes | events | all arrived, simulated s | events per simulated second |");
+console.log("| --- | ---: | ---: | ---: | ---: | ---: |");
 for (const way of ["tree", "gossip"]) {
   for (const members of flags.members.split(",")) {
     for (const bytes of flags.bytes.split(",")) measure(way, Number(members), Number(bytes));

@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 // @ts-check
 /**
- * Bursts of user events in pools of five real agents: Hearsay's, Serf's, and both together. Each sender awaits its events
+ * Single user events and bursts in pools of five real agents: Hearsay's, Serf's, and both together. Each sender awaits its events
  * over the agent's RPC, 100 at a time; what every agent received is counted from its log.
  *
- *   node bench/events.mjs [--events 5000] [--bytes 10] [--senders 1,3] [--pools hearsay,serf,mixed] [--wait 60]
+ *   node bench/events.mjs [--events 5000] [--bytes 10] [--senders 1] [--pools hearsay,serf,mixed] [--wait 5]
  *
  * `--wait`: seconds after the last send until missing events are given up. Prints Markdown.
  */
@@ -14,14 +14,15 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { RpcClient } from "../packages/agent/dist/rpc/client/client.js";
 import { findPeers } from "../scripts/peers.mjs";
+import { median } from "./compare.mjs";
 
 const { values: flags } = parseArgs({
   options: {
     events: { type: "string", default: "5000" },
     bytes: { type: "string", default: "10" },
-    senders: { type: "string", default: "1,3" },
+    senders: { type: "string", default: "1" },
     pools: { type: "string", default: "hearsay,serf,mixed" },
-    wait: { type: "string", default: "60" },
+    wait: { type: "string", default: "5" },
   },
 });
 const count = Number(flags.events);
@@ -40,8 +41,8 @@ const pools = {
   mixed: ["hearsay", "hearsay", "hearsay", "serf", "serf"],
 };
 
-console.log("| pool of five | senders | events | bytes each | sent, s | all arrived, s | arrived | twice |");
-console.log("| --- | --- | --- | --- | --- | --- | --- | --- |");
+console.log("| pool | one event, ms | senders | burst sent, s | all arrived, s | arrived | received twice |");
+console.log("| --- | ---: | ---: | ---: | ---: | ---: | ---: |");
 for (const name of flags.pools.split(",")) {
   const kinds = pools[name];
   if (!kinds) throw new Error(`--pools: "${name}" is none of ${Object.keys(pools).join(", ")}`);
@@ -62,6 +63,16 @@ async function measure(title, kinds, senders) {
     for (const { client } of agents) while ((await client.members()).length < agents.length) await sleep(100);
     // Gossip about the joins is over.
     await sleep(3000);
+    const delays = [];
+    for (let i = 0; i < 11; i++) {
+      const sentAt = performance.now();
+      await first.event(`single-${i}`, payload);
+      await sleep(500);
+      const times = agents.map(({ arrived }) => arrived.get(`single-${i}`) ?? Number.POSITIVE_INFINITY);
+      delays.push(Math.max(...times) - sentAt);
+    }
+    await sleep(1000);
+    for (const { arrived } of agents) arrived.clear();
     const begin = performance.now();
     await Promise.all(
       agents.slice(0, senders).map(async ({ client }, s) => {
@@ -84,7 +95,7 @@ async function measure(title, kinds, senders) {
     const seconds = (/** @type {number} */ ms) => (ms / 1000).toFixed(1);
     const done = isMissing() ? "–" : seconds(doneMs);
     console.log(
-      `| ${title} | ${senders} | ${total} | ${payload.length} | ${seconds(sentMs)} | ${done} | ${share} | ${twice} |`,
+      `| ${title} | ${median(delays).toFixed(1)} | ${senders} | ${seconds(sentMs)} | ${done} | ${share} | ${twice} |`,
     );
   } finally {
     for (const agent of agents) await agent.stop();
@@ -97,8 +108,8 @@ async function startAgent(kind, index) {
   const [command, ...first] = kind === "serf" ? [serf ?? "serf"] : [process.execPath, hearsay];
   const args = ["agent", `-node=n${index}`, `-bind=${host}:7946`, `-rpc-addr=${host}:7373`, "-log-level=info"];
   const child = spawn(command, [...first, ...args], { stdio: ["ignore", "pipe", "inherit"] });
-  /** @type {Set<string>} */
-  const arrived = new Set();
+  /** Time of arrival of each event. @type {Map<string, number>} */
+  const arrived = new Map();
   const agent = {
     arrived,
     repeated: 0,
@@ -114,7 +125,7 @@ async function startAgent(kind, index) {
     const name = /Received event: user-event: (\S+)/.exec(line)?.[1];
     if (name === undefined) return;
     if (arrived.has(name)) agent.repeated++;
-    arrived.add(name);
+    arrived.set(name, performance.now());
   });
   return agent;
 }

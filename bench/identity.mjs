@@ -4,7 +4,7 @@
  * Measures the cost of signed claims: CPU time of an idle node with `signedClaims` `off` and `enforce`, bytes in the tags, and the
  * work of one node while many members join.
  *
- *   node bench/identity.mjs [--nodes 50] [--seconds 15] [--settle 8] [--rounds 3] [--members 1000]
+ *   node bench/identity.mjs [--nodes 50] [--seconds 10] [--settle 8] [--rounds 1] [--members 1000]
  *
  * The idle nodes are those of `rest.mjs`. CPU times differ between runs, so the benchmark also counts the branches that the
  * protocol code runs in a simulated pool. The joining members are small programs in one other process: each has a socket, answers
@@ -16,7 +16,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
-import { cpus, tmpdir, totalmem } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -35,9 +35,9 @@ import { bundle } from "../tests/fuzz/instrument.mjs";
 const { values: flags } = parseArgs({
   options: {
     nodes: { type: "string", default: "50" },
-    seconds: { type: "string", default: "15" },
+    seconds: { type: "string", default: "10" },
     settle: { type: "string", default: "8" },
-    rounds: { type: "string", default: "3" },
+    rounds: { type: "string", default: "1" },
     members: { type: "string", default: "1000" },
     /** Commands with which the benchmark starts itself. */
     node: { type: "string" },
@@ -56,12 +56,7 @@ else if (flags.crowd) await serveCrowd(flags.crowd);
 else await bench();
 
 async function bench() {
-  const [cpu] = cpus();
-  console.log(
-    `${cpus().length} × ${cpu?.model ?? "?"}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${new Date().toISOString().slice(0, 10)}, ` +
-      `Node ${process.versions.node}; \`node bench/identity.mjs ${process.argv.slice(2).join(" ")}\`\n`,
-  );
-  console.log("| measure | `off` | `enforce` |\n| --- | --- | --- |");
+  console.log("| measure | `off` | `enforce` |\n| --- | ---: | ---: |");
   const { publicKey } = newKeyPair();
   const tagBytes = (/** @type {{ publicKey?: string }} */ { publicKey }) =>
     encodeTags(publicKey ? withCapabilities({ hk: publicKey }, "scaipdwqkht") : withCapabilities({}, "scadwqkht"))
@@ -78,11 +73,11 @@ async function bench() {
     }
     return `${ms.off?.toFixed(4)} | ${ms.enforce?.toFixed(4)}`;
   };
-  const name = `at rest, ${flags.nodes} nodes: CPU ms per node and second, lowest of ${rounds} rounds`;
+  const name = `at rest, ${flags.nodes} nodes: CPU ms per node and second`;
   if (rounds > 0) console.log(`| ${name} | ${lowest(cpuAtRest)} |`);
   const work = await restWork();
   console.log(
-    `| at rest: branches of the code per node and second | ${work("off").toFixed(0)} | ${work("enforce").toFixed(0)} |`,
+    `| at rest, simulated: branches of the code per node and second | ${work("off").toFixed(0)} | ${work("enforce").toFixed(0)} |`,
   );
   const [off, enforced] = [await rush("off"), await rush("enforce")];
   const row = (/** @type {string} */ name, /** @type {(joined: Joined) => string} */ text) =>

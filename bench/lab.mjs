@@ -7,7 +7,7 @@ import { defaultSettings, Session } from "../packages/experiments/dist/lab/index
 
 const seconds = 2;
 
-console.log("| members | start, s | at rest | with a rumour |\n| --- | --- | --- | --- |");
+console.log("| members | start, s | at rest | with a rumour |\n| ---: | ---: | ---: | ---: |");
 for (const members of [100, 1000, 5000]) {
   /** @type {Session | undefined} */
   let session;

@@ -4,39 +4,27 @@
  * Replicated data in pools of five library nodes in one process: bulk writes into a map that has keys already, the writes of a
  * node that leaves immediately afterwards, and nodes that leave at the same time.
  *
- *   node bench/leave.mjs [--old 2]
- *
- * `--old`: number of nodes that run the first release (`scripts/released.mjs` builds it). Prints Markdown.
+ *   node bench/leave.mjs
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
+import { createNode } from "../packages/hearsay/dist/index.js";
 
 /** @typedef {import("hearsay").HearsayNode} Node */
 
-const { values: flags } = parseArgs({ options: { old: { type: "string", default: "0" } } });
-const oldCount = Number(flags.old);
-const today = await import("../packages/hearsay/dist/index.js");
-const first = oldCount > 0 ? await (await import("../scripts/released.mjs")).releasedLibrary() : today;
 /** Time limit of each measurement: ms. */
 const longestMs = 120_000;
 
-console.log("| pool | what | s | arrived |");
-console.log("| --- | --- | ---: | ---: |");
+console.log("| | s | arrived |\n| --- | ---: | ---: |");
 await bulk();
 await writeAndLeave();
-if (oldCount === 0)
-  for (const [leaving, size] of [
-    [5, 5],
-    [5, 8],
-  ])
-    await leaveTogether(Number(leaving), Number(size));
+await leaveTogether(5, 5);
+await leaveTogether(5, 8);
 
-/** The first nodes run the current version, the last ones the old version. @param {number} size @returns {Promise<Node[]>} */
+/** @param {number} size @returns {Promise<Node[]>} */
 async function start(size) {
   /** @type {Node[]} */
   const nodes = [];
   for (let i = 0; i < size; i++) {
-    const { createNode } = i < size - oldCount ? today : first;
     const seeds = nodes.slice(0, 2).map(({ port }) => `127.0.0.1:${port}`);
     nodes.push(/** @type {Node} */ (await createNode({ name: `n${i}`, bind: "127.0.0.1:0", seeds })));
   }
@@ -49,7 +37,7 @@ async function bulk() {
   const count = () => Math.min(...nodes.map((node) => node.shared.count()));
   for (let i = 0; i < 1000; i++) await writer(nodes).shared.set(`old/${i}`, i);
   await until(() => count() === 1000);
-  await sleep(20_000);
+  await sleep(5000);
   const began = performance.now();
   for (let i = 0; i < 5000; i++) await writer(nodes).shared.set(`new/${i}`, i);
   await until(() => count() === 6000);
@@ -97,6 +85,5 @@ async function until(holds, mostMs = longestMs) {
 
 /** @param {string} what @param {number} began @param {string} arrived */
 function report(what, began, arrived) {
-  const pool = oldCount > 0 ? `${5 - oldCount} of today, ${oldCount} of the first release` : "today's";
-  console.log(`| ${pool} | ${what} | ${((performance.now() - began) / 1000).toFixed(1)} | ${arrived} |`);
+  console.log(`| ${what} | ${((performance.now() - began) / 1000).toFixed(1)} | ${arrived} |`);
 }

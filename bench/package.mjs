@@ -1,12 +1,12 @@
 // @ts-check
 /**
  * Measures the installed package: its size, the CPU time of an import and of a short command, and the memory of an idle agent.
- * Compares it with an empty Node.js process and, if installed, with `serf agent`. Linux.
+ * Compares it with an empty Node.js process and with `serf agent`. Linux.
  *
  *     node bench/package.mjs
  */
 import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -30,28 +30,27 @@ writeFileSync(
 );
 
 try {
-  const [packed] = JSON.parse(
-    execFileSync("npm", ["pack", "--json", "--pack-destination", folder], { cwd: root, encoding: "utf8" }),
-  );
-  console.log(
-    `tarball: ${(statSync(join(folder, packed.filename)).size / 1000).toFixed(0)} kB, ${(packed.unpackedSize / 1e6).toFixed(1)} MB unpacked`,
-  );
-
+  const [packed] = JSON.parse(execFileSync("npm", ["pack", "--json", "--dry-run"], { cwd: root, encoding: "utf8" }));
   const [node, version, library] = timesInTurn([
     ["-e", "0"],
     [command, "version"],
     ["--input-type=module", "-e", `await import(${JSON.stringify(pathToFileURL(join(root, "dist/index.js")))})`],
   ]);
-  console.log(
-    `node -e 0: ${node} ms; hearsay version: ${version} ms; import "hearsay": ${library} ms (CPU time, with the start of Node.js)`,
-  );
-
-  const agent = ["agent", "-node=bench", "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0"];
-  console.log(`empty process with a UDP and a TCP socket: ${await restingMb(process.execPath, [empty])} MB`);
-  console.log(`hearsay agent: ${await restingMb(process.execPath, [command, ...agent])} MB`);
   const { serf } = await findPeers();
-  const ports = ["-bind=127.0.0.1:17946", "-rpc-addr=127.0.0.1:17373"];
-  if (serf) console.log(`serf agent: ${await restingMb(serf, ["agent", "-node=bench", ...ports])} MB`);
+  if (!serf) throw new Error("this needs HashiCorp's serf: set HEARSAY_SERF to its path");
+  const agent = ["agent", "-node=bench", "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0"];
+  const [emptyMb, hearsayMb, serfMb] = await Promise.all([
+    restingMb(process.execPath, [empty]),
+    restingMb(process.execPath, [command, ...agent]),
+    restingMb(serf, agent),
+  ]);
+  console.log(`| | empty Node.js process | Hearsay | \`serf agent\` |
+| --- | ---: | ---: | ---: |
+| tarball, kB | | ${Math.round(packed.size / 1000)} | |
+| unpacked, kB | | ${Math.round(packed.unpackedSize / 1000)} | |
+| \`hearsay version\`, CPU ms | ${node} | ${version} | |
+| \`import "hearsay"\`, CPU ms | ${node} | ${library} | |
+| resident memory of an idle agent, MB | ${emptyMb} | ${hearsayMb} | ${serfMb} |`);
 } finally {
   rmSync(folder, { recursive: true });
 }
@@ -80,5 +79,5 @@ async function restingMb(program, args) {
   await sleep(restMs);
   const status = readFileSync(`/proc/${child.pid}/status`, "utf8");
   child.kill("SIGKILL");
-  return (Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1024).toFixed(1);
+  return (Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) * 1.024e-3).toFixed(1);
 }

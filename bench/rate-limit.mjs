@@ -4,8 +4,8 @@
  * a Redis of this run. With `--memory`: the heap of three members under 100,000 new clients a minute, for ten minutes of virtual time.
  * Needs `npm run build`.
  *
- *   node bench/rate-limit.mjs [--runs 20] [--ms 300] [--redis /path/redis-server] [--save]
- *   node --expose-gc bench/rate-limit.mjs --memory [--save]
+ *   node bench/rate-limit.mjs [--runs 20] [--ms 300] [--redis /path/redis-server]
+ *   node --expose-gc bench/rate-limit.mjs --memory
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -15,7 +15,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { createNode } from "hearsay";
 import { expressStore } from "hearsay/rate-limit";
-import { load, median, save } from "./compare.mjs";
+import { load, median } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -23,7 +23,6 @@ const { values } = parseArgs({
     ms: { type: "string", default: "300" },
     redis: { type: "string", default: "redis-server" },
     memory: { type: "boolean", default: false },
-    save: { type: "boolean", default: false },
     serve: { type: "string" },
   },
 });
@@ -109,8 +108,10 @@ async function speed() {
     passedOf600: statuses.filter((status) => status === 200).length,
     fallbacks: (await answers()).reduce((sum, one) => sum + one),
   };
-  console.table(result);
-  if (values.save) save("rate-limit", { ...result, runs });
+  console.log("| | `rate-limit-redis` | Hearsay | ratio |\n| --- | ---: | ---: | ---: |");
+  console.log(`| HTTP requests a second | ${result.redis} | ${result.hearsay} | ${result.ratio.toFixed(2)} |`);
+  console.log(`| requests that pass a limit of 100, of 600 at once | | ${result.passedOf600} | |`);
+  console.log(`| hits counted locally because the owner did not answer | | ${result.fallbacks} | |`);
   process.exit();
 }
 
@@ -120,7 +121,7 @@ async function memory() {
   const pool = await createTestPool({ nodes: 3 });
   const stores = pool.nodes.map((node) => expressStore(node));
   const sum = (/** @type {string} */ name) => pool.nodes.reduce((total, node) => total + metric(node, name), 0);
-  const minutes = [];
+  console.log("| minute | hits so far | keys held | heap, MB |\n| ---: | ---: | ---: | ---: |");
   for (let minute = 1; minute <= 10; minute++) {
     for (let step = 0; step < 100; step++) {
       for (let i = 0; i < 1000; i++) void stores[i % 3]?.increment(`10.${minute}.${step}.${i}`);
@@ -128,10 +129,9 @@ async function memory() {
     }
     globalThis.gc();
     const heapMb = Math.round(process.memoryUsage().heapUsed / 2 ** 20);
-    minutes.push({ minute, heapMb, keys: sum("keys"), hits: sum("hits_total"), fallbacks: sum("fallbacks_total") });
+    if ([1, 2, 5, 10].includes(minute))
+      console.log(`| ${minute} | ${sum("hits_total")} | ${sum("keys")} | ${heapMb} |`);
   }
-  console.table(minutes);
-  if (values.save) save("rate-limit-memory", { minutes });
 }
 
 if (values.serve) await serve(JSON.parse(values.serve));

@@ -3,14 +3,14 @@
  * Requests between two processes beside `node:http` with keep-alive. Both echo a JSON object of about 100 bytes. The runs of the two
  * alternate. Needs `npm run build`.
  *
- *   node bench/requests.mjs [--runs 5] [--ms 700] [--isolate] [--encrypt] [--save]
+ *   node bench/requests.mjs [--runs 5] [--ms 700] [--isolate] [--encrypt]
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { Agent, createServer, request } from "node:http";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { load, median, save } from "./compare.mjs";
+import { load, median } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -18,7 +18,6 @@ const { values } = parseArgs({
     ms: { type: "string", default: "700" },
     isolate: { type: "boolean", default: false },
     encrypt: { type: "boolean", default: false },
-    save: { type: "boolean", default: false },
     seed: { type: "string" },
   },
 });
@@ -74,7 +73,6 @@ if (seed) {
     const [ofHttp, own] = [median(runs.map((run) => run.http[field])), median(runs.map((run) => run.hearsay[field]))];
     console.log(`| ${title} | ${ofHttp} | ${own} | ${ratio} |`);
   }
-  if (values.save) save("requests", { isolate, encrypt, runs });
   agent.destroy();
   callee.disconnect();
   await node.close();

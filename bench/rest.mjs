@@ -5,7 +5,7 @@
  * without replicated state (`off`), with unused replicated state (`on`), with heartbeats for phi accrual (`phi`), and with
  * signed claims that are enforced (`signed`).
  *
- *   node bench/rest.mjs [--n 10,50] [--state off,on,phi] [--seconds 30] [--settle 15] [--rounds 1] [--apart]
+ *   node bench/rest.mjs [--n 50] [--state off,on,phi] [--seconds 10] [--settle 8] [--rounds 1] [--apart]
  *     [--root DIR] [--net 62]
  *
  * CPU is the user and system time of all processes. `timer` is the number of times that the timer of any process fired, `woken`
@@ -13,7 +13,6 @@
  * another built checkout, to compare two versions. Prints Markdown.
  */
 import { fork, spawnSync } from "node:child_process";
-import { cpus, totalmem } from "node:os";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -25,10 +24,10 @@ import { parseArgs } from "node:util";
 
 const { values: flags } = parseArgs({
   options: {
-    n: { type: "string", default: "10,50" },
+    n: { type: "string", default: "50" },
     state: { type: "string", default: "off,on,phi" },
-    seconds: { type: "string", default: "30" },
-    settle: { type: "string", default: "15" },
+    seconds: { type: "string", default: "10" },
+    settle: { type: "string", default: "8" },
     rounds: { type: "string", default: "1" },
     root: { type: "string", default: fileURLToPath(new URL("..", import.meta.url)) },
     net: { type: "string", default: "62" },
@@ -47,13 +46,8 @@ else bench();
 
 /** Each measurement runs in its own process, because code compiled for one would make the next one faster. */
 function bench() {
-  const [cpu] = cpus();
-  console.log(
-    `${cpus().length} × ${cpu?.model ?? "?"}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${new Date().toISOString().slice(0, 10)}, ` +
-      `Node ${process.versions.node}; \`node bench/rest.mjs ${process.argv.slice(2).join(" ")}\`\n`,
-  );
-  console.log("| nodes | state | CPU ms per node and second | timer per second | woken | packets | bytes |");
-  console.log("| --- | --- | --- | --- | --- | --- | --- |");
+  console.log("| nodes | state | CPU ms | timer calls of the process | wake-ups | packets | bytes |");
+  console.log("| ---: | --- | ---: | ---: | ---: | ---: | ---: |");
   for (let round = 0; round < Number(flags.rounds); round++) {
     for (const n of flags.n.split(",")) for (const state of flags.state.split(",")) row(n, state);
   }

@@ -3,7 +3,7 @@
  * HTTP requests that fail after one of three servers was killed with SIGKILL, for a client that sends each request to a random
  * server of `node.alive()`: with the detection of crashed processes, and without (`crashGraceMs: 0`).
  *
- *   node bench/routing.mjs [--rate 200] [--repeat 5]
+ *   node bench/routing.mjs [--rate 200] [--repeat 3]
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -17,7 +17,7 @@ const self = fileURLToPath(import.meta.url);
 const { values } = parseArgs({
   options: {
     rate: { type: "string", default: "200" },
-    repeat: { type: "string", default: "5" },
+    repeat: { type: "string", default: "3" },
     server: { type: "string" },
     seed: { type: "string" },
     grace: { type: "string", default: "250" },
@@ -47,7 +47,7 @@ function ask(/** @type {string | undefined} */ port) {
   });
 }
 
-/** Failed requests in the 30 s after the end of one server, with this grace time. */
+/** Failed requests in the 8 s after the end of one server, with this grace time. */
 async function measure(/** @type {number} */ grace) {
   const { createNode } = await import("../packages/hearsay/dist/index.js");
   const node = await createNode({ name: "client", bind: "127.0.0.1:0", crashGraceMs: grace });
@@ -57,7 +57,7 @@ async function measure(/** @type {number} */ grace) {
     await once(server, "message");
     servers.push(server);
   }
-  await sleep(5000);
+  await sleep(2000);
   let failed = 0;
   let sent = 0;
   const timer = setInterval(async () => {
@@ -67,8 +67,9 @@ async function measure(/** @type {number} */ grace) {
   }, 1000 / Number(values.rate));
   await sleep(1000);
   servers[0]?.kill("SIGKILL");
-  await sleep(30_000);
+  await sleep(8000);
   clearInterval(timer);
+  if (node.alive().length > 2) throw new Error("the killed server still counts as alive");
   for (const server of servers) server.kill("SIGKILL");
   await node.close();
   return { failed, sent };

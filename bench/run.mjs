@@ -1,172 +1,105 @@
 // @ts-check
 /**
- * Benchmark of Hearsay and HashiCorp's memberlist: both do the same work in turns, on the same machine and in the same run.
+ * Raw pools of Hearsay beside HashiCorp's memberlist: both do the same work in turns. Needs Go.
  *
- *   node bench/run.mjs [--quick] [--n 10,100,400] [--only codec,rush,rest,broadcast,crash] [--rushes 10]
- *
- * Prints Markdown tables and keeps all figures in bench/results/. Without Go, only Hearsay is measured.
+ *   node bench/run.mjs cluster [--n 100] [--rest 15] [--broadcasts 5]     idle nodes and broadcasts
+ *   node bench/run.mjs rush [--n 300] [--runs 2]                          members that join at once
+ *   node bench/run.mjs codec [--round 0.05]                               encoding and decoding on one core
  */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { cpus, release, totalmem } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { root, run, runMain, SetupError } from "../scripts/bootstrap.mjs";
 import { build } from "../scripts/build.mjs";
-import { clusterTables, codecTable, rushTable } from "./tables.mjs";
+import { median, memberlistProgram } from "./compare.mjs";
 
-/** @typedef {import("./tables.mjs").Pair} Pair */
-/** @typedef {import("./tables.mjs").Report} Report */
-/** @typedef {{ key: "reference" | "ours", command: string, args: readonly string[], codec: readonly string[] }} Column */
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    n: { type: "string" },
+    rest: { type: "string", default: "15" },
+    broadcasts: { type: "string", default: "5" },
+    runs: { type: "string", default: "2" },
+    round: { type: "string", default: "0.05" },
+  },
+});
+const ourCluster = [process.execPath, "--expose-gc", join(root, "bench/cluster.mjs")];
+/** Each run uses its own addresses, so that it does not reach other pools on this machine. */
+const net = () => `--net=${64 + Math.floor(Math.random() * 190)}`;
 
-const everything = ["codec", "rush", "rest", "broadcast", "crash"];
-const peer = join(root, "bench/peers/memberlist");
-
-async function main() {
-  const { quick, sizes, only, rushes } = readOptions();
-  await build();
-  const columns = [await reference(), ours()].filter((column) => column !== undefined);
-  const results = { machine: machine(), date: new Date().toISOString(), codec: {}, rush: {}, cluster: {} };
-  console.log(`${results.machine}, ${results.date.slice(0, 10)}\n`);
-
-  if (only.includes("codec")) {
-    const pair = await both(columns, (column) => [...column.codec, `--round=${quick ? 0.1 : 0.5}`]);
-    results.codec = pair;
-    console.log(codecTable(pair));
-  }
-  if (only.includes("rush")) {
-    /** @type {Record<number, Pair[]>} */
-    const runs = {};
-    for (const n of sizes.filter((n) => n >= 50)) {
-      runs[n] = [];
-      const args = ["rush", `--n=${n}`, `--limit=${quick ? 30 : 60}`];
-      for (let i = 0; i < rushes; i++) runs[n].push(await both(columns, (column) => inCluster(column, args)));
-    }
-    results.rush = runs;
-    console.log(rushTable(runs));
-  }
-  const parts = only.filter((part) => ["rest", "broadcast", "crash"].includes(part));
-  if (parts.length > 0) {
-    /** @type {Record<number, Pair>} */
-    const runs = {};
-    const times = quick ? [10, 3, 1] : [30, 9, 5];
-    const flags = [`--rest=${times[0]}`, `--broadcasts=${times[1]}`, `--crashes=${times[2]}`];
-    for (const n of sizes) {
-      const args = ["cluster", `--n=${n}`, "--limit=90", `--parts=${parts.join(",")}`, ...flags];
-      runs[n] = await both(columns, (column) => inCluster(column, args), 3);
-    }
-    results.cluster = runs;
-    console.log(clusterTables(runs));
-  }
-
-  const file = join(root, "bench/results", `${results.date.replaceAll(":", "-").slice(0, 19)}.json`);
-  mkdirSync(join(root, "bench/results"), { recursive: true });
-  writeFileSync(file, `${JSON.stringify(results, null, 1)}\n`);
-  console.log(`figures: ${file}`);
-  return 0;
-}
-
-function readOptions() {
-  const { values } = parseArgs({
-    options: {
-      quick: { type: "boolean", default: false },
-      n: { type: "string" },
-      only: { type: "string", default: everything.join(",") },
-      rushes: { type: "string" },
-    },
-  });
-  const only = values.only.split(",");
-  const unknown = only.find((part) => !everything.includes(part));
-  if (unknown !== undefined) throw new SetupError(`--only ${unknown}: want some of ${everything.join(",")}`);
-  const sizes = (values.n ?? (values.quick ? "10,100" : "10,100,400")).split(",").map(Number);
-  if (!sizes.every((n) => Number.isInteger(n) && n >= 2 && n <= 5000))
-    throw new SetupError(`--n ${values.n}: want numbers of nodes, 2 to 5000, such as 10,100,400`);
-  return { quick: values.quick, only, sizes, rushes: Number(values.rushes ?? (values.quick ? 1 : 10)) };
-}
-
-/** @returns {Promise<Column | undefined>} */
-async function reference() {
-  const command = join(peer, "memberlist-bench");
-  const { code, output } = await run("go", ["build", "-o", command, "."], { cwd: peer });
-  if (code === 0) return { key: "reference", command, args: [], codec: ["codec"] };
-  const why = code === 127 ? "there is no Go here" : `its program could not be built:\n${output.trim()}`;
-  console.log(`memberlist's column is empty: ${why}\n`);
-  return undefined;
-}
-
-/** @returns {Column} */
-function ours() {
-  const args = ["--expose-gc", join(root, "bench/cluster.mjs")];
-  return { key: "ours", command: process.execPath, args, codec: [join(root, "bench/codec.mjs"), "--json"] };
-}
-
-/** Each run uses its own addresses, so that it does not reach other clusters on this machine.
- *  @param {Column} column
- *  @param {readonly string[]} args */
-function inCluster(column, args) {
-  return [...column.args, ...args, `--net=${64 + Math.floor(Math.random() * 190)}`];
-}
-
-/** Runs each program once. Repeats a run whose cluster does not become complete, as happens with large memberlist clusters.
- *  @param {readonly Column[]} columns
- *  @param {(column: Column) => readonly string[]} args
- *  @param {number} [tries]
- *  @returns {Promise<Pair>} */
-async function both(columns, args, tries = 1) {
-  /** @type {Pair} */
-  const pair = { reference: undefined, ours: undefined };
-  for (const column of columns) {
-    for (let i = 0; i < tries; i++) {
-      const report = await measure(column.command, args(column));
-      pair[column.key] = report;
-      if (report?.result.join?.complete !== false) break;
-      console.log(`${report.what}: ${report.result.n} nodes did not all see each other (try ${i + 1} of ${tries})\n`);
-    }
-  }
-  return pair;
-}
-
-/** Runs one measuring program when the machine is idle. The last line of its output is the report.
- *  @param {string} command
- *  @param {readonly string[]} args
- *  @returns {Promise<Report | undefined>} */
-async function measure(command, args) {
-  await quiet();
+/** Runs a measuring program. The last line of its output is the report.
+ *  @template Result
+ *  @param {readonly string[]} line
+ *  @returns {Promise<Result>} */
+async function measure([command = "", ...args]) {
   const { code, output } = await run(command, args);
-  try {
-    return JSON.parse(output.trim().split("\n").at(-1) ?? "");
-  } catch {
-    console.log(`no figures (exit ${code}) from ${command} ${args.join(" ")}:\n${output.trim().slice(-2000)}\n`);
-    return undefined;
+  if (code !== 0) throw new SetupError(`${command} ${args.join(" ")} ended with ${code}:\n${output.slice(-2000)}`);
+  return JSON.parse(output.trim().split("\n").at(-1) ?? "").result;
+}
+
+/** @param {string} title
+ *  @param {number[]} figures of memberlist and of Hearsay */
+function row(title, [other = 0, own = 0], digits = 0) {
+  const ratio = other > 0 ? (own / other).toFixed(2) : "–";
+  console.log(`| ${title} | ${other.toFixed(digits)} | ${own.toFixed(digits)} | ${ratio} |`);
+}
+
+/** @param {string} memberlist */
+async function cluster(memberlist) {
+  const args = ["cluster", `--n=${values.n ?? 100}`, `--rest=${values.rest}`, `--broadcasts=${values.broadcasts}`];
+  /** @type {{ rest?: Record<string, number>, broadcast?: Record<string, number[]> }[]} */
+  const both = [await measure([memberlist, ...args, net()]), await measure([...ourCluster, ...args, net()])];
+  if (both.some(({ rest, broadcast }) => !rest || broadcast?.incomplete))
+    throw new SetupError("a join or a broadcast has not reached all nodes");
+  const rest = (/** @type {string} */ key, scale = 1) => both.map((one) => scale * Number(one.rest?.[key]));
+  const broadcast = (/** @type {string} */ key) => both.map((one) => median(one.broadcast?.[key] ?? []));
+  row("at rest: CPU µs per node and second", rest("cpuMsPerNodeSecond", 1000));
+  row("at rest: packets sent per node and second", rest("packetsPerNodeSecond"), 2);
+  row("at rest: bytes sent per node and second", rest("bytesPerNodeSecond"));
+  row("at rest: resident memory of the process, MB", rest("rssMb"));
+  row("at rest: live objects and stacks per node, kB", rest("liveKbPerNode"));
+  row("broadcast of 64 bytes: until half of the nodes have it, ms", broadcast("ms50"));
+  row("broadcast of 64 bytes: until all nodes have it, ms", broadcast("ms100"));
+  row("broadcast of 64 bytes: packets", broadcast("packets"));
+  row("broadcast of 64 bytes: CPU ms of all nodes", broadcast("cpuMs"));
+}
+
+/** @param {string} memberlist */
+async function rush(memberlist) {
+  const n = values.n ?? 300;
+  /** @type {{ complete: boolean, seconds: number, cpuSeconds: number, packets: number }[][]} */
+  const both = [[], []];
+  for (let i = 0; i < Number(values.runs); i++)
+    for (const [j, program] of [[memberlist], ourCluster].entries())
+      both[j]?.push(await measure([...program, "rush", `--n=${n}`, "--limit=15", net()]));
+  const mean = (/** @type {"seconds" | "cpuSeconds" | "packets"} */ key) =>
+    both.map((runs) => runs.reduce((sum, one) => sum + one[key], 0) / runs.length);
+  const complete = both.map((runs) => `${runs.filter((one) => one.complete).length} of ${runs.length}`);
+  console.log(`| runs in which all ${n} nodes list all others within 15 s | ${complete.join(" | ")} | |`);
+  row("duration of a run, s", mean("seconds"), 1);
+  row("CPU time, s", mean("cpuSeconds"), 1);
+  row("packets", mean("packets"));
+}
+
+/** @param {string} memberlist */
+async function codec(memberlist) {
+  const round = `--round=${values.round}`;
+  /** @type {{ name: string, ns: number }[][]} */
+  const [theirs = [], ours = []] = [
+    await measure([memberlist, "codec", round]),
+    await measure([process.execPath, join(root, "bench/codec.mjs"), "--json", round]),
+  ];
+  for (const { name, ns } of theirs) {
+    const own = ours.find((one) => one.name === name);
+    if (own) row(`${name}, ns`, [ns, own.ns]);
   }
 }
 
-/** Waits until other processes use less than an eighth of the machine, but at most a minute. */
-async function quiet() {
-  for (let i = 0; i < 60; i++) {
-    const before = cpuTimes();
-    await new Promise((resolve) => setTimeout(resolve, 1000));
-    const after = cpuTimes();
-    if ((after.busy - before.busy) / Math.max(1, after.all - before.all) < 0.12) return;
-  }
-  process.stderr.write("bench: the machine is not quiet; the tables say how busy it was\n");
-}
-
-function cpuTimes() {
-  let busy = 0;
-  let all = 0;
-  for (const { times } of cpus()) {
-    busy += times.user + times.nice + times.sys + times.irq;
-    all += times.user + times.nice + times.sys + times.irq + times.idle;
-  }
-  return { busy, all };
-}
-
-function machine() {
-  const [first] = cpus();
-  const memory = Math.round(totalmem() / 2 ** 30);
-  const system =
-    process.platform === "linux" ? readFileSync("/proc/sys/kernel/ostype", "utf8").trim() : process.platform;
-  return `${cpus().length} × ${first?.model.trim() ?? "?"}, ${memory} GiB, ${system} ${release()}`;
-}
-
-await runMain(main);
+await runMain(async () => {
+  const part = [cluster, rush, codec].find(({ name }) => name === positionals[0]);
+  if (!part) throw new SetupError("name the part: node bench/run.mjs cluster|rush|codec");
+  await build();
+  const memberlist = await memberlistProgram();
+  console.log("| | memberlist | Hearsay | ratio |\n| --- | ---: | ---: | ---: |");
+  await part(memberlist);
+  return 0;
+});

@@ -10,7 +10,6 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpus } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -54,9 +53,8 @@ await sleep(tookMs);
 const after = await cpuMs();
 const each = (between - before - (after - between)) / scrapes;
 
-console.log(`${cpus().length} × ${cpus()[0]?.model}, Node ${process.versions.node}\n`);
 console.log("| members | bytes of a scrape | CPU ms of a scrape | one scrape a second, share of a core |");
-console.log("| --- | --- | --- | --- |");
+console.log("| ---: | ---: | ---: | ---: |");
 console.log(`| ${count} | ${bytes} | ${each.toFixed(2)} | ${(each / 10).toFixed(3)} % |`);
 agent.kill("SIGKILL");
 await once(agent, "exit");

@@ -16,7 +16,7 @@ import { root } from "../scripts/bootstrap.mjs";
 import { build } from "../scripts/build.mjs";
 
 const members = 100;
-const runs = 5;
+const runs = 3;
 const lookups = 5000;
 /** After that the memory of each of these processes no longer changes. */
 const restMs = 45_000;
@@ -52,7 +52,7 @@ const agent = (...flags) => {
 
 /** Prints the time of each lookup, and the CPU time of the process for all: µs. `lookup` is a function that returns the members. */
 const timed = `
-  await new Promise((resolve) => setTimeout(resolve, 5000));
+  await new Promise((resolve) => setTimeout(resolve, 2000));
   const times = [];
   const before = process.cpuUsage();
   for (let i = 0; i < ${lookups}; i++) {
@@ -77,21 +77,22 @@ const overHttp = (port, keepAlive) => `
   });`;
 
 try {
-  console.log(`resident memory at rest, MB, medians of ${runs} processes`);
-  console.log(`  empty program          ${await restingMb(() => program(empty))}`);
-  console.log(`  program as a member    ${await restingMb(() => program(member))}`);
-  console.log(`  agent                  ${await restingMb(() => agent())}`);
-  console.log(`  agent with HTTP        ${await restingMb(() => agent("-http-addr=127.0.0.1:0"))}`);
+  const sizes = await Promise.all(
+    [() => program(empty), () => program(member), () => agent(), () => agent("-http-addr=127.0.0.1:0")].map(restingMb),
+  );
+  console.log("| process | resident memory at rest, MB |\n| --- | ---: |");
+  for (const [i, name] of ["empty program", "program that is a member", "agent", "agent with HTTP"].entries())
+    console.log(`| ${name} | ${sizes[i]} |`);
 
   console.log(
-    `lookup of ${members / 2} living members by a tag: µs of CPU time, program + agent; median of the duration`,
+    "\n| lookup | CPU µs in the program | CPU µs in the agent | duration, µs |\n| --- | ---: | ---: | ---: |",
   );
-  console.log(`  node.alive()           ${await lookupCost(inProcess)}`);
+  console.log(`| \`node.alive()\` | ${await lookupCost(inProcess)} |`);
   const port = await freePort();
   const { pid = 0 } = spawn(process.execPath, agent(`-http-addr=127.0.0.1:${port}`), { stdio: "ignore" });
-  await sleep(5000);
-  console.log(`  GET /v1/alive          ${await lookupCost(overHttp(port, true), pid)}`);
-  console.log(`  on a connection each   ${await lookupCost(overHttp(port, false), pid)}`);
+  await sleep(2000);
+  console.log(`| \`GET /v1/alive\` | ${await lookupCost(overHttp(port, true), pid)} |`);
+  console.log(`| \`GET /v1/alive\`, each on a new connection | ${await lookupCost(overHttp(port, false), pid)} |`);
   process.kill(pid, "SIGKILL");
 } finally {
   await Promise.all(nodes.map((node) => node.close()));
@@ -106,7 +107,7 @@ async function restingMb(args) {
     Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]),
   );
   for (const child of children) child.kill("SIGKILL");
-  return ((sizes.sort((a, b) => a - b)[runs >> 1] ?? 0) / 1024).toFixed(1);
+  return ((sizes.sort((a, b) => a - b)[runs >> 1] ?? 0) * 1.024e-3).toFixed(1);
 }
 
 /** @param {string} setup code that defines `lookup` @param {number} [pid] the agent that answers */
@@ -117,7 +118,7 @@ async function lookupCost(setup, pid) {
   /** @type {{ times: number[], cpu: number }} */
   const { times, cpu } = JSON.parse(stdout);
   const median = times.sort((a, b) => a - b)[lookups >> 1] ?? 0;
-  return `${(cpu / lookups).toFixed(1)} + ${((1000 * agentMs) / lookups).toFixed(1)}; ${median.toFixed(1)}`;
+  return `${(cpu / lookups).toFixed(1)} | ${((1000 * agentMs) / lookups).toFixed(1)} | ${median.toFixed(1)}`;
 }
 
 /** CPU time of a process so far, by proc_pid_stat(5).

@@ -3,17 +3,15 @@
  * Measures the CPU time of the simulator for converged pools of `Swim` machines with fidelity `objects`: at rest, and after a
  * simultaneous crash of 1 % of the nodes until all survivors have declared them dead (LAN profile, no loss, one seed).
  *
- *   node bench/sim.mjs [--nodes 1000,2000,5000,10000] [--crash 1%] [--seed 1] [--evidence 0]
+ *   node bench/sim.mjs [--nodes 1000,3000] [--crash 1%] [--seed 1] [--evidence 0]
  *
  * Each size runs in a process of its own. Times are CPU times of the whole process, with garbage collection and compilation,
  * and wall-clock times. On an idle machine both are nearly equal. Prints Markdown.
  */
 import { fork } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 
-const usage = "node bench/sim.mjs [--nodes 1000,2000,5000,10000] [--crash 1%] [--seed 1] [--evidence 0]";
+const usage = "node bench/sim.mjs [--nodes 1000,3000] [--crash 1%] [--seed 1] [--evidence 0]";
 /** Space for new objects. With the default of 16 MB, objects that live for a second are copied repeatedly. */
 const flags = ["--max-semi-space-size=64", "--max-old-space-size=4000"];
 /** Interval of the checks, and so the resolution of the simulated times: ms. */
@@ -22,7 +20,7 @@ const limitMs = 120_000;
 
 const { values } = parseArgs({
   options: {
-    nodes: { type: "string", default: "1000,2000,5000,10000" },
+    nodes: { type: "string", default: "1000,3000" },
     crash: { type: "string", default: "1%" },
     seed: { type: "string", default: "1" },
     evidence: { type: "string", default: "0" },
@@ -155,18 +153,11 @@ function inProcess(size) {
 }
 
 function render(results) {
-  const { version } = JSON.parse(readFileSync(new URL("../packages/sim/package.json", import.meta.url), "utf8"));
-  const processor = cpus()[0];
   const number = (value, digits = 0) =>
     value.toLocaleString("en-US", { minimumFractionDigits: digits, maximumFractionDigits: digits });
   const mb = (bytes) => number(bytes / 1e6);
   const lines = [
-    `### Simulator ${version}, ${new Date().toISOString().slice(0, 10)}`,
-    "",
-    `${processor.model.trim()} (${cpus().length} CPUs, one used, ${number(totalmem() / 2 ** 30)} GiB), Node.js ${process.version} ` +
-      `with \`${flags.join(" ")}\`; objects fidelity, LAN profile, seed ${values.seed}, evidence kept per member: ${values.evidence}.`,
-    "",
-    "| nodes | set-up, CPU s | after set-up, MB | at rest, CPU ms per simulated s | per node, us | per packet, us |",
+    "| nodes | set-up, CPU s | after set-up, MB | at rest, CPU ms per simulated s | per node, µs | per packet, µs |",
     "| ---: | ---: | ---: | ---: | ---: | ---: |",
     ...results.map((r) =>
       row(
@@ -181,7 +172,7 @@ function render(results) {
     "",
     `${values.crash} crash at once, until every survivor has every death:`,
     "",
-    "| nodes | crashed | simulated s | wall s | CPU s | simulated / CPU | packets | messages | CPU us per packet | CPU us per node and simulated s | peak MB |",
+    "| nodes | crashed | simulated s | wall s | CPU s | simulated / CPU | packets | messages | CPU µs per packet | CPU µs per node and simulated s | peak MB |",
     "| ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |",
     ...results.map((r) =>
       row(

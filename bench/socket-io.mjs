@@ -3,7 +3,7 @@
  * `hearsay/socket.io` beside `@socket.io/redis-adapter`. Each has three server processes with WebSocket clients, and their runs alternate.
  * A client makes its server broadcast about 100 bytes to all clients. Needs `redis-server` and `npm run build`.
  *
- *   node bench/socket-io.mjs [--runs 5] [--ms 400] [--clients 2] [--isolate] [--encrypt] [--save]
+ *   node bench/socket-io.mjs [--runs 5] [--ms 400] [--clients 2] [--isolate] [--encrypt]
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
-import { load, median, save } from "./compare.mjs";
+import { load, median } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -21,7 +21,6 @@ const { values } = parseArgs({
     clients: { type: "string", default: "2" },
     isolate: { type: "boolean", default: false },
     encrypt: { type: "boolean", default: false },
-    save: { type: "boolean", default: false },
     serve: { type: "string" },
     peer: { type: "string" },
   },
@@ -134,7 +133,6 @@ async function compare() {
     const [other, own] = [median(runs.map((run) => run.redis[field])), median(runs.map((run) => run.hearsay[field]))];
     console.log(`| ${title} | ${other} | ${own} | ${ratio} |`);
   }
-  if (values.save) save("socket-io", { isolate, encrypt, clientsPerServer: Number(values.clients), runs });
   for (const client of [...redis.clients, ...hearsay.clients]) client.close();
   for (const child of [...redis.children, ...hearsay.children]) child.disconnect();
   store.kill();

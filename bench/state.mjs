@@ -10,7 +10,6 @@
  * Times are CPU times of the whole process, with garbage collection. The best of several rounds counts, because other work on
  * the machine affects the caches. Prints Markdown.
  */
-import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { Rng } from "@hearsay/core";
 import { decodeStateMessage } from "../packages/features/dist/state/protocol/codec/decode.js";
@@ -47,10 +46,9 @@ if (collectGarbage === undefined) {
 const gc = collectGarbage;
 const nameOf = (/** @type {number} */ i) => `node-${String(i).padStart(4, "0")}`;
 
-console.log(heading());
 const owned = ownMaps();
 const shared = sharedMap();
-console.log(table(["operation", "a second", "us each"], [...owned.rows, ...shared.rows]));
+console.log(table(["operation", "a second", "µs each"], [...owned.rows, ...shared.rows]));
 console.log(table(["memory", "keys", "MB", "bytes a key"], [owned.memory, shared.memory]));
 
 /** @param {string} name @param {Partial<import("../packages/features/dist/state/protocol/config/config.js").StateConfig>} config */
@@ -302,14 +300,6 @@ function valueFor(text) {
   const value = new Uint8Array(Math.max(valueBytes, text.length)).fill(0x2e);
   value.set(new TextEncoder().encode(text));
   return value;
-}
-
-function heading() {
-  const command = ["node", ...process.execArgv, "bench/state.mjs", ...process.argv.slice(2)].join(" ");
-  const processor = cpus()[0]?.model.trim() ?? "?";
-  const memory = number(totalmem() / 2 ** 30);
-  const date = new Date().toISOString().slice(0, 10);
-  return `\`${command}\`\n\n${cpus().length} × ${processor}, ${memory} GiB; Node ${process.version}; ${date}`;
 }
 
 /** @param {readonly string[]} columns @param {readonly (readonly string[])[]} rows */

@@ -5,7 +5,6 @@ import (
 	"math"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -13,11 +12,10 @@ import (
 )
 
 type options struct {
-	n, network          int
-	parts               []string
-	rest                time.Duration
-	broadcasts, crashes int
-	limit               time.Duration
+	n, network int
+	rest       time.Duration
+	broadcasts int
+	limit      time.Duration
 }
 
 // cluster is N nodes in this process, on addresses of their own, and what is counted over all of them.
@@ -38,12 +36,9 @@ type cluster struct {
 	onDeath func(name string)
 
 	mu sync.Mutex
-	// What is being waited for: one broadcast, or one victim.
+	// The broadcast that is being measured.
 	message  uint64
 	arrivals []time.Time
-	victim   string
-	accused  time.Time
-	ends     []time.Time
 }
 
 func (c *cluster) count(bytes int) {
@@ -51,24 +46,10 @@ func (c *cluster) count(bytes int) {
 	c.bytes.Add(int64(bytes))
 }
 
-func (c *cluster) suspected(name string) {
-	c.suspicions.Add(1)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if name == c.victim && c.accused.IsZero() {
-		c.accused = time.Now()
-	}
-}
-
 func (c *cluster) died(name string) {
 	c.deaths.Add(1)
 	if c.onDeath != nil {
 		c.onDeath(name)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if name == c.victim {
-		c.ends = append(c.ends, time.Now())
 	}
 }
 
@@ -165,15 +146,8 @@ func scenario(o options) any {
 	// What the join has left to say is said within some gossip rounds, and garbage of it collected.
 	time.Sleep(10 * time.Second)
 	idle := 0.0
-	if slices.Contains(o.parts, "rest") {
-		result["rest"] = c.rest(o, empty, &idle)
-	}
-	if slices.Contains(o.parts, "broadcast") {
-		result["broadcast"] = c.broadcasts(o, idle)
-	}
-	if slices.Contains(o.parts, "crash") {
-		result["crash"] = c.crashes(o)
-	}
+	result["rest"] = c.rest(o, empty, &idle)
+	result["broadcast"] = c.broadcasts(o, idle)
 	c.close()
 	return result
 }
@@ -258,43 +232,6 @@ func (c *cluster) broadcasts(o options, idle float64) any {
 		add("copies", float64(c.copies.Load()-copies))
 		add("cpuMs", own*1000)
 		add("cpuUsPerPacket", own*1e6/sent)
-	}
-	return series
-}
-
-// crashes stops one node without a word and measures who learns of it when; then the node comes back.
-func (c *cluster) crashes(o options) any {
-	series := map[string][]float64{}
-	add := func(key string, value float64) { series[key] = append(series[key], value) }
-	for i := range o.crashes {
-		index := 1 + (i*37+11)%(o.n-1)
-		victim := c.nodes[index]
-		c.mu.Lock()
-		c.victim, c.accused, c.ends = victim.name, time.Time{}, nil
-		c.mu.Unlock()
-		begin := time.Now()
-		_ = victim.list.Shutdown()
-		known := func() int {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			return len(c.ends)
-		}
-		complete := waitFor(60*time.Second, func() bool { return known() >= o.n-1 })
-		c.mu.Lock()
-		ms := func(t time.Time) float64 { return float64(t.Sub(begin).Microseconds()) / 1000 }
-		if complete {
-			add("firstSuspicionMs", ms(c.accused))
-			add("firstDeadMs", ms(c.ends[0]))
-			add("allMs", ms(c.ends[o.n-2]))
-		} else {
-			add("incomplete", float64(len(c.ends)))
-		}
-		c.victim = ""
-		c.mu.Unlock()
-		c.nodes[index] = c.start(index)
-		c.nodes[index].join(c.nodes[0])
-		waitFor(o.limit, c.complete)
-		time.Sleep(3 * time.Second)
 	}
 	return series
 }

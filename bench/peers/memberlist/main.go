@@ -2,7 +2,7 @@
 // do, measured the same way, reported as one JSON object on standard output.
 //
 //	memberlist-bench codec
-//	memberlist-bench cluster --n=100 --parts=rest,broadcast,crash
+//	memberlist-bench cluster --n=100
 //	memberlist-bench rush --n=300 --limit=60
 //	memberlist-bench members --n=33 --first=0 --seed=127.44.0.0:7946
 package main
@@ -25,10 +25,8 @@ func main() {
 	flags := flag.NewFlagSet(os.Args[1], flag.ExitOnError)
 	n := flags.Int("n", 100, "nodes in this process")
 	network := flags.Int("net", 43, "second octet of the nodes' addresses, 127.NET.x.y")
-	parts := flags.String("parts", "rest,broadcast,crash", "what to measure once all see all")
 	rest := flags.Float64("rest", 30, "length of the window at rest, seconds")
 	broadcasts := flags.Int("broadcasts", 9, "repeats of the broadcast")
-	crashes := flags.Int("crashes", 3, "repeats of the crash")
 	limit := flags.Float64("limit", 180, "longest wait until all see all, seconds")
 	round := flags.Float64("round", 0.3, "length of one codec measurement, seconds")
 	first := flags.Int("first", 0, "number of the first node")
@@ -45,8 +43,8 @@ func main() {
 		members(*n, *network, *first, *seed)
 	case "cluster":
 		result = scenario(options{
-			n: *n, network: *network, parts: strings.Split(*parts, ","), rest: seconds(*rest),
-			broadcasts: *broadcasts, crashes: *crashes, limit: seconds(*limit),
+			n: *n, network: *network, rest: seconds(*rest),
+			broadcasts: *broadcasts, limit: seconds(*limit),
 		})
 	default:
 		fail("unknown part " + os.Args[1])

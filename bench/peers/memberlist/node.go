@@ -103,7 +103,7 @@ func (n *node) NotifyUpdate(*memberlist.Node) {}
 // Write is the log: it is only read for accusations.
 func (n *node) Write(line []byte) (int, error) {
 	if text := string(line); strings.Contains(text, "memberlist: Suspect ") {
-		n.cluster.suspected(strings.Fields(text[strings.Index(text, "Suspect ")+8:])[0])
+		n.cluster.suspicions.Add(1)
 	}
 	return len(line), nil
 }

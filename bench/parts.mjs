@@ -1,0 +1,68 @@
+// @ts-check
+/** The benchmarks whose results stand in the pages, and the rows that the README repeats. */
+
+/** The arguments of `node` for each part. A page shows a part between `<!-- figures: NAME -->` and `<!-- /figures -->`.
+ *  @type {Readonly<Record<string, string>>} */
+export const parts = {
+  crash: "bench/crash.mjs",
+  routing: "bench/routing.mjs",
+
+  memberlist: "bench/run.mjs cluster",
+  rush: "bench/run.mjs rush",
+  codec: "bench/run.mjs codec",
+
+  channels: "bench/channels.mjs",
+  "socket-io": "bench/socket-io.mjs",
+  "rate-limit": "bench/rate-limit.mjs",
+  "rate-limit-memory": "--expose-gc bench/rate-limit.mjs --memory",
+
+  requests: "bench/requests.mjs",
+  events: "bench/events.mjs",
+  "event-rate": "bench/event-rate.mjs",
+  files: "bench/content-speed.mjs",
+  "files-capped": "bench/content.mjs",
+  state: "--expose-gc bench/state.mjs",
+  leave: "bench/leave.mjs",
+
+  package: "bench/package.mjs",
+  rest: "bench/rest.mjs",
+  sidecar: "bench/sidecar.mjs",
+  scrape: "bench/scrape.mjs",
+  identity: "bench/identity.mjs",
+  dashboard: "bench/dashboard.mjs",
+  sim: "bench/sim.mjs",
+  lab: "bench/lab.mjs",
+};
+
+/** The block `headline`. Each entry names a row of a part by its first cell, and the columns of Hearsay and of the other program.
+ *  The table also needs a column `ratio`. */
+export const headlines = [
+  {
+    title: "Crashed process, until all of 100 members know, ms",
+    part: "crash",
+    row: "100 members",
+    ours: "Hearsay",
+    other: "memberlist",
+  },
+  {
+    title: "CPU time at rest in a raw pool of 100, µs per node and second",
+    part: "memberlist",
+    row: "at rest: CPU µs per node and second",
+    ours: "Hearsay",
+    other: "memberlist",
+  },
+  {
+    title: "Channels: messages of 100 bytes a second (higher is better)",
+    part: "channels",
+    row: "100 B, 256 in flight: messages a second",
+    ours: "channel",
+    other: "Redis",
+  },
+  {
+    title: "Channels: median latency, µs",
+    part: "channels",
+    row: "100 B at rest: median latency, µs",
+    ours: "channel",
+    other: "Redis",
+  },
+];
