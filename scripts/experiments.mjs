@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Checks the tables and pictures in docs/experiments.md: runs the commands named there and compares the output byte for byte.
+ * Checks the tables and pictures in docs/experiments*.md: runs the commands named there and compares the output byte for byte.
  * The simulator gives the same output for the same seed.
  *
  *   node scripts/experiments.mjs                       lists the differences
@@ -13,7 +13,7 @@
  *
  * Exit codes: 0 no differences, or updated; 1 differences; 64 wrong arguments.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -23,13 +23,16 @@ import { build } from "./build.mjs";
 /** @typedef {{ command: string, text: string }} Table */
 /** @typedef {{ command: string, file: string, source: string }} Picture */
 
-const page = join(root, "docs/experiments.md");
+const pages = readdirSync(join(root, "docs"))
+  .filter((name) => name.startsWith("experiments"))
+  .map((name) => join(root, "docs", name));
+export const readPages = () => pages.map((page) => readFileSync(page, "utf8")).join("\n");
 const fence = /^```text (hearsay [^\n]*)\n([\s\S]*?)^```$/gm;
 const image = /^!\[[^\]]*\]\((pictures\/[^ )]+)(?: "(hearsay [^"]*): ([a-z-]+)")?\)$/gm;
 
 async function main() {
   const { write, only, list } = options();
-  const before = readFileSync(page, "utf8");
+  const before = readPages();
   const commands = [...new Set([...tables(before), ...pictures(before)].map(({ command }) => command))];
   const chosen = commands.filter((command) => command.includes(only));
   if (list) {
@@ -73,7 +76,7 @@ export function tables(text) {
 /** @param {string} text @returns {Picture[]} */
 export function pictures(text) {
   return [...text.matchAll(image)].map(([line, file = "", command, source]) => {
-    if (command === undefined || source === undefined) throw new Error(`${page}: without a command: ${line}`);
+    if (command === undefined || source === undefined) throw new Error(`a picture has no command: ${line}`);
     return { command, file, source };
   });
 }
@@ -96,8 +99,9 @@ async function check(command, write) {
     if (code !== 0) return differs(`ended with ${code}`);
     // The output also contains the run time, which varies. Only the tables are compared.
     const parts = output.split("\n\n").map((part) => part.trimEnd());
-    let differences = checkTables(command, parts, write);
-    for (const picture of pictures(readFileSync(page, "utf8"))) {
+    let differences = 0;
+    for (const page of pages) differences += checkTables(page, command, parts, write);
+    for (const picture of pictures(readPages())) {
       if (picture.command === command)
         differences += checkPicture(picture, join(dir, `${args[2]}-${picture.source}.svg`), write);
     }
@@ -107,8 +111,8 @@ async function check(command, write) {
   }
 }
 
-/** @param {string} command @param {string[]} parts @param {boolean} write */
-function checkTables(command, parts, write) {
+/** @param {string} page @param {string} command @param {string[]} parts @param {boolean} write */
+function checkTables(page, command, parts, write) {
   let differences = 0;
   const text = readFileSync(page, "utf8").replaceAll(fence, (whole, of, body) => {
     if (of !== command) return whole;

@@ -1,18 +1,18 @@
 /**
- * docs/experiments.md names the command that produced each table and picture, so that `node scripts/experiments.mjs` can
+ * The pages docs/experiments*.md name the command that produced each table and picture, so that `node scripts/experiments.mjs` can
  * produce them again.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { experiments } from "@hearsay/experiments/registry";
 import { describe, expect, it } from "vitest";
-import { pictures, tables } from "../scripts/experiments.mjs";
+import { pictures, readPages, tables } from "../scripts/experiments.mjs";
 
 const docs = fileURLToPath(new URL("../docs/", import.meta.url));
-const page = readFileSync(join(docs, "experiments.md"), "utf8");
+const page = readPages();
 
-describe("docs/experiments.md", () => {
+describe("docs/experiments*.md", () => {
   it("names the command of every table", () => {
     const fences = page.match(/^```.+$/gm) ?? [];
     expect(fences.length).toBeGreaterThan(10);

@@ -43,7 +43,7 @@ it.each<[subject: string, ...values: string[]]>([
   ["Nesting below unknown fields", `${wire.maxMsgpackDepth} levels`],
   ["Tags, encoded", `${maxTagBytes} bytes`],
   ["Stored leave and join messages about unknown members", count(serfDefaults.maxRecentIntents)],
-  ["Steps by which other members' messages advance a Lamport clock", "2²⁰ a minute", "once a minute up to 2⁴⁰"],
+  ["Steps by which other members' messages advance a Lamport clock", "2²⁰ per minute", "once per minute up to 2⁴⁰"],
   ["Remembered user events", `${eventBuffer} Lamport times`, `${bytes(maxEventBytes)} in total`],
   ["Remembered queries", `${queryBuffer} Lamport times`],
   ["User event of this node, encoded", `${serfDefaults.userEventSizeLimit} bytes`, `up to ${count(maxUserEventBytes)}`],

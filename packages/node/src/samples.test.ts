@@ -75,13 +75,15 @@ test("state.md and counters.md", async () => {
 const pages = [
   "options.md",
   "members.md",
+  "events.md",
+  "snapshot.md",
   "queries.md",
   "channels.md",
   "requests.md",
   "ring.md",
   "keys.md",
   "errors.md",
-  "many-nodes.md",
+  "isolate.md",
   "rollouts.md",
 ];
 

@@ -102,7 +102,7 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
       name: "hearsay_dropped_messages_total",
       type: "counter",
       label: "reason",
-      help: "Input from the network that was dropped. docs/limits.md explains the reasons.",
+      help: "Input from the network that was dropped. docs/drop-reasons.md explains the reasons.",
       read: ({ stats }) => stats.drops,
     },
     counter("hearsay_push_pulls_total", "pushPulls", "Exchanges of the full member list that this node started."),
