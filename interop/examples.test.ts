@@ -18,6 +18,7 @@ const said: Record<string, RegExp> = {
   "state.mjs":
     /web-1 knows it: \{ cpu: 0.42, jobs: 3 \}\n[^\n]*\{ enabled: false \}\nvisits: 42n\nload: mean (20\.0|19\.9|20\.1) of 2 members, at most 30\nafter the restart: 42n \{ enabled: false \}/,
   "sharded-cache.mjs": /cache-3 has restarted\n0 of \d+ keys are lost/,
+  "simulator.mjs": /^the scenario has passed$[\s\S]*^ *100 [\s\S]*^a pool of 5000: /m,
   "testing.mjs": /^\S pass 2$/m,
   "keys.mjs":
     /installed: new 2\/2; old 2\/2, 2 encrypt with it\nused: new 2\/2, 2 encrypt with it; old 2\/2\nremoved: new 2\/2, 2 encrypt with it\nin the file: new\nstill together: alive\n2\/2 nodes reported failure: removing the primary key is not allowed/,

@@ -157,8 +157,27 @@ async function declarations(name) {
   const { output } = await build.generate({ codeSplitting: false });
   const types = output.find((file) => file.type === "chunk" && file.fileName.endsWith(".d.ts"));
   if (types?.type !== "chunk") throw new Error(`no declarations for ${name}`);
-  const code = types.code.replace(/\b(\w+Array)<ArrayBuffer(?:Like)?>/g, "$1");
-  return `/// <reference lib="esnext.disposable" />\n${code}`;
+  const code = types.code
+    .replace(/\b(\w+Array)<ArrayBuffer(?:Like)?>/g, "$1")
+    .replace(/\]\((?:\.\.\/)+docs\//g, "](../docs/")
+    // Editors show the comment of a property only if it has a line of its own.
+    .replace(/; (\/\*\*.*\*\/)\n( *)/g, ";\n$2$1\n$2")
+    .replace(/^( *)(\/\*\*.*\*\/)(?=\w)/gm, "$1$2\n$1");
+  return `/// <reference lib="esnext.disposable" />\n${name === "sim" ? withDeprecations(code) : code}`;
+}
+
+/** Marks the exports of `hearsay/sim` that its entry point does not name. Their sources have no mark, because the repository uses them.
+ *  @param {string} code */
+function withDeprecations(code) {
+  const exportsIn = (/** @type {string} */ text) =>
+    [...text.matchAll(/^export \{(.*?)\}/gms)].flatMap(([, list = ""]) => list.match(/\w+/g) ?? []);
+  const supported = exportsIn(readFileSync(`${entryOf("sim")}.d.ts`, "utf8"));
+  const deprecated = exportsIn(code).filter((name) => !supported.includes(name));
+  const tag = "@deprecated Use scenarios, experiments and the planner, or `hearsay/testing`.";
+  const declaration = /( \*\/\n)?^((?:declare )?(?:abstract )?(?:class|function|const|interface|type) (\w+)\b(?!\$))/gm;
+  return code.replace(declaration, (all, commentEnd, start, name) =>
+    deprecated.includes(name) ? `${commentEnd ? "\n *" : "/**"} ${tag} */\n${start}` : all,
+  );
 }
 
 /** The licence texts of all bundled packages, which must accompany every copy.

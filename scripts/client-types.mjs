@@ -40,7 +40,8 @@ export async function clientTypes() {
   /** @type {{ components: { schemas: Record<string, Schema> }, paths: Record<string, Record<string, Operation>> }} */
   const { components, paths } = exactOpenApi(allRoutes(await loadOperations(program)));
   const definitions = Object.entries(components.schemas).map(
-    ([name, schema]) => `export interface ${name} ${typeOf(schema, "")}\n`,
+    ([name, schema]) =>
+      `/** The schema \`${name}\` of the HTTP API. */\nexport interface ${name} ${typeOf(schema, "")}\n`,
   );
   const routes = Object.entries(paths).flatMap(([path, operations]) =>
     Object.entries(operations).map(([method, { summary, parameters = [], requestBody, responses }]) => {
@@ -56,7 +57,7 @@ export async function clientTypes() {
       return `${comment(summary, "  ")}  readonly "${method.toUpperCase()} ${path}": ${typeOf(parts, "  ")};\n`;
     }),
   );
-  return `${definitions.join("")}/** By method and path. */\nexport interface Routes {\n${routes.join("")}}\n`;
+  return `${definitions.join("")}/** The input and the answer of each route, by method and path. */\nexport interface Routes {\n${routes.join("")}}\n`;
 }
 
 /** @param {Record<string, Part | undefined>} parts

@@ -3,6 +3,7 @@
  * (config.go). All times are in ms. An interval of 0 switches the activity off.
  */
 
+/** Settings of SWIM, with the names of memberlist. The profile supplies the defaults. An interval of 0 switches the activity off. */
 export interface SwimConfig {
   /**
    * How often this node probes a member: ms, at least `probeTimeoutMs`. A longer interval means less load and later detection.

@@ -21,6 +21,7 @@ import { levels } from "./zones/levels.ts";
 import { regions } from "./zones/regions.ts";
 import { zones } from "./zones/zones.ts";
 
+/** All experiments, as `hearsay sim list` shows them. */
 export const experiments: readonly Experiment[] = [
   spread,
   copies,

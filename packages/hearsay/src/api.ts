@@ -16,7 +16,11 @@ import type { KeysApi, KeysOptions, StateEvents } from "@hearsay/features/state/
 import type { BaseEventMap, BaseNode } from "@hearsay/node/api/api";
 import type { BaseOptions } from "@hearsay/node/api/options-api";
 
-/** A member of a pool: Serf's functions and replicated state. See `SerfNode` for errors. */
+/**
+ * A member of a pool. All errors are `NodeError`s with a stable `code`. After an error nothing was changed or sent, unless the method
+ * says otherwise. A wrong argument causes BAD_OPTION. Keys, counters, aggregates, channels, requests, files and roll-outs need
+ * replicated state: with `state: false` or a Serf protocol below 3 they fail with UNSUPPORTED.
+ */
 export interface HearsayNode
   extends SerfNode,
     StateApi,

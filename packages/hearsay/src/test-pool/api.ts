@@ -21,6 +21,7 @@ export type TestNodeOptions = Omit<NodeOptions, UnusableOption | "levels"> & {
 /** The options of `createDevice`, without those about sockets. Default `name`: `device-0`, by number. */
 export type TestDeviceOptions = Omit<DeviceOptions, "seeds" | "bind" | "signal">;
 
+/** Options of `createTestPool`. */
 export interface TestPoolOptions {
   /** Number of nodes, or the options of each. */
   readonly nodes: number | readonly TestNodeOptions[];

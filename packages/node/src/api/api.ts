@@ -39,13 +39,13 @@ export interface Member {
    */
   readonly capabilities: string;
   /**
-   * `StateApi.phi` of this member when this object was created. Copies of the object lack the property while phi is unknown.
-   * Reading it has the effect of a call of `StateApi.phi`: members begin to send heartbeats.
+   * `HearsayNode.phi` of this member when this object was created. Copies of the object lack the property while phi is unknown.
+   * Reading it has the effect of a call of `HearsayNode.phi`: members begin to send heartbeats.
    */
   readonly phi?: number;
   /**
    * Random, and new after each restart: see the event `member-restart`. Missing until the member has answered this node, and for
-   * Serf agents and earlier versions.
+   * Serf agents and versions before 0.3.0.
    */
   readonly processId?: string;
   readonly status: MemberStatus;
@@ -89,6 +89,7 @@ export interface Explanation {
   readonly summary: string;
 }
 
+/** Names of the events about members. `NodeEventMap` describes each. */
 export type MemberEventType =
   | "member-join"
   | "member-leave"
@@ -100,6 +101,7 @@ export type MemberEventType =
   /** A suspicion was refuted. Serf has no such event. */
   | "member-refuted";
 
+/** A change of a member, as `HearsayNode.events` yields it. */
 export interface MemberEvent {
   readonly type: MemberEventType;
   readonly member: Member;
@@ -167,6 +169,7 @@ export interface BaseEventMap {
  */
 export type Replay = boolean | "missed";
 
+/** The result of `HearsayNode.join`. */
 export interface JoinResult {
   /** Number of addresses that answered. */
   readonly contacted: number;
@@ -174,10 +177,11 @@ export interface JoinResult {
   readonly failures: readonly { readonly address: string; readonly error: string }[];
 }
 
+/** One reason why a node is not live, is not ready, or needs attention. */
 export interface HealthReason {
   /** A fixed word: `failed`, `leaving`, `unhealthy`, `joining`, `syncing`, `refused`, `ticket`, `isolated`, `minority` or `queue`. Agents have more. */
   readonly code: string;
-  /** `not-live`: only a restart helps. `not-ready`: send no requests. `warning`: look at it; requests may be sent. */
+  /** `not-live`: only a restart helps. `not-ready`: send no requests. `warning`: needs attention, but requests may be sent. */
   readonly severity: "not-live" | "not-ready" | "warning";
   /** One line for people, with the remedy. */
   readonly message: string;
@@ -231,12 +235,13 @@ export interface NodeStats {
   readonly drops: Readonly<Record<string, number>>;
 }
 
-/** Options of `userEvent`, which describes them. */
+/** Options of `HearsayNode.userEvent`, which describes them. */
 export interface EventOptions extends CallOptions {
   readonly coalesce?: boolean;
   readonly scope?: Scope;
 }
 
+/** Options of `HearsayNode.alive`. */
 export interface SelectOptions {
   /** Include this node. Default false. */
   readonly self?: boolean;
@@ -246,6 +251,7 @@ export interface SelectOptions {
 export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseEventMap>
   extends TypedEmitter<Events>,
     AsyncDisposable {
+  /** This node's name, unique in the pool. */
   readonly name: string;
   /**
    * The advertised IP address. If the node is bound to a wildcard address and `advertise` is not set, it follows changes of the
@@ -268,7 +274,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   alive(tags?: Readonly<Record<string, string>>, options?: SelectOptions): Member[];
   /**
    * The member that owns `key` among those with all of these tags, by rendezvous hashing. Nodes that see the same members find
-   * the same owner. Suspects and this node are candidates. A member that joins or goes changes the owner of its own keys only.
+   * the same owner. Suspects and this node are candidates. When a member joins or leaves, only its own keys move.
    * Undefined if no member has these tags.
    */
   owner(key: string, tags?: Readonly<Record<string, string>>): Member | undefined;
@@ -288,7 +294,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    * @throws NodeError LEFT, CLOSED, ABORTED
    */
   ready(options?: CallOptions): Promise<void>;
-  /** The node's metrics, with the names that `docs/metrics.md` lists. `metricsText` writes them for Prometheus. */
+  /** The node's metrics, as [the page on metrics](../../../../docs/metrics.md) lists them. `metricsText` writes them for Prometheus. */
   metrics(options?: MetricsOptions): readonly MetricFamily[];
   /**
    * Member events from this call on, until `signal` aborts or the node closes. The buffer holds 1024 events. If the reader is
@@ -296,7 +302,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    */
   events(options?: CallOptions): AsyncIterable<MemberEvent & { readonly dropped: number }>;
   /**
-   * Joins the pool through these addresses with a push/pull with each. Resolves when every address was tried; an address that
+   * Joins the pool by a push/pull with each of these addresses. Resolves when every address was tried; an address that
    * does not answer is an entry in `failures`, not a rejection.
    * @param targets `[name/]host[:port]` or `srv:NAME`; default port: this node's
    * @param options `replay`: user events from before the join to deliver; default false

@@ -1,6 +1,9 @@
 /** The methods of `EventEmitter` from `node:events`, typed by the events of a node. */
 
-/** @typeParam Events argument lists by event name */
+/**
+ * The methods of `EventEmitter` from `node:events`, with typed events.
+ * @typeParam Events argument lists by event name
+ */
 export interface TypedEmitter<Events extends { [K in keyof Events]: unknown[] }> {
   on<K extends keyof Events>(event: K, listener: (...args: Events[K]) => void): this;
   once<K extends keyof Events>(event: K, listener: (...args: Events[K]) => void): this;

@@ -121,6 +121,10 @@ export type NodeErrorCode =
   | "WORKER_FAILED"
   | "INTERNAL";
 
+/**
+ * The error that this package throws, rejects with or emits. `code` is stable between releases. `message` is one line for people:
+ * the problem, its place, and what is expected. `cause` holds the system's error if there is one.
+ */
 export class NodeError extends Error {
   override readonly name = "NodeError";
   readonly code: NodeErrorCode;

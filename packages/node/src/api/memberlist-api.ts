@@ -29,8 +29,10 @@ export interface RawMember {
   readonly delegateCur: number;
 }
 
+/** Names of the events about the members of a raw pool. */
 export type RawMemberEventType = "member-join" | "member-leave" | "member-update" | "member-suspect" | "member-refuted";
 
+/** A change of a member in a raw pool, as `Memberlist.events` yields it. */
 export interface RawMemberEvent {
   readonly type: RawMemberEventType;
   /** After `member-leave`, `state` is `dead` for a failed member and `left` for a graceful leave. */
@@ -107,7 +109,7 @@ export type MemberlistStats = Omit<
 > & { readonly dead: number; readonly messageQueue: number };
 
 /**
- * A member of a pool that uses memberlist without Serf's layer, such as Alertmanager's. Errors are as in `SerfNode`. Members
+ * A member of a pool that uses memberlist without Serf's layer, such as Alertmanager's. Errors are as in `HearsayNode`. Members
  * are `RawMember`s, without tags.
  */
 export interface Memberlist extends TypedEmitter<MemberlistEventMap>, AsyncDisposable {
@@ -119,14 +121,17 @@ export interface Memberlist extends TypedEmitter<MemberlistEventMap>, AsyncDispo
   local(): RawMember;
   /** All known members in name order, with this node and those that died or left recently. */
   members(): RawMember[];
+  /** The member of this name; undefined if it is unknown. */
   member(name: string): RawMember | undefined;
   /** Members that are alive and not suspected, in name order; without this node unless `self` is true. */
   alive(options?: SelectOptions): RawMember[];
-  /** As `HearsayNode.owner` and `owners`, among all members. To choose among some of them call `rendezvous(key, names)`. */
+  /** As `HearsayNode.owner`, among all members. To choose among some of them call `rendezvous(key, names)`. */
   owner(key: string): RawMember | undefined;
+  /** As `HearsayNode.owners`, among all members. */
   owners(key: string, count: number): RawMember[];
   /** As `HearsayNode.why`. */
   why(name: string): (Omit<Explanation, "member"> & { readonly member: RawMember | undefined }) | undefined;
+  /** Counts members, packets, bytes and dropped messages. */
   stats(): MemberlistStats;
   /** As `HearsayNode.metrics`, without the metrics of Serf's layer and of replicated state. */
   metrics(): readonly MetricFamily[];
@@ -159,8 +164,9 @@ export interface Memberlist extends TypedEmitter<MemberlistEventMap>, AsyncDispo
   send(to: string, payload: Uint8Array, options?: { readonly reliable?: boolean }): void;
   /** As `HearsayNode.setHealthy`. */
   setHealthy(healthy: boolean): void;
-  /** As `HearsayNode.unref` and `ref`. */
+  /** As `HearsayNode.unref`. */
   unref(): this;
+  /** Reverts `unref`. */
   ref(): this;
   /** As `HearsayNode.close`. */
   close(): Promise<void>;

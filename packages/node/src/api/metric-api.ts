@@ -1,5 +1,6 @@
 /** The public types of metrics, after the data model of Prometheus. */
 
+/** The type of a metric in the data model of Prometheus. */
 export type MetricType = "counter" | "gauge" | "histogram" | "summary";
 
 /** One number of a metric. */
@@ -19,6 +20,7 @@ export interface MetricFamily {
   readonly samples: readonly MetricSample[];
 }
 
+/** Options of `HearsayNode.metrics` and `registerMetrics`. */
 export interface MetricsOptions {
   /**
    * Add the metrics that Serf and memberlist have, under the names of their Prometheus sink, such as `memberlist_health_score`.

@@ -64,7 +64,7 @@ export interface PoolOptions {
   /** Default: no logging. */
   readonly logger?: Logger;
   /**
-   * Aborted during the start, the start rejects with ABORTED. Aborted later, the node closes at once, without a graceful leave.
+   * If it fires during the start, the start rejects with ABORTED. If it fires later, the node closes at once, without a graceful leave.
    */
   readonly signal?: AbortSignal;
 }
@@ -122,7 +122,7 @@ export interface BaseOptions extends PoolOptions {
   readonly coordinates?: boolean;
   /**
    * Measure how long gossip takes: mean time between two beacons of the whole pool, if all members have the same value: ms, at
-   * most a day. A beacon is a small query that up to four members acknowledge. Lower: more samples, for more packets. Default 0,
+   * most a day. A beacon is a small query that up to four members acknowledge. Lower: more samples, at the cost of more packets. Default 0,
    * which sends none.
    */
   readonly beaconIntervalMs?: number;

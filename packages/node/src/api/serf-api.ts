@@ -50,6 +50,7 @@ export interface IncomingQuery {
   respond(payload: Uint8Array | string): Promise<void>;
 }
 
+/** Options of `HearsayNode.query`. */
 export interface QueryOptions extends CallOptions {
   /** Send the query only to members with these names; at least one name. Default: all members. */
   readonly filterNodes?: readonly string[];
@@ -63,7 +64,7 @@ export interface QueryOptions extends CallOptions {
   /** Request an acknowledgement from each member, which it sends with or without a `query` listener. Default true. */
   readonly acks?: boolean;
   /**
-   * Number of other members that also forward each answer: 0 to 255. Default 0. Higher: fewer answers are lost, for more
+   * Number of other members that also forward each answer: 0 to 255. Default 0. Higher: fewer answers are lost, at the cost of more
    * packets.
    */
   readonly relayFactor?: number;
@@ -97,6 +98,7 @@ export interface QueryAnswer {
   readonly payload: Uint8Array;
 }
 
+/** An acknowledgement or an answer, as `QueryCall.records` yields it. */
 export type QueryRecord =
   | { readonly type: "ack"; readonly from: string }
   | ({ readonly type: "response" } & QueryAnswer);
@@ -124,6 +126,7 @@ export interface QueryCall extends AsyncIterable<QueryAnswer>, Disposable {
   close(): void;
 }
 
+/** Options of the methods of `PoolKeys`. */
 export interface KeyOptions extends CallOptions {
   /**
    * `"zone"`, the members of this pool, or with `levels` also `"all"`, the members of all zones. Default `"zone"`.

@@ -23,6 +23,7 @@ import type { FeatureTables, OptionFile } from "./feature-tables.ts";
 import { nearest } from "./nearest.ts";
 import { checkBoolean, checkPath, checkSetting } from "./option-checks.ts";
 
+/** The default port for gossip, UDP and TCP, as in memberlist. */
 export const DEFAULT_PORT = 7946;
 
 /** Serf's upper limit for the size of an encoded user event: bytes (serf.go `UserEventSizeLimit`). */

@@ -17,6 +17,7 @@ export interface Convergence {
   readonly transmissions: number;
   /** Members that gossip misses, on average. The next push/pull brings them membership updates, but no user messages. */
   readonly missedMembers: number;
+  /** @internal */
   readonly spread: Spread;
 }
 

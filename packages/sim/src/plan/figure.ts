@@ -1,7 +1,9 @@
 /** Types of the figures in a plan: each has its unit, its formula and the source of the formula. */
 
+/** The unit of a figure. */
 export type FigureUnit = "bytes/s" | "packets/s" | "ms" | "bytes" | "per second" | "per day" | "share" | "count";
 
+/** One prediction of a plan, with its formula and the source of the formula. */
 export interface Figure {
   /** Name in JSON, in camelCase. */
   readonly key: string;
@@ -16,6 +18,7 @@ export interface Figure {
   readonly source: string;
 }
 
+/** The figures of a plan on one topic. */
 export interface FigureGroup {
   readonly key: string;
   readonly title: string;

@@ -5,6 +5,7 @@
 import { type ProfileName, profiles, type SwimConfig, swimSettings } from "@hearsay/core";
 import { limits } from "@hearsay/wire";
 
+/** The size, settings and network of the pool to plan. */
 export interface PlanInputs {
   /** Members: 2 … 1,000,000. Above `config.maxMembers` the plan reports a limit. */
   readonly nodes: number;
@@ -53,7 +54,7 @@ export class PlanError extends RangeError {
 }
 
 /**
- * A profile's inputs with the given changes, checked.
+ * Returns the checked inputs for `plan`: the defaults of a profile, with the given changes.
  * @throws PlanError
  */
 export function planInputs(

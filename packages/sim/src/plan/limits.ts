@@ -15,6 +15,7 @@ import { mistakes } from "./mistakes.ts";
 import { sizesOf } from "./sizes.ts";
 import { carriersPerSecond, transmitLimit } from "./transmissions.ts";
 
+/** A limit of the protocol or of the traffic budget, and the share of it that the planned pool uses. */
 export interface Limit {
   /** kebab-case. */
   readonly key: string;

@@ -10,6 +10,7 @@ import { type Memory, memory, memoryGroup } from "./memory.ts";
 import { type Mistakes, mistakes, mistakesGroup } from "./mistakes.ts";
 import { type RegionsPlan, regionsGroup, regionsPlan, type ZonesPlan, zonesGroup, zonesPlan } from "./zones.ts";
 
+/** The result of `plan`: predictions for a pool. */
 export interface Plan {
   readonly inputs: PlanInputs;
   readonly bandwidth: Bandwidth;
@@ -31,7 +32,10 @@ export interface Plan {
   readonly notes: readonly string[];
 }
 
-/** @param inputs from `planInputs`, which checks them */
+/**
+ * Predicts a pool's traffic, memory, detection times and false failures by formulas, without a simulation.
+ * @param inputs from `planInputs`, which checks them
+ */
 export function plan(inputs: PlanInputs): Plan {
   const traffic = bandwidth(inputs);
   const news = convergence(inputs);

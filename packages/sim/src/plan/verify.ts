@@ -22,7 +22,7 @@ import { latencySigma, type PlanInputs } from "./inputs.ts";
 import { mistakes } from "./mistakes.ts";
 import { BroadcastTrial, CrashTrial } from "./trials.ts";
 
-/** Limited by memory: each of n member lists takes 17 bytes per member, so 10,000 members take 1.7 GB. */
+/** Largest pool for `verification`. Each of n member lists takes 17 bytes per member, so 10,000 members take 1.7 GB. */
 export const mostVerified = 10_000;
 const wholePool = 1500;
 /** Members that start push/pulls in pools above `wholePool`. */
@@ -32,6 +32,7 @@ const restMs = 20_000;
 /** A larger difference needs an explanation: percent. */
 const tolerance = 20;
 
+/** Returns an experiment that compares a plan's predictions with a simulation, as `hearsay plan -verify` does. */
 export function verification(inputs: PlanInputs): Experiment {
   const { nodes } = inputs;
   const large = nodes > wholePool;

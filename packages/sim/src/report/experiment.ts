@@ -21,6 +21,7 @@ export interface Setting {
   readonly choices?: readonly string[];
 }
 
+/** The values of an experiment's settings, by name. */
 export type Settings = Readonly<Record<string, Cell | boolean>>;
 
 /** Settings that are valid alone but not together. An experiment throws it before its first measurement. */
@@ -32,6 +33,7 @@ export interface Progress {
   readonly doing: string;
 }
 
+/** A named, repeatable measurement in the simulator. */
 export interface Experiment {
   readonly name: string;
   /** Description in one line. */
@@ -94,7 +96,10 @@ export function* advanceUntil(
   return world.now - start;
 }
 
-/** Runs an experiment to its end without pauses, for tests. */
+/**
+ * Runs an experiment to its end and fills the report. Blocks the thread meanwhile.
+ * @param settings from `settingsOf`
+ */
 export function runWhole(experiment: Experiment, report: Report, settings: Settings): void {
   const run = experiment.run(report, settings);
   while (!run.next().done) {

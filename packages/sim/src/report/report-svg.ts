@@ -34,6 +34,7 @@ export const textColour = ink;
 /** Most points that are drawn as marks: more would hide the line. */
 const maxMarks = 60;
 
+/** Draws a plot as an SVG document. */
 export function plotSvg(plot: Plot): string {
   const x = scaleOf(
     plot.x,

@@ -8,6 +8,7 @@ import type { Cell, Column, Report, Table } from "./report.ts";
 /** Width of notes: characters. */
 const noteWidth = 100;
 
+/** Formats the tables and notes of a report as text. */
 export function reportText(report: Report): string {
   const parts = [headText(report), ...report.tables.map(tableText)];
   if (!report.complete) parts.push("INCOMPLETE: broken off before the end; what is above was measured by then.\n");
@@ -25,7 +26,7 @@ function headText({ experiment, seed, settings }: Report): string {
   return `${lines.join("\n")}\n`;
 }
 
-/** Numbers are aligned right, text left. */
+/** Formats a table as text. Numbers are aligned right, text left. */
 export function tableText(table: Table): string {
   const { columns, rows, title } = table;
   if (rows.length === 0) return `${title}\n  (nothing measured)\n`;

@@ -3,6 +3,7 @@
  * keeps what it has measured. `report-text.ts` prints it and `report-svg.ts` draws its plots.
  */
 
+/** A column of a table. */
 export interface Column {
   /** Name in rows and in JSON, in camelCase with the unit: `everyoneMs`. */
   readonly key: string;
@@ -14,9 +15,12 @@ export interface Column {
   readonly style?: "exponent";
 }
 
+/** A value in a table or a setting. Null: no value. */
 export type Cell = number | string | null;
+/** A row of a table: its values by `Column.key`. */
 export type Row = Readonly<Record<string, Cell>>;
 
+/** A table of a report. */
 export interface Table {
   /** Name in file names and in JSON: "spread-by-size". */
   readonly name: string;
@@ -25,12 +29,14 @@ export interface Table {
   readonly rows: Row[];
 }
 
+/** An axis of a plot. */
 export interface Axis {
   readonly title: string;
   /** Default "linear". */
   readonly scale?: "linear" | "log";
 }
 
+/** One line of a plot. */
 export interface Series {
   readonly name: string;
   /** Measured values are drawn as points with a line, theory as a dashed line. */
@@ -38,6 +44,7 @@ export interface Series {
   readonly points: (readonly [x: number, y: number])[];
 }
 
+/** A diagram of a report. `plotSvg` draws it. */
 export interface Plot {
   readonly name: string;
   readonly title: string;
@@ -46,6 +53,7 @@ export interface Plot {
   readonly series: Series[];
 }
 
+/** The results of an experiment: tables, plots and notes. A stopped run keeps the results measured so far. */
 export class Report {
   readonly experiment: string;
   readonly seed: number;
@@ -66,12 +74,14 @@ export class Report {
     this.settings = settings;
   }
 
+  /** Adds an empty table. */
   table(name: string, title: string, columns: readonly Column[]): Table {
     const table: Table = { name, title, columns, rows: [] };
     this.tables.push(table);
     return table;
   }
 
+  /** Adds an empty plot. */
   plot(name: string, title: string, x: Axis, y: Axis): Plot {
     const plot: Plot = { name, title, x, y, series: [] };
     this.plots.push(plot);

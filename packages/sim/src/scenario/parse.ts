@@ -16,6 +16,7 @@ import { Zones } from "./zones.ts";
 export const forms: readonly Form[] = [...nodeForms, ...networkForms, ...checkForms];
 
 /**
+ * Parses the text of a scenario file.
  * @param file name for error messages
  * @throws ScenarioError
  */

@@ -19,6 +19,7 @@ const timeWidth = 10;
 /** Most event lines under one command, to keep the transcript readable. */
 const maxNewsLines = 20;
 
+/** The transcript, the failed expectations and the report of a scenario. `runScenario` fills it. */
 export class ScenarioResult {
   readonly scenario: Scenario;
   readonly report: Report;
@@ -34,7 +35,7 @@ export class ScenarioResult {
   lastMs = 0;
   #copied = 0;
 
-  /** @param name name of the report and its files */
+  /** @param name name of the report */
   constructor(scenario: Scenario, name: string, seed = scenario.settings.seed) {
     this.scenario = scenario;
     const { config, ...settings } = scenario.settings;
@@ -66,6 +67,7 @@ export class ScenarioResult {
     this.#fewest = this.report.series(plot, "the fewest that a node sees");
   }
 
+  /** Whether an expectation was not met. */
   get failed(): boolean {
     return this.failures.length > 0;
   }
@@ -82,13 +84,13 @@ export class ScenarioResult {
 
   // Called during a run
 
-  /** Writes the command's line, after the comments before it. */
+  /** @internal Writes the command's line, after the comments before it. */
   begin(command: Command, nowMs: number): void {
     this.#asidesBefore(command.line);
     this.transcript.push(`${timeText(nowMs).padStart(timeWidth)}  ${command.text}`);
   }
 
-  /** Writes the outcome of the command that has just ended. */
+  /** @internal Writes the outcome of the command that has just ended. */
   end(command: Command, beganMs: number, nowMs: number, updates: readonly UpdateLine[], outcome: Outcome): void {
     for (const { kind, about, by, firstMs, lastMs } of updates) {
       const cells = { kind, about: nodesText(about, 100), by: nodesText(by, 100) };
@@ -111,6 +113,7 @@ export class ScenarioResult {
     });
   }
 
+  /** @internal */
   sample(nowMs: number, running: number, fewest: number, most: number): void {
     const seconds = rounded(nowMs) / 1000;
     this.#running.points.push([seconds, running]);
@@ -118,6 +121,7 @@ export class ScenarioResult {
     this.#most.points.push([seconds, most]);
   }
 
+  /** @internal */
   finish(): void {
     this.#asidesBefore(Number.POSITIVE_INFINITY);
     while (this.transcript.at(-1) === "") this.transcript.pop();

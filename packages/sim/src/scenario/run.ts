@@ -27,7 +27,10 @@ const warmLimitMs = 600_000;
 /** Approximate number of points in the plot. */
 const samples = 200;
 
-/** Fills the result. A caller that stops the run sets `complete` in its report to false. */
+/**
+ * Runs the scenario of `result` and fills `result`. Iterate the generator to its end. A caller that stops earlier sets
+ * `result.report.complete` to false.
+ */
 export function* runScenario(result: ScenarioResult): Generator<Progress, void, void> {
   yield* new Run(result).all();
 }

@@ -101,14 +101,17 @@ export interface Command {
   readonly action: Action;
 }
 
+/** A parsed scenario file. */
 export interface Scenario {
   /** The file's name as the user gave it, for error messages. */
   readonly file: string;
   readonly settings: PoolSettings;
+  /** @internal */
   readonly commands: readonly Command[];
   /**
    * Lines that are no commands but are copied to the transcript, by line number: comments, empty lines (""), `nodes` and
    * `config`.
+   * @internal
    */
   readonly asides: ReadonlyMap<number, string>;
 }

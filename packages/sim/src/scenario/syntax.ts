@@ -4,7 +4,7 @@
  */
 import { editDistance } from "@hearsay/core";
 
-/** An error in a scenario file, as one line for the user: `FILE:LINE: what is wrong`. */
+/** A mistake in a scenario file. The message names the file and the line. */
 export class ScenarioError extends Error {
   override readonly name = "ScenarioError";
   readonly file: string;

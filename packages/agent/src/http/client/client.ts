@@ -1,6 +1,7 @@
 /** A client of the agent's HTTP API, for Node.js and browsers. Needs nothing but `fetch`. `hearsay/client` adds the types of the routes. */
 import { eventBlocks } from "./event-blocks.ts";
 
+/** Options of `createClient`. */
 export interface ClientOptions {
   /** Token of the agent: its setting `http_token`. */
   readonly token?: string;

@@ -5,7 +5,7 @@ import type { Scope } from "@hearsay/node/api/serf-api";
 /** Settings of an aggregate. All members that take part need the same values, except for `signal`. */
 export interface AggregateOptions {
   /**
-   * Time between two exchanges with other members: ms, 1 to 3,600,000. Default 1000. Lower: newer results, for more packets.
+   * Time between two exchanges with other members: ms, 1 to 3,600,000. Default 1000. Lower: newer results, at the cost of more packets.
    */
   readonly roundMs?: number;
   /**
@@ -58,7 +58,7 @@ export interface Aggregate extends Disposable {
   readonly name: string;
   /** The latest estimate; undefined before the first result. After `close` it stays the same. */
   read(): AggregateReading | undefined;
-  /** Ends this node's part. */
+  /** Stops this node's participation. */
   close(): void;
 }
 

@@ -24,6 +24,7 @@ export const BEGIN = "";
 /** Where a subscription continues. Can be stored as JSON. By sender: generation, index and number of the last message. */
 export type SavedPosition = Readonly<Record<string, readonly [generation: number, index: number, seq: number]>>;
 
+/** Options of `HearsayNode.channel`. */
 export interface ChannelOptions {
   /**
    * Members that the channel connects: those of this pool (`zone`, default), of all zones in this node's region (`region`), or of all
@@ -33,6 +34,7 @@ export interface ChannelOptions {
   readonly scope?: Scope;
 }
 
+/** Options of `Channel.subscribe`. */
 export interface SubscribeOptions {
   /** `ChannelSubscription.position` of an earlier subscription. Default: begin with the messages published from now on. */
   readonly position?: SavedPosition;
@@ -42,11 +44,13 @@ export interface SubscribeOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Options of `Channel.publish`. */
 export interface ChannelPublishOptions extends CallOptions {
   /** Waits until this many subscribers on other members have the message, also if there are fewer yet. Only in the scope `zone`. */
   readonly minReceivers?: number;
 }
 
+/** The result of `Channel.subscribe`. Iterate it for the messages. */
 export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterator<ChannelMessage<T>> {
   /**
    * Resolves when all living members know of the subscription: it then receives every message that is published. Rejects with CHANNEL_FULL if
@@ -59,7 +63,7 @@ export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterat
   close(): void;
 }
 
-/** Messages to all subscribers, in the order of each sender, once. */
+/** A publish/subscribe (pub/sub) channel. Each subscriber receives each message once, in the order of its sender. */
 export interface Channel<T = StateValue> extends AsyncIterable<ChannelMessage<T>> {
   readonly name: string;
   /**
@@ -84,7 +88,7 @@ export interface Channel<T = StateValue> extends AsyncIterable<ChannelMessage<T>
 /** The functions of a node for channels. */
 export interface ChannelApi {
   /**
-   * A channel: messages to all subscribers that arrive once and in order, also after a partition. Needs replicated state.
+   * The publish/subscribe (pub/sub) channel of this name. Messages arrive once and in order, even after a partition. Needs replicated state.
    * @throws NodeError BAD_KEY_NAME, UNSUPPORTED
    */
   channel<T = StateValue>(name: string, options?: ChannelOptions): Channel<T>;
@@ -95,7 +99,7 @@ export interface ChannelNodeOptions {
   /**
    * How many messages of [channels](../../../../../docs/channels.md) are kept for members that have missed some. Replaces single settings:
    * `maxMessages` (1,024) and `maxBytes` (4 MiB, also the largest message) of each sender, `maxAgeMs` (600,000), and
-   * `maxTotalBytes` (64 MiB) of all channels of this node. Higher: members can be away for longer, for more memory.
+   * `maxTotalBytes` (64 MiB) of all channels of this node. Higher: members can be away for longer, at the cost of more memory.
    */
   readonly channels?: Partial<ChannelSettings>;
 }

@@ -55,6 +55,7 @@ export type ChannelEvent =
   /** A sender has been gone for so long that no member keeps its messages. */
   | { readonly type: "channel-forgotten"; readonly channel: string; readonly from: string };
 
+/** Limits of the messages that channels keep for retransmission. */
 export interface ChannelSettings extends Retention {
   /** Payload bytes that the channels of a node keep together. */
   readonly maxTotalBytes: number;

@@ -27,7 +27,7 @@ export interface DetectorOptions {
    * and a crash is found by failed probes, within seconds.
    */
   readonly crashGraceMs?: number;
-  /** Replaces single settings of `phiDefaults`, for `StateApi.phi` and the detector `phi`. */
+  /** Replaces single settings of phi accrual, for `HearsayNode.phi` and the detector `phi`. */
   readonly phi?: Partial<PhiSettings>;
   /**
    * Flap damping: hold back the returns of members that fail and return again and again, until they have been stable for some

@@ -8,6 +8,7 @@
  */
 import type { SerfEvent } from "@hearsay/serf";
 
+/** Settings of flap damping. */
 export interface DampingSettings {
   /** Time in which a penalty decays to its half: ms. */
   readonly halfLifeMs: number;

@@ -22,7 +22,7 @@ export interface BaseDeviceOptions
   readonly seeds: readonly string[];
   /** On mains power: address for requests of other devices. Default `0.0.0.0:0`, a free port. */
   readonly bind?: string;
-  /** As those of a node. `folder` also keeps the name of the device, and the gateways and devices that it knows. */
+  /** As the option `files` of a node. `folder` also keeps the name of the device, and the gateways and devices that it knows. */
   readonly files?: FileOptions;
   /** Longest time awake in each period: ms. Default 60000. */
   readonly awakeMs?: number;
@@ -33,17 +33,18 @@ export interface BaseDeviceOptions
   readonly periodMs?: number;
   /** Default `mains`. */
   readonly power?: DevicePower;
-  /** Aborted, the device closes at once. */
+  /** When it fires, the device closes at once. */
   readonly signal?: AbortSignal;
 }
 
+/** Counts since the start of a device: the result of `Device.stats`. */
 export interface DeviceStats {
   /** Times awake since the start, the present one included. */
   readonly wakeUps: number;
   /** Known gateways, and known devices that answer others. */
   readonly gateways: number;
   readonly peers: number;
-  /** When a gateway has answered last. */
+  /** Time of the latest answer of a gateway. */
   readonly lastContact: Date | undefined;
   /** Requests that this device has sent, and those that it has answered. */
   readonly requestsSent: number;
@@ -52,6 +53,7 @@ export interface DeviceStats {
   readonly drops: Readonly<Record<string, number>>;
 }
 
+/** Events of a device, with the arguments of their listeners. */
 export interface DeviceEventMap {
   /** The device has woken up. */
   awake: [];
@@ -69,7 +71,7 @@ export interface Device extends TypedEmitter<DeviceEventMap>, AsyncDisposable {
   /** Takes effect at once, except that a device on mains power opens its port at the next wake-up. */
   setPower(power: DevicePower): void;
   /**
-   * Wakes the device up, if it sleeps. Resolves when it sleeps again. A device that never sleeps greets a gateway.
+   * Wakes the device up, if it sleeps. Resolves when it sleeps again. A device that never sleeps checks in with a gateway.
    * @throws NodeError CLOSED, ABORTED (the device stays awake)
    */
   wake(options?: CallOptions): Promise<void>;
@@ -87,6 +89,7 @@ export interface Device extends TypedEmitter<DeviceEventMap>, AsyncDisposable {
    * @throws NodeError UNKNOWN_FILE, CLOSED, ABORTED
    */
   removeFile(name: string, options?: Pick<RemoveOptions, "version" | "signal">): Promise<void>;
+  /** Counts wake-ups, requests and dropped messages. */
   stats(): DeviceStats;
   /** Stops at once. Unfinished files continue after the next start with the same folder. */
   close(): Promise<void>;

@@ -1,6 +1,7 @@
 /** Files that the members of a pool distribute among each other: the options, and the methods of `HearsayNode`. */
 import type { CallOptions } from "@hearsay/node/api/cancellation";
 
+/** The option `files` of a node or a device: storage and rate limits. */
 export interface FileOptions {
   /**
    * Folder for published and fetched files, which belongs to this node alone. Created if missing. Unfinished downloads continue after a
@@ -8,8 +9,8 @@ export interface FileOptions {
    */
   readonly folder?: string;
   /**
-   * Largest size of all files in the folder, with what running downloads will need: bytes. Beyond it, the file that was used least
-   * recently is deleted, but never a pinned one or one that is being fetched. Default 10 GiB.
+   * Largest size of all files in the folder, with what running downloads will need: bytes. Beyond it, the least recently used
+   * (LRU) file is deleted, but never a pinned one or one that is being fetched. Default 10 GiB.
    */
   readonly maxBytes?: number;
   /** Limit for sending to other members: bytes a second. Default: none. */
@@ -24,8 +25,8 @@ export interface FileOptions {
   /** Chunks that each download requests at the same time. Default 8. */
   readonly maxRequests?: number;
   /**
-   * Public keys of those who may publish. Files of others are neither listed nor fetched. Default: any member of the pool may publish,
-   * and replace what others have published.
+   * Public keys of the accepted publishers. Other files are neither listed nor fetched. Default: any member of the pool may publish,
+   * and replace another member's files.
    */
   readonly publishers?: readonly string[];
 }
@@ -51,19 +52,21 @@ export interface PoolFile {
   readonly peers: number;
   /** The file is kept until `removeFile`. */
   readonly pinned: boolean;
-  /** Where a complete file is. Copy it, and do not change it: this node serves it to others. */
+  /** Path of a complete file. Do not change the file: this node serves it to others. */
   readonly path?: string;
 }
 
+/** Options of `HearsayNode.publishFile`. */
 export interface PublishOptions extends CallOptions {
   /** Name under which members find the file: at most 128 bytes. Default: the last part of the path. */
   readonly name?: string;
   /** At most 64 bytes. Default: the first 12 digits of `root`. */
   readonly version?: string;
-  /** `all`: members of [all zones](LevelsOptions) can fetch the file. Default `zone`: those of this node's pool. */
+  /** `all`: members of all zones (`LevelsOptions`) can fetch the file. Default `zone`: those of this node's pool. */
   readonly scope?: "zone" | "all";
 }
 
+/** Options of `HearsayNode.fetchFile`. */
 export interface FetchOptions extends CallOptions {
   /** Default: the version that was published last. */
   readonly version?: string;
@@ -71,13 +74,15 @@ export interface FetchOptions extends CallOptions {
   readonly pin?: boolean;
 }
 
+/** Options of `HearsayNode.removeFile`. */
 export interface RemoveOptions extends CallOptions {
   /** Default: all versions. */
   readonly version?: string;
-  /** Withdraw the file, too: no member can begin to fetch it any more. Those that have it keep it. Default false. */
+  /** Withdraw the file, too: no member can begin to fetch it any more. Members that have a copy keep it. Default false. */
   readonly everywhere?: boolean;
 }
 
+/** The functions of a node for files. */
 export interface FileApi {
   /**
    * Copies a file into the folder of this node, and makes it known to all members. Resolves when other members can fetch it. The node

@@ -63,7 +63,10 @@ export interface IdentityInfo {
 
 /** The keys of signed claims. All methods reject with NodeError UNSUPPORTED if `signedClaims` is off. */
 export interface NodeIdentity {
-  /** @throws NodeError LEFT, CLOSED, ABORTED */
+  /**
+   * This node's public key and ticket, and the keys that it knows.
+   * @throws NodeError LEFT, CLOSED, ABORTED
+   */
   show(options?: CallOptions): Promise<IdentityInfo>;
   /**
    * Revokes a key at all members, for good. Resolves when this node has applied and saved the revocation and begins to spread it.
@@ -74,8 +77,8 @@ export interface NodeIdentity {
    */
   revoke(revocation: string, options?: CallOptions): Promise<void>;
   /**
-   * Releases the name of a member that is gone: the next process that proves a key of its own can use it. Concerns this node
-   * alone; each other member decides for itself.
+   * Releases the name of a member that is gone: the next process that proves a key of its own can use it. Affects only this
+   * node: call it on each member.
    * @throws NodeError UNKNOWN_MEMBER (no key is known for the name), BAD_OPTION (the member is alive, or listed in `memberKeys`),
    * LEFT, CLOSED, ABORTED
    */

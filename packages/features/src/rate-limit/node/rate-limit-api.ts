@@ -1,5 +1,6 @@
 /** The public types of `hearsay/rate-limit`. */
 
+/** Options of `expressStore` and `fastifyStore`. */
 export interface RateLimitOptions {
   /** The members that count. Each of them must have a store. Default: all members. */
   readonly tags?: Readonly<Record<string, string>>;
@@ -9,6 +10,7 @@ export interface RateLimitOptions {
   readonly timeoutMs?: number;
 }
 
+/** The hits of a key in its current window, and the end of that window. */
 export interface ExpressCount {
   totalHits: number;
   resetTime: Date;
@@ -24,6 +26,7 @@ export interface ExpressStore {
   resetKey(key: string): Promise<void>;
 }
 
+/** A method of a store of @fastify/rate-limit. */
 export type FastifyCall = (
   key: string,
   callback: (error: Error | null, result: { current: number; ttl: number }) => void,

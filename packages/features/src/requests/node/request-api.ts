@@ -2,11 +2,13 @@
 
 import type { CallOptions } from "@hearsay/node/api/api";
 
+/** Options of `HearsayNode.request`, `Ring.request` and `Ring.drain`. */
 export interface RequestOptions extends CallOptions {
   /** Time limit for the reply: ms. Default 10,000. */
   readonly timeoutMs?: number;
 }
 
+/** The second argument of a request handler. */
 export interface RequestContext {
   /** Name of the calling member. */
   readonly from: string;
@@ -17,6 +19,7 @@ export interface RequestContext {
 /** Returns the reply, or a promise of it. */
 export type RequestHandler<T = unknown> = (value: T, context: RequestContext) => unknown;
 
+/** The result of `HearsayNode.handle`. */
 export interface HandlerRegistration extends Disposable {
   /** Removes the handler. Its running calls continue. */
   close(): void;
@@ -30,9 +33,12 @@ export interface RequestApi {
    */
   handle<T = unknown>(name: string, handler: RequestHandler<T>): HandlerRegistration;
   /**
-   * Runs a handler of a member, or of this node, at most once. Resolves to its reply.
+   * Runs a handler of a member, or of this node, at most once. Resolves to its reply. Values are JSON with bytes at any depth, up to 4 MiB.
+   * [Requests](../../../../../docs/requests.md) explains each error.
    * @throws NodeError UNKNOWN_MEMBER, MEMBER_GONE, OLD_MEMBER, UNREACHABLE, NO_HANDLER, OVERLOADED, BAD_KEY_NAME, BAD_VALUE,
-   * VALUE_TOO_LARGE, UNSUPPORTED: no handler has run. HANDLER_FAILED. REPLY_LOST, TIMED_OUT, ABORTED, LEFT, CLOSED: it may have run
+   * VALUE_TOO_LARGE, UNSUPPORTED: the handler has not run
+   * @throws NodeError HANDLER_FAILED: the handler has thrown, or its reply cannot be sent
+   * @throws NodeError REPLY_LOST, TIMED_OUT, ABORTED, LEFT, CLOSED: the handler may have run
    */
   request<R = unknown>(member: string, name: string, value?: unknown, options?: RequestOptions): Promise<R>;
 }

@@ -4,6 +4,7 @@ import type { Member } from "@hearsay/node/api/api";
 import type { TypedEmitter } from "@hearsay/node/api/emitter-api";
 import type { RequestOptions } from "../../requests/node/request-api.ts";
 
+/** The argument of a ring's event `change`. */
 export interface RingChange {
   /** Names of the members that have entered the ring, and of those that are no longer in it. */
   readonly added: readonly string[];
@@ -12,13 +13,15 @@ export interface RingChange {
   previousOwner(key: string): Member | undefined;
 }
 
+/** Events of a ring, with the arguments of their listeners. */
 export interface RingEventMap {
+  /** Members have entered or left the ring. */
   change: [change: RingChange];
 }
 
 /** The members among which keys are divided: those with the ring's tags that are alive or suspect, and have not drained it. */
 export interface Ring extends TypedEmitter<RingEventMap> {
-  /** Undefined if the ring is empty. */
+  /** The member that owns `key`. Undefined if the ring is empty. */
   owner(key: string): Member | undefined;
   /** Up to `count` members: the owner first, then those that own the key after the earlier ones have gone. */
   owners(key: string, count: number): Member[];

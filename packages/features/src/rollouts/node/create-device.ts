@@ -6,7 +6,7 @@ import { startDevice } from "../../devices/node/start-device.ts";
 import type { DeviceOptions } from "./rollout-api.ts";
 
 /**
- * Starts a device that sleeps most of the time: it wakes up, greets a gateway, fetches files, and sleeps again. Resolves when its folder is
+ * Starts a device that sleeps most of the time: it wakes up, checks in with a gateway, fetches files, and sleeps again. Resolves when its folder is
  * open; the device then wakes up for the first time, unless `periodMs` is 0. Keeps the process alive until `close`, except between the
  * calls of `wake()` if `periodMs` is 0.
  * @throws NodeError BAD_OPTION, BAD_KEY, FILE_STORAGE, UNSUPPORTED (Node.js is too old), ABORTED

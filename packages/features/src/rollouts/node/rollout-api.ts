@@ -7,7 +7,7 @@ import type { BaseDeviceOptions } from "../../devices/node/device-api.ts";
 export interface RolloutOptions extends CallOptions {
   /**
    * The installed version: 1 to 255 characters. A function is called at the start, after each `apply` and with each check, so that the
-   * status shows what is installed. With a text, the version of the last successful `apply` counts as installed.
+   * status shows what is installed. With a string, the version of the last successful `apply` counts as installed.
    */
   readonly version: string | (() => string | Promise<string>);
   /**
@@ -48,21 +48,22 @@ export interface RolloutPart extends Disposable {
   close(): void;
 }
 
+/** Options of `Rollouts.start`: the stages, and the health gate between them. */
 export interface RolloutStartOptions extends CallOptions {
   /** Share of the members that have the new version in each stage, in rising order. Default `[0.01, 0.1, 1]`. */
   readonly stages?: readonly number[];
   /** Share of a stage's members that must be healthy on the new version. Default 0.99. */
   readonly healthy?: number;
   /**
-   * How long they must be healthy before the next stage begins: ms. If too many are unhealthy for as long, all members go back to
-   * the version that they had. Default 300,000, five minutes.
+   * How long these members must be healthy before the next stage begins: ms. If too many are unhealthy for as long, all members roll back to
+   * their previous version. Default 300,000, five minutes.
    */
   readonly forMs?: number;
-  /** Fewest members of a stage, also if its share is less. Default 1. */
+  /** Minimum number of members in a stage, even if its share is smaller. Default 1. */
   readonly atLeast?: number;
   /**
-   * An [aggregate](StateApi.aggregate) of the pool, such as the error rate, whose mean must not exceed `most`. If it does for `forMs`, the
-   * roll-out is taken back. Some of the members that take part need a value in the aggregate. Default: none.
+   * An aggregate (`HearsayNode.aggregate`) of the pool, such as the error rate, whose mean must not exceed `most`. If it does for `forMs`, the
+   * roll-out is rolled back. At least one member of the roll-out must have a value in the aggregate. Default: none.
    */
   readonly aggregate?: { readonly name: string; readonly most: number };
   /**
@@ -97,7 +98,7 @@ export interface RolloutFindings {
 
 /**
  * `running`, `paused` (no member gets the new version), `complete` (the last stage has passed its gate), `stopped` (members keep
- * what they have), `back` (members go back to the version that they had).
+ * what they have), `back` (members roll back to their previous version).
  */
 export type RolloutPhase = "running" | "paused" | "complete" | "stopped" | "back";
 
@@ -108,7 +109,7 @@ export interface RolloutStatus {
   /** The most frequent other version at the start. */
   readonly from?: string;
   readonly phase: RolloutPhase;
-  /** Why it was stopped or taken back. */
+  /** Why it was stopped or rolled back. */
   readonly reason?: string;
   /** When it was started, by the clock of the member that did it. */
   readonly time: Date;
@@ -119,10 +120,10 @@ export interface RolloutStatus {
   readonly forMs: number;
   readonly atLeast: number;
   readonly aggregate?: { readonly name: string; readonly most: number };
-  /** How long `apply` may take on each member: ms. Agents of earlier versions do not report it. */
+  /** How long `apply` may take on each member: ms. Agents before 0.3.0 do not report it. */
   readonly applyTimeoutMs?: number;
   readonly requireFiles?: boolean;
-  /** The members and devices that need attention now. Agents of earlier versions report neither these nor `warnings`. */
+  /** The members and devices that need attention now. Agents before 0.3.0 report neither these nor `warnings`. */
   readonly findings?: RolloutFindings;
   /** The unhealthy, stuck and failed ones at the moment of the stop or rollback. */
   readonly causes?: RolloutFindings;
@@ -184,10 +185,11 @@ export interface Rollouts {
   names(options?: CallOptions): Promise<string[]>;
   /** No further member gets the new version until `resume`. */
   pause(name: string, options?: CallOptions): Promise<void>;
+  /** Continues a paused roll-out. */
   resume(name: string, options?: CallOptions): Promise<void>;
   /** Ends the roll-out for good. Members keep the version that they have. */
   stop(name: string, options?: CallOptions): Promise<void>;
-  /** Ends the roll-out for good. All members go back to the version that they had before it. */
+  /** Ends the roll-out with a rollback: all members return to their previous version. */
   back(name: string, options?: CallOptions): Promise<void>;
   /**
    * The public key with which this node signs files, plans and commands: for `rolloutOperators` and `files.publishers`. `isKept`: the key
@@ -203,7 +205,7 @@ export interface DeviceOverview {
   readonly gateways: number;
   /** Devices that report. A device counts as reachable until it has missed three check-ins. */
   readonly devices: number;
-  /** Devices that have missed more. They are forgotten after ten. */
+  /** Devices that have missed more check-ins. A device is forgotten after ten. */
   readonly away: number;
   /** By roll-out that devices take part in, in the order of the names. */
   readonly rollouts: readonly (Pick<RolloutDevices, "versions" | "problems"> & { readonly name: string })[];
@@ -211,6 +213,7 @@ export interface DeviceOverview {
 
 /** The functions of a node for staged roll-outs. They need replicated state. */
 export interface RolloutApi {
+  /** Starts, pauses, stops and rolls back staged roll-outs. */
   readonly rollouts: Rollouts;
   /** How many devices report to the gateways of the pool, with which versions. */
   devices(options?: CallOptions): Promise<DeviceOverview>;

@@ -12,6 +12,7 @@ const TIMEOUT_MS = 5000;
 /** The methods of `ClusterAdapter` would serve the local clients after the publish. */
 const local = Adapter.prototype;
 
+/** Options of `createAdapter`. */
 export interface AdapterOptions {
   /** Name of the application: only servers with the same key exchange messages. 1 to 100 bytes. Default `"default"`. */
   readonly key?: string;

@@ -25,6 +25,7 @@ export type JsonShape<T> = T extends JsonValue | undefined
       ? { readonly [K in keyof T]: JsonShape<T[K]> }
       : never;
 
+/** Options of a write to a key or a counter. */
 export interface SetOptions extends CallOptions {
   /** Time to live: ms, a whole number of at least 1. The key is then deleted on every member. Default: none. */
   readonly ttl?: number;
@@ -41,12 +42,14 @@ export interface ScopeOptions {
   readonly scope?: Scope;
 }
 
+/** A key with its value. */
 export interface StateEntry {
   readonly key: string;
   /** A copy, which may be kept and changed. */
   readonly value: StateValue;
 }
 
+/** A shared key with its value and its last write. */
 export interface SharedEntry extends StateEntry {
   /** Name of the member that wrote the value. */
   readonly writer: string;
@@ -81,11 +84,13 @@ export type Watched<Change> = Change & {
   readonly dropped: number;
 };
 
+/** Options of `NodeState.watch` and `SharedState.watch`. */
 export interface WatchOptions extends CallOptions {
   /** First yield the existing keys, as changes whose `before` is undefined. Default false. */
   readonly initial?: boolean;
 }
 
+/** The method `get` of the replicated maps. */
 export interface ReadValue {
   /** The value of a key; undefined if this node knows none. */
   get(key: string): StateValue | undefined;
@@ -95,6 +100,7 @@ export interface ReadValue {
   get(key: string): StateValue | undefined;
 }
 
+/** The method `set` of the replicated maps. */
 export interface WriteValue {
   /** For values typed as an interface. Properties that are undefined are left out, as in JSON. */
   set<T extends object>(key: string, value: T & JsonShape<T>, options?: SetOptions): Promise<void>;
@@ -148,17 +154,19 @@ export interface NodeState extends MemberState, WriteValue {
 
 /**
  * The map of keys that every member may write. The last write wins, by a hybrid logical clock, then by the writer's name.
- * Errors are as for `NodeState`. TOO_MANY_KEYS also comes when as many deletions are remembered as there may be keys.
+ * Errors are as for `NodeState`. Writes also reject with TOO_MANY_KEYS when the tombstones reach the limit of keys.
  *
  * With `levels` there are further maps, to which the members of all zones write (`scope: "all"`), or those of the zones in a region
  * (`"region"`). The writers have the names `name.zone` there. Without `levels`, or without a region, these scopes give UNSUPPORTED.
  */
 export interface SharedState extends ReadValue, WriteValue {
+  /** The value of a shared key; undefined if this node knows none. */
   get(key: string, options?: ScopeOptions): StateValue | undefined;
   get<T>(key: string, options?: ScopeOptions): T | undefined;
   // The last signature is also for `keys.map(node.shared.get)`.
   get(key: string): StateValue | undefined;
   set<T extends object>(key: string, value: T & JsonShape<T>, options?: SetOptions & ScopeOptions): Promise<void>;
+  /** Writes a shared key, as `WriteValue.set`. */
   set(key: string, value: StateValue, options?: SetOptions & ScopeOptions): Promise<void>;
   /** As `MemberState.entries`. */
   entries(prefix?: string, options?: ScopeOptions): SharedEntry[];
@@ -191,7 +199,7 @@ export interface KeysApi {
 export interface KeysOptions {
   /**
    * Replicated keys, counters, aggregates and heartbeats. Default true; costs nothing until a member uses them, except 8 of the
-   * 512 bytes for tags. `false` switches all of them off. An object replaces single settings of `stateDefaults`. Needs Serf
+   * 512 bytes for tags. `false` switches all of them off. An object replaces single settings. Needs Serf
    * protocol 3 or later.
    */
   readonly state?: boolean | Partial<StateConfig>;

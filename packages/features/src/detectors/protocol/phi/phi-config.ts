@@ -4,6 +4,7 @@
  */
 import type { PhiModel } from "./phi-tail.ts";
 
+/** Settings of the phi accrual failure detector. */
 export interface PhiSettings {
   /**
    * Expected interval between heartbeats until `expect` sets another: ms, at least 0.125. Used for members with few

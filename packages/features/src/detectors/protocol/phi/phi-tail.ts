@@ -9,6 +9,10 @@
  * Sources: Hayashibara et al., "The phi accrual failure detector", 2004; Abramowitz and Stegun 7.1.6 and 7.1.14.
  */
 
+/**
+ * The assumed distribution of heartbeat intervals. Phi 8 means a silence of 5.6 standard deviations above the mean in the normal
+ * model, but of 18.4 means in the exponential model.
+ */
 export type PhiModel = "normal" | "exponential";
 
 /**

@@ -21,6 +21,7 @@ export type DeltaOrder = "depth" | "breadth";
 /** Packets that carry heartbeats: see `heartbeatSpread`. */
 export type HeartbeatSpread = "rounds" | "gossip";
 
+/** Settings of replicated state. */
 export interface StateConfig {
   /** Mean interval between rounds of anti-entropy: ms, at least 1. Each interval is jittered by a fifth. */
   readonly syncIntervalMs: number;
