@@ -105,6 +105,7 @@ function shapeLinks({ world }: MemoryPool, gateway: string, options: DeviceRollo
   // Mathis, Semke, Mahdavi, Ott 1997, equation 3.
   const tcpBytes = (1000 * segmentBytes * Math.sqrt(1.5 / loss)) / (2 * oneWayMs);
   let lastDelayMs = 0;
+  world.network.segmentDelay = () => oneWayMs;
   world.network.streamDelay = (from, to, payload, now) => {
     if (payload === 0) return (lastDelayMs = oneWayMs);
     const bytes = (payload + headerBytes * Math.ceil(payload / segmentBytes) + connectionBytes) / (1 - loss);

@@ -7,7 +7,7 @@
  *   gossip      changes/s · transmissions · their bytes; nothing at rest
  */
 import { confirmationsWanted, pushPullScale } from "@hearsay/core";
-import { probeChances, type StreamTimers } from "./chance.ts";
+import { probeChances } from "./chance.ts";
 import { type Figure, type FigureGroup, papers } from "./figure.ts";
 import { health } from "./health.ts";
 import type { PlanInputs } from "./inputs.ts";
@@ -36,10 +36,10 @@ export interface Bandwidth {
   readonly broadcastBytes: number;
 }
 
-export function bandwidth(inputs: PlanInputs, timers?: StreamTimers): Bandwidth {
+export function bandwidth(inputs: PlanInputs): Bandwidth {
   const sizes = sizesOf(inputs);
-  const probes = probeTraffic(inputs, sizes, timers);
-  const gossip = gossipTraffic(inputs, sizes, timers);
+  const probes = probeTraffic(inputs, sizes);
+  const gossip = gossipTraffic(inputs, sizes);
   const every = inputs.config.pushPullIntervalMs * pushPullScale(inputs.nodes);
   const pushPullEveryMs = every > 0 ? every : Number.POSITIVE_INFINITY;
   const pushPullBytesPerSecond = (2 * sizes.pushPull * 1000) / pushPullEveryMs;
@@ -65,13 +65,9 @@ export function bandwidth(inputs: PlanInputs, timers?: StreamTimers): Bandwidth 
   };
 }
 
-function probeTraffic(
-  inputs: PlanInputs,
-  sizes: Sizes,
-  timers?: StreamTimers,
-): { bytes: number; streamBytes: number; packets: number } {
+function probeTraffic(inputs: PlanInputs, sizes: Sizes): { bytes: number; streamBytes: number; packets: number } {
   const { config, loss, nodes } = inputs;
-  const chances = probeChances(inputs, timers);
+  const chances = probeChances(inputs);
   const arrives = 1 - loss;
   const indirect = 1 - chances.direct;
   const asked = indirect * Math.min(config.indirectChecks, Math.max(0, nodes - 2));
@@ -88,7 +84,7 @@ function probeTraffic(
     nacked * sizes.nack +
     streams;
   const packets = 1 + arrives + asked + relayed * (1 + arrives) + acked + nacked;
-  const rate = (1000 * health(inputs, timers).probes) / config.probeIntervalMs;
+  const rate = (1000 * health(inputs).probes) / config.probeIntervalMs;
   return { bytes: rate * bytes, streamBytes: rate * streams, packets: rate * packets };
 }
 
@@ -101,10 +97,12 @@ export function updatesPerChange({ nodes, config }: PlanInputs): number {
   return (1 + crash) / 2;
 }
 
-function gossipTraffic(inputs: PlanInputs, sizes: Sizes, timers?: StreamTimers): { bytes: number; packets: number } {
-  // Gossip carries each false suspicion and its refutation.
-  const suspicions = (1000 * health(inputs, timers).suspicions) / inputs.config.probeIntervalMs;
-  const mistaken = 2 * inputs.nodes * suspicions;
+function gossipTraffic(inputs: PlanInputs, sizes: Sizes): { bytes: number; packets: number } {
+  // Gossip carries each false suspicion and its refutation. The refutation replaces the suspicion in the queues. It lags by the time
+  // in which the suspicion reaches its member: about ln n received transmissions of each sender, as in a logistic epidemic.
+  const suspicionShare = Math.min(1, Math.log(inputs.nodes) / (1 - inputs.loss) / transmitLimit(inputs));
+  const suspicions = (1000 * health(inputs).suspicions) / inputs.config.probeIntervalMs;
+  const mistaken = (1 + suspicionShare) * inputs.nodes * suspicions;
   const updates = inputs.churnPerSecond * updatesPerChange(inputs) + mistaken;
   if (updates === 0) return { bytes: 0, packets: 0 };
   const transmissions = updates * transmitLimit(inputs);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { SwimPool } from "../pools/swim-pool.ts";
 import { normalQuantile } from "../world/latency.ts";
-import { chanceWithin, delayQuantileMs, normalShare, probeChances, simulatorTimers } from "./chance.ts";
+import { chanceWithin, delayQuantileMs, normalShare, probeChances } from "./chance.ts";
 import { health } from "./health.ts";
 import { latencySigma, planInputs } from "./inputs.ts";
 
@@ -50,10 +50,10 @@ describe("a probe of a healthy member", () => {
     });
     pool.addConverged(40);
     pool.world.run(120_000);
-    const chances = probeChances(inputs, simulatorTimers);
+    const chances = probeChances(inputs);
     const failed = pool.nodes.reduce((sum, { machine }) => sum + machine.counters.probesFailed, 0);
     const begun = pool.nodes.reduce((sum, { machine }) => sum + machine.counters.probes, 0);
-    expect(begun / 40 / 120).toBeCloseTo(health(inputs, simulatorTimers).probes, 1);
+    expect(begun / 40 / 120).toBeCloseTo(health(inputs).probes, 1);
     const expected = begun * chances.suspected;
     expect(Math.abs(failed - expected)).toBeLessThan(4 * Math.sqrt(expected) + 0.05 * expected);
   });

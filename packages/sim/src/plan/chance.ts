@@ -20,22 +20,11 @@ export interface ProbeChances {
   readonly suspected: number;
 }
 
-export interface StreamTimers {
-  /** Initial timeout after which a lost SYN is sent again: ms. */
-  readonly connectMs: number;
-  /** Initial timeout after which lost data is sent again: ms. */
-  readonly dataMs: number;
-}
-
-/**
- * TCP of an operating system: one second for the handshake (RFC 6298, 2.1), then Linux's minimum. Both timeouts double.
- */
-export const systemTimers: StreamTimers = { connectMs: 1000, dataMs: 200 };
-/** TCP in the simulator (`network.ts`). */
-export const simulatorTimers: StreamTimers = { connectMs: 200, dataMs: 200 };
+/** First timeouts of TCP: a second for a lost SYN (RFC 6298, 2.1), and Linux's minimum for lost data. ms. Both double. */
+const [synTimeoutMs, dataTimeoutMs] = [1000, 200];
 
 /** @param score the prober's health score: each point extends the probe by one interval */
-export function probeChances(inputs: PlanInputs, timers: StreamTimers = systemTimers, score = 0): ProbeChances {
+export function probeChances(inputs: PlanInputs, score = 0): ProbeChances {
   const { config, loss, latencyMs, nodes } = inputs;
   const arrives = 1 - loss;
   const restMs = (score + 1) * config.probeIntervalMs - config.probeTimeoutMs;
@@ -43,7 +32,7 @@ export function probeChances(inputs: PlanInputs, timers: StreamTimers = systemTi
   const relay = arrives ** 4 * chanceWithin(4, restMs, latencyMs);
   const delayMs = streamDelayMs(roundTripTimeoutMs(latencyMs), config.probeTimeoutMs, score);
   const streamMs = (score + 1) * config.probeIntervalMs - delayMs;
-  const stream = config.streamPings ? streamChance(loss, latencyMs, streamMs, timers) : 0;
+  const stream = config.streamPings ? streamChance(loss, latencyMs, streamMs) : 0;
   const relays = Math.min(config.indirectChecks, Math.max(0, nodes - 2));
   const packetsFail = (1 - direct) * (1 - relay) ** relays;
   return { direct, relay, stream, packetsFail, suspected: packetsFail * (1 - stream) };
@@ -82,7 +71,7 @@ function sumOf(legs: number, latencyMs: number): { median: number; sigma: number
  * lost segment is sent again after its timeout, then after twice that. The timeouts together must leave time for the four
  * legs.
  */
-function streamChance(loss: number, latencyMs: number, leftMs: number, timers: StreamTimers): number {
+function streamChance(loss: number, latencyMs: number, leftMs: number): number {
   const tries = 6;
   let chance = 0;
   const visit = (leg: number, waitedMs: number, likelihood: number): void => {
@@ -91,7 +80,7 @@ function streamChance(loss: number, latencyMs: number, leftMs: number, timers: S
       chance += likelihood * chanceWithin(4, leftMs - waitedMs, latencyMs);
       return;
     }
-    let timerMs = leg < 2 ? timers.connectMs : timers.dataMs;
+    let timerMs = leg < 2 ? synTimeoutMs : dataTimeoutMs;
     let waits = 0;
     for (let lost = 0; lost < tries; lost++) {
       visit(leg + 1, waitedMs + waits, likelihood * loss ** lost * (1 - loss));

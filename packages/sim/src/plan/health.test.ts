@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { SwimPool } from "../pools/swim-pool.ts";
 import { bandwidth } from "./bandwidth.ts";
-import { probeChances, simulatorTimers } from "./chance.ts";
+import { probeChances } from "./chance.ts";
 import { health } from "./health.ts";
 import { latencySigma, type PlanInputs, planInputs } from "./inputs.ts";
 import { mistakes } from "./mistakes.ts";
@@ -44,7 +44,7 @@ describe.each([0.2, 0.3])("loss %d", (loss) => {
     const before = { probes: sum(pool, "probes"), failed: sum(pool, "probesFailed") };
     pool.world.run(120_000);
     const memberIntervals = size * 120;
-    const predicted = health(inputs, simulatorTimers);
+    const predicted = health(inputs);
     const probes = (sum(pool, "probes") - before.probes) / memberIntervals;
     expect(Math.abs(probes / predicted.probes - 1)).toBeLessThan(0.12);
     const failed = (sum(pool, "probesFailed") - before.failed) / memberIntervals;
@@ -67,7 +67,7 @@ test("gives the simulator's packets, with and without nacks", () => {
     const before = packets();
     pool.world.run(60_000);
     const rate = (packets() - before) / size / 60;
-    expect(Math.abs(rate / bandwidth(inputs, simulatorTimers).packetsPerSecond - 1)).toBeLessThan(0.2);
+    expect(Math.abs(rate / bandwidth(inputs).packetsPerSecond - 1)).toBeLessThan(0.2);
     return rate;
   });
   expect(measured[0]!).toBeGreaterThan(measured[1]!);

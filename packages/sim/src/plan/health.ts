@@ -10,7 +10,7 @@
  *
  * The probes that a suspicion causes at once (`Prober.onSuspected`) are left out: they are few unless most packets are lost.
  */
-import { chanceWithin, type ProbeChances, probeChances, type StreamTimers, systemTimers } from "./chance.ts";
+import { chanceWithin, type ProbeChances, probeChances } from "./chance.ts";
 import type { PlanInputs } from "./inputs.ts";
 
 export interface Health {
@@ -33,11 +33,10 @@ const negligible = 1e-12;
  */
 const rounds = 12;
 
-export function health(inputs: PlanInputs, timers: StreamTimers = systemTimers): Health {
+export function health(inputs: PlanInputs): Health {
   const scores = inputs.config.awarenessMaxMult;
   const levels: Level[] = [];
-  const at = (score: number): Level =>
-    (levels[Math.min(score, longest)] ??= level(inputs, timers, Math.min(score, longest)));
+  const at = (score: number): Level => (levels[Math.min(score, longest)] ??= level(inputs, Math.min(score, longest)));
   let found = summary([1], at);
   for (let i = 0; i < rounds && found.suspicions > negligible; i++) {
     found = summary(shares(scores, at, found.suspicions), at);
@@ -53,8 +52,8 @@ interface Level {
   readonly adds: readonly number[];
 }
 
-function level(inputs: PlanInputs, timers: StreamTimers, score: number): Level {
-  const chances = probeChances(inputs, timers, score);
+function level(inputs: PlanInputs, score: number): Level {
+  const chances = probeChances(inputs, score);
   return { fails: chances.suspected, packetsFail: chances.packetsFail, adds: addedPoints(inputs, chances, score) };
 }
 

@@ -8,7 +8,7 @@
  * misses a member, which then declares it dead until the next push/pull corrects this.
  */
 import { suspicionMinMs } from "@hearsay/core";
-import { probeChances, type StreamTimers, systemTimers } from "./chance.ts";
+import { probeChances } from "./chance.ts";
 import { missedMembers } from "./convergence.ts";
 import { type FigureGroup, papers } from "./figure.ts";
 import { health } from "./health.ts";
@@ -31,10 +31,10 @@ export interface Mistakes {
 
 const dayMs = 86_400_000;
 
-export function mistakes(inputs: PlanInputs, timers: StreamTimers = systemTimers): Mistakes {
+export function mistakes(inputs: PlanInputs): Mistakes {
   const { config, nodes, loss } = inputs;
-  const chances = probeChances(inputs, timers);
-  const suspicions = (health(inputs, timers).suspicions * dayMs) / config.probeIntervalMs;
+  const chances = probeChances(inputs);
+  const suspicions = (health(inputs).suspicions * dayMs) / config.probeIntervalMs;
   const longestMs =
     suspicionMinMs(config.suspicionMult, nodes, config.probeIntervalMs) * config.suspicionMaxTimeoutMult;
   // Pings arrive as a Poisson process, and each carries the suspicion. Without the buddy system, only gossip does.

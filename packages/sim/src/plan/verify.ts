@@ -15,7 +15,6 @@ import { SwimPool } from "../pools/swim-pool.ts";
 import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "../report/experiment.ts";
 import type { Report, Table } from "../report/report.ts";
 import { type Bandwidth, bandwidth } from "./bandwidth.ts";
-import { simulatorTimers } from "./chance.ts";
 import { type Convergence, convergence } from "./convergence.ts";
 import { detection } from "./detection.ts";
 import { latencySigma, type PlanInputs } from "./inputs.ts";
@@ -93,7 +92,7 @@ class Verification {
       { key: "explanation", title: "why" },
     ]);
     this.#rng = new Rng(report.seed).fork("plan-verify");
-    this.#traffic = bandwidth(this.#inputs, simulatorTimers);
+    this.#traffic = bandwidth(this.#inputs);
     this.#news = convergence(this.#inputs);
     const { config, nodes } = this.#inputs;
     const isSample = nodes > wholePool && config.pushPullIntervalMs > 0;
@@ -171,7 +170,7 @@ class Verification {
       this.#row("all together", "bytes/s", b.totalBytesPerSecond, packetBytes + streamBytes, nodes);
     }
     if (loss > 0) {
-      const wrong = mistakes(this.#inputs, simulatorTimers);
+      const wrong = mistakes(this.#inputs);
       const predicted = (wrong.suspicionsPerPoolDay * windowMs) / 86_400_000;
       const measured = end.probesFailed - start.probesFailed;
       this.#row("false accusations meanwhile", "count", predicted, measured, measured, Math.sqrt(predicted));
@@ -369,9 +368,7 @@ class Verification {
       );
     }
     if (this.#inputs.loss > 0) {
-      notes.push(
-        "The simulator sends a lost SYN again after 200 ms, real systems after 1 s: predictions here are for 200 ms.",
-      );
+      notes.push();
     }
     if (this.#sampleMs !== undefined) {
       notes.push(

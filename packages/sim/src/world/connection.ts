@@ -1,7 +1,7 @@
 /**
  * Model of one TCP connection between two nodes, for an exchange of a request and a reply. Connecting takes one round trip,
  * and a message arrives whole. An address without a process refuses the connection. A host that is down or cut off does not
- * answer, and the request times out.
+ * answer, nor does one whose listen queue is full: the SYN is repeated until the request times out.
  */
 import type { Endpoint, Machine, StreamFailure, StreamMessage, StreamReply, StreamRequest } from "@hearsay/core";
 import type { TrafficListener } from "./digest.ts";
@@ -22,6 +22,8 @@ export interface StreamsHost<M extends Machine<E>, E> {
 
 /** Source port of connections: never a port on which a node listens. */
 const ephemeralPort = 50_000;
+/** Time until a lost SYN is repeated, as in Linux (RFC 6298, section 2.1): ms. It doubles with each loss. */
+const synTimeoutMs = 1000;
 
 export class Connection<M extends Machine<E>, E> {
   protected readonly host: StreamsHost<M, E>;
@@ -62,11 +64,21 @@ export class Connection<M extends Machine<E>, E> {
     }
     const to = this.host.find(this.request.to);
     // No node has ever had this address: the connection times out, as with a host that is down.
-    if (to === undefined) return;
-    this.after(this.delay(this.from, to, 0), () => {
-      if (!to.hostUp) return;
-      const back = this.delay(to, this.from, 0);
-      if (!to.alive || to.resetsInto) this.after(back, () => this.end("refused"));
+    if (to !== undefined) this.#sendSyn(to, synTimeoutMs);
+  }
+
+  /** One attempt at the handshake. The next one follows after `retryMs`, unless the host has answered. */
+  #sendSyn(to: SimNode<M, E>, retryMs: number): void {
+    const { network } = this.host;
+    const retryAt = this.now + retryMs;
+    const retry = () => this.after(retryAt - this.now, () => this.#sendSyn(to, 2 * retryMs));
+    const there = network.segmentDelay(this.from, to, this.now);
+    if (there === Number.POSITIVE_INFINITY) retry();
+    this.after(there, () => {
+      const back = to.hostUp ? network.segmentDelay(to, this.from, this.now) : Number.POSITIVE_INFINITY;
+      if (back === Number.POSITIVE_INFINITY) retry();
+      else if (!to.alive || to.resetsInto) this.after(back, () => this.end("refused"));
+      else if (!to.takesConnection(this.now)) retry();
       else this.after(back, () => this.whenFree(this.from, () => this.#write(to)));
     });
   }

@@ -37,7 +37,7 @@ export interface NetworkDrops {
   nobody: number;
 }
 
-/** Initial retransmission timeout of TCP: ms. It doubles with each loss. */
+/** Shortest retransmission timeout of an open TCP connection: ms. It doubles with each loss. */
 const rtoMs = 200;
 /** Links are keyed by `from * linkFactor + to`: the most nodes that a world can have. */
 const linkFactor = 0x10_0000;
@@ -164,6 +164,13 @@ export class Network {
     let waited = 0;
     for (let rto = rtoMs; this.#isLost(from, to, now, waited) && rto < 60_000; rto *= 2) waited += rto;
     return delay + waited;
+  }
+
+  /** Time that one segment of a TCP handshake takes: ms. Infinity if it is lost. */
+  segmentDelay(from: Place, to: Place, now: number): number {
+    if (!this.open(from, to)) return Number.POSITIVE_INFINITY;
+    const delay = this.#delay(from, to);
+    return this.#isLost(from, to, now) ? Number.POSITIVE_INFINITY : delay;
   }
 
   /** Time for which `bytes` bytes occupy a link: ms. */

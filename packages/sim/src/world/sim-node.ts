@@ -83,6 +83,9 @@ export class Ledger {
   }
 }
 
+/** Connections that Linux queues for a process that accepts none: the backlog of a node's server, and one more. */
+const listenQueueLength = 1025;
+
 /** A node as the network sees it, independent of its machine. */
 export class Place {
   /** Dense, from 0, in the order in which nodes were added. Restarts keep it. */
@@ -128,6 +131,8 @@ export class Place {
   /** End of the current loss burst, and start of the next one: world ms. */
   burstEndsAt = Number.NEGATIVE_INFINITY;
   burstBeginsAt = Number.NEGATIVE_INFINITY;
+  /** Connections in the listen queue since the process was last stalled or blocked. */
+  #queued = 0;
   protected readonly clocks: Clocks;
   readonly #ledger: Ledger;
 
@@ -139,6 +144,21 @@ export class Place {
     this.#ledger = ledger;
     clocks.reserve(index + 1);
     ledger.reserve(index + 1);
+  }
+
+  /** To be called before `stalledUntil` or `blockedUntil` is raised. */
+  hold(now: number): void {
+    if (this.#runs(now)) this.#queued = 0;
+    this.held = true;
+  }
+
+  /** Whether the host completes a handshake. A connection stays in the listen queue even if its other end closes it. */
+  takesConnection(now: number): boolean {
+    return this.#runs(now) || ++this.#queued <= listenQueueLength;
+  }
+
+  #runs(now: number): boolean {
+    return Math.max(this.stalledUntil, this.blockedUntil) <= now;
   }
 
   /** Traffic counters up to now. */

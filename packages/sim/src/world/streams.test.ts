@@ -194,14 +194,43 @@ describe("loss", () => {
       expect(a.machine.log[1]).toMatch(/told yes$/);
       times.push(Math.round(world.now - began));
     }
-    // Four trips of 10 ms, each delayed by 200, 600, 1400 … ms for its losses: 0.8^4 of the streams have no loss at all.
+    // Four trips of 10 ms, delayed for their losses by 1, 3, 7 … s in the handshake and by 200, 600, 1400 … ms after it.
+    // 0.8^4 of the streams have no loss at all.
     for (const time of times) expect((time - 40) % 200).toBe(0);
     const undisturbed = times.filter((time) => time === 40).length / times.length;
     expect(Math.abs(undisturbed - 0.8 ** 4)).toBeLessThan(4 * Math.sqrt((0.41 * 0.59) / 400));
   });
 });
 
+describe("a lost SYN", () => {
+  it.each([
+    [500, "1020 connected"],
+    [1500, "3020 connected"],
+  ])("is repeated after one second, then after two (link cut for %i ms)", (cutMs, connected) => {
+    const { world, a, b, dial } = pair();
+    world.network.cut(a, b);
+    dial({ timeoutMs: 5000 });
+    world.at(cutMs, () => world.heal());
+    world.run(5000);
+    expect(a.machine.log[0]).toBe(connected);
+  });
+});
+
 describe("a suspended peer", () => {
+  it("accepts 1,025 connections in each pause, and is silent for further ones", () => {
+    const { world, a, b, dial } = pair();
+    for (const _pause of [1, 2]) {
+      a.machine.log.length = 0;
+      world.stall(b, 2000);
+      for (let i = 0; i < 1000; i++) dial();
+      world.run(100);
+      world.stall(b, 3000);
+      for (let i = 0; i < 100; i++) dial();
+      world.run(5000);
+      expect(a.machine.log.filter((line) => line.endsWith("connected"))).toHaveLength(1025);
+    }
+  });
+
   it.each(["stall", "block"] as const)("processes the request afterwards (%s)", (how) => {
     const { world, a, b, dial } = pair();
     world[how](b, 200);

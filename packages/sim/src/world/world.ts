@@ -213,8 +213,8 @@ export class World<M extends Machine<E>, E> {
   stall(node: SimNode<M, E>, ms: number): void {
     const until = this.#now + ms;
     if (until <= node.stalledUntil) return;
+    node.hold(this.#now);
     node.stalledUntil = until;
-    node.held = true;
     this.#updateIsPlain(node);
     const { generation } = node;
     // Expired timers run before buffered packets, as in an event loop.
@@ -228,8 +228,8 @@ export class World<M extends Machine<E>, E> {
    * experiments use.
    */
   block(node: SimNode<M, E>, ms: number): void {
+    node.hold(this.#now);
     node.blockedUntil = Math.max(node.blockedUntil, this.#now + ms);
-    node.held = true;
     this.#updateIsPlain(node);
   }
 
