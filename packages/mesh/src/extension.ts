@@ -97,6 +97,8 @@ export interface Extension {
   onSerfEvent?(event: SerfEvent, now: number): SerfEvent | undefined;
   /** A live member, or this node, has another zone. */
   onZoneChanged?(name: string, now: number): void;
+  /** A live member, or this node, is a new process of a name that the pool knew. `onPeer` may not have been called for it. */
+  onRestart?(name: string, now: number): void;
   /** The message for the held streams before a planned stop. */
   stopNotice?(incarnation: number): Uint8Array;
   /** Makes the instance for several zones. Undefined: the feature has none in this scope. */

@@ -218,3 +218,31 @@ test("late, repeated and malformed packets cause no event, and a pool at rest se
   await pool.advance("1m");
   expect([seen(), packets() - before]).toEqual([[""], 5]);
 });
+
+test.each([
+  [0, 0],
+  [0, 1],
+  [2000, 0],
+  [2000, 1],
+])("after a restart that took %i ms, the crash of node-%i is detected in half a second", async (downMs, crashed) => {
+  await using pool = await poolOf(3, plain);
+  await pool.advance("3s");
+  pool.crash(0);
+  await pool.advance(downMs);
+  await pool.restart(0);
+  await pool.advance(200);
+  pool.crash(crashed);
+  await pool.until(() => pool.nodes[2]!.member(`node-${crashed}`)?.status === "failed", 500);
+});
+
+test("a restart without a failure ends the subscriptions of the earlier process", async () => {
+  await using pool = await poolOf(3, plain);
+  const channel = pool.nodes[1]!.channel("x");
+  await pool.until(pool.nodes[0]!.channel("x").subscribe().ready);
+  expect(await pool.until(channel.subscribers())).toEqual(["node-0"]);
+  await pool.advance("1s");
+  const seen = watch(pool);
+  await pool.restart(0);
+  await pool.until(() => seen().join() === "restart");
+  expect(await pool.until(channel.subscribers())).toEqual([]);
+});

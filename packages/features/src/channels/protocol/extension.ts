@@ -70,6 +70,10 @@ export class ChannelsExtension extends Channels implements Extension {
     if (isAlive && (!wasAlive || isOther)) super.onPeer(name, now);
   }
 
+  onRestart(name: string, now: number): void {
+    if (isAble(this.#scope.peers.find(name), Capability.channels)) super.onPeer(name, now);
+  }
+
   onMessage({ name }: CapablePeer, body: Uint8Array, now: number): boolean {
     this.handlePacket(name, body, now);
     return true;

@@ -147,9 +147,15 @@ export class Processes implements Extension {
   /** `member-restart` follows the `member-join` of a member that had failed or left. */
   #reportRestarts(names: Set<string>): void {
     for (const name of names)
-      if (this.#scope.peers.find(name)?.alive && names.delete(name))
+      if (this.#scope.peers.find(name)?.alive && names.delete(name)) {
+        this.#tellRestart(name);
         this.#scope.emit<ProcessEvent>({ type: "member-restart", name });
+      }
     if (names.size === 0) this.#restarted = undefined;
+  }
+
+  #tellRestart(name: string): void {
+    for (const extension of this.#scope.extensions) extension.onRestart?.(name, this.#scope.now);
   }
 
   #holdsReturn(claim: Alive): boolean {
@@ -214,6 +220,7 @@ export class Processes implements Extension {
     if (message.kind === Kind.answerToRestarted && !this.#hasRestarted) {
       this.#hasRestarted = true;
       this.#freeAt = this.#askAt = now;
+      this.#tellRestart(this.#scope.name);
     }
     this.#setId(name, message.id);
     // While keys are hidden the question is repeated: the answer may be older than they are.

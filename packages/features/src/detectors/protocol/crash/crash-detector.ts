@@ -118,6 +118,11 @@ export class CrashDetector {
     this.#setTargets(now);
   }
 
+  /** A restarted process is watched at once, and watches at once: in a small pool, a crash needs every observer. */
+  onRestart(name: string, now: number): void {
+    this.#streams.hurry(name === this.#context.name ? undefined : name, now);
+  }
+
   /** Handles a report in a packet. Returns false if it is malformed. */
   handleMessage(body: Uint8Array, now: number): boolean {
     const reports = decodeReports(body);

@@ -80,6 +80,16 @@ export class WatchStreams {
     this.#setNext();
   }
 
+  /** Ends the wait and the backoff of the stream to a member. Undefined: of all streams. */
+  hurry(name: string | undefined, now: number): void {
+    for (const watch of this.#watches.values()) {
+      if (name !== undefined && name !== watch.name) continue;
+      watch.failures = 0;
+      if (watch.id === 0) watch.dialAt = now;
+    }
+    this.#setNext();
+  }
+
   nextDeadline(): number {
     return this.#next;
   }
