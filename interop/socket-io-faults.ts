@@ -20,9 +20,7 @@ export async function runFaults({ crashes, pauseMs }: { crashes: number; pauseMs
 
   async function start(i: number) {
     const child = launch([process.execPath, program, `s${i}`, addresses[i]!, ...addresses]);
-    // A channel can count a message from the moment of a subscription's start as missed. The ticks show real losses.
-    const isFromStart = (line: string) => line.endsWith(": 1 were no longer kept");
-    createInterface(child.stderr!).on("line", (line) => isFromStart(line) || problems.push(`s${i}: ${line}`));
+    createInterface(child.stderr!).on("line", (line) => problems.push(`s${i}: ${line}`));
     latest.set(child.pid!, 0);
     const lines = createInterface(child.stdout!)[Symbol.asyncIterator]();
     const url = `http://127.0.0.1:${(await lines.next()).value}`;
@@ -53,11 +51,12 @@ export async function runFaults({ crashes, pauseMs }: { crashes: number; pauseMs
   };
   await settle();
 
+  // The members of a new pool have their watch streams within 2 s. Before that, only probes detect a crash.
+  for (const { pid } of servers) await untilAllHave(pid, 30);
+
   const fetchMs: number[] = [];
   for (let round = 0; round < crashes; round++) {
     const i = round % 3;
-    // A new process has its watch streams within 2 s. Before that, a crash may be detected only by probes.
-    for (const { pid } of servers) await untilAllHave(pid, 30);
     const began = performance.now();
     servers[i]!.child.kill("SIGKILL");
     await once(servers[i]!.child, "exit");

@@ -1,6 +1,6 @@
 /** Announcements of subscriptions, and members of earlier revisions beside them. */
 import { expect, test } from "vitest";
-import { decodeListMessage, encodeListMessage, type List } from "./list-messages.ts";
+import { decodeListMessage, encodeListMessage, isListMessage, type List } from "./list-messages.ts";
 import { decodeChannelMessage, encodeRun } from "./messages.ts";
 import { type Node, Pool, texts, value } from "./testing/channel-pool.ts";
 
@@ -15,6 +15,29 @@ test("members of both revisions receive each other's messages despite lost packe
   }
   pool.run(3000);
   for (const node of pool.nodes) for (const from of pool.nodes) expect(texts(node, from)).toEqual(sent);
+});
+
+test("a restarted subscriber whose list is late does not begin at the subscription of its earlier process", () => {
+  const pool = new Pool(2);
+  const [a, b] = pool.nodes as [Node, Node];
+  const publish = (...all: string[]) => {
+    for (const text of all) {
+      a.machine.publish("x", value(text), pool.now);
+      pool.run(200);
+    }
+  };
+  b.machine.subscribe("x", pool.now);
+  publish("1", "2", "3", "4");
+  const handle = a.machine.handlePacket.bind(a.machine);
+  a.machine.handlePacket = (from, bytes, now) => void (isListMessage(bytes) || handle(from, bytes, now));
+  pool.start(b);
+  b.received.length = 0;
+  b.machine.subscribe("x", pool.now);
+  pool.run(3500);
+  publish("5");
+  a.machine.handlePacket = handle;
+  pool.run(10_000);
+  expect(b.received.map(({ seq, missed }) => [seq, missed])).toEqual([[5, 0]]);
 });
 
 test("a steady stream does not put off the repetition of a lost message", () => {

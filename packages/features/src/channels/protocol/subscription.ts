@@ -2,7 +2,7 @@
  * Receives the messages that other members publish in a channel: for this node's program, or for other zones if this node is a bridge.
  */
 import { type Feed, unknownSeq } from "./feed.ts";
-import { type Greetings, lateMs, lateWaitMs } from "./greetings.ts";
+import { type Greetings, greetEveryMs, lateMs, lateWaitMs } from "./greetings.ts";
 import type { Data, Position, Positions } from "./messages.ts";
 import type { Publications } from "./publications.ts";
 import type { Reports } from "./reports.ts";
@@ -217,8 +217,13 @@ export class Subscription {
     }
   }
 
-  /** Handles the answer to a greeting. Returns false if it was late, and the member is greeted again. */
+  /** Handles the answer to a greeting. Returns false if it was early or late, and the member is greeted again. */
   onAnswer(from: string, message: Positions, now: number): boolean {
+    // The member may have taken the start of this node's previous subscription, or of its previous process.
+    if (this.isActive && this.#lacksList(from)) {
+      this.#greetings.add(from, now + greetEveryMs);
+      return false;
+    }
     for (const position of message.positions) this.startAt(from, position, now);
     if (this.#isLate(from, message, now)) {
       // Not at once: if the network is overloaded, all answers are late.
@@ -363,8 +368,12 @@ export class Subscription {
 
   /** Whether a member has not said yet where the subscription to its messages begins. */
   #owesAnswer(name: string): boolean {
-    const { isListed, directory } = this.#context;
-    return this.#greetings.has(name) || (isListed(name) && directory!.answerOf(this.#channel, name) === undefined);
+    return this.#greetings.has(name) || this.#lacksList(name);
+  }
+
+  /** Whether a member of the directory has not answered the announcement of this subscription. */
+  #lacksList(name: string): boolean {
+    return this.#context.isListed(name) && this.#context.directory!.answerOf(this.#channel, name) === undefined;
   }
 
   /** Delivers the messages of new processes that were held back. */
