@@ -103,3 +103,23 @@ test("a member that first hands over the data of all zones confirms no data of i
       { do: "stop", on: "n3", by: "leave" },
     ],
   }));
+
+test("a subscriber that has become a bridge receives from a sender that restarts with its clock set back", () =>
+  expectNoViolation({
+    seed: 810,
+    nodes: [
+      { name: "n0", zone: "eu", subscribes: true },
+      { name: "n1", zone: "us" },
+      { name: "n3", zone: "us", subscribes: true },
+    ],
+    devices: [],
+    steps: [
+      { do: "clock", on: "n1", offsetMs: -330_000 },
+      { do: "stop", on: "n0", by: "power-cut" },
+      { do: "stop", on: "n1", by: "power-cut" },
+      { do: "wait", ms: 9000 },
+      { do: "start", on: "n1" },
+      { do: "wait", ms: 300 },
+      { do: "publish", on: "n1", scope: "all", count: 12, bytes: 1200 },
+    ],
+  }));

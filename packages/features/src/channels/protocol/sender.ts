@@ -199,7 +199,12 @@ export class Sender {
     if (feed?.isEmpty && !this.isFar && place.index < feed.last)
       this.#feeds = [new Feed(this.name, place.generation, feed.createdAt, place)];
     else if (feed) feed.rewind(place);
-    else this.#resume = place;
+    else {
+      this.#resume = place;
+      // If the sender's clock was set back, the report of this feed makes it raise its generation.
+      const { latest } = this;
+      if (latest && latest.generation < place.generation) this.feed(place.generation, latest.createdAt);
+    }
   }
 
   /**
