@@ -8,7 +8,7 @@ import { type Disconnection, type Frame, smallFrameBytes } from "@hearsay/mesh/c
 import type { Extension, ZoneScope } from "@hearsay/mesh/extension";
 import { headOf, type Message, type RemoteOutcome, readMessage, requestHead } from "./messages.ts";
 
-/** Most open calls of a node, and most running handlers. */
+/** Most open calls of a node, and most running handlers. As many refusals may wait for their connections. */
 const MAX_OPEN = 16_384;
 /** Most bytes of the requests whose handlers run and of the replies that wait for their connection, together. */
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
@@ -184,16 +184,17 @@ export class Requests implements Extension {
   #accept(from: string, { id, name, timeoutMs, value }: Message, now: number): void {
     const key = `${id} ${from}`;
     if (this.#jobs.has(key)) return;
-    if (this.isLeaving || this.#jobs.size >= MAX_OPEN || this.#heldBytes + value.length > MAX_HELD_BYTES) {
-      this.#send(from, [headOf(this.isLeaving ? "leaving" : "overloaded", id), emptyBytes]);
-      return;
-    }
-    const job = { key, from, id, deadline: now + timeoutMs, bytes: value.length, isWanted: true };
+    const isRefused = this.isLeaving || this.#jobs.size >= MAX_OPEN || this.#heldBytes + value.length > MAX_HELD_BYTES;
+    const job = { key, from, id, deadline: now + timeoutMs, bytes: isRefused ? 0 : value.length, isWanted: true };
     this.#jobs.set(job.key, job);
     this.#use(from, 1);
     this.#heldBytes += job.bytes;
     this.#deadline = Math.min(this.#deadline, job.deadline);
-    this.#notify(["run", job.key, value, from, name]);
+    if (isRefused) this.#answer(job, this.isLeaving ? "leaving" : "overloaded", emptyBytes);
+    else this.#notify(["run", job.key, value, from, name]);
+    if (this.#jobs.size <= 2 * MAX_OPEN) return;
+    this.#release(job);
+    this.#scope.drop("queue-full", undefined);
   }
 
   #answer(job: Job, outcome: RemoteOutcome, value: Uint8Array): void {
