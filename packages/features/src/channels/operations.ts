@@ -41,6 +41,7 @@ const record = s.struct({
   restarted: s.flag(),
   generation: s.whole(),
   index: s.whole(),
+  forgotten: s.optional(s.list(s.text(), "The senders that the position has lost since the previous record.")),
 });
 export type ChannelRecord = s.ReadOf<typeof record>;
 const event = s.struct({
@@ -87,12 +88,17 @@ export const CHANNEL_OPERATIONS = {
       record,
       rpc: { command: "channel-listen", limitMs },
       async open({ node, signal, service }: Context<ChannelApi>, { name, position, scope }) {
-        const subscription = node.channel(name, { scope }).subscribe({ signal, ...positionIn(position || undefined) });
+        const start = positionIn(position || undefined);
+        const subscription = node.channel(name, { scope }).subscribe({ signal, ...start });
         await subscription.ready;
+        let known = Object.keys(start.position ?? {});
         return (async function* () {
           for await (const message of service(ChannelUses).counted(name, scope, subscription)) {
-            const [generation, index] = subscription.position[message.from]!;
-            yield { ...message, generation, index };
+            const { position } = subscription;
+            const [generation, index] = position[message.from]!;
+            const forgotten = known.filter((sender) => !Object.hasOwn(position, sender));
+            known = Object.keys(position);
+            yield { ...message, generation, index, forgotten: forgotten.length > 0 ? forgotten : undefined };
           }
         })();
       },

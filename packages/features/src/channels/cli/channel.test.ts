@@ -158,6 +158,22 @@ describe("listen", () => {
     }
   });
 
+  test("-position: the file forgets a sender that is long gone", async () => {
+    await using stand = await CliStand.open([{ name: "n1", channels: { maxAgeMs: 1000 } }]);
+    const path = join(folder, "position");
+    writeFileSync(path, JSON.stringify({ gone: [1, 1, 1] }));
+    const running = stand.run(["channel", "listen", "x", `-position=${path}`]);
+    const senders = () => Object.keys(JSON.parse(readFileSync(path, "utf8")));
+    await expect.poll(() => stand.pool.subscribed.length).toBe(1);
+    await stand.node.channel("x").publish(1);
+    await expect.poll(senders).toEqual(["gone", "n1"]);
+    await stand.pool.world.advance("10s");
+    await stand.node.channel("x").publish(2);
+    await expect.poll(senders).toEqual(["n1"]);
+    process.emit("SIGINT");
+    await running;
+  });
+
   test("-position: a new file has the time of the subscription", async () => {
     const path = join(folder, "new");
     const before = Date.now();

@@ -30,7 +30,7 @@ export async function run(call: Call): Promise<number> {
       for await (const message of messages) {
         if (format === "json") io.out(jsonLine(jsonMessage(message)));
         else show(io, message);
-        await file?.save(message.from, [message.generation, message.index, message.seq]);
+        await file?.save(message.from, [message.generation, message.index, message.seq], message.forgotten);
       }
     } catch (error) {
       // Ctrl-C is the normal end.

@@ -37,7 +37,8 @@ export class PositionFile {
   }
 
   /** Resolves when the file has the position after a message of this sender. */
-  async save(sender: string, position: SavedPosition[string]): Promise<void> {
+  async save(sender: string, position: SavedPosition[string], forgotten: readonly string[] = []): Promise<void> {
+    for (const name of forgotten) this.#senders.delete(name);
     this.#senders.set(sender, position);
     try {
       await replaceFile(this.#path, [JSON.stringify(this.position)], { allowInPlace: true });
