@@ -27,10 +27,9 @@ const health =
 
 /**
  * At the deadline of a query, a Serf agent reads empty records from its closed channels, and may write them after its client has ended
- * (`serf ipc_query_response_stream.go Stream`). This also happens between Serf's own agent and command. A client that ends with such a
- * record unread resets its connection.
+ * (`serf ipc_query_response_stream.go Stream`). This also happens between Serf's own agent and command.
  */
-const lateRecord = /agent\.ipc: (Failed to stream (ack|response|query end) to |failed to decode .* reset by peer)/;
+const lateRecord = /agent\.ipc: Failed to stream (ack|response|query end) to /;
 
 describe.skipIf(!hasSerf)("three Serf agents with three busy Hearsay agents", () => {
   const pool = new Pool("busy");
@@ -79,7 +78,9 @@ describe.skipIf(!hasSerf)("three Serf agents with three busy Hearsay agents", ()
 
   async function isAnsweredByAll(asker: Agent): Promise<void> {
     const flags = ["-format=json", "-timeout=10s", `-rpc-addr=${asker.rpc}`];
-    const text = await runCli(cliOf(agents.indexOf(asker) + 1), ["query", ...flags, "who"]);
+    // Serf's own command resets its connection if a late record is unread, which a Serf agent logs as an error.
+    const cli = serfs().includes(asker) ? "hearsay" : cliOf(agents.indexOf(asker) + 1);
+    const text = await runCli(cli, ["query", ...flags, "who"]);
     const { Acks } = JSON.parse(text) as { readonly Acks: readonly string[] | null };
     expect([...(Acks ?? [])].sort(), asker.name).toEqual(agents.map(({ name }) => name).sort());
   }

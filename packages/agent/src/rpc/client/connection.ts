@@ -72,7 +72,9 @@ export class RpcConnection {
   /** Ends calls and streams with CLOSED. */
   close(): void {
     this.#fail(new RpcError("CLOSED", "the client was closed"));
-    this.#socket.destroy();
+    // Without a FIN first, an unread record makes the kernel reset the connection, which a Serf agent logs as an error.
+    if (this.#socket.writableLength === 0) this.#socket.removeAllListeners("data").destroySoon();
+    else this.#socket.destroy();
   }
 
   /** Resolves to the agent's answer, which may be an error. */
