@@ -7,6 +7,7 @@ import { type Runtime, Session } from "node:inspector";
 /** Tables with a limit in numbers, below which they are not cleaned. */
 export const limitedTables = new Set([
   "AnswerableQueries.#waiting",
+  // At most `maxMarks` (32) for each of `maxClosed` channels.
   "ChannelsExtension.#closed[].marks",
   "Checks.#checks",
   "Checks.#names",
@@ -15,6 +16,7 @@ export const limitedTables = new Set([
   "Fifo.#items",
   "GenerationBuckets.#buckets",
   "MessageQueue.#waiting",
+  // `OwnList.compact` shortens it beyond twice the number of subscriptions plus 64.
   "OwnList.#log",
   "RpcConnection.#feeds",
   "RpcConnection.#stopped",

@@ -20,6 +20,7 @@ const shared = /^(World|SimNode|VirtualTime|Scheduler|MemoryDisk|NameTable|SeenP
 const limited = new Set([
   ...limitedTables,
   "ChannelLog.#messages",
+  // At most `maxMarks` (32) for each feed, and they end with it.
   "Feed.marks",
   "Gossip.#turns",
   "KnownPeers.#seenAt",
@@ -27,7 +28,6 @@ const limited = new Set([
   "NameMap.#values",
   "RateLimiter.#causes",
   "RecentIntents.#intents",
-  "Relay.#zones[][]",
   "ZoneReport.#failures",
   "ZoneTable.#zones[].summaries[].failures",
 ]);

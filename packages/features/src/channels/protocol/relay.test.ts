@@ -32,7 +32,7 @@ function setUp(bridges: string[] = [], isNew = false) {
     relay.touch(at);
   };
   const holds = (name: string, last: number, generation = 3) =>
-    relay.onPosition(name, { sender: feed.sender, generation, first: 1, last, seq: last, next: 0 });
+    relay.onPosition(name, feed, { sender: feed.sender, generation, first: 1, last, seq: last, next: 0 });
   return { relay, feed, run, publish, holds };
 }
 

@@ -22,8 +22,9 @@ const lastReportMs = 5000;
 const compareMs = 2000;
 /** Comparisons stop after this time without a change: ms. */
 const quietMs = 90_000;
-/** Most positions that are kept of one bridge. Beyond it, the bridge is asked again. */
-const maxHeld = 20_000;
+
+/** Up to where a bridge holds each feed. An entry ends with its feed. */
+type Held = WeakMap<Feed, Pick<Position, "generation" | "last">>;
 
 export interface RelayContext {
   readonly rng: Rng;
@@ -43,8 +44,8 @@ export class Relay {
   readonly #context: RelayContext;
   /** Living bridges of other zones that have not answered yet. */
   readonly #greeting: Set<string>;
-  /** By zone and bridge: up to which index it holds each feed. Only bridges that hold the channel's messages. */
-  readonly #zones = new Map<string, Map<string, Map<string, number>>>();
+  /** By zone and bridge. Only bridges that hold the channel's messages. */
+  readonly #zones = new Map<string, Map<string, Held>>();
   readonly #settledAt: number;
   #greetAt: number;
   #reportAt = Number.POSITIVE_INFINITY;
@@ -87,7 +88,7 @@ export class Relay {
     const bridges = this.#zones.get(zone);
     if (!holds) this.#remove(name);
     else if (!bridges?.has(name)) {
-      this.#zones.set(zone, (bridges ?? new Map<string, Map<string, number>>()).set(name, new Map()));
+      this.#zones.set(zone, (bridges ?? new Map<string, Held>()).set(name, new WeakMap()));
       this.touch(now);
       // A zone that returns needs the messages of earlier processes before those of the present ones.
       if (!bridges) this.#reportAt = now;
@@ -95,10 +96,9 @@ export class Relay {
   }
 
   /** Notes up to where another bridge holds a sender's messages. */
-  onPosition(name: string, { sender, generation, last }: Position): void {
+  onPosition(name: string, feed: Feed, { generation, last }: Position): void {
     const held = this.#zones.get(this.#context.zoneOf(name))?.get(name);
-    if (held && held.size >= maxHeld) held.clear();
-    held?.set(`${generation} ${sender}`, last);
+    if (generation === feed.generation) held?.set(feed, { generation, last });
   }
 
   /** Schedules reports after a change. */
@@ -179,9 +179,12 @@ export function firstFor(sender: string, bridges: Iterable<string>): string | un
   return first;
 }
 
-function heldBy(bridges: ReadonlyMap<string, ReadonlyMap<string, number>>, { generation, sender }: Feed): number {
+function heldBy(bridges: ReadonlyMap<string, Held>, feed: Feed): number {
   let most = 0;
-  for (const held of bridges.values()) most = Math.max(most, held.get(`${generation} ${sender}`) ?? 0);
+  for (const held of bridges.values()) {
+    const position = held.get(feed);
+    if (position?.generation === feed.generation) most = Math.max(most, position.last);
+  }
   return most;
 }
 

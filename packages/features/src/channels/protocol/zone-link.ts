@@ -126,7 +126,7 @@ export class ZoneLink {
     const feed = this.#senders.find(position.sender, position.generation);
     if (!feed || !this.#relay || isElsewhere(position.sender, this.#context)) return;
     const before = this.#relay.passed(feed, now);
-    this.#relay.onPosition(from, position);
+    this.#relay.onPosition(from, feed, position);
     const isPassed = this.#relay.passed(feed, now) > before;
     if (isPassed && feed !== this.#senders.own && this.#context.isAlive(feed.sender))
       this.#reports.send(feed.sender, [feed.position], { reply: false });
