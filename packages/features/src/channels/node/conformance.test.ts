@@ -39,6 +39,26 @@ describe.each(variants)("$where", (variant) => {
     }
   });
 
+  here("minReceivers, subscribers() and self: false", async () => {
+    const [a, b, c] = await nodes.pool(["a", "b", "c"]);
+    const channel = a.channel("x");
+    const [own, ofB] = [channel.subscribe({ self: false }), b.channel("x").subscribe()];
+    await Promise.all([own.ready, ofB.ready]);
+    expect(await c.channel("x").subscribers()).toEqual(["a", "b"]);
+    const stop = new AbortController();
+    const ends = [2, 3].map((minReceivers) => channel.publish("a", { minReceivers, signal: stop.signal }));
+    await channel.publish("a", { minReceivers: 1 });
+    expect(await Promise.race([...ends, "waiting"])).toBe("waiting");
+    await c.channel("x").subscribe().ready;
+    await ends[0];
+    stop.abort();
+    await expect(ends[1]).rejects.toMatchObject({ code: "ABORTED" });
+    await b.channel("x").publish("b");
+    expect(await read(own, 1)).toMatchObject([{ from: "b", missed: 0 }]);
+    ofB.close();
+    await expect.poll(() => channel.subscribers()).toEqual(["a", "c"]);
+  });
+
   here("a subscription continues at a saved position", async () => {
     const [a, b] = await nodes.pool(["a", "b"]);
     const first = b.channel("x").subscribe();
