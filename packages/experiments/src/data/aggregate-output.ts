@@ -61,11 +61,15 @@ export class AggregateOutput {
     const nodes = read.number("nodes");
     this.#goals = report.table(
       "goals",
-      `${nodes} members: rounds until the worst of them is within 1 % and a millionth`,
+      `${nodes} members: rounds until all estimates are within 1 % and 1e-6`,
       goalColumns,
     );
-    this.#courses = report.table("rounds", "Error of the first epoch, as a share of what it began with", courseColumns);
-    this.#epochs = report.table("epochs", `Epochs one after another, ${conditions.at(-1)!.name}`, epochColumns);
+    this.#courses = report.table("rounds", "Relative error by round of the first epoch", courseColumns);
+    this.#epochs = report.table(
+      "epochs",
+      `Relative errors of consecutive epochs, ${conditions.at(-1)!.name}`,
+      epochColumns,
+    );
     const log = { title: "error, share of the truth", scale: "log" } as const;
     this.#mean = report.plot("mean", `The worst of ${nodes} members: mean`, { title: "rounds" }, log);
     this.#count = report.plot("count", `The worst of ${nodes} members: count`, { title: "rounds" }, log);
@@ -146,36 +150,43 @@ export class AggregateOutput {
   #explain(read: SettingReader): void {
     const drift = Number((100 * read.number("drift")).toFixed(2));
     this.#report.notes.push(
-      `A round is ${this.#roundMs / 1000} s: each member starts one exchange in it. Values are log-normal: the 99th percentile is ten times the median. Errors are shares of the truth; the worst is that of the member that is off most, "typical" the root of the mean square over all.`,
-      "The truth of an epoch is what its members gave into it, also those that ended since. Mass: by how much the average over all members' means differs from it, which is what exchanges have lost or made; members that end take theirs along.",
-      `Churn is the share of members replaced in each epoch of ${this.#epochRounds} rounds, evenly, by a crash without a word; the others know after ${read.number("detectMs") / 1000} s. The newly come wait for the next epoch. Meanwhile all values grow by ${drift} % a minute.`,
-      `Served: what a program is given, the epoch under way once its stated error is below 1 %, else the last one, where it states less than ${100 * goodError} %; against the values of that moment. Its error is then mostly age: values have grown since the epoch took them, and the oldest in use is told. Not served are the newly come, until their first epoch.`,
+      `A round takes ${this.#roundMs / 1000} s, and each member starts one exchange per round. Values are log-normal: the 99th ` +
+        'percentile is ten times the median. Errors are relative to the true value. "Worst" is the largest error of any member, ' +
+        '"typical" the root mean square.',
+      "The true value of an epoch includes members that have crashed since it began. Drift: the difference between that value and " +
+        "the average of all estimates. Lost exchanges and crashed members cause it.",
+      `Churn is the share of members that crash and are replaced in each epoch of ${this.#epochRounds} rounds. The others learn ` +
+        `of a crash after ${read.number("detectMs") / 1000} s. New members wait for the next epoch. All values grow by ${drift} % ` +
+        "per minute.",
+      "Reading: the result that a program gets. It comes from the current epoch once the estimated error is below 1 %, or else " +
+        `from the last epoch if that error is below ${100 * goodError} %. It is compared with the current values, so its error is ` +
+        "mostly its age. New members have no reading until their first epoch.",
     );
   }
 }
 
 const goalColumns: Column[] = [
-  { key: "condition", title: "trouble" },
+  { key: "condition", title: "faults" },
   { key: "mean1", title: "mean within 1 %, rounds" },
   { key: "count1", title: "count within 1 %" },
   { key: "sum1", title: "sum within 1 %" },
   { key: "mean6", title: "mean within 1e-6" },
   { key: "count6", title: "count within 1e-6" },
   { key: "sum6", title: "sum within 1e-6" },
-  { key: "mass", title: "mass lost or made", ...tiny },
-  { key: "bytes", title: "bytes sent by a member in a round" },
+  { key: "mass", title: "drift of the sum", ...tiny },
+  { key: "bytes", title: "bytes per member and round" },
 ];
 
 const courseColumns: Column[] = [
-  { key: "condition", title: "trouble" },
+  { key: "condition", title: "faults" },
   { key: "round", title: "round" },
   { key: "members", title: "members" },
   { key: "meanTypical", title: "mean, typical", ...tiny },
   { key: "mean", title: "mean, worst", ...tiny },
-  { key: "statedMean", title: "stated", ...tiny },
+  { key: "statedMean", title: "mean, estimated error", ...tiny },
   { key: "countTypical", title: "count, typical", ...tiny },
   { key: "count", title: "count, worst", ...tiny },
-  { key: "statedCount", title: "stated", ...tiny },
+  { key: "statedCount", title: "count, estimated error", ...tiny },
   { key: "sum", title: "sum, worst", ...tiny },
   { key: "p50", title: "median, worst", ...tiny },
   { key: "p99", title: "99th percentile, worst", ...tiny },
@@ -183,19 +194,19 @@ const courseColumns: Column[] = [
 
 const epochColumns: Column[] = [
   { key: "epoch", title: "epoch" },
-  { key: "members", title: "members at its end" },
-  { key: "replaced", title: "replaced in it" },
+  { key: "members", title: "final members" },
+  { key: "replaced", title: "replaced" },
   { key: "meanTypical", title: "mean, typical", ...tiny },
   { key: "mean", title: "mean, worst", ...tiny },
   { key: "count", title: "count, worst", ...tiny },
   { key: "sum", title: "sum, worst", ...tiny },
   { key: "p50", title: "median, worst", ...tiny },
   { key: "p99", title: "99th percentile, worst", ...tiny },
-  { key: "stated", title: "stated, largest", ...tiny },
-  { key: "mass", title: "mass lost or made", ...tiny },
-  { key: "served", title: "served against the present, worst", ...tiny },
-  { key: "ageS", title: "oldest served, s", digits: 1 },
-  { key: "without", title: "not served at its end" },
+  { key: "stated", title: "estimated error, max", ...tiny },
+  { key: "mass", title: "drift of the sum", ...tiny },
+  { key: "served", title: "error of the reading, worst", ...tiny },
+  { key: "ageS", title: "oldest reading, s", digits: 1 },
+  { key: "without", title: "members without a reading" },
 ];
 
 function courseRow({ name }: Condition, round: number, sample: Sample) {

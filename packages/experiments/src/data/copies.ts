@@ -48,20 +48,20 @@ interface Outcome {
 
 function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
   const read = new SettingReader(copies, settings);
-  const table = report.table("copies", "User events: each member's cost, and the time until all members know", [
+  const table = report.table("copies", "User events: cost per member, and delivery time", [
     { key: "nodes", title: "nodes" },
     { key: "loss", title: "loss, %", digits: 1 },
-    { key: "way", title: "way" },
-    { key: "copies", title: "copies a node", digits: 2 },
-    { key: "packets", title: "packets a node", digits: 1 },
-    { key: "bytes", title: "bytes a node", digits: 0 },
+    { key: "way", title: "method" },
+    { key: "copies", title: "copies per node", digits: 2 },
+    { key: "packets", title: "packets per node", digits: 1 },
+    { key: "bytes", title: "bytes per node", digits: 0 },
     { key: "halfMs", title: "50 %, ms", digits: 1 },
     { key: "allMs", title: "100 %, ms", digits: 1 },
     { key: "worstMs", title: "100 %, worst, ms", digits: 1 },
     { key: "missing", title: "not received" },
     { key: "burstS", title: "burst, s", digits: 2 },
-    { key: "burstCopies", title: "burst, copies a node", digits: 2 },
-    { key: "burstBytes", title: "burst, bytes a node and event", digits: 0 },
+    { key: "burstCopies", title: "burst, copies per node", digits: 2 },
+    { key: "burstBytes", title: "burst, bytes per node and event", digits: 0 },
   ]);
   report.notes.push(
     `Costs are those of one event, without the traffic at rest. Burst: ${read.number("burst")} events of one member as fast as it ` +

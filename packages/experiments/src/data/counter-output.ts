@@ -35,7 +35,7 @@ export class CounterOutput {
     this.#report = report;
     const nodes = read.number("nodes");
     const rate = nodes * read.number("addsPerSecond");
-    this.#table = report.table("counter", `${nodes} members, ${rate} adds a second in all`, columns);
+    this.#table = report.table("counter", `${nodes} members, ${rate} adds per second in total`, columns);
     this.#plot = report.plot(
       "behind",
       "Counts missing at the member that has received least",
@@ -43,9 +43,15 @@ export class CounterOutput {
       { title: "share of the total" },
     );
     report.notes.push(
-      "Exact: every living member has, of each counter, the sum of all adds but the lost ones, to the unit. Lost: acknowledged by a process that was killed before it had told anybody, and that had not stored it. With a disk a process stores what it wrote under its name before it acknowledges an add, and its next process restores that and writes under a new life: none may be lost but those of members that die for good, with their disk.",
-      `Adds have amounts of -200 to 799, to one of ${read.number("counters")} counters. Partition: members of even and odd numbers, for a quarter of the time. Deaths for good fall into it where there is one, are known after ${read.number("detectMs") / 1000} s, and are collected by each member at its own time.`,
-      `All know: from the last add, at ${read.number("runMs") / 1000} s, until all living members say the same of everything. A member asks two others every ${read.number("roundMs") / 1000} s. At rest: bytes sent by a member in a second once all agree. Kept: lives that a member keeps, one for each process that ever added; folded are those collected. File: what \`save\` makes of it.`,
+      "Exact: on every living member, each counter equals the sum of all adds except the lost ones. Lost: acknowledged by a " +
+        "process that was killed before it had sent or stored the add. With a disk, a process stores each add before acknowledging " +
+        "it, so only members that never return can lose adds.",
+      `Each add changes one of ${read.number("counters")} counters by -200 to 799. The partition separates even and odd members ` +
+        "for a quarter of the run. Permanent failures happen during the partition, if there is one, and are known after " +
+        `${read.number("detectMs") / 1000} s.`,
+      `Converged: the time from the last add, at ${read.number("runMs") / 1000} s, until all living members agree. A member asks ` +
+        `two others every ${read.number("roundMs") / 1000} s. Process records: one for each process that has ever added. Each ` +
+        "member compacts the records of failed members independently. File: the size of the saved state.",
     );
   }
 
@@ -75,14 +81,14 @@ export class CounterOutput {
 }
 
 const columns: Column[] = [
-  { key: "trouble", title: "trouble" },
+  { key: "trouble", title: "faults" },
   { key: "adds", title: "adds" },
   { key: "exact", title: "exact" },
-  { key: "lost", title: "adds lost with their process" },
-  { key: "agreedS", title: "all know, s", digits: 2 },
-  { key: "busyBytes", title: "bytes/s and member, busy" },
-  { key: "restBytes", title: "at rest" },
-  { key: "lives", title: "lives kept" },
-  { key: "folded", title: "of them folded" },
+  { key: "lost", title: "adds lost in crashes" },
+  { key: "agreedS", title: "converged after, s", digits: 2 },
+  { key: "busyBytes", title: "bytes/s per member, busy" },
+  { key: "restBytes", title: "bytes/s at rest" },
+  { key: "lives", title: "process records" },
+  { key: "folded", title: "compacted" },
   { key: "savedBytes", title: "file, bytes" },
 ];

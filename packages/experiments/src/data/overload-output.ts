@@ -48,24 +48,24 @@ export class OverloadOutput {
   constructor(report: Report, terms: OverloadTerms) {
     this.#report = report;
     this.#terms = terms;
-    this.#summary = report.table("overload", `Copies of ${terms.nodes} members' keys`, [
+    this.#summary = report.table("overload", `Staleness of replicas under overload, ${terms.nodes} members`, [
       { key: "variant", title: "order of deltas" },
       { key: "beforeMeanS", title: "mean staleness before, s", digits: 1 },
       { key: "peakMeanS", title: "mean staleness, peak, s", digits: 1 },
-      { key: "peakMaxS", title: "greatest staleness, peak, s", digits: 1 },
+      { key: "peakMaxS", title: "max staleness, peak, s", digits: 1 },
       { key: "peakKeys", title: "stale keys, peak" },
       { key: "endMeanS", title: "mean staleness, end, s", digits: 1 },
-      { key: "overS", title: "over after, s" },
-      { key: "askedMeanS", title: "mean since asked, peak, s", digits: 1 },
-      { key: "askedMaxS", title: "greatest since asked, peak, s", digits: 1 },
-      { key: "made", title: "writes/s and member, overload", digits: 2 },
-      { key: "peakHeld", title: "held keys a member, peak", digits: 1 },
+      { key: "overS", title: "recovery, s" },
+      { key: "askedMeanS", title: "mean delay from call, peak, s", digits: 1 },
+      { key: "askedMaxS", title: "max delay from call, peak, s", digits: 1 },
+      { key: "made", title: "writes/s per member, overload", digits: 2 },
+      { key: "peakHeld", title: "queued keys per member, peak", digits: 1 },
     ]);
-    this.#course = report.table("course", "Over time", [
-      { key: "atS", title: "at, s" },
+    this.#course = report.table("course", "Staleness over time", [
+      { key: "atS", title: "time, s" },
       ...terms.variants.flatMap((name, i) => [
         { key: `meanS${i}`, title: `${name}: mean, s`, digits: 1 },
-        { key: `maxS${i}`, title: "greatest, s", digits: 1 },
+        { key: `maxS${i}`, title: "max, s", digits: 1 },
         { key: `keys${i}`, title: "stale keys" },
       ]),
     ]);
@@ -150,10 +150,14 @@ export class OverloadOutput {
     const { capacity, normal, factor, nodes } = this.#terms;
     const fixed = (value: number) => value.toFixed(2);
     this.#report.notes.push(
-      `Capacity: a member takes part in two exchanges a round, one that it opens and, in the mean, one that another opens, and each brings it a packet of deltas: ${fixed(capacity)} writes a second by each of ${nodes} members, if no packet were wasted. Written are ${fixed(normal)}, in overload ${fixed(normal * factor)}, at random times, each a random key.`,
-      "Staleness of a copy (one member's, of another's keys): time since the oldest write that it lacks was made. Stale keys: those of which a copy has an older value or none. Anti-entropy alone, push-pull; rumours and streams are off.",
-      `Over: the mean staleness is again within ${overFactor} times what it was before; counted from the end of the overload.`,
-      "Flow control holds writes at the writer until there is leave to make them, and a key that is written again meanwhile costs one write. What is held is not stale to others: since asked counts it in, from the first wish.",
+      "Capacity: a member takes part in two exchanges per round on average, and each brings it one packet of deltas. That allows " +
+        `${fixed(capacity)} writes per second for each of ${nodes} members. The members write ${fixed(normal)}, and ` +
+        `${fixed(normal * factor)} in overload, to random keys at random times.`,
+      "Staleness of a replica (one member's copy of another member's keys): the age of the oldest write that it lacks. Stale " +
+        "keys: keys that are outdated or missing in a replica. Only push-pull anti-entropy runs; rumours and streams are off.",
+      `Recovery: the time from the end of the overload until the mean staleness is within ${overFactor} times its earlier value.`,
+      "Flow control queues writes at the writer, and repeated writes of a queued key cost one write. Staleness omits queued " +
+        "writes; the delay from the call includes them.",
     );
   }
 }

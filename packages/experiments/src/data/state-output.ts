@@ -19,9 +19,9 @@ const timeColumns: readonly Column[] = [
   { key: "worstMs", title: "worst, ms" },
 ];
 const costColumns: readonly Column[] = [
-  { key: "packets", title: "packets a node", digits: 1 },
-  { key: "bytes", title: "bytes a node" },
-  { key: "incomplete", title: "not to everyone" },
+  { key: "packets", title: "packets per node", digits: 1 },
+  { key: "bytes", title: "bytes per node" },
+  { key: "incomplete", title: "incomplete runs" },
 ];
 
 export class StateOutput {
@@ -40,32 +40,28 @@ export class StateOutput {
     this.#base = base;
     this.#rng = rng;
     const seconds = base.syncIntervalMs / 1000;
-    this.#rest = report.table(
-      "rest",
-      "While nothing changes: sent by each node, beside sending the whole state both ways",
-      [
-        { key: "nodes", title: "nodes" },
-        { key: "keys", title: "keys in all" },
-        { key: "stateKib", title: "whole state, KiB", digits: 1 },
-        { key: "packets", title: "packets/s", digits: 2 },
-        { key: "bytes", title: "bytes/s", digits: 1 },
-        { key: "fullEveryS", title: "whole state every, s" },
-        { key: "fullBytes", title: "bytes/s", digits: 1 },
-        { key: "times", title: "times ours", digits: 1 },
-        { key: "sameBytes", title: `whole state every ${seconds} s: bytes/s` },
-        { key: "sameTimes", title: "times ours" },
-      ],
-    );
-    this.#changes = report.table("changes", "One change: until all members have it, and what is sent for it", [
+    this.#rest = report.table("rest", "Traffic per node at rest, compared with exchanging the full state", [
+      { key: "nodes", title: "nodes" },
+      { key: "keys", title: "total keys" },
+      { key: "stateKib", title: "full state, KiB", digits: 1 },
+      { key: "packets", title: "packets/s", digits: 2 },
+      { key: "bytes", title: "bytes/s", digits: 1 },
+      { key: "fullEveryS", title: "full exchange every, s" },
+      { key: "fullBytes", title: "bytes/s", digits: 1 },
+      { key: "times", title: "ratio", digits: 1 },
+      { key: "sameBytes", title: `full exchange every ${seconds} s: bytes/s` },
+      { key: "sameTimes", title: "ratio" },
+    ]);
+    this.#changes = report.table("changes", "Time and traffic to spread one change", [
       { key: "nodes", title: "nodes" },
       { key: "map", title: "map" },
       ...timeColumns,
       { key: "ticks", title: "100 %, ticks", digits: 1 },
       { key: "log", title: "log2 of nodes", digits: 1 },
       ...costColumns,
-      { key: "kib", title: "KiB in all", digits: 1 },
-      { key: "fullS", title: "whole state: 100 %, s" },
-      { key: "fullKib", title: "KiB a node meanwhile", digits: 1 },
+      { key: "kib", title: "total KiB", digits: 1 },
+      { key: "fullS", title: "full exchange: 100 %, s" },
+      { key: "fullKib", title: "full exchange: KiB per node", digits: 1 },
     ]);
     this.#growth = report.plot(
       "growth",
@@ -145,7 +141,7 @@ export class StateOutput {
   // Modes
 
   beginModes(nodes: number): void {
-    this.#modes = this.#report.table("modes", `${nodes} nodes: the modes of exchange by themselves, and with rumours`, [
+    this.#modes = this.#report.table("modes", `${nodes} nodes: anti-entropy modes without and with rumours`, [
       { key: "mode", title: "mode" },
       { key: "rumours", title: "rumours" },
       ...timeColumns,
@@ -211,19 +207,16 @@ export class StateOutput {
     const { gossipNodes, gossipIntervalMs, syncIntervalMs, keysPerNode, valueBytes, changes } = this.#base;
     const tick = gossipNodes > 0 ? `the gossip interval, ${gossipIntervalMs} ms` : `a round, ${syncIntervalMs} ms`;
     this.#report.notes.push(
-      `Every node has ${keysPerNode} keys with values of ${valueBytes} bytes, and every node holds all of them at the ` +
-        `beginning, with one shared key. Times are medians of ${changes} changes; packets and bytes are means, above ` +
-        "what is sent at rest, until the last node that received it has sent it as often as the others. A tick is " +
-        `${tick}. Bytes are payloads, without UDP's and IP's headers.`,
-      "Whole state: reckoned, not run. Its size is that of one message with everything in it, as it is really encoded. " +
-        "Each node begins one exchange in an interval and is asked once on average; each time it sends its whole state: " +
-        "2 x size / interval. Memberlist's interval is 30 s, and one more 30 s for every doubling begun above 32 " +
-        "members. A change needs as many intervals to come to everyone as a push-pull epidemic with one partner " +
-        `needs rounds (median of ${epidemicRuns}); meanwhile everything is sent over and over, as at rest.`,
-      `Modes: both kinds of changes together. A round is the mean time between two exchanges that a node opens, ` +
-        `${syncIntervalMs} ms; nodes do not keep step, so a node may pass a change on within the same round, which ` +
-        "synchronous rounds do not allow. The curves are means over all changes, the dashed ones the recurrences of " +
-        "synchronous rounds.",
+      `Every node has ${keysPerNode} keys with values of ${valueBytes} bytes, and starts with the keys of all nodes and one ` +
+        `shared key. Times are medians of ${changes} changes. Packets and bytes are means of the traffic beyond that at rest, until ` +
+        `the last node has stopped retransmitting. A tick is ${tick}. Bytes exclude UDP and IP headers.`,
+      "Full exchange: calculated, not simulated. The size is that of one encoded message with all data. Each node starts one " +
+        "exchange per interval and answers one on average, which costs 2 x size / interval. memberlist's interval is 30 s, plus 30 " +
+        "s for each doubling above 32 members, rounded up. A change needs one interval per round of a push-pull epidemic with one " +
+        `partner (median of ${epidemicRuns}).`,
+      `Modes: own and shared keys together. A round is the mean time between two exchanges that a node starts, ${syncIntervalMs} ` +
+        "ms. Nodes are not synchronised, so a node can forward a change within the same round. The curves are means over all " +
+        "changes; the dashed ones are the recurrences for synchronous rounds.",
     );
   }
 }

@@ -40,16 +40,16 @@ export class StatePartitionOutput {
       { key: "runs", title: "runs" },
       { key: "writes", title: "writes" },
       { key: "deletions", title: "deletions" },
-      { key: "contested", title: "shared keys of both sides" },
-      { key: "givenUpPercent", title: "members given up, %", digits: 1 },
-      { key: "membersS", title: "all members seen, s", digits: 1 },
-      { key: "equalS", title: "all the same, s", digits: 1 },
-      { key: "equalWorstS", title: "worst", digits: 1 },
-      { key: "unequal", title: "runs without" },
-      { key: "wrong", title: "not the last value" },
-      { key: "missing", title: "missing" },
-      { key: "resurrected", title: "come back" },
-      { key: "kibPerNode", title: "KiB sent by each till then", digits: 1 },
+      { key: "contested", title: "keys changed on both sides" },
+      { key: "givenUpPercent", title: "declared dead, %", digits: 1 },
+      { key: "membersS", title: "members merged, s", digits: 1 },
+      { key: "equalS", title: "data converged, s", digits: 1 },
+      { key: "equalWorstS", title: "worst, s", digits: 1 },
+      { key: "unequal", title: "runs not converged" },
+      { key: "wrong", title: "stale keys" },
+      { key: "missing", title: "lost keys" },
+      { key: "resurrected", title: "resurrected keys" },
+      { key: "kibPerNode", title: "KiB per node", digits: 1 },
     ]);
     this.#plot = report.plot(
       "heal",
@@ -105,12 +105,12 @@ export class StatePartitionOutput {
 
   explain(): void {
     this.#report.notes.push(
-      "Both sides write and delete shared keys, which are common to all, and members their own keys, taking turns, at " +
-        "random times of the split. All the same: the hashes of all maps are equal at all nodes. Then each key at each " +
-        `node is compared with what was done last, and again ${this.#watchMs / 1000} s later; keys are counted at all ` +
-        "nodes, of all runs together.",
-      "Who is a member is found out by Swim with LAN settings, beneath the state. What is sent is the state's alone.",
-      `A run fails if all have the same later than ${this.#withinMs / 1000} s after healing, or not what was done last.`,
+      "During the partition, both sides write and delete shared keys and own keys at random times. Data converged: all maps have " +
+        `equal hashes on all nodes. Each key on each node is then compared with the last write, and again ${this.#watchMs / 1000} s ` +
+        "later. Keys are counted over all nodes and runs.",
+      "Membership uses SWIM with the LAN profile. The traffic is that of replicated state alone.",
+      `A run fails if the data needs more than ${this.#withinMs / 1000} s after healing to converge, or differs from the last ` +
+        "writes.",
     );
   }
 }

@@ -174,22 +174,22 @@ class Output {
     this.#report = report;
     this.#devices = devices;
     this.#size = size;
-    this.#table = report.table("firmware", `A new image for ${devices} devices`, [
+    this.#table = report.table("firmware", `Roll-out of an image to ${devices} devices`, [
       { key: "image", title: "image" },
       { key: "canariesMin", title: "first stage decided, min" },
       { key: "fileMin", title: "99 % have it, min" },
       { key: "runMin", title: "99 % run it, min" },
-      { key: "installed", title: "installed on" },
-      { key: "backMin", title: "all back, min" },
+      { key: "installed", title: "installations" },
+      { key: "backMin", title: "rolled back, min" },
       { key: "copies", title: "copies sent by the publisher", digits: 2 },
-      { key: "reportsMb", title: "reports to it, MB", digits: 2 },
+      { key: "reportsMb", title: "check-in traffic, MB", digits: 2 },
     ]);
     this.#traffic = report.table("traffic", "Traffic of a device, MB", [
       { key: "image", title: "image" },
       { key: "received", title: "received, mean", digits: 1 },
-      { key: "receivedMost", title: "most", digits: 1 },
+      { key: "receivedMost", title: "max", digits: 1 },
       { key: "poweredSent", title: "sent on mains power, mean", digits: 1 },
-      { key: "poweredMost", title: "most", digits: 1 },
+      { key: "poweredMost", title: "max", digits: 1 },
       { key: "batterySent", title: "sent on battery, mean", digits: 3 },
     ]);
     const axes = [{ title: "minutes" }, { title: "% of the devices" }] as const;

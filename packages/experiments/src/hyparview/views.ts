@@ -79,12 +79,12 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   const table = report.table("views", `Broadcasts after failures among ${nodes} members`, [
     { key: "failedPercent", title: "failed, %" },
     { key: "meanPercent", title: "members reached, mean, %", digits: 2 },
-    { key: "firstPercent", title: "by the first, %", digits: 2 },
-    { key: "lastPercent", title: "by the last, %", digits: 2 },
-    { key: "copies", title: "copies a member, mean", digits: 2 },
-    { key: "lastCopies", title: "in the last", digits: 2 },
-    { key: "hops", title: "most links passed" },
-    { key: "alone", title: "without a neighbour" },
+    { key: "firstPercent", title: "first broadcast, %", digits: 2 },
+    { key: "lastPercent", title: "last broadcast, %", digits: 2 },
+    { key: "copies", title: "copies per member, mean", digits: 2 },
+    { key: "lastCopies", title: "copies, last broadcast", digits: 2 },
+    { key: "hops", title: "max hops" },
+    { key: "alone", title: "isolated members" },
   ]);
   const byShare = report.plot(
     "reliability",
@@ -137,7 +137,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
 }
 
 function addOverlay(report: Report, overlay: Overlay): void {
-  const table = report.table("overlay", "The links before the failure", [
+  const table = report.table("overlay", "The overlay before the failure", [
     { key: "neighbours", title: "neighbours, mean", digits: 2 },
     { key: "fullPercent", title: "full active views, %", digits: 1 },
     { key: "clustering", title: "clustering coefficient", digits: 5 },

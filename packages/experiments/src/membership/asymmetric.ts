@@ -331,25 +331,25 @@ class Output {
   constructor(report: Report, read: SettingReader) {
     this.#report = report;
     this.#comparesDetectors = comparesDetectors(read);
-    this.#table = report.table("asymmetric", "What the healthy members saw while the fault lasted", [
+    this.#table = report.table("asymmetric", "Views of the healthy members during the fault", [
       { key: "fault", title: "fault" },
       ...(this.#comparesDetectors ? [{ key: "detector", title: "detector" }] : []),
       { key: "faulty", title: "faulty" },
       { key: "faultyRemoved", title: "removed" },
-      { key: "faultyGone", title: "gone at the end" },
-      { key: "flapsMean", title: "returns of each, mean", digits: 2 },
-      { key: "flapsMost", title: "most", digits: 2 },
+      { key: "faultyGone", title: "still removed at the end" },
+      { key: "flapsMean", title: "returns per member, mean", digits: 2 },
+      { key: "flapsMost", title: "max", digits: 2 },
       { key: "healthyRemoved", title: "healthy removed" },
-      { key: "healthyAccused", title: "healthy dead to a member" },
-      { key: "healthyDeaths", title: "such deaths in views" },
-      { key: "sizes", title: "sizes seen" },
-      { key: "sizesAtOnce", title: "at once, most" },
-      { key: "agreedS", title: "agreed after the fault, s", digits: 1 },
-      { key: "disagreed", title: "runs without agreement" },
+      { key: "healthyAccused", title: "healthy declared dead" },
+      { key: "healthyDeaths", title: "false death events" },
+      { key: "sizes", title: "distinct pool sizes" },
+      { key: "sizesAtOnce", title: "distinct sizes at once" },
+      { key: "agreedS", title: "converged after fault, s", digits: 1 },
+      { key: "disagreed", title: "runs not converged" },
       ...(this.#comparesDetectors
         ? [
             { key: "knownS", title: "all know after, s", digits: 1 },
-            { key: "packets", title: "packets/s and node", digits: 1 },
+            { key: "packets", title: "packets/s per node", digits: 1 },
           ]
         : []),
     ]);
@@ -360,10 +360,16 @@ class Output {
       { title: "sizes at one time" },
     );
     report.notes.push(
-      `Removed: more than half of the healthy members held it dead at some time. Returns: how often a member came back from the dead, in the view of an average healthy member, in ${read.number("faultForMs") / 1000} s of the fault.`,
-      "Sizes count members held alive or suspect, looked at five times a second at the healthy members; drawn is the extreme of each second; all runs of a fault together for what is counted, the median for the time to agree. Faults but the crash are healed before that time begins.",
-      `Ingress and egress lost: every packet and stream in that direction, at ${(read.number("faultyShare") * 100).toFixed(1)} % of the members. Most packets lost: ${read.number("lossShare") * 100} % of those in and of those out. Flip-flop: all ingress lost for ${read.number("flipMs") / 1000} s, then none for as long.`,
-      "Without agreement on a view, a member that no other receives from, or that receives nothing, is dead to one and alive to another for a while: compare the sizes seen with the one that a service with consistent views (Rapid) would show.",
+      "Removed: more than half of the healthy members declared the member dead at some time. Returns: how often an average " +
+        `healthy member saw it come back during the ${read.number("faultForMs") / 1000} s of the fault.`,
+      "Pool sizes count alive and suspect members, sampled five times per second on the healthy members. The plots show the " +
+        "extremes of each second. Counts are sums over all runs. The time to converge is a median, and starts when the fault is " +
+        "healed; crashes are not healed.",
+      `Ingress or egress lost: ${(read.number("faultyShare") * 100).toFixed(1)} % of the members lose all packets and streams in ` +
+        `that direction. Most packets lost: ${read.number("lossShare") * 100} % in both directions. Flip-flop: all ingress is lost ` +
+        `for ${read.number("flipMs") / 1000} s, then works for as long.`,
+      "Members do not agree on views, so a member with a one-way fault can be dead for one peer and alive for another. A service " +
+        "with consistent views, such as Rapid, would show one pool size at a time.",
     );
   }
 

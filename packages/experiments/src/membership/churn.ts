@@ -285,22 +285,22 @@ class Output {
     const pool = new SwimPool({ seed: 0, size: 100_000, config: { gossipNodes: read.number("gossipNodes") } });
     const capacity = churnCapacity(pool, nodes, read.number("metaBytes"), crashShare);
     this.#capacity = capacity.changesPerSecond;
-    this.#table = report.table("churn", `Endings and newcomers among ${nodes} members`, [
-      { key: "rate", title: "a second", digits: 1 },
-      { key: "changes", title: "in all" },
-      { key: "ofCapacityPercent", title: "of capacity, %", digits: 0 },
+    this.#table = report.table("churn", `Churn among ${nodes} members`, [
+      { key: "rate", title: "replaced per second", digits: 1 },
+      { key: "changes", title: "total" },
+      { key: "ofCapacityPercent", title: "share of capacity, %", digits: 0 },
       { key: "queueMiddle", title: "queue, second third", digits: 1 },
-      { key: "queueLast", title: "last third", digits: 1 },
-      { key: "queueLongest", title: "longest" },
-      { key: "grows", title: "grows" },
-      { key: "missingPercent", title: "missing in views, %", digits: 2 },
-      { key: "stalePercent", title: "stale in views, %", digits: 2 },
-      { key: "packetsPerSecond", title: "packets/s and node", digits: 1 },
-      { key: "bytesPerSecond", title: "bytes/s and node" },
-      { key: "nearS", title: "99.9 % right afterwards, s", digits: 1 },
-      { key: "agreedS", title: "all agree, s", digits: 1 },
-      { key: "agreedWorstS", title: "worst", digits: 1 },
-      { key: "disagreed", title: "runs without agreement" },
+      { key: "queueLast", title: "queue, last third", digits: 1 },
+      { key: "queueLongest", title: "queue, max" },
+      { key: "grows", title: "queue grows" },
+      { key: "missingPercent", title: "missing entries, %", digits: 2 },
+      { key: "stalePercent", title: "stale entries, %", digits: 2 },
+      { key: "packetsPerSecond", title: "packets/s per node", digits: 1 },
+      { key: "bytesPerSecond", title: "bytes/s per node" },
+      { key: "nearS", title: "99.9 % correct after, s", digits: 1 },
+      { key: "agreedS", title: "converged after, s", digits: 1 },
+      { key: "agreedWorstS", title: "worst, s", digits: 1 },
+      { key: "disagreed", title: "runs not converged" },
     ]);
     this.#queues = report.plot(
       "queue-by-rate",
@@ -315,10 +315,19 @@ class Output {
       { title: "queue, mean of all members" },
     );
     report.notes.push(
-      `Capacity: ${capacity.changesPerSecond.toFixed(1)} endings and newcomers a second. P packets/s x floor(packet bytes / update bytes) / transmissions = ${capacity.updatesPerSecond.toFixed(1)} updates/s of ${capacity.updateBytes.toFixed(0)} bytes, at ${updatesPerChange(crashShare).toFixed(2)} updates for an ending and a newcomer; P is gossip's and the probes'. Transmissions are those of ${nodes} members: the dead, remembered for a while, may add to them. Above it queues fill. They grow without end only well above: newer news of a member takes the place of the older before that has been sent its number of times, and who does not hear of something does not pass it on.`,
-      `Grows: the queue's mean in the last third is more than ${growthFactor} times that in the second third, and ${growthItems} items more.`,
-      "Queues and views are those of the members that stay. Missing: members that run, have had two seconds to join, and are not held alive or suspect. Stale: held so and ended; a crash takes a probe and a suspicion to be seen. Both as shares of the members, looked at after a quarter of the time.",
-      "All agree: a member that missed a death, or learned of the dead member from one that had missed it, keeps that entry after the others have forgotten it, until it probes it itself: up to twice as many periods as there are members.",
+      `Capacity: ${capacity.changesPerSecond.toFixed(1)} replacements per second. Packets/s of gossip and probes x floor(packet ` +
+        `bytes / update bytes) / transmissions = ${capacity.updatesPerSecond.toFixed(1)} updates/s of ` +
+        `${capacity.updateBytes.toFixed(0)} bytes, at ${updatesPerChange(crashShare).toFixed(2)} updates per replacement. ` +
+        `Transmissions assume ${nodes} members; recently failed members can raise them. Above the capacity, queues fill. They grow ` +
+        "without bound only far above it, because a newer update of a member replaces the queued one, and a member that misses an " +
+        "update does not forward it.",
+      `Queue grows: its mean in the last third exceeds ${growthFactor} times the mean of the second third, and is ${growthItems} ` +
+        "items larger.",
+      "Queues and entries are counted on the members that stay. Missing: a running member that joined over two seconds ago is not " +
+        "listed as alive or suspect. Stale: a stopped member still is. Both are shares of the members, sampled after the first " +
+        "quarter of the run.",
+      "Converged: a member that missed a death keeps the stale entry until it probes that member itself. That takes up to two " +
+        "probe intervals per member of the pool.",
     );
   }
 

@@ -24,8 +24,8 @@ export class DetectOutput {
   constructor(report: Report, cases: readonly Case[], quietMs: number) {
     this.#report = report;
     this.#quietMs = quietMs;
-    this.#times = report.table("detect", "From a crash to the news: median (worst), beside theory, s", timeColumns);
-    this.#falses = report.table("false-positives", "While no member dies", falseColumns);
+    this.#times = report.table("detect", "Detection time after a crash, s: median, worst and theory", timeColumns);
+    this.#falses = report.table("false-positives", "False positives and traffic without crashes", falseColumns);
     // Two detectors are compared with each other, a single one with theory.
     this.#withTheory = cases.every(({ detector }) => detector === cases[0]?.detector);
     this.#plots = factorPlots(report, cases);
@@ -93,12 +93,12 @@ const timeColumns: readonly Column[] = [
   { key: "samples", title: "crashes" },
   { key: "missed", title: "not known to all" },
   { key: "suspectS", title: "first suspicion", digits: 2 },
-  { key: "suspectMeanS", title: "its mean", digits: 2 },
+  { key: "suspectMeanS", title: "mean", digits: 2 },
   { key: "suspectTheoryS", title: "theory", digits: 2 },
-  { key: "deadS", title: "first dead", digits: 2 },
+  { key: "deadS", title: "first declared dead", digits: 2 },
   { key: "deadWorstS", title: "worst", digits: 2 },
   { key: "deadTheoryS", title: "theory", digits: 2 },
-  { key: "everyoneS", title: "everyone knows", digits: 2 },
+  { key: "everyoneS", title: "all know", digits: 2 },
   { key: "everyoneWorstS", title: "worst", digits: 2 },
   { key: "everyoneTheoryS", title: "theory", digits: 2 },
 ];
@@ -108,21 +108,28 @@ const falseColumns: readonly Column[] = [
   { key: "nodeHours", title: "node-hours", digits: 2 },
   { key: "failPercent", title: "probes failed, %", digits: 3 },
   { key: "failTheoryPercent", title: "theory without TCP, %", digits: 3 },
-  { key: "suspicions", title: "suspicions in views" },
+  { key: "suspicions", title: "suspicion events" },
   { key: "declared", title: "healthy members declared dead" },
-  { key: "declaredByWell", title: "at healthy members" },
+  { key: "declaredByWell", title: "by healthy members" },
   { key: "perNodeHour", title: "per node-hour", digits: 3 },
   { key: "declaredSlow", title: "slow members declared dead" },
-  { key: "packetsPerS", title: "packets/s and node", digits: 1 },
-  { key: "bytesPerS", title: "bytes/s and node" },
+  { key: "packetsPerS", title: "packets/s per node", digits: 1 },
+  { key: "bytesPerS", title: "bytes/s per node" },
 ];
 
 const notes = [
-  "Both detectors run on the same nodes with the same heartbeats, which also answer probes; only the judge is another. What follows an accusation, suspicion and gossip, is the same. Theory is of SWIM.",
-  "Theory: first suspicion T ln 2 + T (the wait for the first ping is exponential with mean T; the probe lasts T), first dead adds the shortest suspicion 4 max(1, log10 n) T, everyone adds log_{1+r} n + ln n / r rounds of gossip with r = fan-out (1 - loss).",
-  `SWIM's e/(e-1) = ${(Math.E / (Math.E - 1)).toFixed(2)} periods count whole periods that all members begin together, the last one with its probe included; with members out of step the mean is two periods.`,
-  "Probes failed, theory: (1 - q^2)(1 - q^4)^3 with q = 1 - loss, which knows no ping over TCP: --no-stream-pings measures that.",
-  "A suspicion in views is one member's coming to hold one other suspect; a member counts as declared dead once in each run. Healthy members are those that are never slow; times are of what they know. Slow members, tried in the largest pool at the least loss, are slow all together, from the beginning to the end.",
+  "Both detectors run on the same nodes, with the same heartbeats, suspicion and gossip. Only the trigger of a suspicion " +
+    "differs. The theory is for SWIM.",
+  "Theory: the first suspicion takes T ln 2 + T (the wait for the first ping is exponential with mean T; the probe lasts T). " +
+    "The first death adds the shortest suspicion, 4 max(1, log10 n) T. Gossip to all adds log_{1+r} n + ln n / r rounds, with r " +
+    "= fan-out (1 - loss).",
+  `SWIM's e/(e-1) = ${(Math.E / (Math.E - 1)).toFixed(2)} periods assume synchronised periods, and include the last probe. ` +
+    "With unsynchronised members, the mean is two periods.",
+  "Probes failed, theory: (1 - q^2)(1 - q^4)^3 with q = 1 - loss. The formula ignores pings over TCP; --no-stream-pings " +
+    "measures that case.",
+  "A suspicion event is one member starting to suspect another. A member counts as declared dead once per run. Healthy " +
+    "members are never slow, and times are measured on them. Slow members appear in the largest pool with the lowest loss, and " +
+    "are all slow for the whole run.",
 ];
 
 function caseOf({ detector, nodes, loss, slow }: Case): Row {

@@ -84,10 +84,10 @@ export class LifeguardOutput {
       { key: "fpPercent", title: ofFirst, digits: 2 },
       { key: "fpHealthy", title: "FP-" },
       { key: "fpHealthyPercent", title: ofFirst, digits: 2 },
-      { key: "declared", title: "verdicts" },
-      { key: "declaredHealthy", title: "verdicts of healthy members" },
+      { key: "declared", title: "suspicion timeouts" },
+      { key: "declaredHealthy", title: "timeouts at healthy members" },
     ]);
-    this.#latencies = report.table("latencies", "A slow member's detection and dissemination, Threshold runs, s", [
+    this.#latencies = report.table("latencies", "Detection and dissemination time of slow members, Threshold runs, s", [
       configuration,
       { key: "slow", title: "slow members" },
       { key: "detected", title: "detected" },
@@ -127,11 +127,16 @@ export class LifeguardOutput {
       ),
     ] as const;
     report.notes.push(
-      "FP counts death events about members that were never slow, one for each member in whose view it happens; FP- those at members that were never slow. A verdict is a view's own suspicion running out, not what others told.",
-      "Slow: messages wait in both directions for D while timers go on; all C members at the same times. Latencies are of the slow members that were declared dead by a healthy one at all, from the beginning of D.",
-      "SWIM here has the fixed suspicion alpha * log10 n periods and indirect probes, and our machine's other habits: gossip beside the probes, pings over TCP, push/pull and settling. Load counts packets, and bytes of packets and streams.",
-      "phi: heartbeats' silence accuses in place of failed probes, with SWIM's fixed suspicion or with all of Lifeguard. It runs on whole nodes, whose heartbeats and rounds of anti-entropy are part of its load; the others run on the detector alone.",
-      "Points at zero do not show on the logarithmic axis.",
+      "FP counts death events about healthy members, once for each member that reports one. FP- counts only the events on healthy " +
+        "members. A suspicion timeout is a death that a member declared itself, instead of hearing of it.",
+      "Slow: for the time D, all C members hold their messages in both directions while their timers run. Latencies count from " +
+        "the start of D, for the slow members that a healthy member declared dead.",
+      "SWIM here has a fixed suspicion of alpha * log10 n periods, indirect probes, separate gossip packets, pings over TCP, " +
+        "push/pull and settling. Load counts packets, and the bytes of packets and streams.",
+      "phi: missing heartbeats start suspicions in place of failed probes, with SWIM's fixed suspicion or with all of Lifeguard. " +
+        "Phi runs on whole nodes, so its load includes heartbeats and anti-entropy. The other configurations run the detector " +
+        "alone.",
+      "The logarithmic axis omits points at zero.",
     );
   }
 

@@ -154,13 +154,13 @@ class Output {
       { key: "sidePercent", title: "smaller side, %", digits: 1 },
       { key: "splitS", title: "split, s", digits: 1 },
       { key: "runs", title: "runs" },
-      { key: "givenUpPercent", title: "given up by the end, %", digits: 1 },
+      { key: "givenUpPercent", title: "declared dead, %", digits: 1 },
       { key: "contactS", title: "first contact, s", digits: 1 },
-      { key: "agreedS", title: "all agree, s", digits: 1 },
-      { key: "agreedWorstS", title: "worst", digits: 1 },
-      { key: "disagreed", title: "runs without agreement" },
-      { key: "lateDeaths", title: "deaths in views after healing" },
-      { key: "kibPerNode", title: "KiB sent by each till then", digits: 1 },
+      { key: "agreedS", title: "converged after, s", digits: 1 },
+      { key: "agreedWorstS", title: "worst, s", digits: 1 },
+      { key: "disagreed", title: "runs not converged" },
+      { key: "lateDeaths", title: "death events after healing" },
+      { key: "kibPerNode", title: "KiB per node", digits: 1 },
     ]);
     this.#plot = report.plot(
       "partition",
@@ -170,9 +170,13 @@ class Output {
     );
     const minS = suspicionMinMs(lanConfig.suspicionMult, nodes, lanConfig.probeIntervalMs) / 1000;
     report.notes.push(
-      `Given up: of all pairs across the split, those in which one holds the other dead when it ends. A suspicion lasts ${minS.toFixed(1)} s at the shortest among ${nodes}; the smaller side waits longer, as few are there to confirm.`,
-      `First contact: the later of the two sides' first sight of a lost member. A pool makes about one try in ${read.number("reconnectIntervalMs") / 1000} s for each lost member; the pings to those still held alive or suspect go on all the time.`,
-      "Medians over the runs; deaths in views after healing are news of the split still on its way, or mistakes, of all runs together.",
+      "Declared dead: the share of pairs across the partition in which one member lists the other as dead at its end. With " +
+        `${nodes} members a suspicion lasts at least ${minS.toFixed(1)} s. The smaller side waits longer, because few members can ` +
+        "confirm.",
+      "First contact: the time until both sides have seen a lost member again. A pool retries each lost member about once in " +
+        `${read.number("reconnectIntervalMs") / 1000} s, and keeps pinging members that are still alive or suspect.`,
+      "Times are medians over the runs. Death events after healing are late gossip about the partition, or false positives, " +
+        "summed over all runs.",
     );
   }
 

@@ -252,21 +252,21 @@ class Output {
     this.#report = report;
     this.#nodes = read.number("nodes");
     this.#table = report.table("restart", `${this.#nodes} processes restarted, batch by batch`, [
-      { key: "stop", title: "ended by" },
-      { key: "batch", title: "at once" },
-      { key: "falseDeaths", title: "false deaths in views" },
-      { key: "wronglyDead", title: "members concerned" },
-      { key: "trueDeaths", title: "deaths of ended ones" },
-      { key: "eventsPerNode", title: "events at each node", digits: 1 },
+      { key: "stop", title: "stopped by" },
+      { key: "batch", title: "batch size" },
+      { key: "falseDeaths", title: "false death events" },
+      { key: "wronglyDead", title: "members affected" },
+      { key: "trueDeaths", title: "true death events" },
+      { key: "eventsPerNode", title: "events per node", digits: 1 },
       { key: "joinsPerNode", title: "joins", digits: 1 },
       { key: "leavesPerNode", title: "leaves", digits: 1 },
       { key: "suspicionsPerNode", title: "suspicions", digits: 1 },
-      { key: "batchS", title: "a batch agreed, s", digits: 1 },
-      { key: "batchWorstS", title: "worst", digits: 1 },
-      { key: "unsettled", title: "batches not in the pause" },
-      { key: "agreedS", title: "all agree after the last, s", digits: 1 },
-      { key: "disagreed", title: "runs without agreement" },
-      { key: "kibPerNode", title: "KiB sent by each", digits: 1 },
+      { key: "batchS", title: "batch converged, s", digits: 1 },
+      { key: "batchWorstS", title: "worst, s", digits: 1 },
+      { key: "unsettled", title: "batches not converged" },
+      { key: "agreedS", title: "converged after last batch, s", digits: 1 },
+      { key: "disagreed", title: "runs not converged" },
+      { key: "kibPerNode", title: "KiB per node", digits: 1 },
     ]);
     this.#plot = report.plot(
       "restart",
@@ -277,11 +277,17 @@ class Output {
     const transmissions = retransmitLimit(lanConfig.retransmitMult, this.#nodes);
     const missed = this.#nodes * Math.exp(-transmissions);
     report.notes.push(
-      `Batches not in the pause: by theory, a broadcast that every member passes on ${transmissions} times miss n e^-${transmissions} = ${missed.toPrecision(2)} of the members on average; such a member waits for its next full exchange.`,
-      "A death in a view is false when the process of that name ran at the time, the old one or the new one: now and then a refutation runs out of transmissions before it has reached all members. Agreement: every running process sees exactly the running ones.",
-      "A killed process is not missed by its peers if it is back before its suspicion runs out: the new process refutes what is said of the old one. A new process learns of all the others when it joins, which is most of the joins.",
-      "Seeds stand evenly among the members. A batch with all of them in it that ends by leaving comes back as a pool of its own: those that left are not tried again by the others.",
-      "Leaves, deaths and joins are what an application is told; suspicions only in raw pools. Sums over all members divided by their number; over several runs the mean, of times the median.",
+      "Batches not converged: the pool had not converged when the next batch began. In theory, a broadcast that every member " +
+        `sends ${transmissions} times misses n e^-${transmissions} = ${missed.toPrecision(2)} members on average. These members ` +
+        "wait for their next push/pull.",
+      "A death event is false if the old or the new process of that name was running. This happens when a refutation runs out of " +
+        "transmissions. Converged: every running process lists exactly the running processes.",
+      "Peers do not declare a killed process dead if it returns before the suspicion timeout, because the new process refutes the " +
+        "suspicion. Most joins are new processes learning of the other members.",
+      "Seeds are spread evenly over the members. If one batch contains all seeds and leaves, it returns as a separate pool, " +
+        "because the others do not retry members that have left.",
+      "Joins, leaves and deaths are the events that an application gets; it gets suspicions only in raw pools. Counts are means " +
+        "per member and run, and times are medians.",
     );
   }
 

@@ -45,17 +45,21 @@ export class SpreadRounds {
     this.#gossipNodes = gossipNodes;
     this.#loss = loss;
     this.#runs = runs;
-    this.#table = report.table("rounds", `Pure epidemics in synchronous rounds (medians of ${runs}), and theory`, [
-      { key: "nodes", title: "nodes" },
-      { key: "mode", title: "mode" },
-      { key: "fanout", title: "fan-out" },
-      { key: "half", title: "50 %", digits: 1 },
-      { key: "most", title: "99 %", digits: 1 },
-      { key: "everyone", title: "100 %", digits: 1 },
-      { key: "worst", title: "100 %, worst" },
-      { key: "recurrence", title: "100 %, recurrence", digits: 1 },
-      { key: "formula", title: "100 %, formula", digits: 1 },
-    ]);
+    this.#table = report.table(
+      "rounds",
+      `Rounds to inform the nodes in a synchronous epidemic (medians of ${runs}), and theory`,
+      [
+        { key: "nodes", title: "nodes" },
+        { key: "mode", title: "mode" },
+        { key: "fanout", title: "fan-out" },
+        { key: "half", title: "50 %", digits: 1 },
+        { key: "most", title: "99 %", digits: 1 },
+        { key: "everyone", title: "100 %", digits: 1 },
+        { key: "worst", title: "100 %, worst" },
+        { key: "recurrence", title: "100 %, recurrence", digits: 1 },
+        { key: "formula", title: "100 %, formula", digits: 1 },
+      ],
+    );
     this.#growth = report.plot(
       "growth",
       "Rounds until everyone knows, over the size of the pool",
@@ -112,10 +116,11 @@ export class SpreadRounds {
       { key: "pool", name: "real pool, by gossip intervals", kind: "measured", curve: pool },
       { key: "poolTheory", name: "one wave, then push", kind: "theory", curve: this.#waveCurve(nodes, pool.length) },
     ] as const;
-    const table = this.#report.table("uninformed", `Share still without it after each round, ${nodes} nodes (means)`, [
-      { key: "round", title: "round" },
-      ...all.map(({ key, name }) => ({ key, title: name, digits: 4 })),
-    ]);
+    const table = this.#report.table(
+      "uninformed",
+      `Share of uninformed nodes after each round, ${nodes} nodes (means)`,
+      [{ key: "round", title: "round" }, ...all.map(({ key, name }) => ({ key, title: name, digits: 4 }))],
+    );
     const plot = this.#report.plot(
       "uninformed",
       `Still uninformed after each round, ${nodes} nodes`,

@@ -156,7 +156,7 @@ class Spread {
   // Simulated pools
 
   *#bySize(): Generator<Progress, PoolPoint[], void> {
-    const table = this.#report.table("pools", "Real pools: one user broadcast, passed on at first sight", [
+    const table = this.#report.table("pools", "The full protocol: time to spread one broadcast", [
       { key: "nodes", title: "nodes" },
       ...poolColumns,
     ]);
@@ -199,12 +199,12 @@ class Spread {
       { key: "gossipIntervalMs", title: "interval, ms" },
       ...poolColumns,
     ];
-    const fanouts = this.#report.table("fanouts", `Real pools of ${nodes}: the fan-out varied`, columns);
+    const fanouts = this.#report.table("fanouts", `The full protocol, ${nodes} nodes: by fan-out`, columns);
     for (const gossipNodes of this.#fanouts) {
       const point = yield* this.#measure(nodes, gossipNodes, this.#gossipIntervalMs);
       fanouts.rows.push({ gossipNodes, gossipIntervalMs: this.#gossipIntervalMs, ...poolRow(point) });
     }
-    const intervals = this.#report.table("intervals", `Real pools of ${nodes}: the gossip interval varied`, columns);
+    const intervals = this.#report.table("intervals", `The full protocol, ${nodes} nodes: by gossip interval`, columns);
     for (const gossipIntervalMs of this.#intervals) {
       const point = yield* this.#measure(nodes, this.#gossipNodes, gossipIntervalMs);
       intervals.rows.push({ gossipNodes: this.#gossipNodes, gossipIntervalMs, ...poolRow(point) });
@@ -212,14 +212,14 @@ class Spread {
   }
 
   #broadcasts(point: PoolPoint): void {
-    const table = this.#report.table("broadcasts", `Real pool of ${point.nodes}: each broadcast`, [
+    const table = this.#report.table("broadcasts", `The full protocol, ${point.nodes} nodes: each broadcast`, [
       { key: "broadcast", title: "broadcast" },
       { key: "halfMs", title: "50 %, ms", digits: 1 },
       { key: "mostMs", title: "99 %, ms", digits: 1 },
       { key: "everyoneMs", title: "100 %, ms", digits: 1 },
       { key: "intervals", title: "100 %, intervals", digits: 2 },
       { key: "hops", title: "hops" },
-      { key: "copies", title: "copies a node", digits: 1 },
+      { key: "copies", title: "copies per node", digits: 1 },
     ]);
     for (const [i, broadcast] of point.broadcasts.entries()) {
       const ms = (share: number) => shareMs(broadcast, point.nodes, share) ?? null;
@@ -240,19 +240,19 @@ class Spread {
 
   #explain(): void {
     this.#report.notes.push(
-      "A round of a real pool is counted twice: as time divided by the gossip interval, and as hops: the longest chain of " +
-        "nodes by which one of them received it first.",
-      "Intervals are fewer than rounds, because Swim gossips on demand: a member that receives a message after a quiet time passes it on " +
-        "within a twentieth of an interval, so one wave runs through the pool before the second round begins. It leaves " +
-        "out the share s = exp(-f(1-loss)(1-s)); each further interval divides the rest by about exp(f(1-loss)). This " +
-        "holds while hops x latency is short beside the interval; rounds are jittered by a tenth, so at a full interval " +
-        "some of the next is over already.",
-      "Hops are more than rounds: a chain of many quick hops often overtakes one of few, and with small fan-outs the more so.",
-      "Recurrences: push u' = u exp(-f(1-loss)(1-u)), pull u' = u (1 - (1-loss)^2 (1-u))^f, push-pull both factors; everyone " +
-        "knows when exp(-n u) >= 1/2. They start with one holder and do not know the luck of the first rounds.",
-      "Formulas, up to a constant: push log_{1+f(1-loss)} n + ln n / (f(1-loss)); without loss pull log_{1+f} n + " +
-        "log_{1+f} ln n, push-pull log_{1+2f} n + log_{1+f} ln n.",
-      "Copies are arrivals of the message, at nodes that had it too: the transmission limit 4 ceil(log10(n+1)) is used up.",
+      "For the full protocol, rounds are counted in two ways: as time divided by the gossip interval, and as hops, the longest " +
+        "path on which a node first received the message.",
+      "Intervals are fewer than synchronous rounds, because an idle member forwards a message within a twentieth of an interval. " +
+        "So one wave crosses the pool before the second round begins. The wave misses the share s = exp(-f(1-loss)(1-s)), and each " +
+        "further interval divides the rest by about exp(f(1-loss)). This holds while hops x latency is much shorter than the " +
+        "interval. Rounds have a jitter of a tenth.",
+      "Hops are more than synchronous rounds, because many fast hops often overtake a few slow ones, especially with a small " +
+        "fan-out.",
+      "Recurrences: push u' = u exp(-f(1-loss)(1-u)), pull u' = u (1 - (1-loss)^2 (1-u))^f, push-pull both factors. All nodes " +
+        "know when exp(-n u) >= 1/2. The recurrences start with one informed node, and ignore the variance of the first rounds.",
+      "Formulas, up to a constant: push log_{1+f(1-loss)} n + ln n / (f(1-loss)); without loss pull log_{1+f} n + log_{1+f} ln n, " +
+        "push-pull log_{1+2f} n + log_{1+f} ln n.",
+      "Copies count all arrivals, including duplicates. Each node uses its whole transmission limit of 4 ceil(log10(n+1)).",
     );
     if (this.#single) {
       this.#report.notes.push(
@@ -274,8 +274,8 @@ const poolColumns = [
   { key: "worstMs", title: "100 %, worst, ms", digits: 1 },
   { key: "intervals", title: "100 %, intervals", digits: 2 },
   { key: "hops", title: "hops", digits: 1 },
-  { key: "copies", title: "copies a node", digits: 1 },
-  { key: "incomplete", title: "not to everyone" },
+  { key: "copies", title: "copies per node", digits: 1 },
+  { key: "incomplete", title: "incomplete runs" },
 ] as const;
 
 function poolRow({ nodes, gossipIntervalMs, broadcasts }: PoolPoint) {

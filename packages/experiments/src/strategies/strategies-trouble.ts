@@ -140,8 +140,8 @@ export function behaviour(facts: TroubleFacts): string {
   if (facts.wrong.length > 0) {
     parts.push(
       facts.healedMs === undefined
-        ? `not all right again ${seconds(facts.faultMs)} after mending`
-        : `right again ${seconds(facts.healedMs)} after mending`,
+        ? `not recovered ${seconds(facts.faultMs)} after healing`
+        : `recovered ${seconds(facts.healedMs)} after healing`,
     );
   }
   return parts.join("; ");
@@ -168,25 +168,25 @@ function crashWords({ crashes, living, faultMs }: TroubleFacts): string[] {
 }
 
 function wrongWords({ wrong, living }: TroubleFacts): string[] {
-  if (wrong.length === 0) return ["no living node is held for dead"];
+  if (wrong.length === 0) return ["no living node is considered dead"];
   const byMember = groupBy(wrong, ({ member }) => member);
   const shared = [...byMember].filter(([, pairs]) => pairs.length > 1);
   const parts =
     shared.length > 3
-      ? [`${shared.length} members, which are alive, are held for dead by several others each`]
+      ? [`${shared.length} members, which are alive, are considered dead by several others each`]
       : shared.map(
           ([member, pairs]) =>
-            `node ${member}, which is alive, is held for dead by ${share(pairs.length, living - 1, "others")}`,
+            `node ${member}, which is alive, is considered dead by ${share(pairs.length, living - 1, "others")}`,
         );
   // Members that are dead only in a single view are grouped by that view.
   const single = wrong.filter(({ member }) => byMember.get(member)!.length === 1);
   const byObserver = groupBy(single, ({ observer }) => observer);
   if (byObserver.size > 3) {
-    parts.push(`${single.length} members are held for dead by one of ${byObserver.size} others each`);
+    parts.push(`${single.length} members are considered dead by one of ${byObserver.size} others each`);
   } else {
     for (const [observer, pairs] of byObserver) {
       const whom = pairs.length === 1 ? `node ${pairs[0]!.member}` : share(pairs.length, living - 1, "others");
-      parts.push(`node ${observer} alone holds ${whom} for dead`);
+      parts.push(`node ${observer} alone considers ${whom} dead`);
     }
   }
   const content = living - new Set(wrong.map(({ observer }) => observer)).size;

@@ -96,13 +96,13 @@ describe("the experiment", () => {
       expect(words("node 0 dies", strategy)).toContain("3 crashes after that are known to everyone");
     }
     for (const fault of ["link dies", "one-way link"]) {
-      expect(words(fault, "central")).toContain("node 11, which is alive, is held for dead by all 11 others");
-      expect(words(fault, "all-to-all")).toContain("node 0 alone holds node 11 for dead");
-      expect(words(fault, "gossip")).toBe("no living node is held for dead");
-      expect(words(fault, "swim")).toBe("no living node is held for dead");
+      expect(words(fault, "central")).toContain("node 11, which is alive, is considered dead by all 11 others");
+      expect(words(fault, "all-to-all")).toContain("node 0 alone considers node 11 dead");
+      expect(words(fault, "gossip")).toBe("no living node is considered dead");
+      expect(words(fault, "swim")).toBe("no living node is considered dead");
     }
     for (const strategy of strategyNames) {
-      expect(words("mute", strategy)).toContain("node 11, which is alive, is held for dead by all 11 others");
+      expect(words("mute", strategy)).toContain("node 11, which is alive, is considered dead by all 11 others");
     }
   });
 
@@ -141,12 +141,12 @@ describe("descriptions of faults", () => {
   const pairs = (observer: number, members: readonly number[]) => members.map((member) => ({ observer, member }));
 
   it("say which members are considered dead, by how many others, and for how long", () => {
-    expect(behaviour(base)).toBe("no living node is held for dead");
+    expect(behaviour(base)).toBe("no living node is considered dead");
     expect(behaviour({ ...base, wrong: [...pairs(1, [9]), ...pairs(2, [9])], healedMs: 1500 })).toBe(
-      "node 9, which is alive, is held for dead by 2 of 9 others; 8 members see nothing wrong; right again 1.5 s after mending",
+      "node 9, which is alive, is considered dead by 2 of 9 others; 8 members see nothing wrong; recovered 1.5 s after healing",
     );
     expect(behaviour({ ...base, wrong: pairs(9, [0, 1, 2, 3]), healedMs: undefined })).toBe(
-      "node 9 alone holds 4 of 9 others for dead; 9 members see nothing wrong; not all right again 60.0 s after mending",
+      "node 9 alone considers 4 of 9 others dead; 9 members see nothing wrong; not recovered 60.0 s after healing",
     );
   });
 

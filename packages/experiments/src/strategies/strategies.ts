@@ -80,18 +80,18 @@ class Strategies {
     ];
     const cost = report.table("cost", "Cost of a healthy cluster", [
       ...who,
-      { key: "messages", title: "messages/s sent by a node", digits: 2 },
+      { key: "messages", title: "messages/s per node", digits: 2 },
       { key: "bytes", title: "bytes/s", digits: 0 },
       { key: "wireBytes", title: "bytes/s with headers", digits: 0 },
       { key: "busiestMessages", title: "busiest node: messages/s in and out", digits: 1 },
       { key: "busiestBytes", title: "busiest node: bytes/s", digits: 0 },
     ]);
-    const detection = report.table("detection", "A member crashes (never the master)", [
+    const detection = report.table("detection", "Detection time when a member other than the central server crashes", [
       ...who,
       { key: "crashes", title: "crashes" },
-      { key: "firstMs", title: "first knows, ms" },
+      { key: "firstMs", title: "first detection, ms" },
       { key: "firstWorstMs", title: "worst" },
-      { key: "everyoneMs", title: "everyone knows, ms" },
+      { key: "everyoneMs", title: "all know, ms" },
       { key: "everyoneWorstMs", title: "worst" },
       { key: "incomplete", title: "not known to all" },
     ]);
@@ -170,7 +170,7 @@ class Strategies {
 
   *#underLoss(): Generator<Progress, void, void> {
     const { lossNodes, lossMs } = this.#sizesOfTrouble;
-    const title = `No node crashes, packets are lost: ${lossNodes} nodes for ${lossMs / 1000} s`;
+    const title = `False alarms under packet loss: ${lossNodes} nodes for ${lossMs / 1000} s`;
     const table = this.report.table("false-alarms", title, [
       { key: "strategy", title: "strategy" },
       { key: "loss", title: "loss", digits: 3 },
@@ -197,15 +197,15 @@ class Strategies {
 
   *#inTrouble(): Generator<Progress, void, void> {
     const { troubleNodes, faultMs } = this.#sizesOfTrouble;
-    const title = `Trouble: ${troubleNodes} nodes, each fault for ${faultMs / 1000} s`;
+    const title = `Faults: ${troubleNodes} nodes, each fault for ${faultMs / 1000} s`;
     const table = this.report.table("trouble", title, [
       { key: "fault", title: "fault" },
       { key: "strategy", title: "strategy" },
-      { key: "wrongMembers", title: "living held for dead" },
+      { key: "wrongMembers", title: "living members declared dead" },
       { key: "wrongVerdicts", title: "wrong verdicts" },
       { key: "views", title: "different views" },
       { key: "changes", title: "changed verdicts" },
-      { key: "behaviour", title: "what happens" },
+      { key: "behaviour", title: "outcome" },
     ]);
     for (const fault of faultNames) {
       for (const strategy of this.#names) {
@@ -255,22 +255,21 @@ class Strategies {
     const silence = silenceMs(this.#intervalMs, Number(missed)) / 1000;
     const arrivals = (Number(phi) * Math.LN10).toFixed(1);
     this.report.notes.push(
-      `One heartbeat or probe in ${this.#intervalMs / 1000} s each. Dead is: to the master and to all-to-all, who was silent ` +
-        `for ${silence} s (${missed} heartbeats missing, and half an interval); in gossip, of whom there was no news for ` +
-        `${arrivals} mean intervals (phi ${phi} under the exponential model t / (mean ln 10); Cassandra's 8 is 18.4); in ` +
-        `SWIM, who did not answer a probe, direct or through three others or by stream, and did not refute within the ` +
-        `suspicion (multiplier ${suspicionMult}).`,
-      "The defaults are chosen for about as many false alarms in 100 nodes under 10 % loss: 6 heartbeats in a row are lost " +
-        "once in a million times, and phi 4 was the lowest whole number that raised as few. The table of false alarms says " +
-        "how near that comes. SWIM keeps memberlist's LAN profile.",
-      "Messages are datagrams; a stream (SWIM's push/pull and its second try by TCP) counts as two at the node that opened " +
-        `it. Bytes are payload; headers are ${headerBytes} more for each datagram. Heartbeats carry no names and SWIM's ` +
-        "pings carry two and an address, as its members may come and move; the others know a fixed list.",
-      "A gossip digest lists every member: at 1,000 it fills eleven datagrams, so its messages grow with N as its bytes do.",
-      `Trouble at ${troubleNodes} nodes. "node 0 dies": the master, a seed of gossip, and an ordinary node to the others; ` +
-        `then three more die. "link dies": node ${troubleNodes - 1} and node 0 do not reach each other. "one-way link": ` +
-        `what node ${troubleNodes - 1} sends to node 0 is lost. "mute": all that node ${troubleNodes - 1} sends is lost; it ` +
-        "hears everyone. The words are made from the verdicts counted at the end of the fault.",
+      `Each node sends one heartbeat or probe every ${this.#intervalMs / 1000} s. Central and all-to-all declare a node dead ` +
+        `after a silence of ${silence} s (${missed} missed heartbeats plus half an interval). Gossip does so after ${arrivals} mean ` +
+        `intervals without news (phi ${phi} under the exponential model t / (mean ln 10); Cassandra's 8 is 18.4). SWIM does so if a ` +
+        `node answers no direct, indirect or TCP ping, and does not refute the suspicion (multiplier ${suspicionMult}).`,
+      "The defaults give about equally many false alarms with 100 nodes and 10 % loss. Six heartbeats in a row are lost once in a " +
+        "million times, and phi 4 was the lowest integer with as few alarms. SWIM keeps memberlist's LAN profile.",
+      "Messages are datagrams. A stream (SWIM's push/pull or TCP ping) counts as two messages of the node that opened it. Bytes " +
+        `are payload; headers add ${headerBytes} per datagram. SWIM's pings carry two names and an address, because its members can ` +
+        "join and move. The other strategies use a fixed list, and their heartbeats carry no names.",
+      "A gossip digest lists every member, and fills eleven datagrams at 1,000 nodes. So its messages grow with N, as its bytes " +
+        "do.",
+      `Faults with ${troubleNodes} nodes. "node 0 dies": node 0 is the central server and a seed of gossip; three more nodes die ` +
+        `later. "link dies": node ${troubleNodes - 1} and node 0 cannot reach each other. "one-way link": packets from node ` +
+        `${troubleNodes - 1} to node 0 are lost. "mute": all packets from node ${troubleNodes - 1} are lost. The outcome describes ` +
+        "the verdicts at the end of the fault.",
     );
   }
 

@@ -67,13 +67,13 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   const read = new SettingReader(levels, settings);
   const [zones, members, agents] = [read.number("zones"), read.number("members"), read.number("agents")];
   if (agents >= members) throw new SettingError("agents: each zone needs a member that is no Serf agent");
-  const table = report.table("levels", `${zones} zones of ${members} members: until the members know`, [
+  const table = report.table("levels", `${zones} zones of ${members} members: time until the members know`, [
     { key: "what", title: "" },
     { key: "reached", title: "members" },
     { key: "missing", title: "missing" },
-    { key: "halfS", title: "half, s", digits: 2 },
-    { key: "allS", title: "all, s", digits: 2 },
-    { key: "packets", title: "packets a member", digits: 1 },
+    { key: "halfS", title: "half know, s", digits: 2 },
+    { key: "allS", title: "all know, s", digits: 2 },
+    { key: "packets", title: "packets per member", digits: 1 },
     { key: "farKib", title: "between zones, KiB", digits: 0 },
   ]);
   const study = new Study(report.seed, read);

@@ -35,7 +35,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   const table = report.table("regions", `${count} regions of ${zones} zones with ${members} members`, [
     { key: "peers", title: "peers of a bridge" },
     { key: "restKib", title: "at rest, KiB/s between regions", digits: 2 },
-    { key: "eventKib", title: "an event, KiB between regions", digits: 1 },
+    { key: "eventKib", title: "per event, KiB between regions", digits: 1 },
     { key: "halfS", title: "half know, s", digits: 2 },
     { key: "allS", title: "all know, s", digits: 2 },
   ]);

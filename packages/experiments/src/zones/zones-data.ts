@@ -84,7 +84,7 @@ export function* measureData(
       { key: "data", title: "data" },
       { key: "peers", title: "peers" },
       { key: "restKib", title: "at rest, KiB/s", digits: 2 },
-      { key: "changeKib", title: "each change, KiB", digits: 1 },
+      { key: "changeKib", title: "per change, KiB", digits: 1 },
       { key: "allS", title: "all have it, s", digits: 2 },
       { key: "worstS", title: "worst, s", digits: 2 },
     ],
@@ -93,9 +93,9 @@ export function* measureData(
     { key: "peers", title: "peers" },
     { key: "restKib", title: "traffic, KiB/s", digits: 2 },
     { key: "readyS", title: "ready, s", digits: 0 },
-    { key: "readyOff", title: "mean off then, %", digits: 2 },
-    { key: "meanOff", title: "at the end, %", digits: 5 },
-    { key: "countOff", title: "count off, %", digits: 5 },
+    { key: "readyOff", title: "error of mean when ready, %", digits: 2 },
+    { key: "meanOff", title: "final error of mean, %", digits: 5 },
+    { key: "countOff", title: "final error of count, %", digits: 5 },
   ]);
   const runs = [false, true].flatMap((isTagged) => [...kinds, undefined].map((kind) => ({ isTagged, kind })));
   for (const [i, { isTagged, kind }] of runs.entries()) {

@@ -52,13 +52,13 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   const table = report.table("zones", `Traffic between zones, and times until all members know`, [
     { key: "peers", title: "peers" },
     { key: "restKib", title: "at rest, KiB/s", digits: 2 },
-    { key: "broadcastKib", title: "each broadcast, KiB", digits: 1 },
+    { key: "broadcastKib", title: "per broadcast, KiB", digits: 1 },
     { key: "halfMs", title: "half know, ms", digits: 0 },
     { key: "allMs", title: "all know, ms", digits: 0 },
     { key: "worstMs", title: "worst, ms", digits: 0 },
     { key: "missing", title: "not received" },
-    { key: "hostS", title: "failed host, s", digits: 1 },
-    { key: "zoneS", title: "failed zone, s", digits: 1 },
+    { key: "hostS", title: "host failure known, s", digits: 1 },
+    { key: "zoneS", title: "zone failure known, s", digits: 1 },
   ]);
   report.notes.push(
     `Broadcasts: ${read.number("broadcasts")} user events of ${payloadBytes} bytes, without the traffic at rest; median times.`,
