@@ -155,7 +155,7 @@ export const ROLLOUT_OPERATIONS = {
         }),
       },
       rpc: { command: "rollout-change" },
-      http: { route: "POST /v1/rollouts/{name}", summary: "Pauses, resumes, stops or takes back a roll-out." },
+      http: { route: "POST /v1/rollouts/{name}", summary: "Pauses, resumes, stops or rolls back a roll-out." },
       run: ({ node, signal }: Call, { name, change }) => node.rollouts[change](name, { signal }),
     }),
     key: operation({
