@@ -3,7 +3,7 @@
  * Channels beside the publish/subscribe of Redis or NATS: one publisher, and a process for each subscriber. The runs of the systems
  * alternate. Needs `npm run build`, and the servers on the PATH.
  *
- *   node bench/channels.mjs [--with redis,nats] [--subscribers 2] [--encrypt] [--runs 5] [--ms 600] [--only TEXT]
+ *   node bench/channels.mjs [--with redis,nats] [--subscribers 2] [--encrypt] [--runs 5] [--ms 800] [--only TEXT]
  *
  * The clients of the servers write each command at once, as ioredis does by default, and await the server's answer. `--encrypt` applies
  * only to channels. A rate counts the time until the last subscriber has the last message.
@@ -22,7 +22,7 @@ const { values } = parseArgs({
     subscribers: { type: "string", default: "2" },
     encrypt: { type: "boolean", default: false },
     runs: { type: "string", default: "5" },
-    ms: { type: "string", default: "600" },
+    ms: { type: "string", default: "800" },
     only: { type: "string", default: "" },
     child: { type: "string" },
   },
@@ -190,9 +190,11 @@ async function publisher() {
     "100 B at rest: median latency, µs": latency(100),
     "10 kB at rest: median latency, µs": latency(10_000),
   }).filter(([title]) => title.includes(values.only));
-  // Lets the compiler finish, which takes many turns of the event loop.
-  for (const publish of Object.values(systems))
-    for (let i = 0; i < 2400; i += Number(values.ms)) await rate(100, 1)(publish);
+  // Lets the compiler finish, which takes tens of thousands of turns of the event loop.
+  for (const publish of Object.values(systems)) {
+    for (const measure of [rate(10_000, 256), rate(100, 256)]) await measure(publish);
+    for (let i = 0; i < 7000; i += Number(values.ms)) await rate(100, 1)(publish);
+  }
   console.log(`| | channel |${peers.map((kind) => ` ${kind} | ratio |`).join("")}`);
   console.log(`| --- | ---: |${" ---: | ---: |".repeat(peers.length)}`);
   for (const [title, measure] of measures) {

@@ -12,6 +12,9 @@ export const parts = {
   codec: "bench/run.mjs codec",
 
   channels: "bench/channels.mjs",
+  "channels-nats": "bench/channels.mjs --with nats --runs 3 --ms 400",
+  "channels-ten": "bench/channels.mjs --subscribers 10 --runs 3 --ms 400",
+  "channels-encrypted": "bench/channels.mjs --encrypt --runs 3 --ms 400",
   "socket-io": "bench/socket-io.mjs",
   "rate-limit": "bench/rate-limit.mjs",
   "rate-limit-memory": "--expose-gc bench/rate-limit.mjs --memory",

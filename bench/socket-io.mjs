@@ -98,8 +98,12 @@ async function startServers(kind, address) {
     });
   const fetch = () => next().emitWithAck("fetch");
   for (const _ of clients) while ((await fetch()) < clients.length);
-  // The compiler needs several thousand calls to optimise the servers.
-  const warmUp = async () => [await load(() => say(1), 3, 5000), await load(fetch, 3, 1500)];
+  // The compiler needs tens of thousands of calls to optimise the servers.
+  const warmUp = async () => [
+    await load(fetch, 3, 2000),
+    await load(() => say(BURST), 6, 1000),
+    await load(() => say(1), 3, 15_000),
+  ];
   const ms = Number(values.ms);
   const measure = async () => ({
     us: (await load(() => say(1), 1, ms)).us,

@@ -7,6 +7,7 @@ import { ConnectionTable, connectionLimits } from "@hearsay/mesh/connection-tabl
 import { maxFrameBytes } from "@hearsay/mesh/connections/contract";
 import { Sealer } from "@hearsay/mesh/envelope";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { Extensions } from "@hearsay/mesh/extensions";
 import { nodeCipher, randomNonces } from "@hearsay/node/keys/cipher";
 import { Driver } from "@hearsay/node/network/driver";
 import { openSockets } from "@hearsay/node/network/sockets";
@@ -112,4 +113,30 @@ test("a peer that never reads fills one bounded queue", async () => {
   expect(table.counters.queuedBytes).toBeLessThanOrEqual(connectionLimits.peerQueueBytes);
   // The rest is in the buffers of the system.
   expect(table.counters.bytesSent).toBeLessThan(64_000_000);
+});
+
+test("a packet and a deadline that a frame causes are served while further frames arrive", async () => {
+  const { a, b } = await pair();
+  let [dueAt, isDue] = [Number.POSITIVE_INFINITY, false];
+  const before = a.machine.scope.traffic.packetsReceived;
+  const timer = {
+    nextDeadline: () => dueAt,
+    handleTimeout(now: number) {
+      if (now >= dueAt) [dueAt, isDue] = [Number.POSITIVE_INFINITY, true];
+    },
+  };
+  (b.machine.scope as Extensions).list.add(timer);
+  const isServed = () => isDue && a.machine.scope.traffic.packetsReceived > before;
+  let count = 0;
+  // Each frame is answered with the next one.
+  a.recorder.onFrame = () => (isServed() || sendFrame(a.machine.scope, "b", 0)) !== undefined;
+  b.recorder.onFrame = (_, __, now) => {
+    if (++count === 500) {
+      dueAt = now + 1;
+      b.machine.scope.send("a", Uint8Array.of(0xfe));
+    }
+    return sendFrame(b.machine.scope, "a", 0) !== undefined;
+  };
+  a.send("b", 0);
+  await expect.poll(isServed).toBe(true);
 });

@@ -8,7 +8,7 @@ import { type Runtime, Session } from "node:inspector";
 export const limitedTables = new Set([
   "AnswerableQueries.#waiting",
   // At most `maxMarks` (32) for each of `maxClosed` channels.
-  "ChannelsExtension.#closed[].marks",
+  "ClosedChannels.#places[].marks",
   "Checks.#checks",
   "Checks.#names",
   "EvidenceLog.#byName",

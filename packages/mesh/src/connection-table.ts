@@ -60,6 +60,7 @@ class Pair {
   /** When the peer counts as silent, and whether it has had a last second since. */
   silentAt = never;
   isOverdue = false;
+  isWriter = false;
 
   constructor(name: string, now: number) {
     this.name = name;
@@ -69,6 +70,7 @@ class Pair {
 
 export interface TableHost extends ZoneScope {
   readonly streams: ZoneStreams;
+  readonly list: { readonly framers: readonly Extension[] };
   readonly revision: number;
   randomBytes(length: number): Uint8Array;
   /** Passes a frame to its extension. False if it is malformed. */
@@ -77,13 +79,13 @@ export interface TableHost extends ZoneScope {
 
 export class ConnectionTable implements Connections, ConnectionMachine, Extension {
   readonly counters = { opened: 0, lost: 0, bytesSent: 0, bytesReceived: 0, queuedBytes: 0 };
-  hasOutput = false;
   readonly #scope: TableHost;
   readonly #linkHost: LinkHost;
   readonly #pairs = new Map<string, Pair>();
   readonly #links = new Map<number, Link>();
   /** The pairs that may have something to write. */
-  #writers = new Set<Pair>();
+  #writers: Pair[] = [];
+  #wantsTurn = false;
   #dials = 0;
   #incomingBytes = 0;
   #wakeAt = never;
@@ -128,7 +130,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   }
 
   requestTurn(): void {
-    this.hasOutput = true;
+    this.#wantsTurn = true;
   }
 
   send(to: string, parts: readonly Uint8Array[]): Frame | undefined {
@@ -197,12 +199,16 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
 
   // For the driver
 
+  get hasOutput(): boolean {
+    return this.#wantsTurn || this.#writers.length > 0;
+  }
+
   write(out: ConnectionOutput, now: number): void {
     this.#scope.run(now, () => {
-      this.hasOutput = false;
-      if (this.#scope.isRunning) for (const extension of this.#scope.extensions) extension.onTurn?.(now);
+      this.#wantsTurn = false;
+      if (this.#scope.isRunning) for (const extension of this.#scope.list.framers) extension.onTurn?.(now);
       const writers = this.#writers;
-      this.#writers = new Set();
+      this.#writers = [];
       for (const pair of writers) this.#write(pair, out, now);
     });
   }
@@ -332,12 +338,13 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   // Writing
 
   #wantWrite(pair: Pair): void {
-    this.#writers.add(pair);
-    this.hasOutput = true;
+    if (!pair.isWriter) this.#writers.push(pair);
+    pair.isWriter = true;
   }
 
   #write(pair: Pair, out: ConnectionOutput, now: number): void {
     const { link, queue } = pair;
+    pair.isWriter = false;
     if (link === undefined || link.isFull) return;
     const before = queue.bytes;
     for (let count = 0; count < batchesPerTurn && !link.isFull; count++) {
@@ -349,6 +356,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       this.counters.bytesSent += length;
       pair.answerAt = never;
       if (end > 0 && pair.silentAt === never) this.#expectAnswer(pair, now);
+      if (queue.bytes === 0) break;
     }
     this.counters.queuedBytes -= before - queue.bytes;
     if (link.isDone) this.#finish(pair);

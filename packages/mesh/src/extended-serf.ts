@@ -64,6 +64,8 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   /** Undefined if this member does not learn its zone. */
   #zoneFinder: ZoneFinder | undefined;
   #hasLeft = false;
+  /** Whether `pollTransmit` has not run since the last drain. */
+  #isDrained = false;
 
   /** Throws the errors of `Serf` and of the extensions. */
   constructor({ seenPeers, wallOffsetMs = 0, ...options }: MeshOptions, extensions: readonly ExtensionFactory[] = []) {
@@ -288,10 +290,15 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   // Output
 
   pollTransmit(out: Transmit): boolean {
-    if (this.serf.pollTransmit(out)) return true;
+    if (this.serf.pollTransmit(out)) {
+      this.#isDrained = false;
+      return true;
+    }
     // Building packets may finish broadcasts that a caller waits for.
-    this.#drain();
-    return this.serf.pollTransmit(out);
+    const isQuiet = this.#isDrained && !this.#readSerf();
+    if (!isQuiet) this.#drain();
+    this.#isDrained = false;
+    return !isQuiet && this.serf.pollTransmit(out);
   }
 
   pollStream(): StreamRequest | undefined {
@@ -354,13 +361,18 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     // An extension may have sent waiting user events, which this node receives, too.
     this.#readSerf();
     if (!this.#hasLeft) scope.flush();
+    this.#isDrained = true;
   }
 
-  #readSerf(): void {
-    for (let event = this.serf.pollEvent(); event; event = this.serf.pollEvent()) {
+  /** Returns whether Serf had events. */
+  #readSerf(): boolean {
+    let event = this.serf.pollEvent();
+    if (!event) return false;
+    for (; event; event = this.serf.pollEvent()) {
       if (event.type !== "extension-message") this.#onSerfEvent(event);
       else if (!this.#hasLeft) this.#scope.handleMessage(event.payload, event.from, this.#scope.now);
     }
+    return true;
   }
 
   #onSerfEvent(event: SerfEvent): void {

@@ -14,6 +14,8 @@ export class ExtensionList {
   readonly #timers: Extension[] = [];
   readonly #reviewers: Extension[] = [];
   readonly #senders: Extension[] = [];
+  /** The extensions that use connections. */
+  readonly framers: Extension[] = [];
 
   add<T extends Extension>(extension: T): T {
     this.all.push(extension);
@@ -22,6 +24,7 @@ export class ExtensionList {
     if (extension.nextDeadline) this.#timers.push(extension);
     if (extension.review) this.#reviewers.push(extension);
     if (extension.pollPacket) this.#senders.push(extension);
+    if (extension.frameTypes) this.framers.push(extension);
     return extension;
   }
 
@@ -45,7 +48,8 @@ export class ExtensionList {
 
   /** The extension for a message with this first byte. */
   receiver(by: "types" | "streamTypes" | "frameTypes", type: number | undefined): Extension | undefined {
-    for (const extension of this.all) if (extension[by]?.includes(type!)) return extension;
+    for (const extension of by === "frameTypes" ? this.framers : this.all)
+      if (extension[by]?.includes(type!)) return extension;
     return undefined;
   }
 

@@ -59,7 +59,7 @@ export interface Extension {
   onFrame?(from: CapablePeer, body: Uint8Array, now: number): boolean;
   /** Frames to and from this peer may have been lost, and the queued ones are dropped. Later frames use a new connection. */
   onDisconnect?(name: string, cause: Disconnection, now: number): void;
-  /** Called before the frames of a turn are written, and when a full connection takes bytes again: the time to build frames. */
+  /** With `frameTypes`: called before the frames of a turn are written, and when a full connection takes bytes again: the time to build frames. */
   onTurn?(now: number): void;
   /** Whether the connection to this peer must stay open although it is idle. */
   usesConnection?(name: string): boolean;

@@ -45,6 +45,8 @@ export interface DampableEvent {
 export type MeshEvent =
   | Exclude<SerfEvent, { readonly type: SerfMemberEventType }>
   | DampableEvent
+  /** Events that an extension passes to its service directly: the way through a node costs as much as the rest of a short message. */
+  | { readonly type: "direct"; deliver(): void }
   /** The damping of a member has ended, and it is known. If it is alive, the application gets a `member-join`. */
   | { readonly type: "member-released"; readonly member: SerfMember }
   /** A member has announced that its process stops without leaving the pool. */

@@ -349,7 +349,7 @@ export class LocalPort implements NodePort {
   }
 
   #drained(scope: Scope): void {
-    for (const service of this.#services.inScope[scope]) service.drained?.();
+    for (const service of this.#services.draining[scope]) service.drained!();
     this.#listener.onDrained?.();
   }
 

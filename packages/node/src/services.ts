@@ -12,6 +12,8 @@ export class Services {
   /** In the order of the list of features. */
   readonly all: Service[] = [];
   readonly inScope: Readonly<Record<Scope, Service[]>> = { zone: [], region: [], all: [] };
+  /** The services that have the method `drained`, which runs on every input. */
+  readonly draining: Readonly<Record<Scope, Service[]>> = { zone: [], region: [], all: [] };
   /** Undefined: the node knows no other zones. */
   otherZones: Service["otherZones"];
   readonly #byName = new Map<string, Service>();
@@ -31,6 +33,7 @@ export class Services {
         if (!opened) continue;
         this.all.push(opened);
         this.inScope[kind].push(opened);
+        if (opened.drained) this.draining[kind].push(opened);
         this.#byName.set(`${feature.name} ${kind}`, opened);
         this.otherZones ??= opened.otherZones;
       }

@@ -319,6 +319,9 @@ export class Engine<E extends { readonly type: string }> {
   readonly #onEvent = (event: E): void => {
     const common = event as unknown as MeshEvent | SwimEvent;
     switch (common.type) {
+      case "direct":
+        common.deliver();
+        return;
       case "join-result": {
         const waiter = this.#joins.get(common.id);
         this.#joins.delete(common.id);

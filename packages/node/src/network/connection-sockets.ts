@@ -15,10 +15,11 @@ export interface ConnectionHandler {
 
 /** The buffer for batches, shared by all nodes of the thread. A socket that cannot pass a batch to the system at once keeps it. */
 let spare: Buffer | undefined;
+const noBytes = Buffer.alloc(0);
 
 export class ConnectionSockets implements ConnectionOutput {
   readonly #handler: ConnectionHandler;
-  readonly #sockets = new Map<number, { readonly socket: Socket; readonly onWritten: () => void; isFull: boolean }>();
+  readonly #sockets = new Map<number, Socket>();
 
   constructor(handler: ConnectionHandler) {
     this.#handler = handler;
@@ -26,13 +27,7 @@ export class ConnectionSockets implements ConnectionOutput {
 
   /** Takes over an open socket without listeners. */
   add(id: number, socket: Socket): void {
-    const onWritten = () => {
-      if (!entry.isFull || socket.writableLength > 0) return;
-      entry.isFull = false;
-      this.#handler.drain(id);
-    };
-    const entry = { socket, onWritten, isFull: false };
-    this.#sockets.set(id, entry);
+    this.#sockets.set(id, socket);
     socket.on("data", (bytes: Buffer) => this.#handler.bytes(id, bytes));
     socket.on("end", () => socket.destroy());
     // The event "close" follows.
@@ -49,17 +44,19 @@ export class ConnectionSockets implements ConnectionOutput {
   }
 
   write(id: number, length: number): boolean {
-    const entry = this.#sockets.get(id);
-    if (entry === undefined || entry.socket.destroyed) return false;
-    entry.socket.write(spare!.subarray(0, length), entry.onWritten);
-    entry.isFull = entry.socket.writableLength > 0;
-    if (entry.isFull) spare = undefined;
-    return !entry.isFull;
+    const socket = this.#sockets.get(id);
+    if (socket === undefined || socket.destroyed) return false;
+    socket.write(spare!.subarray(0, length));
+    if (socket.writableLength === 0) return true;
+    spare = undefined;
+    // A callback for each write would cost a tick.
+    socket.write(noBytes, (error) => error || socket.destroyed || this.#handler.drain(id));
+    return false;
   }
 
   /** Closes a socket without a report. */
   close(id: number): void {
-    this.#sockets.get(id)?.socket.destroy();
+    this.#sockets.get(id)?.destroy();
     this.#sockets.delete(id);
   }
 

@@ -80,6 +80,13 @@ export interface StreamFailureDetail {
   readonly detail: string | undefined;
 }
 
+/**
+ * Polling the machine for packets, streams and its next deadline costs as much as a short frame. While connections are read or written at
+ * intervals under `RAPID_MS`, their effects on these outputs therefore wait for a timer of at most `HOLD_MS`. Frames never wait for it.
+ */
+const RAPID_MS = 1;
+const HOLD_MS = 5;
+
 export class Driver<E> implements SendFailureSink {
   readonly machine: Machine<E>;
   readonly counters: DriverCounters = {
@@ -113,6 +120,9 @@ export class Driver<E> implements SendFailureSink {
   });
   /** Set while the frames of this turn of the event loop wait for its end. */
   #turn: NodeJS.Immediate | undefined;
+  /** When the connections were last read or written, and until when the timer is left as it is: ms. */
+  #connectedAt = 0;
+  #timerHeldUntil = 0;
   /** Peers of the streams that this node opened, by id, until the streams end. */
   readonly #dialled = new Map<number, Endpoint>();
   /** Whether a function of the machine is running. Each drain or failure resets it. */
@@ -219,13 +229,7 @@ export class Driver<E> implements SendFailureSink {
   sendFailed(to: Endpoint, error: Error): void {
     if (this.#closed) return;
     this.counters.sendFailures++;
-    this.#busy = true;
-    try {
-      this.machine.handleSendFailure(to, this.now(), systemWords(systemCode(error) ?? error.message));
-      this.#drain();
-    } catch (error) {
-      this.#fail(error);
-    }
+    this.#input((now) => this.machine.handleSendFailure(to, now, systemWords(systemCode(error) ?? error.message)));
   }
 
   /** @param planned whether peers that watch this process are informed */
@@ -293,6 +297,7 @@ export class Driver<E> implements SendFailureSink {
 
   readonly #onTimer = (now: number): void => {
     if (this.#closed) return;
+    this.#timerHeldUntil = 0;
     this.#busy = true;
     try {
       this.machine.handleTimeout(now);
@@ -306,94 +311,54 @@ export class Driver<E> implements SendFailureSink {
     this.#options.onSocketError?.(error);
   };
 
-  readonly #accepts = (from: Endpoint): boolean => {
-    if (!this.machine.acceptsStream) return true;
-    if (this.#closed) return false;
-    let accepts = false;
-    this.#busy = true;
-    try {
-      accepts = this.machine.acceptsStream(from, this.now());
-      this.#drain();
-    } catch (error) {
-      this.#fail(error);
-    }
-    return accepts;
-  };
+  readonly #accepts = (from: Endpoint): boolean =>
+    !this.machine.acceptsStream || (this.#input((now) => this.machine.acceptsStream!(from, now)) ?? false);
 
   readonly #onRequest = (from: Endpoint, message: StreamMessage): StreamReply => {
     if (this.#closed) return noReply;
     this.#scheduler.inputs++;
     this.counters.streamsReceived++;
-    this.source = from;
-    let reply = noReply;
-    this.#busy = true;
-    try {
-      reply = this.machine.handleStreamRequest(from, message, this.now());
-      this.#drain();
-    } catch (error) {
-      this.#fail(error);
-    }
-    this.source = undefined;
-    return reply;
+    return this.#input((now) => this.machine.handleStreamRequest(from, message, now), from) ?? noReply;
   };
 
-  readonly #onRequestError = (from: Endpoint, reason: DropReason): StreamReply => {
-    if (this.#closed) return noReply;
-    this.source = from;
-    let reply = noReply;
-    this.#busy = true;
-    try {
-      reply = this.machine.handleStreamRequestError(from, reason, this.now());
-      this.#drain();
-    } catch (error) {
-      this.#fail(error);
-    }
-    this.source = undefined;
-    return reply;
-  };
+  readonly #onRequestError = (from: Endpoint, reason: DropReason): StreamReply =>
+    this.#input((now) => this.machine.handleStreamRequestError(from, reason, now), from) ?? noReply;
 
-  readonly #onPayload = (id: number): Uint8Array | undefined => {
-    if (this.#closed) return undefined;
-    this.#busy = true;
-    try {
-      const bytes = this.machine.streamPayload(id, this.now());
-      this.#drain();
-      return bytes;
-    } catch (error) {
-      this.#fail(error);
-      return undefined;
-    }
-  };
+  readonly #onPayload = (id: number): Uint8Array | undefined =>
+    this.#input((now) => this.machine.streamPayload(id, now));
 
   readonly #onReply = (id: number, message: StreamMessage): void => {
-    if (this.#closed) return;
     this.#scheduler.inputs++;
-    this.source = this.#dialled.get(id);
+    const from = this.#dialled.get(id);
     this.#dialled.delete(id);
-    this.#busy = true;
-    try {
-      this.machine.handleStreamReply(id, message, this.now());
-      this.#drain();
-    } catch (error) {
-      this.#fail(error);
-    }
-    this.source = undefined;
+    this.#input((now) => this.machine.handleStreamReply(id, message, now), from);
   };
 
   readonly #onEnd = (id: number, reason: StreamFailure | undefined, detail: string | undefined): void => {
     const to = this.#dialled.get(id);
     this.#dialled.delete(id);
-    if (this.#closed || !to) return;
+    if (!to) return;
     this.streamFailure = { to, reason, detail };
+    this.#input((now) => this.machine.handleStreamEnd(id, reason, now));
+    this.streamFailure = undefined;
+  };
+
+  /** Passes a rare input to the machine, and drains it. Undefined: the driver is closed, or the machine has thrown. */
+  #input<T>(call: (now: number) => T, source = this.source): T | undefined {
+    if (this.#closed) return undefined;
+    const outer = this.source;
+    this.source = source;
     this.#busy = true;
+    let result: T | undefined;
     try {
-      this.machine.handleStreamEnd(id, reason, this.now());
+      result = call(this.now());
       this.#drain();
     } catch (error) {
       this.#fail(error);
     }
-    this.streamFailure = undefined;
-  };
+    this.source = outer;
+    return result;
+  }
 
   readonly #onTurn = (): void => {
     this.#turn = undefined;
@@ -404,8 +369,14 @@ export class Driver<E> implements SendFailureSink {
     if (this.#closed) return;
     this.#busy = true;
     try {
-      call(this.machine.connections!, this.now());
-      this.#drain();
+      const now = this.now();
+      call(this.machine.connections!, now);
+      if (now - this.#connectedAt < RAPID_MS && this.#timerHeldUntil === 0) {
+        this.#timerHeldUntil = Math.min(this.machine.nextDeadline(), now + HOLD_MS);
+        this.#timer.set(this.#timerHeldUntil);
+      }
+      this.#connectedAt = now;
+      this.#drain(now < this.#timerHeldUntil);
     } catch (error) {
       this.#fail(error);
     }
@@ -419,7 +390,8 @@ export class Driver<E> implements SendFailureSink {
     this.#options.onFailure(error);
   }
 
-  #drain(): void {
+  /** @param isHeld whether packets, streams and the next deadline wait for the timer, see `HOLD_MS` */
+  #drain(isHeld = false): void {
     this.#busy = false;
     // An event listener has called the machine: the outer call of `#drain` then repeats its loop.
     if (this.#draining) {
@@ -431,32 +403,30 @@ export class Driver<E> implements SendFailureSink {
     const { onEvent } = this.#options;
     try {
       do {
+        const sends = !isHeld || this.#drainAgain;
         this.#drainAgain = false;
-        this.#busy = true;
-        this.#transmitAll();
-        for (let request: StreamRequest | undefined; (request = machine.pollStream()); ) this.#dial(request);
-        for (let id: number | undefined; (id = machine.pollStreamClose?.()) !== undefined; ) this.#closeWatch(id);
-        for (let answer: StreamAnswer | undefined; (answer = machine.pollStreamAnswer?.()); )
-          this.inbound.answer(answer);
+        if (sends) this.#sendAll();
         if (machine.connections?.hasOutput && !this.#closed) this.#turn ??= setImmediate(this.#onTurn);
-        this.#busy = false;
         for (let event: E | undefined; !this.#closed && (event = machine.pollEvent()) !== undefined; ) onEvent(event);
         if (!this.#drainAgain) this.#options.onDrained?.();
       } while (this.#drainAgain && !this.#closed);
     } finally {
       this.#draining = false;
     }
-    if (!this.#closed) this.#setTimer();
+    // The end of the turn sets the timer.
+    if (!this.#closed && !this.#turn && !isHeld) this.#setTimer();
   }
 
   #setTimer(): void {
     const { machine } = this;
     const deadline = machine.nextDeadline();
+    this.#timerHeldUntil = 0;
     this.#timer.set(deadline, machine.latestDeadline(), machine.latestDeadlineAlone?.() ?? deadline);
   }
 
-  #transmitAll(): void {
+  #sendAll(): void {
     const { machine, counters } = this;
+    this.#busy = true;
     const pool = this.#pool;
     const { udp, family } = this.#sockets;
     pool.reserve(machine.codec.maxPacketBytes);
@@ -468,6 +438,10 @@ export class Driver<E> implements SendFailureSink {
         counters.sendFailures++;
       }
     }
+    for (let request: StreamRequest | undefined; (request = machine.pollStream()); ) this.#dial(request);
+    for (let id: number | undefined; (id = machine.pollStreamClose?.()) !== undefined; ) this.#closeWatch(id);
+    for (let answer: StreamAnswer | undefined; (answer = machine.pollStreamAnswer?.()); ) this.inbound.answer(answer);
+    this.#busy = false;
   }
 
   #dial(request: StreamRequest): void {

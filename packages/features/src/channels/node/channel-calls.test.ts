@@ -20,6 +20,7 @@ function setUp() {
     subscribe() {},
     unsubscribe() {},
     askListeners() {},
+    inBatch: (calls: () => void) => calls(),
     withdraw() {},
   };
   const commands = { closed: false, requireOpen() {} };

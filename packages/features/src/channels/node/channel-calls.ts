@@ -10,7 +10,6 @@ import type { Service } from "@hearsay/node/feature";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { ChannelEvent, Channels } from "../protocol/channels.ts";
-import type { ChannelEvents } from "../protocol/extension.ts";
 import { publishLimitMs } from "../protocol/publications.ts";
 import { channelRefusal } from "../protocol/types.ts";
 import { BEGIN, type SavedPosition } from "./channel-api.ts";
@@ -18,7 +17,10 @@ import type { ChannelPort, LogEntry } from "./channel-port.ts";
 import type { PublishWatch } from "./publish-watch.ts";
 
 /** The functions of the protocol machine that this file uses. */
-export type ChannelMachine = Pick<Channels, "publish" | "subscribe" | "unsubscribe" | "askListeners" | "withdraw">;
+export type ChannelMachine = Pick<
+  Channels,
+  "publish" | "inBatch" | "subscribe" | "unsubscribe" | "askListeners" | "withdraw"
+>;
 
 export interface ChannelCallsOptions {
   readonly commands: Pick<CommandRunner, "closed" | "requireOpen">;
@@ -138,11 +140,8 @@ export class ChannelCalls implements ChannelPort, Service {
     return asking.finally(end);
   }
 
-  onEvent(event: ChannelEvent | ChannelEvents): void {
+  onEvent(event: ChannelEvent): void {
     switch (event.type) {
-      case "channel-events":
-        for (const one of event.events) this.onEvent(one);
-        break;
       case "channel-message":
       case "channel-forgotten":
         this.#options.listener(event);
@@ -180,9 +179,11 @@ export class ChannelCalls implements ChannelPort, Service {
     if (this.#spacious.length === 0 || this.#options.commands.closed) return;
     const channels = this.#spacious;
     this.#spacious = [];
-    this.#options.run((machine, now) => {
-      for (const channel of channels) this.#takeWaiting(channel, (call) => this.#send(call, machine, now));
-    });
+    this.#options.run((machine, now) =>
+      machine.inBatch(() => {
+        for (const channel of channels) this.#takeWaiting(channel, (call) => this.#send(call, machine, now));
+      }),
+    );
   }
 
   async handOver(): Promise<void> {
@@ -216,16 +217,18 @@ export class ChannelCalls implements ChannelPort, Service {
     if (batch.length === 0 || this.#options.commands.closed) return;
     this.#batch = [];
     try {
-      this.#options.run((machine, now) => {
-        for (const call of batch) {
-          // Later messages must not overtake those that wait.
-          const waiting = this.#waitingCount > 0 ? this.#waiting.get(call.channel) : undefined;
-          if (!waiting && this.#send(call, machine, now)) continue;
-          call.since = now;
-          this.#waitingCount++;
-          (waiting ?? this.#waiting.set(call.channel, new Fifo()).get(call.channel)!).push(call);
-        }
-      });
+      this.#options.run((machine, now) =>
+        machine.inBatch(() => {
+          for (const call of batch) {
+            // Later messages must not overtake those that wait.
+            const waiting = this.#waitingCount > 0 ? this.#waiting.get(call.channel) : undefined;
+            if (!waiting && this.#send(call, machine, now)) continue;
+            call.since = now;
+            this.#waitingCount++;
+            (waiting ?? this.#waiting.set(call.channel, new Fifo()).get(call.channel)!).push(call);
+          }
+        }),
+      );
     } catch (error) {
       for (const { reject } of batch) reject(withCode(error));
     }

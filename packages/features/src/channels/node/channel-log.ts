@@ -12,9 +12,6 @@ import type { LogEntry } from "./channel-port.ts";
 const MAX_MESSAGES = 16_384;
 const MAX_BYTES = 32 * 1024 * 1024;
 
-/** Number of dropped messages after which their places in the array are removed. */
-const TRIM_AFTER = 1024;
-
 /** A subscription's place among the messages of one sender. */
 interface Place {
   readonly generation: number;
@@ -84,7 +81,7 @@ export class ChannelLog {
   #drop(): void {
     this.#bytes -= bytesOf(this.at(this.#start)!);
     this.#messages[this.#start++ - this.#offset] = undefined;
-    if (this.#start - this.#offset < TRIM_AFTER && this.#start < this.end) return;
+    if (2 * (this.#start - this.#offset) < this.#messages.length) return;
     this.#messages = this.#messages.slice(this.#start - this.#offset);
     this.#offset = this.#start;
   }

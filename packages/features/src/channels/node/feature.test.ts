@@ -8,7 +8,8 @@ import { channelsFeature } from "./feature.ts";
 function setUp(changes: object = {}) {
   const log: string[] = [];
   const [zone, all] = (["zone", "all"] as const).map((scope) => {
-    const stand = fakeHost({ publish: (channel: string) => log.push(`${scope} ${channel}`) }, scope);
+    const publish = (channel: string) => log.push(`${scope} ${channel}`);
+    const stand = fakeHost({ publish, inBatch: (calls: () => void) => calls() }, scope);
     return { ...stand, calls: channelsFeature.open!(stand.host, undefined)! };
   });
   const settings = { ...zone!.host.settings, place: { zone: "eu-1", region: "eu" }, ...changes };

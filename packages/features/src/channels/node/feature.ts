@@ -23,11 +23,11 @@ export const channelsFeature: Feature<ChannelCalls | undefined, ChannelPort> = {
   name: "channels",
   wideScopes: ["all"],
   extensions: ({ isExtended, channels }: NodeSettings & WithChannels) =>
-    isExtended ? [channelsExtension(channels, true)] : [],
+    isExtended ? [channelsExtension(channels)] : [],
   open({ settings, commands, scope, platform, logger, post }) {
     if (!settings.isExtended) return undefined;
     const { time } = platform.scheduler;
-    return new ChannelCalls({
+    const calls = new ChannelCalls({
       ...{ commands, time, logger },
       find: () => scope.find(ChannelsExtension),
       run: (command) => scope.run(ChannelsExtension, command),
@@ -35,6 +35,8 @@ export const channelsFeature: Feature<ChannelCalls | undefined, ChannelPort> = {
       listener: (message) => post(message, message.type === "channel-message" ? message.value.length : 0),
       watch: scope.kind === "zone" ? undefined : new PublishWatch(time, logger),
     });
+    if (scope.kind === "zone") scope.find(ChannelsExtension)!.listener = calls;
+    return calls;
   },
   api: channelApi,
 };

@@ -146,11 +146,19 @@ export class Channel {
    */
   publish(id: number, value: Uint8Array, wait: Wait, now: number): boolean {
     if (this.#context.others) this.#checkRefusal(now);
-    if (!this.publications.add(id, value, wait, this.packets.maxRecordBytes, now)) return false;
+    return this.publications.add(id, value, wait, this.packets.maxRecordBytes, now);
+  }
+
+  /** Whether published messages wait for subscribers of this zone. */
+  get isStreaming(): boolean {
+    return !this.#context.others && this.subscribers.living.length > 0;
+  }
+
+  /** To be called after one or more calls of `publish`. */
+  afterPublish(now: number): void {
     this.subscription.deliver(this.#context.name, now);
     this.#evictLater(now);
-    if (this.#context.others || this.subscribers.living.length === 0) this.settle(now);
-    return true;
+    if (!this.isStreaming) this.settle(now);
   }
 
   /**

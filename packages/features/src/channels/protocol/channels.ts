@@ -7,6 +7,7 @@ import { utf8Length } from "@hearsay/wire";
 import { Budget } from "./budget.ts";
 import { Carrier } from "./carrier.ts";
 import { Channel } from "./channel.ts";
+import { ClosedChannels } from "./closed-channels.ts";
 import { Directory } from "./directory.ts";
 import { eventSink } from "./event-sink.ts";
 import {
@@ -16,7 +17,6 @@ import {
   cleanMs,
   maxAsking,
   maxChannels,
-  maxClosed,
   maxDue,
   newBridgeMs,
   spaceMs,
@@ -28,7 +28,6 @@ import {
   generationLimit,
   highestGenerationIn,
   maxChannelNameBytes,
-  type Position,
 } from "./messages.ts";
 import { maxSubscriptions } from "./own-list.ts";
 import {
@@ -38,7 +37,6 @@ import {
   type ChannelPosition,
   type ChannelSettings,
   channelDefaults,
-  type OwnPlace,
   zoneIn,
 } from "./types.ts";
 
@@ -52,8 +50,7 @@ export class Channels {
   readonly stats = { malformed: 0, unsent: 0, full: 0 };
   readonly settings: ChannelSettings;
   readonly #all = new Map<string, Channel>();
-  /** Closed channels in which this node has published. Subscribers would take messages with numbers from 1 for old ones. */
-  readonly #closed = new Map<string, OwnPlace>();
+  readonly #closed: ClosedChannels;
   /** In one zone: open channels without subscribers, the least recently used first. */
   readonly #unheard = new Set<Channel>();
   /** Channels whose messages are sent at the end of the turn. */
@@ -69,8 +66,11 @@ export class Channels {
   #context: Omit<ChannelContext, "generation"> | undefined;
   /** Cache of the living members that the directory covers, and of the others. */
   #living: { readonly listed: string[]; readonly greeted: string[] } | undefined;
-  #generation: number;
   readonly #events = new Fifo<ChannelEvent>();
+  /** The channel of the latest calls of `publish` in a batch, and the bytes of their messages. */
+  #run: Channel | undefined;
+  #runBytes = 0;
+  #isInBatch = false;
   #now = 0;
   #lastId = 0;
   #isBridge = false;
@@ -94,7 +94,7 @@ export class Channels {
   ) {
     this.#peers = peers;
     this.#rng = rng;
-    this.#generation = generation;
+    this.#closed = new ClosedChannels(peers.name, generation);
     this.settings = { ...channelDefaults, ...settings };
     this.#carrier = new Carrier(maxBytes, peers.connections, this.stats);
     this.#budget = new Budget(this.settings.maxTotalBytes);
@@ -113,15 +113,38 @@ export class Channels {
       throw new RangeError(`channel: a message has ${value.length} bytes, where at most ${this.settings.maxBytes} may`);
     }
     const id = ++this.#lastId;
-    const channel = this.#open(name);
+    if (this.#run?.name !== name) this.#endRun();
+    const channel = this.#run ?? this.#open(name);
     const isPublished = channel.publish(id, value, { receivers, at: since }, now);
+    this.#run = channel;
+    this.#runBytes += value.length;
+    if (!this.#isInBatch || !isPublished || !channel.isStreaming) this.#endRun();
+    return isPublished ? id : undefined;
+  }
+
+  /** Calls of `publish` for one channel within `calls` share the work that follows each of them. */
+  inBatch(calls: () => void): void {
+    this.#isInBatch = true;
+    try {
+      calls();
+    } finally {
+      this.#isInBatch = false;
+      this.#endRun();
+    }
+  }
+
+  #endRun(): void {
+    const channel = this.#run;
+    if (!channel) return;
+    channel.afterPublish(this.#now);
     if (this.#peers.connections) {
       if (this.#unsent.size === 0) this.#peers.connections().requestTurn();
       this.#unsent.add(channel);
     }
-    this.#budget.onChange(channel, value.length, now);
+    this.#budget.onChange(channel, this.#runBytes, this.#now);
+    this.#run = undefined;
+    this.#runBytes = 0;
     this.#review(channel);
-    return isPublished ? id : undefined;
   }
 
   /**
@@ -267,20 +290,8 @@ export class Channels {
       if (message.type === "data" || message.type === "positions") this.#budget.onChange(channel, bytes.length, now);
       this.#review(channel);
     } else if (message.type === "hello" || message.type === "data" || (message.type === "positions" && message.reply)) {
-      // This node does not use the channel, and answers that.
-      const greeting = message.type === "hello";
-      this.#carrier.send(from, {
-        ...{
-          type: "positions",
-          channel: message.channel,
-          subscribed: false,
-          reply: false,
-          more: false,
-          range: undefined,
-        },
-        ...{ greeting, isFull: this.#isBridge && this.#all.size >= maxChannels },
-        positions: greeting ? [this.#ownPosition(message.channel)] : [],
-      });
+      const isFull = this.#isBridge && this.#all.size >= maxChannels;
+      this.#carrier.send(from, this.#closed.report(message.channel, message.type === "hello", isFull));
     }
   }
 
@@ -313,6 +324,10 @@ export class Channels {
     return this.#carrier.pollPacket(this.#now);
   }
 
+  get hasEvents(): boolean {
+    return this.#events.length > 0;
+  }
+
   pollEvent(): ChannelEvent | undefined {
     return this.#events.shift();
   }
@@ -320,12 +335,6 @@ export class Channels {
   /** Over several zones, a name may also contain that of a region. */
   get #maxNameBytes(): number {
     return maxChannelNameBytes * (this.#peers.others ? 2 : 1);
-  }
-
-  /** The position after this node's last message in a channel that is not open. */
-  #ownPosition(channel: string): Position {
-    const { generation, index, seq } = this.#closed.get(channel) ?? { generation: this.#generation, index: 0, seq: 0 };
-    return { sender: this.#peers.name, generation, first: index + 1, last: index, seq, next: 0 };
   }
 
   get #members(): { readonly listed: readonly string[]; readonly greeted: readonly string[] } {
@@ -416,13 +425,7 @@ export class Channels {
     this.#timers.clear(name);
     this.#unheard.delete(channel);
     this.#budget.remove(channel);
-    if (!place) return;
-    this.#closed.set(name, place);
-    if (this.#closed.size <= maxClosed) return;
-    const [oldest, { generation }] = this.#closed.entries().next().value!;
-    this.#closed.delete(oldest);
-    // If that channel is opened again, its messages are those of a later process.
-    this.#generation = Math.max(this.#generation, generation + 1);
+    if (place) this.#closed.add(name, place);
   }
 
   #open(name: string): Channel {
@@ -439,12 +442,11 @@ export class Channels {
 
   #add(name: string): Channel {
     this.#context ??= this.#makeContext();
-    const ownPlace = this.#closed.get(name);
-    const context = { ...this.#context, generation: this.#generation, ownPlace };
+    const ownPlace = this.#closed.take(name);
+    const context = { ...this.#context, generation: this.#closed.generation, ownPlace };
     if (name === callChannel && !this.#directory) context.peers = () => [...this.#users];
     const channel = new Channel(name, context, this.#now);
     this.#all.set(name, channel);
-    this.#closed.delete(name);
     if (this.#isBridge && name !== callChannel)
       channel.setBridge(true, this.#now < this.#bridgeSince + newBridgeMs, this.#now);
     return channel;
@@ -471,9 +473,9 @@ export class Channels {
     const inOpen = (name: string, call: (channel: Channel) => void) => this.#in(this.#all.get(name), call);
     return new Directory(
       {
-        generation: this.#generation,
+        generation: this.#closed.generation,
         living: () => this.#members.listed,
-        opens: () => this.#generation,
+        opens: () => this.#closed.generation,
         startOf: (name, since) => this.#startOf(name, since),
         onListing: (name, peer, isListed, now) => inOpen(name, (channel) => channel.onListing(peer, isListed, now)),
         onStart: (peer, start, now) => inOpen(start.channel, (channel) => channel.onStart(peer, start, now)),
@@ -491,7 +493,8 @@ export class Channels {
   #startOf(name: string, since: number): Start | undefined {
     const channel = this.#closed.has(name) ? this.#add(name) : this.#all.get(name);
     const start = channel?.startOf(since);
-    const isImplied = channel?.senders.own.last === 0 && start?.generation === this.#generation && !start.holdsMore;
+    const isImplied =
+      channel?.senders.own.last === 0 && start?.generation === this.#closed.generation && !start.holdsMore;
     return isImplied ? undefined : start;
   }
 }

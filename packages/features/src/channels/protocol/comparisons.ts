@@ -67,8 +67,10 @@ export class Comparisons {
 
   /** This node has sent its messages as frames. */
   onStream(now: number): void {
-    const isOpen = this.#parts.subscribers.living.every((name) => this.#context.carrier.isOpen(name));
-    this.#soon(isOpen ? askMs : firstCompareMs, now);
+    const { subscribers, publications } = this.#parts;
+    const isConfirmed =
+      publications.isAwaited && subscribers.living.every((name) => this.#context.carrier.isOpen(name));
+    this.#soon(isConfirmed ? askMs : firstCompareMs, now);
   }
 
   /** Messages have arrived as a frame of their sender. */

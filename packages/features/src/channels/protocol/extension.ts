@@ -11,19 +11,9 @@ import { type ChannelEvent, type ChannelPeers, type ChannelSettings, Channels } 
 
 const types = [channelMessageType];
 
-/** All events of one input or command. The way of an event through a node costs as much as the rest of a short message. */
-export interface ChannelEvents {
-  readonly type: "channel-events";
-  readonly events: readonly ChannelEvent[];
-}
-
-/**
- * Follows the state in the list, and has its generation.
- * @param isBatched whether the zone's events are emitted as `ChannelEvents`
- */
-export function channelsExtension(settings: Partial<ChannelSettings> = {}, isBatched = false): ExtensionFactory {
-  return (scope) =>
-    Object.assign(new ChannelsExtension(scope, zonePeers(scope), scope.get(StateExtension), settings), { isBatched });
+/** Follows the state in the list, and has its generation. */
+export function channelsExtension(settings: Partial<ChannelSettings> = {}): ExtensionFactory {
+  return (scope) => new ChannelsExtension(scope, zonePeers(scope), scope.get(StateExtension), settings);
 }
 
 /** `publish`, `subscribe` and `unsubscribe` belong in `Scope.run`. */
@@ -32,7 +22,9 @@ export class ChannelsExtension extends Channels implements Extension {
   readonly types = types;
   readonly frameTypes = types;
   readonly mayDetour = true;
-  isBatched = false;
+  /** Takes the events, after the machine has returned. Undefined: they are emitted one by one. */
+  listener: { onEvent(event: ChannelEvent): void } | undefined;
+  #isDelivering = false;
   readonly #scope: Scope;
   readonly #state: StateExtension;
 
@@ -89,13 +81,19 @@ export class ChannelsExtension extends Channels implements Extension {
   }
 
   review(): void {
-    let event = this.pollEvent();
-    if (!event) return;
-    const events: ChannelEvent[] = [];
-    for (; event; event = this.pollEvent()) events.push(event);
-    if (this.isBatched) this.#scope.emit({ type: "channel-events", events });
-    else for (const one of events) this.#scope.emit(one);
+    if (!this.hasEvents || this.#isDelivering) return;
+    this.#isDelivering = this.listener !== undefined;
+    if (this.listener) this.#scope.emit(this.#delivery);
+    else for (let event = this.pollEvent(); event; event = this.pollEvent()) this.#scope.emit(event);
   }
+
+  readonly #delivery = {
+    type: "direct",
+    deliver: () => {
+      this.#isDelivering = false;
+      for (let event = this.pollEvent(); event; event = this.pollEvent()) this.listener!.onEvent(event);
+    },
+  };
 
   drops(): Record<string, number> {
     return this.stats;

@@ -163,3 +163,16 @@ test("pauses of this node prolong a wait by at most ten seconds", () => {
   feed.notePause(9000);
   expect([feed.pausedMs, feed.gap.pausedMs]).toEqual([10_000, 10_000]);
 });
+
+test("messages that are dropped within 100 ms share a mark, also when the list of marks is full", () => {
+  const feed = new Feed("a", 1, 0);
+  const starts = new Set<number>();
+  for (let at = 1; at <= 20_000; at++) {
+    feed.add(at, { seq: at, isEnd: true, bytes: new Uint8Array(1) }, at);
+    feed.read();
+    feed.evict(at, { ...limits, maxMessages: 0 });
+    starts.add(feed.marks!.at(-1)!.at);
+    expect(at - feed.marks!.at(-1)!.at).toBeLessThan(100);
+  }
+  expect([starts.size, feed.marks!.length]).toEqual([200, 32]);
+});

@@ -309,7 +309,8 @@ export class Feed {
     }
     marks.push({ index: this.#first - 1, seq: seq - 1, at, until: at });
     if (marks.length <= maxMarks) return;
-    const spans = marks.slice(1).map(({ until }, i) => until - marks[i]!.at);
+    // The new mark stays, or each further message would need a mark and a merge.
+    const spans = marks.slice(1, -1).map(({ until }, i) => until - marks[i]!.at);
     const i = spans.indexOf(Math.min(...spans));
     marks[i]!.until = marks.splice(i + 1, 1)[0]!.until;
   }

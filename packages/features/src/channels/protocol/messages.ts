@@ -319,14 +319,14 @@ function decodeFields(
   return fields === 8 ? message : { ...message, droppedMs: reader.uint(maxIndex) };
 }
 
-/** The records of a run. They share the block. A short one is copied, because a frame pins other bytes. */
+/** The records of a run. They share the block. It is copied if it would pin many other bytes. */
 function decodeBlock(reader: Reader, isFrame: boolean): ChannelRecord[] | undefined {
   let seq = reader.uint(maxIndex);
   if (seq === 0 || reader.remaining > maxRunBytes) return undefined;
   const sizes: number[] = [];
   for (let count = reader.array(); count > 0; count--) sizes.push(reader.uint(2 * maxRunBytes));
   const view = new Uint8Array(reader.bytes.buffer, reader.bytes.byteOffset + reader.offset, reader.remaining);
-  const block = isFrame && view.length >= maxRunBytes / 4 ? view : view.slice();
+  const block = isFrame && view.length >= Math.min(maxRunBytes, view.buffer.byteLength) / 4 ? view : view.slice();
   reader.offset = reader.end;
   let at = 0;
   const records = sizes.map((size) => {

@@ -1,4 +1,5 @@
 /** Writes the records of a feed into messages of the size of a packet or a frame. */
+import { frameBytes } from "./carrier.ts";
 import type { Feed } from "./feed.ts";
 import { ageBytes, type ChannelRecord, type Data, headBytes, recordOverhead, split } from "./messages.ts";
 import type { ChannelContext } from "./types.ts";
@@ -40,6 +41,8 @@ export class DataPackets {
       records.push(isWide ? { ...one, ageMs: ageOf(one.at, now) } : one);
     }
     if (records.length === 0) return undefined;
+    // The receiver of a frame has to copy a message that continues in the next one.
+    if (bytes === frameBytes) records.length = records.findLastIndex(({ isEnd }) => isEnd) + 1 || records.length;
     const channel = this.#channel;
     const run: Data = {
       type: "data",

@@ -109,11 +109,16 @@ class HearsayAdapter extends ClusterAdapter {
   }
 
   /** With `onItem`, the message is a question. */
-  #send(type: MessageType, data: object, options?: BroadcastOptions, onItem?: (item: unknown) => void): Promise<void> {
+  #send(
+    type: MessageType,
+    data: Record<string, unknown>,
+    options?: BroadcastOptions,
+    onItem?: (item: unknown) => void,
+  ): Promise<void> {
     const { rooms = [], except = [], flags } = options ?? {};
     if (flags?.local) return Promise.resolve();
-    const opts = { rooms: [...rooms], except: [...except], flags };
-    const message = { type, nsp: this.nsp.name, data: { opts, ...data } };
+    data.opts = { rooms: [...rooms], except: [...except], flags };
+    const message = { type, nsp: this.nsp.name, data };
     return onItem ? this.#servers.ask(message, flags?.timeout || TIMEOUT_MS, onItem) : this.#servers.publish(message);
   }
 
@@ -122,7 +127,8 @@ class HearsayAdapter extends ClusterAdapter {
     // Without its lists, a message would select all clients.
     const lists = [opts?.rooms, opts?.except, rooms, type === MessageType.BROADCAST ? packet?.data : []];
     if (!lists.every(Array.isArray)) throw new NodeError("BAD_VALUE", "the message is malformed");
-    this.onMessage({ type, nsp, uid, data: { ...data, requestId: ids && `${ids[0]}` } } as ClusterMessage);
+    if (ids || "requestId" in data!) data!.requestId = ids && `${ids[0]}`;
+    this.onMessage({ type, nsp, uid, data } as ClusterMessage);
   };
 
   readonly #onFailed = (error: unknown) => this.#servers.report(`a message to ${this.nsp.name} may be lost`, error);

@@ -2,7 +2,7 @@
 
 import type { BaseNode } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
-import type { ChannelApi } from "../../channels/node/channel-api.ts";
+import { type ChannelApi, inBackground } from "../../channels/node/channel-api.ts";
 import type { RequestApi } from "../../requests/node/request-api.ts";
 import { decodeValue, encodeValue } from "../../requests/node/value-codec.ts";
 
@@ -78,7 +78,11 @@ export class Servers {
     if (this.#backlogBytes + cost > MAX_BACKLOG_BYTES)
       throw new NodeError("CHANNEL_FULL", "64 MiB of messages wait for the other servers; emit fewer a second");
     this.#backlogBytes += cost;
-    await this.#channel.publish(bytes).finally(() => (this.#backlogBytes -= cost));
+    try {
+      await this.#channel.publish(bytes, inBackground);
+    } finally {
+      this.#backlogBytes -= cost;
+    }
   }
 
   /** Publishes the question during the call, so that it keeps its place among the broadcasts. */
