@@ -33,7 +33,10 @@ const leftOut = [
       "packages/node/src/{coming-back,conformance*,conventions,isolate/isolated-node,leftovers,port-ranges,samples}.test.ts",
       "packages/features/src/*/node/conformance*.test.ts",
       "packages/features/src/{devices/node/device,rollouts/{cli/device,node/real-nodes},state/cli/agents}.test.ts",
-      "tests/{counter-ends,fidelity,join-rush,pools-apart,programs,rest,serf-dissemination}.test.ts",
+      "tests/{counter-ends,fidelity,join-rush,pools-apart,programs,rest,serf-dissemination,tables}.test.ts",
+      "packages/agent/src/{cli/commands/{agent,agent-ends},debug/debug,http/server}.test.ts",
+      "packages/features/src/state/agent/state-commands.test.ts",
+      "packages/node/src/isolate/worker-flags.test.ts",
     ],
   },
   {
@@ -48,7 +51,9 @@ const leftOut = [
       "packages/sim/src/*/{latency,phi-pool,examples,state-pool}.test.ts",
       "packages/features/src/**/{aggregate-pool,counter-newcomer,heartbeat-watch,swarm}.test.ts",
       "packages/features/src/{requests/node/requests,ring/node/ring,rate-limit/node/stores,socket-io/node/faults}.test.ts",
-      "packages/hearsay/src/commands/plan.test.ts",
+      "packages/hearsay/src/{commands/plan,test-pool/{restarts,test-pool}}.test.ts",
+      "packages/features/src/{state/protocol/replicated-state,aggregates/protocol/aggregate}.test.ts",
+      "tests/{connections,machine-contract}.test.ts",
     ],
   },
   {
