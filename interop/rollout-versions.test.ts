@@ -15,7 +15,7 @@ describe.concurrent("with the second release", () => {
     await site.publish("2");
     await site.hearsay("rollout start", ["-require-files", "-stages=100%", "-for=1s", "app", "2"]);
     const { warnings } = await site.until(() => true);
-    expect(warnings).toEqual([expect.stringMatching(new RegExp(`earlier version of Hearsay.*: ${old.name}$`))]);
+    expect(warnings).toEqual([expect.stringMatching(new RegExp(`version before 0.3.0.*: ${old.name}$`))]);
     expect(reported(await site.until(({ phase }) => phase === "complete"))).toEqual(["2", "2", "2", "2"]);
 
     await Promise.all([old.kill(), stop()]);
@@ -38,7 +38,7 @@ describe.concurrent("with the second release", () => {
     await site.untilCounted([], 1);
     await site.publish("2");
     await site.hearsay("rollout start", ["-for=1h", "app", "2"]);
-    await site.until(({ findings }) => findings?.first[0]?.text.includes("the gateway runs an earlier version"));
+    await site.until(({ findings }) => findings?.first[0]?.text.includes("the gateway runs a version before 0.3.0"));
     await waitFor(() => site.output.includes("upgrade the gateways"), mendedMs);
     expect(site.read("device", "applied")).toBe("");
   });

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { createNode } from "hearsay";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { released, releasedLibrary } from "../scripts/released.mjs";
-import { type Agent, mendedMs, Pool, waitFor } from "./harness.ts";
+import { type Agent, mendedMs, Pool, runCli, waitFor } from "./harness.ts";
 import { agentParticipant, answeringFlags, nodeParticipant, type Participant } from "./participant.ts";
 
 const first = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=";
@@ -35,6 +35,7 @@ const all = (of: readonly Participant[], status = "alive") => of.map(({ name }) 
 
 describe("members of the first release and of the current version", () => {
   const pool = new Pool("versions");
+  let seed: Agent;
   let old: Participant[];
   let today: Participant[];
   const everyone = () => [...old, ...today];
@@ -42,7 +43,7 @@ describe("members of the first release and of the current version", () => {
   beforeAll(async () => {
     const checkout = await released();
     const library = await releasedLibrary();
-    const seed = await pool.hearsay({ checkout, encrypt: first, flags: answeringFlags });
+    seed = await pool.hearsay({ checkout, encrypt: first, flags: answeringFlags });
     const options = { join: seed, encrypt: first, flags: answeringFlags };
     const node = () => {
       const { name, address } = pool.place("node");
@@ -76,6 +77,11 @@ describe("members of the first release and of the current version", () => {
       notes,
       everyone().map(({ name }) => name),
     );
+  });
+
+  it("are told apart by the command in docs/upgrading.md", async () => {
+    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[12].*"]);
+    expect(text.match(/^\S+/gm)).toEqual(old.map(({ name }) => name).sort());
   });
 
   it("deliver each other's user events once", async () => {

@@ -40,7 +40,7 @@ additions of other members may be missing. Each addition is counted exactly once
     args: "NAME",
     summary: "Deletes a counter",
     about: `Deletes a counter in the whole pool. This includes additions that other members make before they receive the
-deletion. The exit code is 1 if the counter does not exist, or while a member of an earlier version is
+deletion. The exit code is 1 if the counter does not exist, or while a member of Hearsay 0.1.0 is
 alive, which would keep the counter.`,
     flags: [COUNTER_SCOPE, ...RPC_FLAGS],
     load: async () => ({ run: (await import("./counter.ts")).remove }),

@@ -42,7 +42,7 @@ export class KeyringLog {
     this.#hasWarned = true;
     this.#logger?.warn(
       { member: name },
-      `keyring: ${name} cannot sign key queries; while the pool has such members (unsignedMembers, earlier versions), any holder of the encryption key can change the keys in their name`,
+      `keyring: ${name} cannot sign key queries; while the pool has such members (unsignedMembers, versions before 0.3.0), any holder of the encryption key can change the keys in their name`,
     );
     return true;
   }

@@ -13,7 +13,10 @@ export const failures: Readonly<Record<Exclude<Outcome, "replied">, readonly [No
   unknown: ["UNKNOWN_MEMBER", "no member has this name"],
   gone: ["MEMBER_GONE", "the member has failed or left"],
   leaving: ["MEMBER_GONE", "the member is leaving"],
-  old: ["OLD_MEMBER", "the member takes no requests: it has an older version or state: false, or is a Serf agent"],
+  old: [
+    "OLD_MEMBER",
+    "the member takes no requests: it has a version before 0.3.0 or state: false, or is a Serf agent",
+  ],
   unreachable: ["UNREACHABLE", "the member cannot be reached by TCP on its gossip port"],
   "no-handler": ["NO_HANDLER", "the member has no handler with this name"],
   overloaded: ["OVERLOADED", "too many handlers of the member are running; try again later"],

@@ -171,7 +171,7 @@ export class DeviceRolloutPart {
     if (proven || version === undefined || version === report.version) return proven ?? rest;
     const problem =
       order.proof === undefined
-        ? "refused: the gateway runs an earlier version of Hearsay, which passes on no signatures; upgrade the gateways"
+        ? "refused: the gateway runs a version before 0.3.0, which passes on no signatures; upgrade the gateways"
         : "refused: none of the device's operators has signed the order";
     if (last?.target !== version)
       logger?.warn({ rollout: this.#name, version }, `roll-out of ${this.#name}: ${version} is ${problem}`);

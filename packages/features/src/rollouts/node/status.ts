@@ -107,7 +107,7 @@ export function warningsOf(records: Records, name: string, plan: Plan): readonly
   const takers = new Set([...records.participants(name), ...gateways].map((one) => one.name));
   const old = plan.requiresFiles ? records.oldMembers().filter((member) => takers.has(member)) : [];
   if (old.length > 0)
-    warnings.push(`these members run an earlier version of Hearsay, and may call apply without a file: ${listed(old)}`);
+    warnings.push(`these members run a version before 0.3.0, and may call apply without a file: ${listed(old)}`);
   return warnings;
 }
 
