@@ -115,6 +115,27 @@ test("a peer that never reads fills one bounded queue", async () => {
   expect(table.counters.bytesSent).toBeLessThan(64_000_000);
 });
 
+test("probes go on while the connections need each turn of the event loop", async () => {
+  const { a } = await pair();
+  let turns = 0;
+  Object.assign(a.recorder, {
+    onTurn() {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
+      if (++turns < 10_000 && timeouts < 3) a.machine.scope.connections.requestTurn();
+    },
+  });
+  let [timeouts, dueAt] = [0, a.driver.now() + 20];
+  (a.machine.scope as Extensions).list.add({
+    nextDeadline: () => dueAt,
+    handleTimeout(now: number) {
+      if (now >= dueAt) [timeouts, dueAt] = [timeouts + 1, now + 20];
+    },
+  });
+  a.send("b", 0);
+  await expect.poll(() => timeouts).toBeGreaterThanOrEqual(3);
+  expect(turns).toBeLessThan(100);
+});
+
 test("a packet and a deadline that a frame causes are served while further frames arrive", async () => {
   const { a, b } = await pair();
   let [dueAt, isDue] = [Number.POSITIVE_INFINITY, false];

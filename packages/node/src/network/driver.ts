@@ -362,10 +362,10 @@ export class Driver<E> implements SendFailureSink {
 
   readonly #onTurn = (): void => {
     this.#turn = undefined;
-    this.#connected((machine, now) => machine.write(this.#kept, now));
+    this.#connected((machine, now) => machine.write(this.#kept, now), true);
   };
 
-  #connected(call: (machine: ConnectionMachine, now: number) => void): void {
+  #connected(call: (machine: ConnectionMachine, now: number) => void, isTurn = false): void {
     if (this.#closed) return;
     this.#busy = true;
     try {
@@ -376,7 +376,10 @@ export class Driver<E> implements SendFailureSink {
         this.#timer.set(this.#timerHeldUntil);
       }
       this.#connectedAt = now;
-      this.#drain(now < this.#timerHeldUntil);
+      const isHeld = now < this.#timerHeldUntil;
+      this.#drain(isHeld || (!isTurn && this.machine.connections!.hasOutput));
+      // A long transfer asks for one turn after another.
+      if (isTurn && !isHeld && this.#turn && !this.#closed) this.#setTimer();
     } catch (error) {
       this.#fail(error);
     }
@@ -390,7 +393,7 @@ export class Driver<E> implements SendFailureSink {
     this.#options.onFailure(error);
   }
 
-  /** @param isHeld whether packets, streams and the next deadline wait for the timer, see `HOLD_MS` */
+  /** @param isHeld whether packets, streams and the next deadline wait for the end of the turn, or for the timer (`HOLD_MS`) */
   #drain(isHeld = false): void {
     this.#busy = false;
     // An event listener has called the machine: the outer call of `#drain` then repeats its loop.
