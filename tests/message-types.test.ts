@@ -34,6 +34,7 @@ test("released types keep their bytes", () => {
     levelsMessageType: 0xf0,
     fileMessageType: 0xf1,
     deviceMessageType: 0xf2,
+    hostMessageType: 0xf3,
   });
 });
 

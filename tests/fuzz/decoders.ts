@@ -32,6 +32,10 @@ import {
   decodeGenerations,
   encodeGenerations,
 } from "../../packages/features/src/counters/protocol/counter-snapshot.ts";
+import {
+  decodeHostMessage,
+  encodeHostMessage,
+} from "../../packages/features/src/detectors/protocol/crash/host-messages.ts";
 import { decodeReports, encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import {
   decodeCutMessage,
@@ -461,6 +465,9 @@ function extendedTargets(
     decoder("envelope", messages.get(0xe1), openEnvelope, ({ sender, body }) => new Sealer(sender).seal(body)),
     decoder("clock notice", [encodeClockNotice(1e12)], decodeClockNotice, encodeClockNotice),
     decoder("crash reports", bodies.get(0xeb), decodeReports, encodeReports),
+    decoder("host message", [encodeHostMessage("keepalive", 500, 450)], decodeHostMessage, ({ kind, value, nextMs }) =>
+      encodeHostMessage(kind, value, nextMs),
+    ),
     decoder("cut message", [...(bodies.get(0xee) ?? []), encodeEcho(1, 5)], decodeCutMessage, (message) => {
       if (message.kind === "unknown") return undefined;
       return "records" in message

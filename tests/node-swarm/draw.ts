@@ -68,6 +68,8 @@ export function drawHistory(seed: number): History {
     ...(dice.chance(35) && { signedClaims: dice.pick(["observe", "enforce", "enforce"]) }),
     ...(dice.chance(15) && { isEncrypted: true }),
     ...(dice.chance(25) && { keptMessages: 4 }),
+    // Dice of its own leave the other draws of the seed as they are.
+    ...(new Dice(seed + 0.5).chance(30) && { hostGraceMs: 500 }),
   };
   if (seed % GUEST_SEEDS === 0) {
     const guests = Array.from({ length: 6 }, (_, i) => node(`g${i}`, 0, true));

@@ -71,6 +71,8 @@ export interface History {
   readonly isEncrypted?: boolean;
   /** The setting `channels.maxMessages`. */
   readonly keptMessages?: number;
+  /** The option of all nodes. */
+  readonly hostGraceMs?: number;
   readonly nodes: readonly NodeSpec[];
   readonly devices: readonly DeviceSpec[];
   readonly steps: readonly Step[];

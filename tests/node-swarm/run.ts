@@ -148,7 +148,7 @@ class Run implements Context {
 
   #optionsOf(machine: Machine): TestNodeOptions {
     const { name, zone, hasStateFile, isGateway } = machine.spec;
-    const { signedClaims, keptMessages } = this.history;
+    const { signedClaims, keptMessages, hostGraceMs } = this.history;
     const short = has(this.history, "measure") ? forgetful : undefined;
     return {
       name,
@@ -158,6 +158,7 @@ class Run implements Context {
       ...(hasStateFile && { stateFile: "/data/state" }),
       ...(isGateway && { devices: true }),
       ...(signedClaims && { signedClaims, identityFile: "/data/identity.json" }),
+      ...(hostGraceMs && { hostGraceMs }),
       ...(keptMessages && { channels: { ...short?.channels, maxMessages: keptMessages } }),
     };
   }

@@ -39,7 +39,7 @@ function simplerPools(history: History): History[] {
     ...devices.map((device) => ({ ...history, devices: devices.filter((one) => one !== device) })),
     ...nodes.filter(({ name }) => !isUsed(name)).map((node) => withNodes(nodes.filter((one) => one !== node))),
     ...(nodes[0]?.zone && !needsZones ? [withNodes(nodes.map((node) => without(node, "zone")))] : []),
-    ...(["signedClaims", "isEncrypted", "keptMessages"] as const)
+    ...(["signedClaims", "isEncrypted", "keptMessages", "hostGraceMs"] as const)
       .filter((setting) => setting in history)
       .map((setting) => without(history, setting)),
     ...(["hasStateFile", "isGateway", "subscribes", "installs"] as const)

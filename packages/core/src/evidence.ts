@@ -55,6 +55,14 @@ export type Evidence = { readonly at: number; readonly incarnation: number } & (
       readonly observers: string;
     }
   | {
+      /** Its host has answered neither pings nor connections (`hostGraceMs`). */
+      readonly type: "host-silent";
+      /** Names of the observers, separated by ", ". */
+      readonly observers: string;
+      /** Length of the silence at the first observer: ms. */
+      readonly silentMs: number;
+    }
+  | {
       /** Several observers do not reach the member (cut detector). */
       readonly type: "unreachable";
       /** Names of the observers, separated by ", ". */

@@ -31,6 +31,8 @@ export const levelsMessageType = 0xf0;
 export const fileMessageType = 0xf1;
 /** Requests of devices, which are not members, and the replies. No envelope: the device's name is in the message. */
 export const deviceMessageType = 0xf2;
+/** Keepalives and pings between a member and the watchers of its host. */
+export const hostMessageType = 0xf3;
 
 /** The letters of the tag `hs`: see `mesh/src/capabilities.ts`. */
 export const Capability = {
@@ -48,6 +50,8 @@ export const Capability = {
   needsNoHeartbeats: "q",
   /** Accepts watch streams, and understands reports about ended processes. */
   crashes: "k",
+  /** Watches the hosts of other members, and lets them report the loss of its own. */
+  hosts: "j",
   /** Takes part in channels. */
   channels: "h",
   /** Forwards messages of channels to subscribers of its zone. Announced only by members with the tag `zone`. */
@@ -113,4 +117,5 @@ export const optionalLetters = [
   Capability.devices,
   Capability.zones,
   Capability.extraBridge,
+  Capability.hosts,
 ];

@@ -373,14 +373,15 @@ export class Swim implements Machine<SwimEvent> {
    * @param observers names of the members that have observed it
    */
   noteObserved(
-    type: "refused" | "unreachable",
+    what: "refused" | "unreachable" | { readonly type: "host-silent"; readonly silentMs: number },
     name: string,
     incarnation: number,
     observers: readonly string[],
     now: number,
   ): void {
     this.#enter(now);
-    this.#s.evidence(name, { type, at: now, incarnation, observers: observers.join(", ") });
+    const kind = typeof what === "string" ? { type: what } : what;
+    this.#s.evidence(name, { ...kind, at: now, incarnation, observers: observers.join(", ") });
   }
 
   /** Records as evidence that this node has excluded a member, because its key was revoked. */

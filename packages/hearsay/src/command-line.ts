@@ -50,7 +50,16 @@ const FLAG_GROUPS: Groups = {
   "Signed claims": ["signed-claims", "identity-file"],
   "RPC and HTTP": ["rpc-addr", "rpc-auth", "http-addr", "http-token"],
   "Timing and protocol": [
-    ...["profile", "detector", "crash-grace", "flap-damping", "beacon-interval", "protocol", "disable-compression"],
+    ...[
+      "profile",
+      "detector",
+      "crash-grace",
+      "host-grace",
+      "flap-damping",
+      "beacon-interval",
+      "protocol",
+      "disable-compression",
+    ],
     ...["broadcast-timeout", "label", "isolate"],
   ],
   "Replicated state": ["state", "state-file"],

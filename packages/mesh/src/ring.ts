@@ -13,8 +13,10 @@ export interface RingShape {
   readonly seeds: readonly (number | undefined)[];
   /** Number of nearest members on each side. */
   readonly count: number;
-  /** 1: the members after this node. 2: also those before it. */
-  readonly sides: 1 | 2;
+  /** 1: the members after this node. -1: the members before it. 2: both. */
+  readonly sides: 1 | -1 | 2;
+  /** If given, the nearest members of a side are in different groups, and none is in the group of this node. */
+  readonly groupOf?: (name: string) => string | undefined;
 }
 
 export interface Place {
@@ -85,22 +87,26 @@ export class Ring {
   }
 
   #insert(name: string): boolean {
-    const { sides } = this.#shape;
+    const { sides, groupOf } = this.#shape;
+    if (groupOf && groupOf(name) === groupOf(this.#self)) return false;
     let hasChanged = false;
     for (const [ring, angle] of this.#anglesOf(name).entries()) {
       const after = (angle - this.#own[ring]! + circumference) % circumference;
-      if (this.#offer(sides * ring, { name, distance: after })) hasChanged = true;
+      const distance = sides < 0 ? circumference - after : after;
+      if (this.#offer(Math.abs(sides) * ring, { name, distance })) hasChanged = true;
       if (sides === 2 && this.#offer(2 * ring + 1, { name, distance: circumference - after })) hasChanged = true;
     }
     return hasChanged;
   }
 
   #offer(side: number, place: Place): boolean {
-    const { count } = this.#shape;
+    const { count, groupOf } = this.#shape;
     const nearest = this.#nearest[side] ?? [];
     if (nearest.length === count && comparePlaces(place, nearest[count - 1]!) > 0) return false;
     if (nearest.some(({ name }) => name === place.name)) return false;
-    this.#nearest[side] = [...nearest, place].sort(comparePlaces).slice(0, count);
+    const rival = groupOf && nearest.find(({ name }) => groupOf(name) === groupOf(place.name));
+    if (rival && comparePlaces(place, rival) > 0) return false;
+    this.#nearest[side] = [...nearest.filter((one) => one !== rival), place].sort(comparePlaces).slice(0, count);
     return true;
   }
 

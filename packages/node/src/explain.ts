@@ -160,7 +160,7 @@ function leftBecause(subject: Subject, words: Words): string {
 /** Why the member was declared dead: failed probes, suspicions, and the member that declared it. Empty without evidence. */
 function aboutGone({ evidence, name }: Subject, words: Words): string {
   const episode = lastEpisode(evidence);
-  const observed = [...unreachableParts(episode, words), ...refusalParts(episode)];
+  const observed = [...unreachableParts(episode, words), ...refusalParts(episode), ...hostParts(episode, words)];
   const parts = [...probeParts(episode, words), ...suspicionParts(episode, words), ...observed];
   const verdict = episode.findLast((one) => one.type === "dead" || one.type === "left" || one.type === "revoked");
   if (verdict?.type === "dead") {
@@ -250,6 +250,14 @@ function unreachableParts(episode: readonly WallEvidence[], words: Words): strin
 function refusalParts(episode: readonly WallEvidence[]): string[] {
   const refused = episode.findLast((one): one is Of<"refused"> => one.type === "refused");
   return refused ? [`connection refused (observed by ${refused.observers}) and no answer to a ping`] : [];
+}
+
+/** The silence of the member's host, with `hostGraceMs`. */
+function hostParts(episode: readonly WallEvidence[], words: Words): string[] {
+  const silent = episode.findLast((one): one is Of<"host-silent"> => one.type === "host-silent");
+  return silent
+    ? [`its host did not answer for ${words.duration(silent.silentMs)} (observed by ${silent.observers})`]
+    : [];
 }
 
 function suspicionParts(episode: readonly WallEvidence[], words: Words): string[] {

@@ -120,6 +120,8 @@ const refused: readonly Readonly<Record<string, unknown>>[] = [
   { detector: "cut", signed_claims: "observe", identity_file: "FOLDER/id.json" },
   { detector: "raft" },
   { crash_grace: "2m" },
+  { host_grace: "50ms" },
+  { host_grace: "1s", crash_grace: "0s" },
   { encrypt_key: "AAAA" },
   { encrypt_key: [KEY] },
   { encrypt_key: KEY, keyring_file: "FOLDER/keys.json" },

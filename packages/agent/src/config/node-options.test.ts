@@ -19,7 +19,14 @@ const all: ConfigLayer = {
   ...{ devices: true, signedClaims: "observe", identityFile: "identity", memberKeys: { b: "key-of-b" } },
   ...{ authorityKey: "authority", admissionTicket: "ticket", revokedKeys: ["stolen"] },
   ...{ listedMembersOnly: true, unsignedMembers: ["serf"] },
-  ...{ detector: "phi", crashGraceMs: 300, flapDamping: false, beaconIntervalMs: 8000, isolate: true },
+  ...{
+    detector: "phi",
+    crashGraceMs: 300,
+    hostGraceMs: 500,
+    flapDamping: false,
+    beaconIntervalMs: 8000,
+    isolate: true,
+  },
   ...{ retryJoinWan: ["bridge"], bindWan: "bind-wan", advertiseWan: "advertise-wan", bridges: 5, region: "eu" },
 };
 
@@ -38,7 +45,14 @@ test("each setting reaches the node as the option that it belongs to", () => {
     ...{ devices: true, signedClaims: "observe", identityFile: "identity", memberKeys: { b: "key-of-b" } },
     ...{ authorityKey: "authority", admissionTicket: "ticket", revokedKeys: ["stolen"] },
     ...{ listedMembersOnly: true, unsignedMembers: ["serf"] },
-    ...{ detector: "phi", crashGraceMs: 300, flapDamping: false, beaconIntervalMs: 8000, isolate: true },
+    ...{
+      detector: "phi",
+      crashGraceMs: 300,
+      hostGraceMs: 500,
+      flapDamping: false,
+      beaconIntervalMs: 8000,
+      isolate: true,
+    },
     levels: { seeds: ["bridge"], bind: "bind-wan", advertise: "advertise-wan", bridges: 5, region: "eu" },
   });
 });

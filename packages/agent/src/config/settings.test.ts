@@ -90,6 +90,7 @@ const examples: Readonly<Record<string, readonly [value: unknown, changes: Parti
   listed_members_only: [true, { listedMembersOnly: true }],
   unsigned_members: [["x"], { unsignedMembers: ["x"] }],
   detector: ["phi", { detector: "phi" }],
+  host_grace: ["500ms", { hostGraceMs: 500 }],
   crash_grace: ["1s", { crashGraceMs: 1000 }],
   flap_damping: [false, { flapDamping: false }],
   beacon_interval: ["1s", { beaconIntervalMs: 1000 }],

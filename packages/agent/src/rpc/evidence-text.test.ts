@@ -41,6 +41,7 @@ const texts: Readonly<Record<EvidenceType, string>> = {
     "probe #7 failed on every path after 11 ms; 2 of 3 relays reported back; this agent may be slow itself (health score 1)",
   silent: "no heartbeat of it for 12.0 s: phi 9.2",
   refused: "its host refused the connections of web-3, web-4",
+  "host-silent": "its host did not answer web-3, web-4 for 12.0 s",
   unreachable: "it did not answer web-3, web-4",
   suspected: "web-1 suspects it; 4000 ms to refute",
   confirmed: "web-1 suspects it too (4 of 5); 4000 ms left to refute",

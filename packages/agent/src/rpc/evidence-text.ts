@@ -32,6 +32,7 @@ const WORDS: Readonly<Record<EvidenceType, Wording>> = {
   },
   silent: (d) => `no heartbeat of it for ${ms(d.silentMs)}: phi ${Number(d.phi).toFixed(1)}`,
   refused: (d) => `its host refused the connections of ${d.observers}`,
+  "host-silent": (d) => `its host did not answer ${d.observers} for ${ms(d.silentMs)}`,
   unreachable: (d) => `it did not answer ${d.observers}`,
   suspected: (d) => `${by(d)} suspects it; ${ms(d.remainingMs)} to refute`,
   confirmed: (d) =>

@@ -29,6 +29,11 @@ export const PLAN_INPUTS = {
     help: "Number of regions with as many zones each: adds the traffic between them, with levels. Default 1.",
   },
   zoneLatencyMs: { flag: "zone-latency", kind: "duration", help: "One-way delay between zones. Default 40ms." },
+  hostGraceMs: {
+    flag: "host-grace",
+    kind: "duration",
+    help: "The agents' -host-grace: adds their keepalives, and the time to find a lost machine. Default 0: off.",
+  },
   metaBytes: { flag: "meta", kind: "integer", help: "Bytes of metadata (tags) of each member. Default 0." },
   nameBytes: { flag: "name-bytes", kind: "integer", help: "Bytes of a member's name. Default 12." },
   broadcastBytes: {

@@ -66,6 +66,7 @@ test("plans have the recorded figures", async () => {
     ["-nodes=900", "-push-pull-interval=0ms", "-suspicion-mult=2", "-loss=25%", "-nacks=false", "-buddy=false"],
     ["-nodes=600", "-zones=3", "-zone-latency=60ms", "-churn=2/min", "-max-packet-bytes=3000"],
     ["-nodes=1200", "-zones=12", "-regions=3"],
+    ["-nodes=100", "-host-grace=500ms"],
   ];
   const texts = await Promise.all(
     flags.map(async (argv) => `$ hearsay plan ${argv.join(" ")}\n${(await cli(...argv)).out}`),

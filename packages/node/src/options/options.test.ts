@@ -40,7 +40,7 @@ test("defaults", () => {
     coordinates: true,
     beaconIntervalMs: 0,
     ...{ isExtended: true, isSigning: false, channels: {} },
-    ...{ phi: {}, detector: "swim", crashGraceMs: 250, flapDamping: {} },
+    ...{ phi: {}, detector: "swim", crashGraceMs: 250, hostGraceMs: 0, flapDamping: {} },
     devices: false,
     files: {
       folder: undefined,

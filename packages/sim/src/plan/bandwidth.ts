@@ -7,6 +7,7 @@
  *   gossip      changes/s · transmissions · their bytes; nothing at rest
  */
 import { confirmationsWanted, pushPullScale } from "@hearsay/core";
+import { keepaliveMs } from "@hearsay/features/detectors/protocol/crash/host-watch";
 import { probeChances } from "./chance.ts";
 import { type Figure, type FigureGroup, papers } from "./figure.ts";
 import { health } from "./health.ts";
@@ -40,10 +41,11 @@ export function bandwidth(inputs: PlanInputs): Bandwidth {
   const sizes = sizesOf(inputs);
   const probes = probeTraffic(inputs, sizes);
   const gossip = gossipTraffic(inputs, sizes);
+  const keepalives = keepaliveTraffic(inputs);
   const every = inputs.config.pushPullIntervalMs * pushPullScale(inputs.nodes);
   const pushPullEveryMs = every > 0 ? every : Number.POSITIVE_INFINITY;
   const pushPullBytesPerSecond = (2 * sizes.pushPull * 1000) / pushPullEveryMs;
-  const atRestBytesPerSecond = probes.bytes + gossip.bytes;
+  const atRestBytesPerSecond = probes.bytes + gossip.bytes + keepalives.bytes;
   const limit = transmitLimit(inputs);
   const { gossipShare } = carriers(inputs);
   const alone = inputs.nodes * limit * gossipShare;
@@ -55,7 +57,7 @@ export function bandwidth(inputs: PlanInputs): Bandwidth {
     pushPullBytesPerSecond,
     atRestBytesPerSecond,
     totalBytesPerSecond: atRestBytesPerSecond + pushPullBytesPerSecond,
-    packetsPerSecond: probes.packets + gossip.packets,
+    packetsPerSecond: probes.packets + gossip.packets + keepalives.packets,
     pushPullEveryMs,
     pushPullExchangeBytes: 2 * sizes.pushPull,
     poolPushPullsPerSecond: (inputs.nodes * 1000) / pushPullEveryMs,
@@ -86,6 +88,13 @@ function probeTraffic(inputs: PlanInputs, sizes: Sizes): { bytes: number; stream
   const packets = 1 + arrives + asked + relayed * (1 + arrives) + acked + nacked;
   const rate = (1000 * health(inputs).probes) / config.probeIntervalMs;
   return { bytes: rate * bytes, streamBytes: rate * streams, packets: rate * packets };
+}
+
+/** With `hostGraceMs`. A lost keepalive causes a ping and its ack, and the next keepalive another such pair. */
+function keepaliveTraffic({ hostGraceMs, loss, nameBytes }: PlanInputs): { bytes: number; packets: number } {
+  const packets = hostGraceMs ? (1000 / keepaliveMs) * (1 + 4 * loss) : 0;
+  // A checksum, the type of a user message, an envelope with the sender's name, and the message.
+  return { packets, bytes: packets * (5 + 1 + 2 + nameBytes + 8) };
 }
 
 /**
@@ -162,7 +171,7 @@ export function bandwidthGroup(inputs: PlanInputs, b: Bandwidth): FigureGroup {
       "together, at rest",
       b.atRestBytesPerSecond,
       "bytes/s",
-      "probes + gossip",
+      inputs.hostGraceMs ? "probes + gossip + keepalives" : "probes + gossip",
       "this plan",
     ),
     figure(

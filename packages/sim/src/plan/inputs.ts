@@ -3,6 +3,7 @@
  * rely on this.
  */
 import { type ProfileName, profiles, type SwimConfig, swimSettings } from "@hearsay/core";
+import { hostGraceRange } from "@hearsay/features/detectors/protocol/crash/host-watch";
 import { limits } from "@hearsay/wire";
 
 /** The size, settings and network of the pool to plan. */
@@ -30,6 +31,8 @@ export interface PlanInputs {
   readonly churnPerSecond: number;
   /** Average traffic of one member above which the plan reports a limit: bytes/s. */
   readonly budgetBytesPerSecond: number;
+  /** The option of the same name on all members, each on a host of its own: ms. Default 0: off. */
+  readonly hostGraceMs?: number;
 }
 
 /** Deviation of the logarithm of a delay, as in the simulator's LAN (`latency.ts`). */
@@ -104,6 +107,10 @@ function check(inputs: PlanInputs): void {
   integer("broadcastBytes", inputs.broadcastBytes, 4, limits.maxDatagramBytes);
   number("churnPerSecond", inputs.churnPerSecond, 0, 1e9);
   number("budgetBytesPerSecond", inputs.budgetBytesPerSecond, 1, 1e12);
+  if (inputs.hostGraceMs) {
+    number("hostGraceMs", inputs.hostGraceMs, ...hostGraceRange);
+    if (inputs.nodes < 3) throw new PlanError("hostGraceMs", "needs at least 3 members: two observe the third");
+  }
   const digits = String(inputs.nodes - 1).length;
   if (inputs.nameBytes < digits) {
     throw new PlanError("nameBytes", `${inputs.nodes} different names take at least ${digits} bytes`);

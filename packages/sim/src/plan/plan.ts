@@ -2,7 +2,7 @@
 import { type Bandwidth, bandwidth, bandwidthGroup, pushPullGroup } from "./bandwidth.ts";
 import { type Churn, churn, churnGroup } from "./churn.ts";
 import { type Convergence, convergence, convergenceGroup } from "./convergence.ts";
-import { type Detection, detection, detectionGroup, processCrashGroup } from "./detection.ts";
+import { type Detection, detection, detectionGroup, hostLossGroup, processCrashGroup } from "./detection.ts";
 import type { FigureGroup } from "./figure.ts";
 import type { PlanInputs } from "./inputs.ts";
 import { breakingPoint, type Limit, limitsOf } from "./limits.ts";
@@ -62,6 +62,7 @@ export function plan(inputs: PlanInputs): Plan {
       ...(regions ? [regionsGroup(inputs, regions)] : []),
       convergenceGroup(inputs, news),
       processCrashGroup(inputs),
+      ...(inputs.hostGraceMs ? [hostLossGroup(inputs)] : []),
       detectionGroup(crash),
       mistakesGroup(inputs, wrong),
       memoryGroup(held),

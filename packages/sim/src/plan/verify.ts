@@ -79,7 +79,7 @@ class Verification {
   #bytesPerMs = 0;
 
   constructor(inputs: PlanInputs, report: Report) {
-    this.#inputs = { ...inputs, churnPerSecond: 0 };
+    this.#inputs = { ...inputs, churnPerSecond: 0, hostGraceMs: 0 };
     this.#report = report;
     this.#table = report.table("verify", `Prediction and measurement, ${inputs.nodes} members`, [
       { key: "quantity", title: "quantity" },

@@ -101,6 +101,7 @@ export function announcedTags(tags: Tags, settings: Partial<ExtensionSettings>):
     requiredLetters + can.counterEnds + can.clockNotices + can.channels,
     !usesPhiFromStart(settings) && can.needsNoHeartbeats,
     settings.crashGraceMs !== 0 && can.crashes,
+    settings.crashGraceMs !== 0 && (settings.hostGraceMs ?? 0) > 0 && can.hosts,
     settings.detector === "cut" && can.cuts,
     settings.usesTree !== false && can.tree,
     identity && signingLetters,

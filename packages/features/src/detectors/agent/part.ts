@@ -17,6 +17,12 @@ const settings = {
     needs: ["state"],
     help: "Time from the first refused connection to a member until it is declared dead. 0 turns this off. Default 250ms.",
   }),
+  hostGraceMs: duration("host_grace", 0, {
+    flag: ["host-grace", "DURATION"],
+    option: "hostGraceMs",
+    needs: ["state"],
+    help: "Time for which a member's host must be silent before it is reported as lost, such as 500ms. Default 0: off.",
+  }),
   flapDamping: onOff("flap_damping", true, {
     flag: ["flap-damping"],
     option: "flapDamping",
@@ -29,7 +35,9 @@ export type DetectorsConfig = AgentConfig &
 
 export const part: AgentPart<DetectorsConfig> = {
   settings,
-  contradictions: ({ state, detector, signedClaims = "off" }) => [
+  contradictions: ({ state, detector, crashGraceMs, hostGraceMs, signedClaims = "off" }) => [
+    hostGraceMs > 0 &&
+      crashGraceMs === 0 && ["hostGraceMs", "-host-grace needs crash reports: leave -crash-grace=0 out"],
     !state &&
       detector === "phi" && [
         "detector",

@@ -6,6 +6,7 @@ import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
 import type { KeysOptions } from "../../state/node/state-api.ts";
 import { needsState } from "../../state/node/state-options.ts";
+import { hostGraceRange } from "../protocol/crash/host-watch.ts";
 import type { DetectorEvent } from "../protocol/extension.ts";
 import type { DampingSettings } from "../protocol/flap-damping.ts";
 import { dampingDefaults, dampingSettings } from "../protocol/flap-damping.ts";
@@ -18,12 +19,13 @@ export interface WithDetectors {
   readonly phi: Partial<PhiSettings>;
   readonly detector: "swim" | "phi" | "cut";
   readonly crashGraceMs: number;
+  readonly hostGraceMs: number;
   /** Undefined: off. */
   readonly flapDamping: Partial<DampingSettings> | undefined;
 }
 
 export const detectorTables: FeatureTables = {
-  options: ["flapDamping", "detector", "phi", "crashGraceMs"],
+  options: ["flapDamping", "detector", "phi", "crashGraceMs", "hostGraceMs"],
   settings(options: DetectorOptions & KeysOptions, { isExtended, isSigning, protocol }): WithDetectors {
     const { detector = "swim", phi = {} } = options;
     if (detector !== "swim" && detector !== "phi" && detector !== "cut")
@@ -31,10 +33,17 @@ export const detectorTables: FeatureTables = {
     if (detector !== "swim" && !isExtended) throw optionError("detector", detector, needsState(options, protocol));
     if (detector === "cut" && isSigning)
       throw optionError("detector", "cut", "cannot be combined with signedClaims: its reports are not signed");
+    const crashGraceMs = Number(checkSetting("crashGraceMs", options.crashGraceMs ?? 250, [0, 60_000]));
+    const { hostGraceMs = 0 } = options;
+    if (hostGraceMs !== 0) {
+      checkSetting("hostGraceMs", hostGraceMs, hostGraceRange);
+      if (!isExtended) throw optionError("hostGraceMs", hostGraceMs, needsState(options, protocol));
+      if (crashGraceMs === 0)
+        throw optionError("hostGraceMs", hostGraceMs, "needs crash reports; want a crashGraceMs above 0");
+    }
     return {
       phi: checkPhi(phi),
-      detector,
-      crashGraceMs: Number(checkSetting("crashGraceMs", options.crashGraceMs ?? 250, [0, 60_000])),
+      ...{ detector, crashGraceMs, hostGraceMs },
       flapDamping: checkDamping(options.flapDamping ?? true),
     };
   },

@@ -14,8 +14,8 @@ import { detectorTables, type WithDetectors } from "./detector-tables.ts";
 export const detectorsFeature: Feature<DetectorCalls, PhiPort> & StateUser = {
   ...detectorTables,
   name: "detectors",
-  extensions: ({ isExtended, detector, phi, crashGraceMs, flapDamping }: NodeSettings & WithDetectors) => [
-    ...(isExtended ? detectorExtensions({ detector, phi, crashGraceMs }) : []),
+  extensions: ({ isExtended, detector, phi, crashGraceMs, hostGraceMs, flapDamping }: NodeSettings & WithDetectors) => [
+    ...(isExtended ? detectorExtensions({ detector, phi, crashGraceMs, hostGraceMs }) : []),
     ...(flapDamping ? [dampingExtension(flapDamping)] : []),
   ],
   stateDefaults: ({ detector }: NodeSettings & WithDetectors) => heartbeatDefaults(detector),

@@ -13,6 +13,8 @@ export interface DetectorSettings extends PhiChoice {
    * the processes of others nor lets them watch its own, and ended processes are found by failed probes.
    */
   readonly crashGraceMs?: number;
+  /** Time for which a host must be silent before it is reported: ms. Default 0: off. Needs a `crashGraceMs` above 0. */
+  readonly hostGraceMs?: number;
 }
 
 /** Phi accrual has begun to suspect a member. Reported with the detector "swim", too. */
@@ -25,9 +27,9 @@ export interface DetectorEvent {
 
 /** They follow the state in the list, whose settings need `heartbeatDefaults`. */
 export function detectorExtensions(settings: DetectorSettings): ExtensionFactory[] {
-  const { detector, crashGraceMs = 250 } = settings;
+  const { detector, crashGraceMs = 250, hostGraceMs = 0 } = settings;
   const all: ExtensionFactory[] = [(scope) => new PhiExtension(scope, settings)];
-  if (crashGraceMs > 0) all.push((scope) => new CrashExtension(scope, crashGraceMs));
+  if (crashGraceMs > 0) all.push((scope) => new CrashExtension(scope, crashGraceMs, hostGraceMs));
   if (detector === "cut") all.push((scope) => new CutExtension(scope));
   return all;
 }

@@ -1,19 +1,20 @@
 /**
  * Finds members whose process has ended, within half a second: by streams that end (`watch-streams.ts`), reports about that
- * (`rapid-gossip.ts`) and the judgement of refused connections (`refusals.ts`). SWIM finds all others: hosts without power or
- * network, and members that do not support this.
+ * (`rapid-gossip.ts`) and the judgement of refused connections (`refusals.ts`). With `hostGraceMs`, silent hosts
+ * (`host-watch.ts`) are reported and judged in the same way. SWIM finds all other failures.
  */
 import type { Endpoint, Rng, StreamFailure } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
-import type { CapablePeers } from "@hearsay/mesh/capable-peers";
+import { type CapablePeer, type CapablePeers, isAble } from "@hearsay/mesh/capable-peers";
 import type { OwnZone } from "@hearsay/mesh/own-zone";
 import { pickSome, RapidGossip } from "@hearsay/mesh/rapid-gossip";
 import { Ring, type RingShape } from "@hearsay/mesh/ring";
+import { type HostPort, HostWatch } from "./host-watch.ts";
 import {
   type CrashReport,
   decodeReports,
   encodeReports,
-  type RefusalReport,
+  type ObserverReport,
   reportLength,
   type StopReport,
   statementOf,
@@ -48,15 +49,25 @@ export interface CrashContext {
   readonly zone: OwnZone;
   /** Largest message without its envelope: bytes. */
   readonly maxBytes: number;
+  /** Undefined: this node watches no hosts. */
+  readonly hosts?: HostPort | undefined;
   send(to: Endpoint, message: Uint8Array): void;
+}
+
+/** The cases of one cause, and the gossip among the members that judge them. */
+interface Path {
+  readonly cases: Refusals;
+  readonly gossip: RapidGossip<CrashReport>;
 }
 
 export class CrashDetector {
   readonly #context: CrashContext;
   readonly #ring: Ring;
   readonly #streams: WatchStreams;
-  readonly #refusals: Refusals;
-  readonly #gossip: RapidGossip<CrashReport>;
+  readonly #refusals: Path;
+  /** Undefined without `CrashContext.hosts`. */
+  readonly #silences: Path | undefined;
+  readonly #hosts: HostWatch | undefined;
   /** Members that have announced a stop, with the incarnation that stops. */
   readonly #stopping = new Map<string, number>();
 
@@ -68,17 +79,43 @@ export class CrashDetector {
       (name) => context.zone.of(name),
       () => this.#living,
     );
-    this.#streams = new WatchStreams(context.rng, (name, endpoint, now) => this.#onRefused(name, endpoint, now));
-    this.#refusals = new Refusals(context.name, context.detector);
-    this.#gossip = new RapidGossip<CrashReport>(
+    const onRefused = (name: string, endpoint: Endpoint, now: number) => this.#observe("refusal", name, endpoint, now);
+    this.#streams = new WatchStreams(context.rng, onRefused);
+    const { detector, hosts } = context;
+    this.#refusals = this.#pathOf(Capability.crashes, detector);
+    if (hosts === undefined) return;
+    this.#silences = this.#pathOf(Capability.hosts, {
+      ...detector,
+      // The silence at one observer has no effect, in a pool of any size.
+      poolSize: () => Number.POSITIVE_INFINITY,
+      report: (name, incarnation, dead) => dead && detector.report(name, incarnation, dead),
+      // Members that cannot reach the subject need the word of one that can.
+      onAnswer: (name, endpoint, now) => this.#observe("answer", name, endpoint, now),
+    });
+    this.#hosts = new HostWatch(
+      {
+        ...context,
+        hasStream: (name) => this.#streams.isOpen(name),
+        onWatchedChanged: (now) => this.#setTargets(now),
+        onRefused,
+        onSilent: (name, endpoint, silentMs, now) => this.#observe("silence", name, endpoint, now, silentMs),
+      },
+      hosts,
+    );
+  }
+
+  #pathOf(letter: string, judge: Judge): Path {
+    const context = this.#context;
+    const gossip = new RapidGossip<CrashReport>(
       { headBytes: 1, length: reportLength, encode: encodeReports },
       context.maxBytes,
-      (count) => pickSome(this.#living, count, context.rng, context.zone),
+      (count) => pickSome(context.peers.living(letter), count, context.rng, context.zone),
       (to, message) => {
         const peer = context.peers.find(to);
         if (peer) context.send(peer.endpoint, message);
       },
     );
+    return { cases: new Refusals(context.name, judge), gossip };
   }
 
   /** Number of open streams to other members. */
@@ -97,12 +134,15 @@ export class CrashDetector {
     const peer = this.#context.peers.find(name);
     const isWatchable = peer?.alive === true && peer.can.includes(Capability.crashes);
     if (!peer?.alive) {
-      this.#refusals.drop(name);
-      this.#gossip.remove(name);
+      for (const path of [this.#refusals, this.#silences]) {
+        path?.cases.drop(name);
+        path?.gossip.remove(name);
+      }
       this.#stopping.delete(name);
     }
     const before = this.#ring.nearest;
     const hasChanged = isWatchable ? this.#ring.add(name) : this.#ring.remove(name);
+    this.#hosts?.onPeer(name, now);
     // A watched member may have a new address.
     if (hasChanged || before.includes(name)) this.#setTargets(now);
   }
@@ -110,7 +150,9 @@ export class CrashDetector {
   /** A live member has another place on the ring, because its zone or that of this node has changed. */
   onZoneChanged(moved: string, now: number): void {
     // If this node has moved, any other member has another distance, and causes a comparison of all of them.
-    const name = moved === this.#context.name ? (this.#living[0] ?? "") : moved;
+    const isSelf = moved === this.#context.name;
+    this.#hosts?.onPeer(isSelf ? (this.#context.peers.living(Capability.hosts)[0] ?? "") : moved, now);
+    const name = isSelf ? (this.#living[0] ?? "") : moved;
     const peer = this.#context.peers.find(name);
     if (peer?.alive !== true || !peer.can.includes(Capability.crashes)) return;
     this.#ring.remove(name);
@@ -127,10 +169,15 @@ export class CrashDetector {
   handleMessage(body: Uint8Array, now: number): boolean {
     const reports = decodeReports(body);
     for (const report of reports ?? []) {
-      if (report.kind === "refusal") this.#onReport(report, now);
+      if (report.kind !== "stop") this.#onReport(report, now);
       else if (this.#isCredible(report, report.name, report.signature)) this.#onStop(report, now);
     }
     return reports !== undefined;
+  }
+
+  /** Handles a message of `host-messages.ts`. Returns false if it is malformed. */
+  handleHostMessage(from: CapablePeer, body: Uint8Array, now: number): boolean {
+    return this.#hosts?.handleMessage(from, body, now) ?? false;
   }
 
   // Streams
@@ -184,21 +231,30 @@ export class CrashDetector {
   // Timers
 
   nextDeadline(): number {
-    return Math.min(this.#streams.nextDeadline(), this.#refusals.nextDeadline(), this.#gossip.nextDeadline());
+    const { cases, gossip } = this.#refusals;
+    const next = Math.min(this.#streams.nextDeadline(), cases.nextDeadline(), gossip.nextDeadline());
+    if (!this.#hosts || !this.#silences) return next;
+    const silences = this.#silences;
+    return Math.min(next, this.#hosts.nextDeadline(), silences.cases.nextDeadline(), silences.gossip.nextDeadline());
   }
 
   handleTimeout(now: number): void {
     this.#streams.handleTimeout(now);
-    this.#refusals.handleTimeout(now);
-    this.#gossip.handleTimeout(now);
+    this.#hosts?.handleTimeout(now);
+    this.#refusals.cases.handleTimeout(now);
+    this.#refusals.gossip.handleTimeout(now);
+    this.#silences?.cases.handleTimeout(now);
+    this.#silences?.gossip.handleTimeout(now);
   }
 
-  #onRefused(name: string, endpoint: Endpoint, now: number): void {
+  /** Reports an observation of this node. */
+  #observe(kind: ObserverReport["kind"], name: string, endpoint: Endpoint, now: number, silentMs?: number): void {
     const subject = this.#context.detector.subject(name);
     if (!subject) return;
     const { incarnation } = subject;
     const { name: self, detector } = this.#context;
-    const report = { kind: "refusal", name, incarnation, ageMs: 0, endpoint, observers: [self] } as const;
+    const silence = silentMs === undefined ? {} : { silentMs };
+    const report = { kind, name, incarnation, ageMs: 0, endpoint, observers: [self], ...silence };
     const signature = detector.sign(statementOf(report, self));
     this.#onReport(signature ? { ...report, signatures: new Map([[self, signature]]) } : report, now);
   }
@@ -211,22 +267,33 @@ export class CrashDetector {
   }
 
   /** The report without observers that it only claims to have. */
-  #credible(report: RefusalReport, now: number): RefusalReport {
+  #credible(report: ObserverReport, cases: Refusals, now: number): ObserverReport {
     if (!this.#context.detector.isProtected(report.name)) return report;
-    const known = this.#refusals.reportAt(report.name, now);
-    const checked = known?.incarnation === report.incarnation ? known.observers : [];
+    const known = cases.reportAt(report.name, now);
+    const checked = known?.incarnation === report.incarnation && known.kind === report.kind ? known.observers : [];
     const observers = report.observers.filter(
       (name) => checked.includes(name) || this.#isCredible(report, name, report.signatures?.get(name)),
     );
     return { ...report, observers };
   }
 
-  #onReport(received: RefusalReport, now: number): void {
-    const { name } = received;
-    if (name === this.#context.name || (this.#stopping.get(name) ?? -1) >= received.incarnation) return;
-    const report = this.#credible(received, now);
-    if (report.observers.length === 0 || !this.#refusals.add(report, now)) return;
-    this.#gossip.add(name, (at) => this.#refusals.reportAt(name, at) ?? report, now);
+  /** The report of a silence without observers that cannot be watchers of the member's host. */
+  #fromOtherHosts(report: ObserverReport): ObserverReport {
+    const { peers, detector } = this.#context;
+    if (!isAble(peers.find(report.name), Capability.hosts)) return { ...report, observers: [] };
+    const isElsewhere = (name: string) =>
+      (detector.subject(name) ?? report).endpoint.address !== report.endpoint.address;
+    return { ...report, observers: report.observers.filter(isElsewhere) };
+  }
+
+  #onReport(received: ObserverReport, now: number): void {
+    const { kind, name } = received;
+    const path = kind === "refusal" ? this.#refusals : this.#silences;
+    if (!path || name === this.#context.name || (this.#stopping.get(name) ?? -1) >= received.incarnation) return;
+    const { cases, gossip } = path;
+    const report = this.#credible(kind === "silence" ? this.#fromOtherHosts(received) : received, cases, now);
+    if (report.observers.length === 0 || !cases.add(report, now)) return;
+    gossip.add(name, (at) => cases.reportAt(name, at) ?? report, now);
   }
 
   #onStop(report: StopReport, now: number): void {
@@ -236,8 +303,9 @@ export class CrashDetector {
     // The incarnation of this node's list: a higher one in a forged report could not be refuted.
     if ((this.#stopping.get(name) ?? -1) >= subject.incarnation) return;
     this.#stopping.set(name, subject.incarnation);
-    this.#refusals.drop(name);
-    if (incarnation === subject.incarnation) this.#gossip.add(name, () => report, now);
+    this.#refusals.cases.drop(name);
+    this.#silences?.cases.drop(name);
+    if (incarnation === subject.incarnation) this.#refusals.gossip.add(name, () => report, now);
     this.#context.detector.onStopping(name);
   }
 
@@ -246,7 +314,8 @@ export class CrashDetector {
   }
 
   #setTargets(now: number): void {
-    const targets = new Map(this.#ring.nearest.map((name) => [name, this.#context.peers.find(name)!.endpoint]));
+    const names = [...this.#ring.nearest, ...(this.#hosts?.watched ?? [])];
+    const targets = new Map(names.map((name) => [name, this.#context.peers.find(name)!.endpoint]));
     this.#streams.setTargets(targets, now);
   }
 }

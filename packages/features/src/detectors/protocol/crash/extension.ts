@@ -1,10 +1,11 @@
 /** The crash detector as an extension. Its watch streams have an opening message, and at the end a stop notice. */
-import { crashMessageType } from "@hearsay/core";
+import { crashMessageType, hostMessageType } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, livingMember } from "@hearsay/mesh/capable-peers";
 import type { Extension, ZoneScope } from "@hearsay/mesh/extension";
 import { Identity } from "../../../identity/protocol/extension.ts";
 import { CrashDetector, type FailureDetector } from "./crash-detector.ts";
+import type { HostPort } from "./host-watch.ts";
 import type { WatchDial } from "./watch-streams.ts";
 
 const types = [crashMessageType];
@@ -12,7 +13,7 @@ const types = [crashMessageType];
 const minAnswerMs = 50;
 
 export class CrashExtension extends CrashDetector implements Extension {
-  readonly types = types;
+  readonly types: readonly number[];
   readonly streamTypes = types;
   /** A new member may watch this node before gossip has made it known. */
   readonly strangers = "streams";
@@ -20,23 +21,25 @@ export class CrashExtension extends CrashDetector implements Extension {
   /** Maps the detector's number of each open stream to the scope's number. */
   readonly #opened = new Map<number, number>();
 
-  constructor(scope: ZoneScope, graceMs: number) {
+  constructor(scope: ZoneScope, graceMs: number, hostGraceMs: number) {
     const { name, peers, zone, maxBytes } = scope;
     super({
       ...{ name, peers, zone, maxBytes },
       detector: failureDetectorOf(scope, graceMs),
+      hosts: hostGraceMs > 0 ? hostPortOf(scope, hostGraceMs) : undefined,
       rng: scope.rng.fork("extension-crashes"),
       send: (to, message) => scope.send(to, message),
     });
     this.#scope = scope;
+    this.types = hostGraceMs > 0 ? [...types, hostMessageType] : types;
   }
 
   letters(): string {
-    return Capability.crashes;
+    return Capability.crashes + (this.types.includes(hostMessageType) ? Capability.hosts : "");
   }
 
-  onMessage(_from: CapablePeer, body: Uint8Array, now: number): boolean {
-    return this.handleMessage(body, now);
+  onMessage(from: CapablePeer, body: Uint8Array, now: number): boolean {
+    return body[0] === hostMessageType ? this.handleHostMessage(from, body, now) : this.handleMessage(body, now);
   }
 
   onRequest(_from: CapablePeer, body: Uint8Array): "hold" {
@@ -71,6 +74,22 @@ export class CrashExtension extends CrashDetector implements Extension {
   }
 }
 
+function hostPortOf(scope: ZoneScope, graceMs: number): HostPort {
+  return {
+    graceMs,
+    address: () => scope.serf.swim.local().endpoint.address,
+    connect(to, timeoutMs, onEnd) {
+      // Streams of the kind "watch" never wait in a queue of the driver, which would look like silence.
+      const id = scope.open({
+        ...{ to, timeoutMs, kind: "watch" },
+        payload: (now) => void onEnd(undefined, now),
+        onEnd: (_reply, now, failure) => onEnd(failure, now),
+      });
+      return () => scope.close(id);
+    },
+  };
+}
+
 function failureDetectorOf(scope: ZoneScope, graceMs: number): FailureDetector {
   const claims = scope.find(Identity)?.claims;
   return {
@@ -80,7 +99,10 @@ function failureDetectorOf(scope: ZoneScope, graceMs: number): FailureDetector {
     poolSize: () => scope.serf.swim.aliveCount,
     check: (name) => scope.serf.swim.check(name, scope.now),
     answeredAt: (name) => scope.serf.swim.answeredAt(name),
-    note: (name, incarnation, by) => scope.serf.swim.noteObserved("refused", name, incarnation, by, scope.now),
+    note: (name, incarnation, by, silentMs) => {
+      const what = silentMs === undefined ? "refused" : ({ type: "host-silent", silentMs } as const);
+      scope.serf.swim.noteObserved(what, name, incarnation, by, scope.now);
+    },
     report: (name, incarnation, dead) => void scope.serf.reportObserved(name, incarnation, dead, scope.now),
     isProtected: (name) => claims?.isProtected(name) ?? false,
     sign: (statement) => claims?.signStatement(statement),

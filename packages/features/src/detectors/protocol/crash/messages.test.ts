@@ -1,7 +1,7 @@
 import { crashMessageType } from "@hearsay/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type CrashReport, decodeReports, encodeReports, maxObservers, reportLength } from "./messages.ts";
+import { type CrashReport, decodeReports, encodeReports, maxObservers, reportLength, statementOf } from "./messages.ts";
 
 const name = fc.string({ unit: "grapheme", minLength: 1, maxLength: 20 });
 const u32 = fc.nat(0xffff_ffff);
@@ -51,6 +51,17 @@ describe("reports about ended processes", () => {
   it("are refused as a whole if one of them is empty", () => {
     const bytes = encodeReports([known]).subarray(1);
     expect(decodeReports(Uint8Array.of(crashMessageType, 0, 0, ...bytes))).toBeUndefined();
+  });
+
+  it("of a silence keep its length, and no signature fits two kinds", () => {
+    const base = { name: "a", incarnation: 7, ageMs: 3, endpoint: { address: "10.0.0.9", port: 1 }, observers: ["b"] };
+    const reports: CrashReport[] = [
+      { ...base, kind: "silence", silentMs: 60_000, signatures: new Map([["b", new Uint8Array(64).fill(1)]]) },
+      { ...base, kind: "answer" },
+      { ...base, kind: "refusal" },
+    ];
+    expect(decodeReports(encodeReports(reports))).toEqual(reports);
+    expect(new Set(reports.map((report) => String(statementOf(report, "b")))).size).toBe(3);
   });
 
   it("of an unknown kind are skipped", () => {

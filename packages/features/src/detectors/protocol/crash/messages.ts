@@ -1,10 +1,12 @@
 /**
- * Messages about ended processes, between members that watch each other. Each message has one or more reports:
+ * Messages about ended processes and lost hosts, between members that watch each other. Each message has one or more reports:
  *
  *     0xeb   report   report …
  *
  *     length, u16   kind, u8   name   incarnation, u32              kind 1: the member stops as planned
  *     … age in ms, u16   port, u16   address   count, u8   names    kind 2: its host refuses connections
+ *     the same, with the length of the silence in ms, u16, after the port   kind 3: its host is silent
+ *     the same as kind 2                                                    kind 4: it has answered after a report of kind 3
  *
  * Members that sign their claims (`identity/`) append signatures of 64 bytes: the stopping member one, and each observer one, which
  * is zeros if it is missing. Older members ignore them.
@@ -25,33 +27,39 @@ export interface StopReport {
   readonly signature?: Uint8Array;
 }
 
-/** Connections to the member's port are refused, although they were accepted before. */
-export interface RefusalReport {
-  readonly kind: "refusal";
+export interface ObserverReport {
+  /**
+   * "refusal": connections to the member's port are refused, although they were accepted before. "silence": its host answers neither
+   * pings nor connections. "answer": the member has answered since its host was reported.
+   */
+  readonly kind: "refusal" | "silence" | "answer";
   readonly name: string;
   readonly incarnation: number;
-  /** Time since the first refusal: ms. Each hop adds the time for which it has held the report. */
+  /** Time since the first observation: ms. Each hop adds the time for which it has held the report. */
   readonly ageMs: number;
   readonly endpoint: Endpoint;
-  /** The members that observed a refusal, 1 … `maxObservers`. */
+  /** Only for "silence": its length at the first observer, ms. */
+  readonly silentMs?: number;
+  /** The members that made the observation, 1 … `maxObservers`. */
   readonly observers: readonly string[];
   /** Signatures of observers by their name, see `statementOf`. At least one. */
   readonly signatures?: ReadonlyMap<string, Uint8Array>;
 }
 
-export type CrashReport = StopReport | RefusalReport;
+export type CrashReport = StopReport | ObserverReport;
 
 export const maxObservers = 8;
-const kinds = { stop: 1, refusal: 2 } as const;
+/** A kind is written as its index plus 1. */
+const kinds = ["stop", "refusal", "silence", "answer"] as const;
 const maxAgeMs = 0xffff;
 const noSignature = new Uint8Array(signatureBytes);
 
-/** The bytes that a member signs: its own part of the report, without the age. */
+/** The bytes that a member signs: its own part of the report, without the times. */
 export function statementOf(report: CrashReport, observer: string): Uint8Array {
   const { name, incarnation } = report;
   if (report.kind === "stop") return encodeReports([{ kind: "stop", name, incarnation }]);
-  const { endpoint } = report;
-  return encodeReports([{ kind: "refusal", name, incarnation, ageMs: 0, endpoint, observers: [observer] }]);
+  const { kind, endpoint } = report;
+  return encodeReports([{ kind, name, incarnation, ageMs: 0, endpoint, observers: [observer] }]);
 }
 
 export function reportLength(report: CrashReport): number {
@@ -59,7 +67,8 @@ export function reportLength(report: CrashReport): number {
   if (report.kind === "stop") return common + (report.signature ? signatureBytes : 0);
   const observers = report.observers.reduce((sum, name) => sum + textLength(name), 0);
   const signatures = report.signatures ? signatureBytes * report.observers.length : 0;
-  return common + 2 + 2 + textLength(report.endpoint.address) + 1 + observers + signatures;
+  const numbers = report.kind === "silence" ? 6 : 4;
+  return common + numbers + textLength(report.endpoint.address) + 1 + observers + signatures;
 }
 
 export function encodeReports(reports: readonly CrashReport[]): Uint8Array {
@@ -78,7 +87,7 @@ export function encodeReports(reports: readonly CrashReport[]): Uint8Array {
   };
   for (const report of reports) {
     view.setUint16(at, reportLength(report) - 2);
-    bytes[at + 2] = kinds[report.kind];
+    bytes[at + 2] = kinds.indexOf(report.kind) + 1;
     at += 3;
     writeText(report.name);
     view.setUint32(at, report.incarnation);
@@ -89,7 +98,8 @@ export function encodeReports(reports: readonly CrashReport[]): Uint8Array {
     }
     view.setUint16(at, Math.min(maxAgeMs, Math.round(report.ageMs)));
     view.setUint16(at + 2, report.endpoint.port);
-    at += 4;
+    if (report.kind === "silence") view.setUint16(at + 4, Math.round(report.silentMs ?? 0));
+    at += report.kind === "silence" ? 6 : 4;
     writeText(report.endpoint.address);
     bytes[at++] = report.observers.length;
     for (const name of report.observers) writeText(name);
@@ -120,8 +130,8 @@ function decodeReport(
   start: number,
   end: number,
 ): CrashReport | "unknown" | undefined {
-  const kind = bytes[start]!;
-  if (kind !== kinds.stop && kind !== kinds.refusal) return "unknown";
+  const kind = kinds[bytes[start]! - 1];
+  if (kind === undefined) return "unknown";
   let at = start + 1;
   const readText = (): string | undefined => {
     const from = at + 1;
@@ -132,14 +142,16 @@ function decodeReport(
   if (name === undefined || at + 4 > end) return undefined;
   const incarnation = view.getUint32(at);
   at += 4;
-  if (kind === kinds.stop) {
+  if (kind === "stop") {
     if (at + signatureBytes > end) return { kind: "stop", name, incarnation };
     return { kind: "stop", name, incarnation, signature: bytes.slice(at, at + signatureBytes) };
   }
-  if (at + 4 > end) return undefined;
+  const numbers = kind === "silence" ? 6 : 4;
+  if (at + numbers > end) return undefined;
   const ageMs = view.getUint16(at);
   const port = view.getUint16(at + 2);
-  at += 4;
+  const silence = kind === "silence" ? { silentMs: view.getUint16(at + 4) } : {};
+  at += numbers;
   const address = readText();
   const count = bytes[at++]!;
   if (address === undefined || at > end || count === 0 || count > maxObservers) return undefined;
@@ -156,7 +168,7 @@ function decodeReport(
       if (signature.some((byte) => byte !== 0)) signatures.set(observer, signature);
     }
   }
-  const report = { kind: "refusal", name, incarnation, ageMs, endpoint: { address, port }, observers } as const;
+  const report = { kind, name, incarnation, ageMs, endpoint: { address, port }, observers, ...silence };
   return signatures.size > 0 ? { ...report, signatures } : report;
 }
 

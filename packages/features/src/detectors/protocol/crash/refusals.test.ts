@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { RefusalReport } from "./messages.ts";
+import type { ObserverReport } from "./messages.ts";
 import { Refusals, type Subject } from "./refusals.ts";
 
 const endpoint = { address: "10.0.0.9", port: 7946 };
-const report = (...observers: string[]): RefusalReport => {
+const report = (...observers: string[]): ObserverReport => {
   return { kind: "refusal", name: "x", incarnation: 3, ageMs: 0, endpoint, observers };
 };
 

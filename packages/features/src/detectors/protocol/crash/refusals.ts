@@ -9,9 +9,11 @@
  *
  * One observer is not enough, because a firewall near the observer may refuse all connections. A pool of two members has only
  * one observer, which then decides.
+ *
+ * A second instance decides about silent hosts in the same way: the report of a silence takes the place of a refusal.
  */
 import type { Endpoint } from "@hearsay/core";
-import { maxObservers, type RefusalReport } from "./messages.ts";
+import { maxObservers, type ObserverReport } from "./messages.ts";
 
 /** A member as the failure detector sees it. */
 export interface Subject {
@@ -32,13 +34,17 @@ export interface Judge {
   check(name: string): void;
   /** When the member last answered a check: ms; -Infinity for never. */
   answeredAt(name: string): number;
-  /** Records the refusals as evidence about the member. */
-  note(name: string, incarnation: number, observers: readonly string[]): void;
+  /** The member has answered this node in an open case. */
+  onAnswer?(name: string, endpoint: Endpoint, now: number): void;
+  /** Records the refusals, or a silence of this length, as evidence about the member. */
+  note(name: string, incarnation: number, observers: readonly string[], silentMs?: number): void;
   /** Declares the member dead, or starts a suspicion. */
   report(name: string, incarnation: number, dead: boolean): void;
 }
 
 interface Case {
+  /** The kind of its reports, and the length of a silence. */
+  readonly cause: Pick<ObserverReport, "kind" | "silentMs">;
   readonly name: string;
   readonly endpoint: Endpoint;
   readonly incarnation: number;
@@ -83,44 +89,51 @@ export class Refusals {
   }
 
   /** Adds a report of this node or another one. Returns whether the report is new and should spread. */
-  add(report: RefusalReport, now: number): boolean {
-    const { name, incarnation, ageMs, endpoint, observers, signatures } = report;
+  add(report: ObserverReport, now: number): boolean {
+    const { kind, silentMs, name, incarnation, ageMs, endpoint, observers, signatures } = report;
     const subject = this.#judge.subject(name);
     if (!subject || subject.incarnation > incarnation || !isSame(subject.endpoint, endpoint)) return false;
     const refusedAt = now - ageMs;
+    // An answer replaces the case by a closed one, which also stops the reports that are still under way.
+    const isClosed = kind === "answer";
+    const wasClosed = this.#cases.get(name)?.isClosed === true;
+    if (isClosed) this.#cases.delete(name);
     const known = this.#current(name, incarnation, refusedAt);
     if (known) return this.#confirm(known, report, now);
-    if (ageMs > keptMs || this.#cases.size >= maxCases || this.#judge.answeredAt(name) > refusedAt) return false;
+    if (ageMs > keptMs || this.#cases.size >= maxCases) return false;
+    if (!isClosed && this.#judge.answeredAt(name) > refusedAt) return false;
     const { graceMs, answerMs } = this.#judge;
     const judgeAt = Math.max(refusedAt + graceMs, now + answerMs) - readMs;
     const added = {
+      cause: silentMs === undefined ? { kind } : { kind, silentMs },
       name,
       endpoint: { address: endpoint.address, port: endpoint.port },
       incarnation,
       refusedAt,
       observers: new Set(observers.slice(0, maxObservers)),
       signatures: new Map(signatures),
-      repeatAt: now + pingEveryMs,
-      judgeAt,
+      repeatAt: isClosed ? Number.POSITIVE_INFINITY : now + pingEveryMs,
+      judgeAt: isClosed ? Number.POSITIVE_INFINITY : judgeAt,
       isPostponed: false,
       isRead: false,
       isNoted: false,
-      isClosed: false,
+      isClosed,
     };
     this.#cases.set(name, added);
+    this.#setNext();
+    if (isClosed) return !wasClosed;
     if (added.observers.size >= this.#needed) this.#note(added);
     this.#judge.check(name);
-    this.#setNext();
     return true;
   }
 
   /** The report to spread about a member; its age is that at `now`. */
-  reportAt(name: string, now: number): RefusalReport | undefined {
+  reportAt(name: string, now: number): ObserverReport | undefined {
     const found = this.#cases.get(name);
     if (!found) return undefined;
-    const { incarnation, endpoint, refusedAt, observers, signatures } = found;
+    const { cause, incarnation, endpoint, refusedAt, observers, signatures } = found;
     const report = { name, incarnation, endpoint, ageMs: now - refusedAt, observers: [...observers] };
-    return { kind: "refusal", ...report, ...(signatures.size > 0 ? { signatures } : {}) };
+    return { ...cause, ...report, ...(signatures.size > 0 ? { signatures } : {}) };
   }
 
   /** The member is gone, has returned, or stops as planned: its refusals mean nothing more. */
@@ -142,6 +155,7 @@ export class Refusals {
         const isSilent = this.#judge.answeredAt(one.name) <= one.refusedAt;
         one.repeatAt = isSilent ? now + Math.max(pingEveryMs, now - one.refusedAt) : Number.POSITIVE_INFINITY;
         if (isSilent) this.#judge.check(one.name);
+        else this.#judge.onAnswer?.(one.name, one.endpoint, now);
       }
     }
     this.#setNext();
@@ -156,7 +170,8 @@ export class Refusals {
     return undefined;
   }
 
-  #confirm(known: Case, { observers, signatures }: RefusalReport, now: number): boolean {
+  #confirm(known: Case, { observers, signatures }: ObserverReport, now: number): boolean {
+    if (known.isClosed) return false;
     const before = known.observers.size;
     for (const name of observers) {
       if (known.observers.size >= maxObservers || known.observers.has(name)) continue;
@@ -165,7 +180,7 @@ export class Refusals {
       if (signature) known.signatures.set(name, signature);
     }
     // More observers than needed change nothing, so they need not spread.
-    if (known.isClosed || before >= this.#needed || known.observers.size === before) return false;
+    if (before >= this.#needed || known.observers.size === before) return false;
     if (known.observers.size >= this.#needed) this.#note(known);
     if (known.judgeAt === Number.POSITIVE_INFINITY) {
       known.judgeAt = now + this.#judge.answerMs - readMs;
@@ -195,8 +210,10 @@ export class Refusals {
     }
     one.judgeAt = Number.POSITIVE_INFINITY;
     one.repeatAt = Number.POSITIVE_INFINITY;
-    if (judge.answeredAt(name) > one.refusedAt) one.isClosed = true;
-    else if (one.observers.size >= this.#needed) {
+    if (judge.answeredAt(name) > one.refusedAt) {
+      judge.onAnswer?.(name, one.endpoint, now);
+      one.isClosed = true;
+    } else if (one.observers.size >= this.#needed) {
       this.#cases.delete(name);
       judge.report(name, incarnation, true);
     } else if (one.observers.has(this.#name)) {
@@ -207,7 +224,7 @@ export class Refusals {
 
   /** Noted before the judgement, because another member may declare the death first. */
   #note(one: Case): void {
-    if (!one.isNoted) this.#judge.note(one.name, one.incarnation, [...one.observers]);
+    if (!one.isNoted) this.#judge.note(one.name, one.incarnation, [...one.observers], one.cause.silentMs);
     one.isNoted = true;
   }
 
@@ -224,6 +241,6 @@ export class Refusals {
   }
 }
 
-function isSame(a: Endpoint, b: Endpoint): boolean {
+export function isSame(a: Endpoint, b: Endpoint): boolean {
   return a.address === b.address && a.port === b.port;
 }

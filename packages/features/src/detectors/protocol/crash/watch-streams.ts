@@ -66,6 +66,10 @@ export class WatchStreams {
     return open;
   }
 
+  isOpen(name: string): boolean {
+    return this.#watches.get(name)?.openedAt !== undefined;
+  }
+
   /** Sets the members to watch. A member with a new address gets a new stream. */
   setTargets(targets: ReadonlyMap<string, Endpoint>, now: number): void {
     for (const watch of this.#watches.values()) {
