@@ -91,8 +91,8 @@ async function speed() {
   const rateOf = async (/** @type {number} */ store) =>
     (await load(() => ask(store, ++count % 10_000, count), 64, Number(values.ms))).rate;
   const runs = [];
-  // Short runs in alternating order give both stores the same machine. The first 8 s warm up the compiler.
-  for (let i = -Math.ceil(4000 / Number(values.ms)); i < Number(values.runs); i++) {
+  // Short runs in alternating order give both stores the same machine. The first 30 s warm up the compiler.
+  for (let i = -Math.ceil(15_000 / Number(values.ms)); i < Number(values.runs); i++) {
     const run =
       i % 2
         ? { redis: await rateOf(0), hearsay: await rateOf(1) }

@@ -12,8 +12,9 @@ import { checkCandidateNames, checkOwnedKey, checkOwnerCount } from "./options/c
 type HashWords = readonly [first: number, second: number];
 
 function hashWords(text: string): HashWords {
-  const digest = crypto.hash("sha256", text, "buffer");
-  return [digest.readInt32BE(0), digest.readInt32BE(4)];
+  // A buffer for the digest would cost more than the hash.
+  const digest = crypto.hash("sha256", text, "hex");
+  return [Number.parseInt(digest.slice(0, 8), 16) | 0, Number.parseInt(digest.slice(8, 16), 16) | 0];
 }
 
 /** Cache of hashed names, because the names in a changed member list are mostly the same. Cleared when it is full. */

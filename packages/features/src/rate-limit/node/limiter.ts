@@ -6,7 +6,7 @@ import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metr
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
-import type { Ring, RingApi } from "../../ring/node/ring-api.ts";
+import type { RingApi } from "../../ring/node/ring-api.ts";
 import type { RateLimitOptions } from "./rate-limit-api.ts";
 import { type Count, type Hit, Windows } from "./windows.ts";
 
@@ -72,7 +72,7 @@ type Batch = { readonly hit: Hit; resolve(count: Count): void }[];
 export class Limiter {
   readonly prefix: string;
   readonly host: RingHost;
-  readonly #ring: Ring;
+  readonly #ring: NodeRing;
   readonly #table: Table;
   readonly #timeoutMs: number;
   /** The hits of this turn of the event loop, by owner. */
@@ -83,7 +83,7 @@ export class Limiter {
     checkNames("options", options, ["tags", "prefix", "timeoutMs"]);
     this.#timeoutMs = Number(checkSetting("timeoutMs", options.timeoutMs ?? DEFAULT_TIMEOUT_MS, [1, MAX_DELAY_MS]));
     this.prefix = options.prefix ?? "";
-    this.#ring = node.ring(options.tags);
+    this.#ring = node.ring(options.tags) as NodeRing;
     this.host = NodeRing.hostOf(this.#ring);
     this.#table = tableOf(this.host);
   }
@@ -91,7 +91,7 @@ export class Limiter {
   /** Never rejects. */
   count(given: Hit): Promise<Count> {
     const hit = sendable(given);
-    const owner = this.#ring.owner(hit[0])?.name;
+    const owner = this.#ring.ownerName(hit[0]);
     this.#table.measures.hits++;
     return new Promise((resolve) => {
       if (owner === undefined || owner === this.host.name) return resolve(this.#countHere(hit, owner === undefined));

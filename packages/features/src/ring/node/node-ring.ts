@@ -84,6 +84,12 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
     return this.owners(key, 1)[0];
   }
 
+  /** The name of `owner`, without a copy of the member. */
+  ownerName(key: string): string | undefined {
+    this.refresh();
+    return this.#candidates.rank(key, 1)[0];
+  }
+
   owners(key: string, count: number): Member[] {
     this.refresh();
     const names = this.#candidates.rank(checkOwnedKey(key), checkOwnerCount(count));
