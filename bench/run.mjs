@@ -4,7 +4,7 @@
  *
  *   node bench/run.mjs cluster [--n 100] [--rest 15] [--broadcasts 5]     idle nodes and broadcasts
  *   node bench/run.mjs rush [--n 300] [--runs 2]                          members that join at once
- *   node bench/run.mjs codec [--round 0.05]                               encoding and decoding on one core
+ *   node bench/run.mjs codec [--round 0.2]                                encoding and decoding on one core
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -19,7 +19,7 @@ const { values, positionals } = parseArgs({
     rest: { type: "string", default: "15" },
     broadcasts: { type: "string", default: "5" },
     runs: { type: "string", default: "2" },
-    round: { type: "string", default: "0.05" },
+    round: { type: "string", default: "0.2" },
   },
 });
 const ourCluster = [process.execPath, "--expose-gc", join(root, "bench/cluster.mjs")];
