@@ -48,7 +48,8 @@ if (values.index) {
     await Promise.all(Array.from({ length: Math.min(20_000, each - sent) }, publish));
   }
   await Promise.all(reading);
-  await step({ ...seen, residentMB: Math.round(process.memoryUsage.rss() / 1e6) });
+  const { user, system } = process.cpuUsage();
+  await step({ ...seen, residentMB: Math.round(process.memoryUsage.rss() / 1e6), cpuMs: Math.round((user + system) / 1000) });
 } else {
   /** @type {import("node:child_process").ChildProcess[]} */
   const children = [];

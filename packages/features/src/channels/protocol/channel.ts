@@ -346,6 +346,8 @@ export class Channel {
 
   /** Reports the published messages that a subscriber holds, or all if there is no subscriber. */
   settle(now: number): void {
+    // Otherwise each new subscriber would have all others sorted and visited.
+    if (this.senders.own.last === 0) return;
     const { others, directory } = this.#context;
     const { publications } = this;
     const { living } = this.subscribers;
