@@ -442,8 +442,9 @@ export class Channels {
 
   #add(name: string): Channel {
     this.#context ??= this.#makeContext();
-    const ownPlace = this.#closed.take(name);
-    const context = { ...this.#context, generation: this.#closed.generation, ownPlace };
+    const own = { ownPlace: this.#closed.take(name), generation: this.#closed.generation };
+    // V8 gives each copy by spread a hidden class of its own, which slows every use of a context.
+    const context: ChannelContext = Object.assign(Object.create(this.#context), own);
     if (name === callChannel && !this.#directory) context.peers = () => [...this.#users];
     const channel = new Channel(name, context, this.#now);
     this.#all.set(name, channel);
