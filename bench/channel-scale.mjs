@@ -49,7 +49,11 @@ if (values.index) {
   }
   await Promise.all(reading);
   const { user, system } = process.cpuUsage();
-  await step({ ...seen, residentMB: Math.round(process.memoryUsage.rss() / 1e6), cpuMs: Math.round((user + system) / 1000) });
+  await step({
+    ...seen,
+    residentMB: Math.round(process.memoryUsage.rss() / 1e6),
+    cpuMs: Math.round((user + system) / 1000),
+  });
 } else {
   /** @type {import("node:child_process").ChildProcess[]} */
   const children = [];
