@@ -373,7 +373,8 @@ export class Driver<E> implements SendFailureSink {
       call(this.machine.connections!, now);
       if (now - this.#connectedAt < RAPID_MS && this.#timerHeldUntil === 0) {
         this.#timerHeldUntil = Math.min(this.machine.nextDeadline(), now + HOLD_MS);
-        this.#timer.set(this.#timerHeldUntil);
+        // A deadline that has passed keeps its timer: setting that again and again would postpone it.
+        if (this.#timerHeldUntil > now) this.#timer.set(this.#timerHeldUntil);
       }
       this.#connectedAt = now;
       const isHeld = now < this.#timerHeldUntil;

@@ -214,3 +214,32 @@ test("messages in the background arrive at once, and resolve only when a subscri
   await pool.advance("1100ms");
   expect(resolved).toBe(2);
 });
+
+test("messages in the background are confirmed before a leave ends", async () => {
+  const pool = await createTestPool(2);
+  await listen(pool, pool.nodes[1]!);
+  const channel = pool.nodes[0]!.channel("x");
+  await pool.until(channel.publish(0));
+  const published = channel.publish(1, inBackground);
+  await pool.until(Promise.all([published, pool.nodes[0]!.leave()]));
+  await expect(published).resolves.toBeUndefined();
+});
+
+test.each([
+  ["maxBytes", {}, 420],
+  ["maxTotalBytes", { maxTotalBytes: 1024 * 1024 }, 115],
+])("the first burst of a channel stops at %s while a subscriber is paused", async (_, channels, most) => {
+  const pool = await createTestPool({ nodes: [{ ...patient, channels }, patient, patient] });
+  const [own, fast, slow] = [
+    await listen(pool, pool.nodes[0]!),
+    await listen(pool, pool.nodes[1]!),
+    await listen(pool, pool.nodes[2]!),
+  ];
+  pool.pause(2, "2s");
+  const all = Promise.all(upTo(800).map(() => pool.nodes[0]!.channel("x").publish(new Uint8Array(10_000))));
+  await pool.advance("1s");
+  expect(own.got.length).toBeLessThanOrEqual(most);
+  await pool.until(all);
+  await pool.advance("1s");
+  expect([fast.got.length, slow.got.length, slow.missed()]).toEqual([800, 800, 0]);
+});

@@ -31,12 +31,17 @@ export class Budget {
     return this.#total;
   }
 
+  /** Whether `onChange` must not be put off, with this many new bytes. */
+  isDue(added: number): boolean {
+    return this.isTight || this.#bytes + added >= this.#limit * checkShare;
+  }
+
   /** A channel may keep other messages than before. @param added bytes of the new ones */
   onChange(channel: Channel, added: number, now: number): void {
     this.#changed.add(channel);
     this.#changes++;
     this.#bytes += added;
-    if (++this.#messages < checkEvery && this.#bytes < this.#limit * checkShare && !this.isTight) return;
+    if (++this.#messages < checkEvery && !this.isDue(0)) return;
     this.#messages = 0;
     this.#bytes = 0;
     if (this.bytes <= this.#limit) this.isTight = false;

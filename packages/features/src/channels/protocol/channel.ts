@@ -146,6 +146,7 @@ export class Channel {
    */
   publish(id: number, value: Uint8Array, wait: Wait, now: number): boolean {
     if (this.#context.others) this.#checkRefusal(now);
+    if (this.senders.own.isEmpty) this.publications.review(this.#awaited, now);
     return this.publications.add(id, value, wait, this.packets.maxRecordBytes, now);
   }
 

@@ -109,16 +109,15 @@ export class Channels {
    */
   publish(name: string, value: Uint8Array, now: number, receivers = 0, since = now): number | undefined {
     this.#now = now;
-    if (value.length > this.settings.maxBytes) {
+    if (value.length > this.settings.maxBytes)
       throw new RangeError(`channel: a message has ${value.length} bytes, where at most ${this.settings.maxBytes} may`);
-    }
     const id = ++this.#lastId;
     if (this.#run?.name !== name) this.#endRun();
     const channel = this.#run ?? this.#open(name);
     const isPublished = channel.publish(id, value, { receivers, at: since }, now);
     this.#run = channel;
     this.#runBytes += value.length;
-    if (!this.#isInBatch || !isPublished || !channel.isStreaming) this.#endRun();
+    if (!this.#isInBatch || !isPublished || !channel.isStreaming || this.#budget.isDue(this.#runBytes)) this.#endRun();
     return isPublished ? id : undefined;
   }
 

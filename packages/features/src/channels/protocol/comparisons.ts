@@ -20,6 +20,8 @@ const lastCompareMs = 5000;
 const quietMs = 90_000;
 /** Time after which a subscriber is asked that has not confirmed the frames of an open connection: ms. */
 const askMs = 500;
+/** Time since a subscriber's last confirmation after which it is asked about messages that no caller waits for: ms. */
+const unaskedMs = 20;
 /** Time from a frame to the comparison with all other subscribers: ms. By packets, which can be lost, it is made `checks` times. */
 const checkMs = 2000;
 const checks = 3;
@@ -115,7 +117,8 @@ export class Comparisons {
     const zoned = new ZonedPeers<string>(this.#context.zone, (name) => name);
     zoned.set(targets);
     const to = this.#pick(zoned.candidates(1, exchangesPerZone, this.#context.rng));
-    const silent = behind.filter((name) => now - publications.receiver(name).ackedAt >= firstCompareMs);
+    const silenceMs = publications.isPending && !publications.isAwaited ? unaskedMs : firstCompareMs;
+    const silent = behind.filter((name) => now - publications.receiver(name).ackedAt >= silenceMs);
     if (subscription.isActive && subscription.isReady && (isChanged || silent.length > 0)) {
       reports.sendDigest(to);
       // Only bridges certainly have the messages of other zones.
