@@ -14,7 +14,7 @@ const { values, positionals } = parseArgs({ options, allowPositionals: true });
 const size = Number(values.members);
 
 console.log("| Subscribers | Publishers | Connections of a member, median | Most |\n| ---: | ---: | ---: | ---: |");
-for (const row of positionals.length > 0 ? positionals : ["10:10", "100:100", "1000:100", "3:600"]) {
+for (const row of positionals.length > 0 ? positionals : ["10:10", "100:100", "3:600"]) {
   const [subscribers, publishers] = row.split(":").map(Number);
   const pool = new ExtendedPool({ seed: 1, size, fidelity: "objects" });
   pool.addConverged(size);
