@@ -1,8 +1,8 @@
 /** `hostGraceMs` in simulated pools: how soon all members know of a lost host, and what must not count as one. */
 
-import { Rng } from "@hearsay/core";
+import { crashMessageType, Rng } from "@hearsay/core";
 import { encodeHostMessage } from "@hearsay/features/detectors/protocol/crash/host-messages";
-import { encodeReports, type ObserverReport } from "@hearsay/features/detectors/protocol/crash/messages";
+import { decodeReports, encodeReports, type ObserverReport } from "@hearsay/features/detectors/protocol/crash/messages";
 import { addressOf, plan, planInputs } from "@hearsay/sim";
 import { type ExtendedNode, ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim/pools/extended-pool";
 import { createTestPool } from "hearsay/testing";
@@ -78,9 +78,23 @@ describe("a lost host", () => {
     }
   });
 
+  it("is known as soon after a pause of its process, which is no long round trip", () => {
+    for (const pauseMs of [700, 850, 1000]) {
+      const { world, nodes, lose } = pool(3);
+      world.stall(nodes[1]!, pauseMs);
+      world.run(3000);
+      expect(lose(nodes[1]!)).toBeLessThan(1000);
+    }
+  });
+
   it("gets the longer grace time of the member and its watchers", () => {
     const { nodes, lose } = pool(6, { extensions: (name) => ({ hostGraceMs: name === "node-1" ? 2000 : 500 }) });
     expect(lose(nodes[1]!)).toSatisfy((ms: number) => ms > 2250 && ms < 2500);
+  });
+
+  it("is known when the slower of its two watchers reports", () => {
+    const { nodes, lose } = pool(3, { extensions: (name) => ({ hostGraceMs: name === "node-0" ? 2000 : 500 }) });
+    expect(lose(nodes[1]!)).toBeLessThan(2500);
   });
 
   it("is left to SWIM if its member has the option off; such members and Serf agents learn of the others", () => {
@@ -140,6 +154,22 @@ describe("no failure follows from", () => {
     expect(failures).toEqual([]);
   });
 
+  it.each([0, 1, 2])("a pause while only watcher %i of three can connect", (spared) => {
+    const { world, nodes, failures } = pool(4);
+    for (const node of nodes.slice(0, 3)) if (node.index !== spared) world.network.cut(node, nodes[3]!);
+    world.stall(nodes[3]!, 2000);
+    world.run(3000);
+    expect(failures).toEqual([]);
+  });
+
+  it("a pause behind a firewall that has begun to reject new connections", () => {
+    const { world, nodes, failures } = pool(4);
+    nodes[1]!.resetsInto = true;
+    world.stall(nodes[1]!, 2000);
+    world.run(3000);
+    expect(failures).toEqual([]);
+  });
+
   it("a link that is down for less than the grace time", () => {
     const { world, nodes, failures } = pool(6);
     for (let i = 0; i < 12; i++) {
@@ -163,8 +193,17 @@ describe("members that are cut off", () => {
   it.each([1, 4])("declare nobody lost before SWIM does: %i on the host", (perHost) => {
     const { world, nodes, failures } = pool(12, {}, perHost);
     const cutOff = nodes.slice(0, perHost);
+    const reports: unknown[] = [];
+    for (const { scope } of cutOff.map(({ machine }) => machine)) {
+      const send = scope.send.bind(scope);
+      scope.send = (to, body) => {
+        if (body[0] === crashMessageType) reports.push(...decodeReports(body)!);
+        send(to, body);
+      };
+    }
     world.partition(cutOff);
     world.run(4000);
+    expect(reports).toEqual([]);
     expect(failures.filter((line) => cutOff.some(({ machine }) => line.startsWith(machine.name)))).toEqual([]);
     expect(failures).toHaveLength(perHost * (12 - perHost));
   });
@@ -187,14 +226,26 @@ describe("a false report", () => {
     expect(failures).toEqual([]);
   });
 
+  it("has no effect on a paused member whose host accepts connections", () => {
+    const { world, nodes, failures } = pool(6);
+    world.stall(nodes[1]!, 3000);
+    world.run(700);
+    send({ world }, nodes[0]!, nodes[2]!, silenceOf(nodes[1]!, "node-0", "node-3"));
+    world.run(2000);
+    expect(failures).toEqual([]);
+  });
+
   it.each([
     ["two members of other hosts", ["node-2", "node-4"], on, true],
     ["one member", ["node-2"], on, false],
+    ["two members of one host", ["node-4", "node-5"], on, false],
     ["a member and a stranger", ["node-2", "nobody"], on, false],
     ["a member of the same host and another", ["node-0", "node-2"], on, false],
     ["two members, if the subject has the option off", ["node-2", "node-4"], {}, false],
   ])("about a paused member that names %s", (_, observers, settings, isBelieved) => {
     const { world, nodes, failures } = pool(6, { extensions: (name) => (name === "node-1" ? settings : on) }, 2);
+    // An accepted connection would refute the report.
+    nodes[1]!.resetsInto = true;
     world.stall(nodes[1]!, 2000);
     send({ world }, nodes[2]!, nodes[3]!, silenceOf(nodes[1]!, ...observers));
     world.run(1000);
@@ -210,11 +261,24 @@ describe("a false report", () => {
     const { world } = test as MemoryPool as unknown as ExtendedPool;
     const [liar, subject, receiver] = world.nodes;
     const report = silenceOf(subject!, "node-0", "node-3");
+    subject!.resetsInto = true;
     test.pause(1, "2s");
     send({ world }, liar!, receiver!, report);
     await test.advance("1s");
     expect(test.nodes[2]!.member("node-1")?.status).toBe(status);
   });
+});
+
+it("an answer from before a silence does not refute it", () => {
+  const { world, nodes, failures } = pool(6);
+  const silence = silenceOf(nodes[1]!, "node-2", "node-4");
+  const answer = { ...(decodeReports(silence)![0] as ObserverReport), kind: "answer", ageMs: 3000 } as const;
+  world.crash(nodes[1]!, { host: true });
+  send({ world }, nodes[2]!, nodes[3]!, silence);
+  world.run(100);
+  send({ world }, nodes[2]!, nodes[3]!, encodeReports([answer]));
+  world.run(200);
+  expect(failures).toHaveLength(5);
 });
 
 describe("the cost", () => {

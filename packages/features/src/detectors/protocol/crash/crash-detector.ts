@@ -97,7 +97,7 @@ export class CrashDetector {
         ...context,
         hasStream: (name) => this.#streams.isOpen(name),
         onWatchedChanged: (now) => this.#setTargets(now),
-        onRefused,
+        onAccepted: (name, endpoint, now) => this.#vouch(name, endpoint, now),
         onSilent: (name, endpoint, silentMs, now) => this.#observe("silence", name, endpoint, now, silentMs),
       },
       hosts,
@@ -277,13 +277,22 @@ export class CrashDetector {
     return { ...report, observers };
   }
 
-  /** The report of a silence without observers that cannot be watchers of the member's host. */
-  #fromOtherHosts(report: ObserverReport): ObserverReport {
+  /** The report of a silence with at most one observer for each host, and none on the member's host. */
+  #fromOtherHosts(report: ObserverReport, cases: Refusals, now: number): ObserverReport {
     const { peers, detector } = this.#context;
     if (!isAble(peers.find(report.name), Capability.hosts)) return { ...report, observers: [] };
-    const isElsewhere = (name: string) =>
-      (detector.subject(name) ?? report).endpoint.address !== report.endpoint.address;
-    return { ...report, observers: report.observers.filter(isElsewhere) };
+    const addressOf = (name: string) => (detector.subject(name) ?? report).endpoint.address;
+    const known = cases.reportAt(report.name, now);
+    const counted = known?.kind === "silence" && known.incarnation === report.incarnation ? known.observers : [];
+    const all = [report.name, ...counted, ...report.observers];
+    const isFirst = (name: string) => all.find((other) => addressOf(other) === addressOf(name)) === name;
+    return { ...report, observers: report.observers.filter((name) => name !== report.name && isFirst(name)) };
+  }
+
+  /** Refutes the report of a silence if the host accepts this node's connections. Its process may be paused, and answer no ping. */
+  #vouch(name: string, endpoint: Endpoint, now: number): void {
+    if (this.#hosts?.hasAccepted(name, now) && this.#silences?.cases.reportAt(name, now)?.kind === "silence")
+      this.#observe("answer", name, endpoint, now);
   }
 
   #onReport(received: ObserverReport, now: number): void {
@@ -291,9 +300,14 @@ export class CrashDetector {
     const path = kind === "refusal" ? this.#refusals : this.#silences;
     if (!path || name === this.#context.name || (this.#stopping.get(name) ?? -1) >= received.incarnation) return;
     const { cases, gossip } = path;
-    const report = this.#credible(kind === "silence" ? this.#fromOtherHosts(received) : received, cases, now);
+    const report = this.#credible(
+      kind === "silence" ? this.#fromOtherHosts(received, cases, now) : received,
+      cases,
+      now,
+    );
     if (report.observers.length === 0 || !cases.add(report, now)) return;
     gossip.add(name, (at) => cases.reportAt(name, at) ?? report, now);
+    if (kind === "silence") this.#vouch(name, report.endpoint, now);
   }
 
   #onStop(report: StopReport, now: number): void {

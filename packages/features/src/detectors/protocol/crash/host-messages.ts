@@ -3,8 +3,8 @@
  *
  *     0xf3   kind, u8   value, u32   time until the next keepalive in ms, u16
  *
- * The value of a keepalive is its sender's grace time in ms. The value of a ping is its sender's clock, which the ack repeats.
- * Further bytes are ignored.
+ * The value of a keepalive is its sender's grace time in ms. The value of a ping is its sender's clock, or 0 if it measures no
+ * round trip. The ack repeats it. Further bytes are ignored.
  */
 import { hostMessageType } from "@hearsay/core";
 

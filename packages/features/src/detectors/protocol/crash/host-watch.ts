@@ -62,7 +62,7 @@ export interface HostContext {
   hasStream(name: string): boolean;
   /** `HostWatch.watched` has changed. */
   onWatchedChanged(now: number): void;
-  onRefused(name: string, endpoint: Endpoint, now: number): void;
+  onAccepted(name: string, endpoint: Endpoint, now: number): void;
   onSilent(name: string, endpoint: Endpoint, silentMs: number, now: number): void;
 }
 
@@ -76,6 +76,8 @@ interface Watch {
   /** The latest round trip: ms. Undefined before the first ack. */
   roundTripMs: number | undefined;
   measureAt: number;
+  /** One grace time after the host last accepted a connection. */
+  answersUntil: number;
   /** Inquiries since the last keepalive. */
   inquiries: number;
   inquiry: Inquiry | undefined;
@@ -127,6 +129,11 @@ export class HostWatch {
     return this.#watches.keys();
   }
 
+  /** Whether the member's host has accepted a connection of this node within the grace time. */
+  hasAccepted(name: string, now: number): boolean {
+    return now < (this.#watches.get(name)?.answersUntil ?? now);
+  }
+
   /** The table of peers has changed at this name, or the member has another place on the ring. */
   onPeer(name: string, now: number): void {
     const { peers, rng } = this.#context;
@@ -152,9 +159,7 @@ export class HostWatch {
     if (kind === "ping") this.#context.send(from.endpoint, encodeHostMessage("ack", value));
     else if (kind === "keepalive") this.#onKeepalive(watch ?? this.#add(from, now), value, nextMs, now);
     else if (watch) {
-      watch.roundTripMs = (now - value) >>> 0;
-      // The ack of an inquiry may have waited for a paused process, so the next keepalive causes a new measurement.
-      watch.measureAt = watch.inquiries > 0 ? now : now + measureEveryMs;
+      if (value !== 0) measure(watch, (now - value) >>> 0, now);
       if (watch.inquiry) this.#expect(watch, now);
     }
     return true;
@@ -192,7 +197,7 @@ export class HostWatch {
 
   #add({ name, endpoint }: CapablePeer, now: number): Watch | undefined {
     if (this.#watches.size >= maxWatched) return undefined;
-    const unmeasured = { roundTripMs: undefined, measureAt: now };
+    const unmeasured = { roundTripMs: undefined, measureAt: now, answersUntil: Number.NEGATIVE_INFINITY };
     const watch = { name, endpoint, graceMs: 0, dueAt: now, inquiries: 0, inquiry: undefined, ...unmeasured };
     this.#watches.set(name, watch);
     this.#context.onWatchedChanged(now);
@@ -225,7 +230,7 @@ export class HostWatch {
     watch.inquiry = { roundMs, rounds: 0, silentRounds: 0, roundBeganAt: now, closers: [] };
     // The silence began when the keepalive was due.
     watch.dueAt = (isLate(watch, roundMs, now) ? now : watch.dueAt - toleranceMs) + roundMs;
-    this.#ping(watch.endpoint, now);
+    this.#ping(watch.endpoint);
   }
 
   #endRound(watch: Watch, inquiry: Inquiry, now: number): void {
@@ -246,21 +251,24 @@ export class HostWatch {
     }
     inquiry.roundBeganAt = now;
     watch.dueAt = (wasLate ? now : watch.dueAt) + roundMs;
-    this.#ping(endpoint, now);
-    for (const other of this.#watchers)
-      if (other.endpoint.address !== endpoint.address) this.#ping(other.endpoint, now);
+    this.#ping(endpoint);
+    for (const other of this.#watchers) if (other.endpoint.address !== endpoint.address) this.#ping(other.endpoint);
     // Each round has a new connection, because Linux repeats a lost SYN only after a second.
     const close = this.#port.connect(endpoint, maxRounds * roundMs, (failure, at) => {
       // An error is no silence: this node may have run out of file descriptors, or a firewall may have answered.
+      // The watch stream finds an ended process.
       if (failure === "timeout") return;
       this.#expect(watch, at);
-      if (failure === "refused") this.#context.onRefused(name, endpoint, at);
+      if (failure !== undefined) return;
+      watch.answersUntil = at + inquiryRounds * roundMs;
+      this.#context.onAccepted(name, endpoint, at);
     });
     inquiry.closers.push(close);
   }
 
-  #ping(to: Endpoint, now: number): void {
-    this.#context.send(to, encodeHostMessage("ping", now));
+  /** The pings of an inquiry have no time, because their acks may wait for a paused process. */
+  #ping(to: Endpoint, sentAt = 0): void {
+    this.#context.send(to, encodeHostMessage("ping", sentAt));
   }
 
   #endInquiry(watch: Watch): void {
@@ -280,6 +288,13 @@ export class HostWatch {
     for (const { dueAt } of this.#watches.values()) next = Math.min(next, dueAt);
     this.#dueAt = next;
   }
+}
+
+/** A round trip that is much longer than the last one may include a pause, so the next keepalive causes another measurement. */
+function measure(watch: Watch, roundTripMs: number, now: number): void {
+  const isOutlier = roundTripMs > 2 * (watch.roundTripMs ?? 0) + toleranceMs;
+  watch.measureAt = isOutlier ? now : now + measureEveryMs;
+  watch.roundTripMs = roundTripMs;
 }
 
 /** Whether this process was paused when the timer was due. Answers may then be unread. */

@@ -96,7 +96,9 @@ export class Refusals {
     const refusedAt = now - ageMs;
     // An answer replaces the case by a closed one, which also stops the reports that are still under way.
     const isClosed = kind === "answer";
-    const wasClosed = this.#cases.get(name)?.isClosed === true;
+    const before = this.#cases.get(name);
+    // An answer from before the silence proves nothing.
+    if (isClosed && (ageMs > keptMs || (before && refusedAt < before.refusedAt - this.#judge.graceMs))) return false;
     if (isClosed) this.#cases.delete(name);
     const known = this.#current(name, incarnation, refusedAt);
     if (known) return this.#confirm(known, report, now);
@@ -121,7 +123,7 @@ export class Refusals {
     };
     this.#cases.set(name, added);
     this.#setNext();
-    if (isClosed) return !wasClosed;
+    if (isClosed) return before?.isClosed !== true;
     if (added.observers.size >= this.#needed) this.#note(added);
     this.#judge.check(name);
     return true;
@@ -165,7 +167,9 @@ export class Refusals {
   #current(name: string, incarnation: number, refusedAt: number): Case | undefined {
     const known = this.#cases.get(name);
     if (!known) return undefined;
-    if (incarnation <= known.incarnation && refusedAt < known.refusedAt + betweenCasesMs) return known;
+    // The watchers of a host may have different grace times.
+    const lastsMs = known.cause.kind === "silence" && !known.isClosed ? keptMs : betweenCasesMs;
+    if (incarnation <= known.incarnation && refusedAt < known.refusedAt + lastsMs) return known;
     this.#cases.delete(name);
     return undefined;
   }
