@@ -6,6 +6,15 @@
 export const parts = {
   crash: "bench/crash.mjs",
   routing: "bench/routing.mjs",
+  hosts: "bench/hosts.mjs unplug",
+  "hosts-100": "bench/hosts.mjs unplug --large",
+  "hosts-routing": "bench/hosts.mjs routing",
+  "hosts-large": "bench/hosts-sim.mjs large",
+  "hosts-pauses": "bench/hosts.mjs pauses",
+  "hosts-faults": "bench/hosts-sim.mjs faults",
+  "hosts-loss": "bench/hosts-sim.mjs loss --hours 2",
+  "hosts-heavy-loss": "bench/hosts-sim.mjs loss --percent 20 --hours 1",
+  "hosts-rest": "bench/hosts.mjs rest",
 
   memberlist: "bench/run.mjs cluster",
   rush: "bench/run.mjs rush",
@@ -46,6 +55,13 @@ export const headlines = [
     row: "100 members",
     ours: "Hearsay",
     other: "memberlist",
+  },
+  {
+    title: "Lost machine with `hostGraceMs: 500`, until all of 10 members know, ms",
+    part: "hosts",
+    row: "10 members",
+    ours: "Hearsay",
+    other: "Serf",
   },
   {
     title: "CPU time at rest in a raw pool of 100, µs per node and second",

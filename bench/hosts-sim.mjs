@@ -1,0 +1,137 @@
+// @ts-check
+/**
+ * `hostGraceMs: 500` in the simulator. Times are virtual.
+ *
+ *   node bench/hosts-sim.mjs large [--n 1000,5000]    until all know of a lost host, and packets at rest
+ *   node bench/hosts-sim.mjs faults                   wrong failures with slow members and one-way links
+ *   node bench/hosts-sim.mjs loss [--percent 5] [--hours 24] [--first 1]    wrong failures with lost packets: one seed for each hour
+ */
+import { parseArgs } from "node:util";
+import { build } from "../scripts/build.mjs";
+import { median } from "./compare.mjs";
+
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    n: { type: "string", default: "1000,5000" },
+    percent: { type: "string", default: "5" },
+    hours: { type: "string", default: "24" },
+    first: { type: "string", default: "1" },
+  },
+});
+await build();
+const { Rng } = await import("@hearsay/core");
+const { hearsayPool } = await import("../packages/experiments/dist/tools/machines.js");
+const { drawn, slowDown } = await import("../packages/experiments/dist/tools/slow-members.js");
+const row = (/** @type {unknown[]} */ ...cells) => console.log(`| ${cells.join(" | ")} |`);
+
+function large() {
+  console.log("| members | median, ms | worst of five, ms | packets a second at rest |\n| ---: | ---: | ---: | ---: |");
+  for (const nodes of flags.n.split(",").map(Number)) {
+    const pool = hearsayPool({ seed: 1, nodes }, { hostGraceMs: 500 });
+    const { world } = pool;
+    const sent = () => pool.nodes.reduce((sum, { traffic }) => sum + traffic.packetsSent, 0);
+    world.run(3500);
+    const before = sent();
+    world.run(3000);
+    const packets = (sent() - before) / nodes / 3;
+    const times = [1, 2, 3, 4, 5].map((i) => {
+      world.crash(/** @type {typeof pool.nodes[0]} */ (pool.nodes[i]), { host: true });
+      return Math.round(world.runUntil(() => pool.agreed(), 60_000, 10) ?? Number.POSITIVE_INFINITY);
+    });
+    row(nodes, median(times), Math.max(...times), packets.toFixed(1));
+  }
+}
+
+/**
+ * Counts how often a member is declared failed. The reports of all observers about one incarnation count once.
+ * @param {Parameters<typeof hearsayPool>[0]} options
+ * @param {number} hostGraceMs
+ * @param {(pool: ReturnType<typeof hearsayPool>) => Set<number> | undefined} play returns the members whose failures are right
+ */
+function wrongFailures(options, hostGraceMs, play) {
+  const pool = hearsayPool(options, { hostGraceMs });
+  pool.world.run(15_000);
+  /** @type {Map<string, { index: number, isByHost: boolean }>} */
+  const failures = new Map();
+  pool.world.onEvent = ({ machine }, event) => {
+    if (event.type !== "member-failed") return;
+    const { name } = event.member;
+    const incarnation = machine.swim.member(name)?.incarnation;
+    const isByHost = machine.serf
+      .why(name)
+      .some((one) => one.type === "host-silent" && one.incarnation === incarnation);
+    const key = `${name} ${incarnation}`;
+    failures.set(key, { index: Number(name.slice(5)), isByHost: isByHost || failures.get(key)?.isByHost === true });
+  };
+  const spared = play(pool);
+  const all = [...failures.values()];
+  return {
+    wrong: all.filter(({ index }) => !spared?.has(index)).length,
+    byHost: all.filter((one) => one.isByHost).length,
+  };
+}
+
+/** Prints a row with the sums over these seeds.
+ *  @param {string} title
+ *  @param {number[]} seeds
+ *  @param {Omit<Parameters<typeof hearsayPool>[0], "seed">} options
+ *  @param {Parameters<typeof wrongFailures>[2]} play */
+function compare(title, seeds, options, play) {
+  const [off = [], on = []] = [0, 500].map((ms) => seeds.map((seed) => wrongFailures({ ...options, seed }, ms, play)));
+  const sum = (/** @type {typeof on} */ runs, /** @type {"wrong" | "byHost"} */ key) =>
+    runs.reduce((total, run) => total + run[key], 0);
+  row(title, sum(off, "wrong"), sum(on, "wrong"), sum(on, "byHost"));
+}
+
+const head =
+  "| fault | wrong failures, option off | option on | failures by a silent host |\n| --- | ---: | ---: | ---: |";
+
+function faults() {
+  console.log(head);
+  // The default interval runs of the experiment `lifeguard`, in its configuration "Lifeguard".
+  const config = { awarenessMaxMult: 9, suspicionMult: 5, suspicionMaxTimeoutMult: 6 };
+  for (const count of [4, 12, 24]) {
+    compare(`\`lifeguard\`: ${count} of 128 members are slow`, [1], { nodes: 128, config }, ({ world, nodes }) => {
+      const slow = drawn(nodes.length, count, new Rng(world.seed));
+      const slowNodes = nodes.filter(({ index }) => slow.has(index));
+      slowDown(world, slowNodes, { durationMs: 16_384, intervalMs: 64 }, world.now + 120_000);
+      world.run(132_000);
+      return slow;
+    });
+  }
+  for (const percent of [10, 30]) {
+    compare(
+      `${percent} % of the links among 30 members are cut one way, 5 × 2 min`,
+      [1, 2, 3, 4, 5],
+      { nodes: 30 },
+      (pool) => {
+        const { world, nodes } = pool;
+        const rng = new Rng(world.seed);
+        for (const a of nodes) {
+          for (const b of nodes.slice(a.index + 1)) {
+            if (rng.below(100) >= percent) continue;
+            if (rng.below(2) === 0) world.network.cut(a, b);
+            else world.network.cut(b, a);
+          }
+        }
+        world.run(120_000);
+        return undefined;
+      },
+    );
+  }
+}
+
+function loss() {
+  console.log(head);
+  const seeds = Array.from({ length: Number(flags.hours) }, (_, i) => Number(flags.first) + i);
+  compare(`${flags.percent} % loss, 100 members, ${seeds.length} × 1 h`, seeds, { nodes: 100 }, ({ world }) => {
+    world.network.set({ loss: Number(flags.percent) / 100 });
+    world.run(3_600_000);
+    return undefined;
+  });
+}
+
+const part = new Map(Object.entries({ large, faults, loss })).get(positionals[0] ?? "");
+if (!part) throw new Error("name a part: large, faults or loss");
+part();

@@ -1,0 +1,73 @@
+// @ts-check
+/**
+ * Members in one process, for the benchmarks of lost machines. Its argument is a JSON list of their options. Prints `ready`, and
+ * `joined NAME` or `failed NAME` for each event of each member. Each line of its input is one of `commands`.
+ */
+import { createServer, request } from "node:http";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+
+// The bundle, which starts faster than the packages.
+/** @type {typeof import("../../packages/hearsay/dist/index.js")} */
+const { createNode } = await import(new URL("../../dist/index.js", import.meta.url).href);
+
+/** @type {import("../../packages/hearsay/dist/index.js").HearsayNode[]} */
+const nodes = [];
+let lines = "";
+
+/** Lines of one turn of the event loop are written together, because each write to a pipe blocks the process. */
+function print(/** @type {string} */ line) {
+  if (lines === "") {
+    setImmediate(() => {
+      process.stdout.write(lines);
+      lines = "";
+    });
+  }
+  lines += `${line}\n`;
+}
+
+for (const options of JSON.parse(process.argv[2] ?? "[]")) {
+  // The same members fail again and again.
+  const node = await createNode({ ...options, flapDamping: false });
+  for (const { name } of node.alive()) print(`joined ${name}`);
+  node.on("member-join", ({ name }) => print(`joined ${name}`));
+  node.on("member-failed", ({ name }) => print(`failed ${name}`));
+  nodes.push(node);
+}
+print("ready");
+
+/** @returns {Promise<boolean>} whether the server has answered within a second */
+function ask(/** @type {string | undefined} */ host) {
+  return new Promise((resolve) => {
+    if (host === undefined) return resolve(false);
+    request({ host, port: 80, signal: AbortSignal.timeout(1000) }, (response) => {
+      response.resume().on("end", () => resolve(true));
+    })
+      .on("error", () => resolve(false))
+      .end();
+  });
+}
+
+/** @type {Record<string, (ms: number) => unknown>} */
+const commands = {
+  packets: () => nodes.reduce((sum, node) => sum + node.stats().packetsSent, 0),
+  block: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
+  serve: () => void createServer((_, response) => response.end("ok")).listen(80, nodes[0]?.address),
+  /** Sends 200 requests a second, each to a random member of `alive()`. Returns the number of failed ones. */
+  async route(ms) {
+    const answers = [];
+    for (const began = performance.now(); answers.length < ms / 5; await sleep(5)) {
+      while (answers.length < Math.min(ms, performance.now() - began) / 5) {
+        const alive = nodes[0]?.alive() ?? [];
+        answers.push(ask(alive[Math.floor(Math.random() * alive.length)]?.address));
+      }
+    }
+    return (await Promise.all(answers)).filter((isAnswered) => !isAnswered).length;
+  },
+};
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [command = "", ms] = line.split(" ");
+  print(`done ${await commands[command]?.(Number(ms))}`);
+}
+process.exit();
