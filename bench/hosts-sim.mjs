@@ -4,7 +4,7 @@
  *
  *   node bench/hosts-sim.mjs large [--n 1000,5000]    until all know of a lost host, and packets at rest
  *   node bench/hosts-sim.mjs faults                   wrong failures with slow members and one-way links
- *   node bench/hosts-sim.mjs loss [--percent 5] [--hours 24] [--first 1]    wrong failures with lost packets: one seed for each hour
+ *   node bench/hosts-sim.mjs loss [--percent 5] [--seeds 24] [--minutes 60]    wrong failures with lost packets
  */
 import { parseArgs } from "node:util";
 import { build } from "../scripts/build.mjs";
@@ -15,8 +15,8 @@ const { values: flags, positionals } = parseArgs({
   options: {
     n: { type: "string", default: "1000,5000" },
     percent: { type: "string", default: "5" },
-    hours: { type: "string", default: "24" },
-    first: { type: "string", default: "1" },
+    seeds: { type: "string", default: "24" },
+    minutes: { type: "string", default: "60" },
   },
 });
 await build();
@@ -124,12 +124,17 @@ function faults() {
 
 function loss() {
   console.log(head);
-  const seeds = Array.from({ length: Number(flags.hours) }, (_, i) => Number(flags.first) + i);
-  compare(`${flags.percent} % loss, 100 members, ${seeds.length} × 1 h`, seeds, { nodes: 100 }, ({ world }) => {
-    world.network.set({ loss: Number(flags.percent) / 100 });
-    world.run(3_600_000);
-    return undefined;
-  });
+  const seeds = Array.from({ length: Number(flags.seeds) }, (_, i) => i + 1);
+  compare(
+    `${flags.percent} % loss, 100 members, ${seeds.length} × ${flags.minutes} min`,
+    seeds,
+    { nodes: 100 },
+    ({ world }) => {
+      world.network.set({ loss: Number(flags.percent) / 100 });
+      world.run(Number(flags.minutes) * 60_000);
+      return undefined;
+    },
+  );
 }
 
 const part = new Map(Object.entries({ large, faults, loss })).get(positionals[0] ?? "");

@@ -12,8 +12,8 @@ export const parts = {
   "hosts-large": "bench/hosts-sim.mjs large",
   "hosts-pauses": "bench/hosts.mjs pauses",
   "hosts-faults": "bench/hosts-sim.mjs faults",
-  "hosts-loss": "bench/hosts-sim.mjs loss --hours 2",
-  "hosts-heavy-loss": "bench/hosts-sim.mjs loss --percent 20 --hours 1",
+  "hosts-loss": "bench/hosts-sim.mjs loss",
+  "hosts-heavy-loss": "bench/hosts-sim.mjs loss --percent 20 --seeds 1",
   "hosts-rest": "bench/hosts.mjs rest",
 
   memberlist: "bench/run.mjs cluster",
