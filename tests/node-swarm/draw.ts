@@ -123,6 +123,9 @@ function visits(dice: Dice, residents: readonly NodeSpec[], guests: readonly Nod
     { do: "wait", ms: 5000 },
     { do: "command", on, command: "stop" },
   ];
+  // A channel's first message fills its table of subscribers, which would look like growth in a later round.
+  for (const scope of residents[0]!.zone ? (["zone", "all"] as const) : (["zone"] as const))
+    steps.push({ do: "publish", on, scope, count: 1, bytes: 0 });
   for (let round = 0; round < 3; round++) {
     const pair = guests.slice(2 * round, 2 * round + 2);
     const { own } = callsOf(dice, pair, []);
