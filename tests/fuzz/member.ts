@@ -28,6 +28,7 @@ const digester = new Digester([
   "Object.drops",
   "Object.counters",
   "Facade.codec",
+  "Facade.isDrained",
   "Extensions.now",
   "ZoneStreams.codec",
   "ConnectionTable.linkHost",
