@@ -123,3 +123,26 @@ test("a subscriber that has become a bridge receives from a sender that restarts
       { do: "publish", on: "n1", scope: "all", count: 12, bytes: 1200 },
     ],
   }));
+
+test("a subscriber that was cut off receives a message that only another zone has kept, after its sender has restarted", () =>
+  expectNoViolation({
+    seed: 968,
+    nodes: [
+      { name: "n0", zone: "eu", subscribes: true },
+      { name: "n1", zone: "us", subscribes: true },
+      { name: "n2", zone: "eu", subscribes: true },
+      { name: "n3", zone: "us", subscribes: true },
+    ],
+    devices: [],
+    steps: [
+      { do: "set", on: "n2", key: "a", scope: "zone", bytes: 0 },
+      { do: "partition", side: ["n3"] },
+      { do: "wait", ms: 9000 },
+      { do: "publish", on: "n1", scope: "all", count: 1, bytes: 10_000 },
+      { do: "wait", ms: 30 },
+      { do: "stop", on: "n0", by: "leave" },
+      { do: "wait", ms: 30 },
+      { do: "stop", on: "n1", by: "crash" },
+      { do: "start", on: "n0" },
+    ],
+  }));

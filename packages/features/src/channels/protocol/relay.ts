@@ -92,6 +92,8 @@ export class Relay {
       this.touch(now);
       // A zone that returns needs the messages of earlier processes before those of the present ones.
       if (!bridges) this.#reportAt = now;
+      // Only this bridge may hold the last messages of a sender that has just restarted.
+      this.#context.compare(name);
     }
   }
 

@@ -201,9 +201,12 @@ export class Sender {
     else if (feed) feed.rewind(place);
     else {
       this.#resume = place;
-      // If the sender's clock was set back, the report of this feed makes it raise its generation.
+      // A later process waits for this feed. If the sender's clock was set back, the feed's report makes it raise its generation.
       const { latest } = this;
-      if (latest && latest.generation < place.generation) this.feed(place.generation, latest.createdAt);
+      if (latest && (!this.isFar || latest.generation < place.generation))
+        this.feed(place.generation, latest.createdAt);
+      // This node may have been cut off, so that only other zones hold the last messages of that process.
+      if (latest && !this.isFar && latest.generation > place.generation) latest.notePause(farHoldMs);
     }
   }
 

@@ -58,7 +58,8 @@ export class Supply {
       if (!isLost && now - sent.at < resendMs) start = Math.max(from, sent.index + 1);
     }
     let end = next > 0 ? Math.min(next - 1, feed.last) : feed.last;
-    if (next === 0 && isElsewhere(to, this.#context)) {
+    // No records are on their way to their own sender, which has restarted if it lacks them.
+    if (next === 0 && to !== feed.sender && isElsewhere(to, this.#context)) {
       while (end >= start && now - (feed.record(end)?.at ?? Number.NEGATIVE_INFINITY) < transitMs) end--;
     }
     const packets = this.#packets.write(feed, start, end, supplyPackets, now);
