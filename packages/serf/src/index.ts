@@ -9,6 +9,7 @@ export {
 } from "./coalesce.ts";
 export { type SerfConfig, serfDefaults } from "./config.ts";
 export { type Coordinate, distanceMs } from "./coordinate.ts";
+export { readLeave } from "./decode.ts";
 export { SerfError, type SerfErrorCode } from "./errors.ts";
 export { eventHash } from "./event-hash.ts";
 export type { CrossingEvent, EventOrigin } from "./event-origin.ts";

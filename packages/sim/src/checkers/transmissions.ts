@@ -13,6 +13,8 @@ import {
   type SwimEvent,
   setNewest,
 } from "@hearsay/core";
+import { readLeave, SerfType } from "@hearsay/serf";
+import { Reader } from "@hearsay/wire";
 import { transmitLimit } from "./bounds.ts";
 import type { Checker, CheckerContext, Watched } from "./checker.ts";
 
@@ -63,6 +65,7 @@ export class Transmissions implements Checker {
     const isSmall = from.swim.aliveCount - 1 <= 2 * config.gossipNodes;
     const [first] = messages;
     if (isSmall && config.gossipIntervalMs > 0 && first !== undefined && subjectOf(first) === undefined) return;
+    if (isIntentToRefute(messages, from, to)) return;
     for (const [i, message] of messages.entries()) {
       if (i === 1 && (isBuddy(messages, from.name) || isLeaveToRefute(messages, from, to))) continue;
       const subject = subjectOf(message);
@@ -154,6 +157,13 @@ function isBuddy(messages: readonly PacketMessage[], sender: string): boolean {
 function isLeaveToRefute([ack, leave]: readonly PacketMessage[], { swim }: Watched, to: Endpoint): boolean {
   if (ack?.type !== MessageType.ack || leave?.type !== MessageType.dead || leave.node !== leave.from) return false;
   const subject = swim.member(leave.node)?.endpoint;
+  return subject?.address === to.address && subject.port === to.port;
+}
+
+/** Whether a packet holds only Serf's leave intent about the member that gets it, as `Serf` repeats it to a member that stays leaving. */
+function isIntentToRefute([intent, other]: readonly PacketMessage[], { swim }: Watched, to: Endpoint): boolean {
+  if (other || intent?.type !== MessageType.user || intent.payload[0] !== SerfType.leave) return false;
+  const subject = swim.member(readLeave(new Reader(intent.payload, 1)).node)?.endpoint;
   return subject?.address === to.address && subject.port === to.port;
 }
 
