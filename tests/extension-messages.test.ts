@@ -39,6 +39,7 @@ const special: readonly string[] = [
   Capability.devices,
   Capability.extraBridge,
   Capability.wideKeys,
+  Capability.hosts,
 ];
 /** The letters of a member with default settings. */
 const all = Object.values(Capability)

@@ -236,16 +236,18 @@ test("close drops the queue and does not wait", async () => {
 test("outputs that background processes keep open: at most 64, and none after close", async () => {
   // A command has ended half a second after its exit, although its output is open.
   vi.useRealTimers();
-  const pipes = () => process.getActiveResourcesInfo().filter((kind) => kind === "PipeWrap").length;
-  const before = pipes();
+  // Pipes of earlier tests may close meanwhile, so only new ones count.
+  const handles = () => (process as unknown as { _getActiveHandles(): object[] })._getActiveHandles();
+  const earlier = new Set(handles());
+  const pipes = () => handles().filter((handle) => !earlier.has(handle) && handle.constructor.name === "Socket").length;
   // The processes wait to open a named pipe, which needs no CPU time.
   execFileSync("mkfifo", [path("pipe")]);
   const handlers = start(...Array.from({ length: 65 }, (_, i) => `: ${i}; (: < ${path("pipe")}) &`));
   handlers.handle(user("a"));
   await handlers.idle();
-  await expect.poll(pipes).toBe(before + 64);
+  await expect.poll(pipes).toBe(64);
   handlers.close();
-  await expect.poll(pipes).toBe(before);
+  await expect.poll(pipes).toBe(0);
   writeFileSync(path("pipe"), "");
 });
 
