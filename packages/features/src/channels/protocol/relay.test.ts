@@ -92,7 +92,11 @@ test("a new bridge waits three seconds for the first answers, if there may be ot
 test("zones that lack messages get reports at growing intervals, and each change is followed by comparisons", () => {
   const { relay, run, publish, holds } = setUp();
   relay.onAnswer("b.us", true, 0);
-  expect(run(0)).toEqual([[0, "compare b.us"]]);
+  // One comparison is for the new bridge, and one for its zone.
+  expect(run(0)).toEqual([
+    [0, "compare b.us"],
+    [0, "compare b.us"],
+  ]);
   run(1000);
   publish(1, 1000);
   const reports = run(60_000).filter(([, what]) => what === "report 1 to b.us");

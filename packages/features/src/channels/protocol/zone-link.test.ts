@@ -34,6 +34,7 @@ function setUp(name = "a.home") {
   const greetings: unknown[] = [];
   const reports = {
     send: (to: string) => void answers.push(to),
+    sendDigest: () => {},
     greet: (...greeting: unknown[]) => void greetings.push(greeting),
   } as unknown as Reports;
   const senders = new Senders(context, 0);
