@@ -50,9 +50,6 @@ export interface ChannelPublishOptions extends CallOptions {
   readonly minReceivers?: number;
 }
 
-/** Options for features whose callers do not wait for `publish`. Under load, it resolves up to 0.1 s later, and costs less. */
-export const inBackground: ChannelPublishOptions = {};
-
 /** The result of `Channel.subscribe`. Iterate it for the messages. */
 export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterator<ChannelMessage<T>> {
   /**

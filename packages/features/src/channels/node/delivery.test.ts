@@ -2,7 +2,6 @@
 import type { ChannelMessage, HearsayNode, SubscribeOptions } from "hearsay";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
-import { inBackground } from "./channel-api.ts";
 
 /** Members that stay alive through the pauses and partitions of these tests. */
 const patient = { config: { suspicionMult: 200 } };
@@ -193,36 +192,6 @@ test("an aborted wait for minReceivers does not hold up later messages", async (
   stop.abort();
   await expect(waiting).rejects.toMatchObject({ code: "ABORTED" });
   await pool.until(burst(pool.nodes[0]!, 1100), "5s");
-});
-
-test("messages in the background arrive at once, and resolve only when a subscriber has confirmed them", async () => {
-  const pool = await createTestPool({ nodes: [patient, patient] });
-  const reader = await listen(pool, pool.nodes[1]!);
-  const channel = pool.nodes[0]!.channel("x");
-  await pool.until(channel.publish(0));
-  let resolved = 0;
-  const publish = (i: number) => void channel.publish(i, inBackground).then(() => resolved++);
-  publish(1);
-  await pool.advance(20);
-  expect([reader.got.length, resolved]).toEqual([2, 0]);
-  await pool.advance(150);
-  expect(resolved).toBe(1);
-  pool.pause(1, "2s");
-  publish(2);
-  await pool.advance("1s");
-  expect(resolved).toBe(1);
-  await pool.advance("1100ms");
-  expect(resolved).toBe(2);
-});
-
-test("messages in the background are confirmed before a leave ends", async () => {
-  const pool = await createTestPool(2);
-  await listen(pool, pool.nodes[1]!);
-  const channel = pool.nodes[0]!.channel("x");
-  await pool.until(channel.publish(0));
-  const published = channel.publish(1, inBackground);
-  await pool.until(Promise.all([published, pool.nodes[0]!.leave()]));
-  await expect(published).resolves.toBeUndefined();
 });
 
 test.each([

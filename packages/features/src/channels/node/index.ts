@@ -4,12 +4,10 @@ import { NodeError, optionError } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { callOptions } from "@hearsay/node/options/call-options";
 import { encodeValue } from "../../state/node/value-codec.ts";
-import { unawaited } from "../protocol/publications.ts";
 import {
   BEGIN,
   type Channel,
   type ChannelPublishOptions,
-  inBackground,
   type SavedPosition,
   type SubscribeOptions,
 } from "./channel-api.ts";
@@ -95,7 +93,7 @@ export class ChannelsImplementation {
       if (minReceivers > 0) this.#requireZone("minReceivers");
       if (name !== this.#burst.channel) this.#burst = { channel: name, count: 0, slab: noBytes, used: 0 };
       const bytes = encodeValue(value, this.#settings.maxBytes, this.#allocate);
-      return this.#port.publish(name, bytes, options === inBackground ? unawaited : minReceivers, signal);
+      return this.#port.publish(name, bytes, minReceivers, signal);
     } catch (error) {
       return Promise.reject(error);
     }

@@ -20,8 +20,6 @@ const lastCompareMs = 5000;
 const quietMs = 90_000;
 /** Time after which a subscriber is asked that has not confirmed the frames of an open connection: ms. */
 const askMs = 500;
-/** Time since a subscriber's last confirmation after which it is asked about messages that no caller waits for: ms. */
-const unaskedMs = 20;
 /** Time from a frame to the comparison with all other subscribers: ms. By packets, which can be lost, it is made `checks` times. */
 const checkMs = 2000;
 const checks = 3;
@@ -69,10 +67,8 @@ export class Comparisons {
 
   /** This node has sent its messages as frames. */
   onStream(now: number): void {
-    const { subscribers, publications } = this.#parts;
-    const isConfirmed =
-      publications.isAwaited && subscribers.living.every((name) => this.#context.carrier.isOpen(name));
-    this.#soon(isConfirmed ? askMs : firstCompareMs, now);
+    const isOpen = this.#parts.subscribers.living.every((name) => this.#context.carrier.isOpen(name));
+    this.#soon(isOpen ? askMs : firstCompareMs, now);
   }
 
   /** Messages have arrived as a frame of their sender. */
@@ -117,8 +113,7 @@ export class Comparisons {
     const zoned = new ZonedPeers<string>(this.#context.zone, (name) => name);
     zoned.set(targets);
     const to = this.#pick(zoned.candidates(1, exchangesPerZone, this.#context.rng));
-    const silenceMs = publications.isPending && !publications.isAwaited ? unaskedMs : firstCompareMs;
-    const silent = behind.filter((name) => now - publications.receiver(name).ackedAt >= silenceMs);
+    const silent = behind.filter((name) => now - publications.receiver(name).ackedAt >= firstCompareMs);
     if (subscription.isActive && subscription.isReady && (isChanged || silent.length > 0)) {
       reports.sendDigest(to);
       // Only bridges certainly have the messages of other zones.

@@ -157,7 +157,7 @@ export class Outflow {
     if (this.#streams(name) && this.#context.carrier.reaches(name)) this.#stream([name], now);
   }
 
-  /** In a rapid sequence of short runs, a subscriber confirms only some. The first one confirms each run that a caller waits for. */
+  /** In a rapid sequence of short runs, a subscriber confirms only some. The first one confirms each run. */
   #mayBeQuiet(name: string, first: string, now: number): boolean {
     const { publications } = this.#parts;
     const { held, ackedAt } = publications.receiver(name);
@@ -192,11 +192,9 @@ export class Outflow {
       }
       const run = targets.length > 0 ? packets.run(own, sent + 1, own.last, frameBytes, now) : undefined;
       if (!run) return;
-      const quiet = targets
-        .slice(publications.isAwaited ? 1 : 0)
-        .filter((name) => this.#mayBeQuiet(name, targets[0]!, now));
-      if (quiet.length < targets.length)
-        carrier.sendRun(quiet.length > 0 ? targets.filter((name) => !quiet.includes(name)) : targets, run);
+      const quiet = targets.slice(1).filter((name) => this.#mayBeQuiet(name, targets[0]!, now));
+
+      carrier.sendRun(quiet.length > 0 ? targets.filter((name) => !quiet.includes(name)) : targets, run);
       if (quiet.length > 0) carrier.sendRun(quiet, { ...run, reply: false });
       for (const name of targets) publications.receiver(name).sent = run.index + run.records.length - 1;
     }

@@ -25,9 +25,6 @@ export interface Wait {
   readonly at: number;
 }
 
-/** As `Wait.receivers`: like 0, but no caller waits for the message, so a rapid sequence of them needs few confirmations. */
-export const unawaited = -1;
-
 interface Pending extends Wait {
   readonly id: number;
   /** Index of the last record of the message. */
@@ -58,8 +55,6 @@ export class Publications {
   #sendAt = Number.POSITIVE_INFINITY;
   /** Highest index of a record that enough members hold. */
   #confirmed: number;
-  /** Index of the last record that a caller waits for. */
-  #awaited = 0;
   /** Up to which index all subscribers hold the records that the window waits for. */
   #slowest = Number.POSITIVE_INFINITY;
   readonly #pending = new Fifo<Pending>();
@@ -88,11 +83,6 @@ export class Publications {
   /** Whether the window or a message waits for answers that the subscribers of a large group only give when they are asked. */
   get needsAll(): boolean {
     return this.#demanding.length > 0 || this.#checkAt < Number.POSITIVE_INFINITY;
-  }
-
-  /** Whether a caller waits for a confirmation. */
-  get isAwaited(): boolean {
-    return this.#awaited > this.#confirmed;
   }
 
   /** Index at which the first message ends that still waits for subscribers. */
@@ -146,7 +136,6 @@ export class Publications {
     }
     if (!this.#context.carrier.hasConnections)
       this.#sendAt = Math.min(this.#sendAt, this.isPending ? now + collectMs : now);
-    if (receivers !== unawaited) this.#awaited = feed.last;
     (receivers > 0 ? this.#demanding : this.#pending).push({ id, index: feed.last, receivers, at: since });
     return true;
   }

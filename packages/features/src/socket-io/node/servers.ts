@@ -2,7 +2,7 @@
 
 import type { BaseNode } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
-import { type ChannelApi, inBackground } from "../../channels/node/channel-api.ts";
+import type { ChannelApi } from "../../channels/node/channel-api.ts";
 import type { RequestApi } from "../../requests/node/request-api.ts";
 import { decodeValue, encodeValue } from "../../requests/node/value-codec.ts";
 
@@ -79,7 +79,7 @@ export class Servers {
       throw new NodeError("CHANNEL_FULL", "64 MiB of messages wait for the other servers; emit fewer a second");
     this.#backlogBytes += cost;
     try {
-      await this.#channel.publish(bytes, inBackground);
+      await this.#channel.publish(bytes);
     } finally {
       this.#backlogBytes -= cost;
     }
