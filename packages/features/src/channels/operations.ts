@@ -31,7 +31,7 @@ const scope = s.scope(
 
 const messageFields = {
   from: s.text("The member that has published the message."),
-  seq: s.whole("Number of the message among those of this process of the sender, from 1."),
+  seq: s.whole("Sequence number of the message. Each process of a sender counts from 1."),
   value,
 };
 /** `generation`, `index` and `seq` are the sender's entry in the position after the message. */

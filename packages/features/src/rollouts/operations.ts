@@ -71,7 +71,7 @@ const status = s.struct({
     ["running", "paused", "complete", "stopped", "back"],
     "`back`: members go back to the version that they had.",
   ),
-  reason: s.optional(s.text("Why it was stopped or taken back.")),
+  reason: s.optional(s.text("Why the roll-out was stopped or rolled back.")),
   time: s.time("Time of the start, in ISO 8601."),
   stages: s.list(s.number(), "Share of the members in each stage."),
   stage: s.whole("Number of the present stage, from 1. 0: the first one has not begun."),

@@ -14,8 +14,8 @@ export interface AggregateOptions {
    */
   readonly epochRounds?: number;
   /**
-   * Smallest possible value, such as 0 for a share. Values outside `least` and `greatest` are ignored, those of this node and
-   * of others, so that one wrong member has a limited effect on the mean. Default: no limit.
+   * Smallest possible value, such as 0 for a share. Values outside `least` and `greatest` are ignored, whichever member
+   * reports them, so that one wrong member has a limited effect on the mean. Default: no limit.
    */
   readonly least?: number;
   /** Largest possible value, such as 1 for a share. Default: no limit. */

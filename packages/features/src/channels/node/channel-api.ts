@@ -9,7 +9,7 @@ import type { ChannelSettings } from "../protocol/channels.ts";
 export interface ChannelMessage<T = StateValue> {
   /** Name of the member that published it. */
   readonly from: string;
-  /** Number of the message among those of the sender's process in this channel, from 1. */
+  /** Sequence number of the message, from 1. Each process of a sender counts its messages in each channel. */
   readonly seq: number;
   readonly value: T;
   /** Messages of this sender before this one that the subscription did not receive, because they are no longer kept. */
@@ -27,7 +27,7 @@ export type SavedPosition = Readonly<Record<string, readonly [generation: number
 /** Options of `HearsayNode.channel`. */
 export interface ChannelOptions {
   /**
-   * Members that the channel connects: those of this pool (`zone`, default), of all zones in this node's region (`region`), or of all
+   * Members that the channel connects: this pool (`zone`, default), all zones in this node's region (`region`), or all
    * zones (`all`). They are different channels, also if their names are equal. With `region` and `all`, the sender of a message is
    * `name.zone`.
    */

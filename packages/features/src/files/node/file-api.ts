@@ -62,7 +62,7 @@ export interface PublishOptions extends CallOptions {
   readonly name?: string;
   /** At most 64 bytes. Default: the first 12 digits of `root`. */
   readonly version?: string;
-  /** `all`: members of all zones (`LevelsOptions`) can fetch the file. Default `zone`: those of this node's pool. */
+  /** `all`: members of all zones (`LevelsOptions`) can fetch the file. Default `zone`: only members of this node's pool can. */
   readonly scope?: "zone" | "all";
 }
 

@@ -136,7 +136,7 @@ export interface RolloutStatus {
     /** Healthy on the new version. */
     readonly healthy: number;
     readonly unhealthy: number;
-    /** Without the new version so far. */
+    /** Number of participants that do not have the new version yet. */
     readonly pending: number;
     /** Failed members. */
     readonly failed: number;
@@ -154,7 +154,7 @@ export interface RolloutDevices {
   /** Devices of the present stage: healthy on the new version. */
   readonly healthy: number;
   readonly unhealthy: number;
-  /** Without the new version so far. */
+  /** Number of participants that do not have the new version yet. */
   readonly pending: number;
   /** Have begun to install the new version, and never reported again. */
   readonly failed: number;
