@@ -36,7 +36,7 @@ export const agentMetricSpecs: readonly Spec[] = [
     help: "Always 1; the label has the version of Hearsay.",
     read: () => ({ [VERSION]: 1 }),
   },
-  gauge("hearsay_handler_events_waiting", "handlerEventsWaiting", "Events that wait for a running event handler."),
+  gauge("hearsay_handler_events_waiting", "handlerEventsWaiting", "Events queued behind a running event handler."),
   counter(
     "hearsay_handler_events_lost_total",
     "handlerEventsLost",
@@ -68,7 +68,7 @@ export const agentMetricSpecs: readonly Spec[] = [
   {
     name: "process_start_time_seconds",
     type: "gauge",
-    help: "Start of the process: seconds since 1970.",
+    help: "Start time of the process, in seconds since 1970.",
     read: () => performance.timeOrigin / 1000,
   },
 ];

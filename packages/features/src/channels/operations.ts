@@ -109,7 +109,7 @@ export const CHANNEL_OPERATIONS = {
       http: {
         route: "GET /v1/channels/{name}",
         summary:
-          "Messages of a channel, once and in the order of each sender. Answers when all members know of the subscription.",
+          "Streams each message of a channel once, in per-sender order. Opens when all members know of the subscriber.",
         asksMembers: true,
       },
       async stream({ node, signal, service }: Context<ChannelApi>, { name, after, scope }, events, id = after) {
@@ -137,7 +137,7 @@ export const CHANNEL_OPERATIONS = {
       rpc: { command: "channel-publish", limitMs },
       http: {
         route: "POST /v1/channels/{name}",
-        summary: "Publishes a message. Answers when a subscriber on another member has it, or when there is none.",
+        summary: "Publishes a message. Responds once a remote subscriber has it, or if no other member subscribes.",
         hasScopeInBody: true,
       },
       async run({ node, signal, service }: Context<ChannelApi>, { name, value, scope }) {

@@ -60,7 +60,7 @@ export const FILE_OPERATIONS = {
       output: file,
       http: {
         route: "PUT /v1/files/{name}",
-        summary: "Publishes the body as a file. Answers when other members can fetch it.",
+        summary: "Publishes the body as a file. Responds once other members can fetch the file.",
       },
       run: async (context: Context<FileApi>, whole) => (await import("./agent/upload.ts")).receiveWhole(context, whole),
     }),

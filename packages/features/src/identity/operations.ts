@@ -33,13 +33,13 @@ export const IDENTITY_OPERATIONS = {
         members: s.list(memberKey, "The keys of the other members, in name order."),
       }),
       rpc: { command: "identity-show" },
-      http: { route: "GET /v1/identity", summary: "The public keys of signed claims that the agent knows." },
+      http: { route: "GET /v1/identity", summary: "The public keys that the agent knows for verifying signed claims." },
       run: ({ node, signal }: Context<IdentityApi>) => node.identity.show({ signal }),
     }),
     revoke: operation({
       input: { revocation: s.text("The text that `hearsay identity revoke -print` prints.") },
       rpc: { command: "identity-revoke" },
-      http: { route: "POST /v1/identity/revocations", summary: "Revokes a key at all members, for good." },
+      http: { route: "POST /v1/identity/revocations", summary: "Permanently revokes a signing key on all members." },
       run: ({ node, log }: Context<IdentityApi>, { revocation }) =>
         node.identity.revoke(revocation).catch((error: NodeJS.ErrnoException) => {
           if (error.code !== "IDENTITY_FILE") throw error;
@@ -58,7 +58,7 @@ export const IDENTITY_OPERATIONS = {
       rpc: { command: "identity-forget" },
       http: {
         route: "DELETE /v1/identity/members/{name}",
-        summary: "Releases the name of a member that is gone, at this agent alone.",
+        summary: "Lets a departed member's name be used with a new key. Affects only this agent.",
       },
       run: ({ node }: Context<IdentityApi>, { name }) => node.identity.forget(name),
     }),

@@ -40,7 +40,7 @@ export const LEVELS_OPERATIONS = {
         ),
       }),
       rpc: { command: "zones" },
-      http: { route: "GET /v1/zones", summary: "The zones that bridges connect with the agent's." },
+      http: { route: "GET /v1/zones", summary: "The zones in the agent's federation." },
       run: ({ node, signal }: Context<LevelsApi>) => node.zones({ signal }),
     }),
   },

@@ -133,7 +133,7 @@ export const ROLLOUT_OPERATIONS = {
       rpc: { command: "rollout-status", field: "Json" },
       http: {
         route: "GET /v1/rollouts/{name}",
-        summary: "The latest roll-out of a name.",
+        summary: "The latest roll-out with this name.",
         refuse: (found, { name }) =>
           found ? undefined : new Refusal(404, "UNKNOWN_ROLLOUT", `there is no roll-out of "${name}"`),
       },
@@ -173,7 +173,7 @@ export const ROLLOUT_OPERATIONS = {
         }),
       ),
       rpc: { command: "device-overview", field: "Json" },
-      http: { route: "GET /v1/devices", summary: "How many devices report to the gateways, with which versions." },
+      http: { route: "GET /v1/devices", summary: "Counts the devices that report to the gateways, by version." },
       run: ({ node }: Call) => node.devices(),
     }),
   },

@@ -234,7 +234,7 @@ const routes = {
   listOwn: operation({
     input: { member, prefix, after },
     output: s.struct({ entries: s.list(encoded(ownEntry)), next }),
-    http: { route: "GET /v1/state", summary: "The keys of all members, or of one, in pages of up to 1 MiB." },
+    http: { route: "GET /v1/state", summary: "The keys of one member or all members, in pages of up to 1 MiB." },
     run: ({ node }: Call, { member, prefix, after }) => page(node, ofMember(member), prefix, after, ownEntry.json),
   }),
   getOwn: operation({
@@ -262,7 +262,7 @@ const routes = {
       delete: s.struct({ member: s.text(), key, time }),
       missed: missedEvent,
     },
-    http: { route: "GET /v1/state-changes", summary: "Changes of the keys of all members, or of one, as they arrive." },
+    http: { route: "GET /v1/state-changes", summary: "Streams changes to the keys of one member or all members." },
     stream({ node, signal }: Call, { member, prefix, initial }, events, id) {
       const open = (again: boolean) => node.state.watch(prefix, { initial: initial || again, signal });
       return streamChanges(signal, events, id, open, member);
@@ -301,7 +301,7 @@ const routes = {
       delete: s.struct({ key, writer: s.text(), time }),
       missed: missedEvent,
     },
-    http: { route: "GET /v1/shared-changes", summary: "Changes of the shared keys, as they arrive." },
+    http: { route: "GET /v1/shared-changes", summary: "Streams changes to the shared keys." },
     stream({ node, signal }: Call, { prefix, initial, scope }, events, id) {
       const open = (again: boolean) => node.shared.watch(prefix, { initial: initial || again, signal, scope });
       return streamChanges(signal, events, id, open);

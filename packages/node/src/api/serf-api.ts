@@ -12,8 +12,8 @@ export type { KeyResult, KeyResultOfZone } from "@hearsay/mesh/key-result";
 export type Scope = "zone" | "region" | "all";
 
 /**
- * A user event that arrived at this node. Each event is emitted once, those of this node included, in the order of arrival,
- * which can differ from the order of `lTime`.
+ * A user event that arrived at this node. The node emits each event once, including the events that it sent itself.
+ * Events are emitted in arrival order, which can differ from `lTime` order.
  */
 export interface UserEvent {
   readonly name: string;

@@ -39,7 +39,7 @@ export function serfMetricSpecs(): readonly MetricSpec<NodeNumbers>[] {
     counter("memberlist_udp_sent", "bytesSent", "Bytes of the UDP packets sent."),
     counter("serf_events", "userEvents", "User events delivered to this node."),
     counter("serf_member_failed", "failures", "Members that failed."),
-    counter("serf_member_flap", "flaps", "Returns of members soon after they had failed."),
+    counter("serf_member_flap", "flaps", "Times that a failed member returned within 60 s."),
     counter("serf_member_join", "joins", "Members that joined or returned."),
     counter("serf_member_left", "leaves", "Members that left gracefully."),
     counter("serf_member_update", "updates", "Members that changed their tags or address."),

@@ -7,7 +7,7 @@ import { jsonRoute, type Route } from "../base/route.ts";
 export const CONFIG_ROUTE: Route = jsonRoute({
   method: "GET",
   path: "/v1/config",
-  summary: "The configuration in force, without keys, tokens, tag values and commands.",
+  summary: "The current configuration, without encryption keys, tokens, tag values and commands.",
   answer: described("Settings by the keys of configuration files.", v.record(v.string(), v.unknown())),
   run: ({ host }) => shownConfig(host.config),
 });

@@ -55,7 +55,7 @@ const routesFor = (types: Readonly<Record<string, v.GenericSchema>>): readonly R
   streamRoute({
     method: "GET",
     path: "/v1/events",
-    summary: "Events as they happen, or from the one after `Last-Event-ID` on.",
+    summary: "Streams events as they happen. With `Last-Event-ID`, resumes after that event.",
     query: v.object({
       type: v.optional(
         described(

@@ -39,7 +39,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   jsonRoute({
     method: "GET",
     path: "/livez",
-    summary: "Whether the agent is live. Otherwise the status is 503, and only a restart helps.",
+    summary: "Liveness check. Status 503 means that the agent needs a restart.",
     isPublic: true,
     answer: codesSchema,
     run({ host }) {
@@ -51,7 +51,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   jsonRoute({
     method: "GET",
     path: "/readyz",
-    summary: "Whether the agent is ready for requests. Otherwise the status is 503.",
+    summary: "Readiness check. Status 503 means that the agent is not ready for requests.",
     isPublic: true,
     query,
     answer: codesSchema,
@@ -65,7 +65,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   jsonRoute({
     method: "GET",
     path: "/v1/health",
-    summary: "The health of the agent, with the messages of its reasons.",
+    summary: "The agent's health, with a message for each problem.",
     answer: v.object({ ...verdictEntries, reasons: v.array(reasonSchema) }),
     run({ host }) {
       const { live, ready, reasons } = host.health();

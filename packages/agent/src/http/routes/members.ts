@@ -56,7 +56,7 @@ export const MEMBER_ROUTES: readonly Route[] = [
   jsonRoute({
     method: "GET",
     path: "/v1/alive",
-    summary: "Members to send requests to: alive, not suspected, not about to stop. Without the agent's own member.",
+    summary: "The other members that can take requests: alive, not suspected and not about to stop.",
     query: v.object({ tag: tagParameters }),
     answer: membersSchema,
     run: ({ host: { node }, query }) => ({ members: node.alive(tagsOf(query.tag)).map(memberJson) }),
@@ -64,7 +64,7 @@ export const MEMBER_ROUTES: readonly Route[] = [
   jsonRoute({
     method: "GET",
     path: "/v1/owner/{key}",
-    summary: "The member that owns a key, by rendezvous hashing among the members with these tags.",
+    summary: "The member that owns a key, chosen by rendezvous hashing among the members with the given tags.",
     query: v.object({ tag: tagParameters }),
     answer: memberSchema,
     run({ host: { node }, params: { key = "" }, query }) {

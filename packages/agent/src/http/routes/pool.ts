@@ -11,7 +11,7 @@ export const POOL_ROUTES: readonly Route[] = [
     method: "POST",
     path: "/v1/join",
     summary:
-      "Joins a pool through these addresses. Answers when every address was tried; an error if none has answered.",
+      "Joins a pool through the given addresses. Responds after trying them all, with an error if no address answered.",
     body: v.strictObject({
       addresses: described(
         "`HOST`, `HOST:PORT` or `srv:NAME`.",
@@ -35,7 +35,7 @@ export const POOL_ROUTES: readonly Route[] = [
   emptyRoute({
     method: "POST",
     path: "/v1/leave",
-    summary: "Leaves the pool gracefully, which takes seconds, and ends the agent.",
+    summary: "Leaves the pool gracefully, which can take seconds, and stops the agent.",
     async run({ host, after }) {
       await host.leave();
       after(() => host.afterLeave());
@@ -44,7 +44,7 @@ export const POOL_ROUTES: readonly Route[] = [
   emptyRoute({
     method: "POST",
     path: "/v1/members/{name}/force-leave",
-    summary: "Declares a failed member left.",
+    summary: "Marks a failed member as left.",
     query: v.object({
       prune: described("Also remove the member from the list.", v.optional(switchParameter, "false")),
     }),
@@ -58,7 +58,7 @@ export const POOL_ROUTES: readonly Route[] = [
   jsonRoute({
     method: "PATCH",
     path: "/v1/tags",
-    summary: "Changes tags of the agent's own member. Null removes a tag; tags that are not mentioned stay.",
+    summary: "Changes the agent's tags. A null value removes a tag; omitted tags are unchanged.",
     body: valuesByName(v.nullable(v.string())),
     answer: memberSchema,
     async run({ host, body }) {

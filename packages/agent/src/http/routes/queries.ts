@@ -69,7 +69,7 @@ export const QUERY_ROUTES: readonly Route[] = [
   emptyRoute({
     method: "POST",
     path: "/v1/queries/{id}/answer",
-    summary: "Answers a query that this agent has received: an event `query` of `GET /v1/events` has its id.",
+    summary: "Answers a query that this agent has received. Take the id from the `query` event of `GET /v1/events`.",
     body: v.strictObject(payloadEntries),
     async run({ events, params: { id = "" }, body }) {
       const query = events.query(id);
@@ -82,7 +82,7 @@ export const QUERY_ROUTES: readonly Route[] = [
   jsonRoute({
     method: "GET",
     path: "/v1/reachability",
-    summary: "Pings all members by gossip, and compares those that answer with those listed as alive.",
+    summary: "Pings all members by gossip, and compares the responders with the members listed as alive.",
     asksMembers: true,
     answer: v.object({
       answered: integer("Number of members that have answered."),

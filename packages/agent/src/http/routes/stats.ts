@@ -25,7 +25,7 @@ export const STATS_ROUTES: readonly Route[] = [
   jsonRoute({
     method: "GET",
     path: "/v1/stats",
-    summary: "Counters of the agent since its start, and the lengths of its queues.",
+    summary: "The agent's traffic and probe statistics since it started, and its queue lengths.",
     answer: v.object({
       ...counters,
       encrypted: v.boolean(),
@@ -39,7 +39,7 @@ export const STATS_ROUTES: readonly Route[] = [
   jsonRoute({
     method: "GET",
     path: "/v1/stats/history",
-    summary: "The counters of the last three minutes, every two seconds, oldest first.",
+    summary: "The agent's statistics for the last three minutes, sampled every two seconds, oldest first.",
     answer: v.object({ samples: v.array(v.object({ time: text("Time of the sample, in ISO 8601."), ...counters })) }),
     run: ({ history }) => ({ samples: history.samples }),
   }),

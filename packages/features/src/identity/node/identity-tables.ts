@@ -64,7 +64,7 @@ export const identityTables: FeatureTables = {
     {
       name: "hearsay_ticket_remaining_seconds",
       type: "gauge",
-      help: "Time until the admission ticket of this node expires; negative afterwards. Missing without a ticket.",
+      help: "Time until this node's admission ticket expires; negative afterwards. Absent if it has no ticket.",
       read: ({ measures: { ticketLeftMs } }) => (Number.isFinite(ticketLeftMs) ? ticketLeftMs / 1000 : undefined),
     },
   ],

@@ -51,7 +51,7 @@ export const levelsTables: FeatureTables = {
       name: "hearsay_zones",
       type: "gauge",
       label: "status",
-      help: "Zones that bridges connect, this one included: those that can be reached, and lost ones.",
+      help: "Zones in the federation by status (reachable or lost), this node's zone included.",
       read: ({ measures: { zones, lostZones } }): ByLabel => (zones > 0 ? { reachable: zones, lost: lostZones } : {}),
     },
     {
@@ -63,7 +63,7 @@ export const levelsTables: FeatureTables = {
     {
       name: "hearsay_regions",
       type: "gauge",
-      help: "Regions with zones that can be reached. Missing without a region.",
+      help: "Regions that have a reachable zone. Absent if no region is known.",
       read: ({ measures }) => (measures.regions > 0 ? measures.regions : undefined),
     },
     {

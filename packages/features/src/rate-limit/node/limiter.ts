@@ -22,17 +22,17 @@ interface Table {
 }
 
 export const rateLimitMetricSpecs: readonly MetricSpec<Table>[] = [
-  counter("hearsay_rate_limit_hits_total", "hits", "Calls of the rate limit stores of this node."),
+  counter("hearsay_rate_limit_hits_total", "hits", "Calls to this node's rate limit stores."),
   counter(
     "hearsay_rate_limit_fallbacks_total",
     "fallbacks",
-    "Calls that were counted locally because no owner answered.",
+    "Rate limit hits counted locally because the key's owner did not answer.",
   ),
-  gauge("hearsay_rate_limit_keys", "size", "Keys that this node counts."),
+  gauge("hearsay_rate_limit_keys", "size", "Rate limit keys whose hits this node counts."),
   counter(
     "hearsay_rate_limit_evictions_total",
     "evicted",
-    "Keys that were forgotten early because the table was full.",
+    "Rate limit keys evicted early because this node's key table was full.",
   ),
 ];
 

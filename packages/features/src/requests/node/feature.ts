@@ -8,15 +8,15 @@ import type { RequestApi } from "./request-api.ts";
 import { type RequestPort, RequestService } from "./request-service.ts";
 
 export const requestMetricSpecs: readonly MetricSpec<ReturnType<NodeRequests["numbers"]>>[] = [
-  counter("hearsay_request_replies_total", "replies", "Requests of this node that got their reply."),
+  counter("hearsay_request_replies_total", "replies", "Requests sent by this node that got a reply."),
   {
-    ...{ name: "hearsay_request_errors_total", type: "counter", help: "Requests of this node that were rejected." },
+    ...{ name: "hearsay_request_errors_total", type: "counter", help: "Requests sent by this node that failed." },
     label: "code",
     read: ({ stats }) => stats.errors,
   },
-  gauge("hearsay_requests_open", "open", "Requests of this node that wait for their reply."),
+  gauge("hearsay_requests_open", "open", "Requests sent by this node that await a reply."),
   counter("hearsay_requests_handled_total", "handled", "Requests that this node gave to a handler."),
-  gauge("hearsay_request_handlers_running", "running", "Handlers of this node that are running."),
+  gauge("hearsay_request_handlers_running", "running", "Request handlers running on this node."),
 ];
 
 const byHost = new WeakMap<ApiHost, NodeRequests>();

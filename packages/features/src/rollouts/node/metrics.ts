@@ -18,7 +18,7 @@ export const rolloutMetricSpecs: readonly MetricSpec<readonly RolloutStatus[]>[]
     name: "hearsay_rollout_phase",
     type: "gauge",
     labels: ["rollout", "version", "phase"],
-    help: "1 for the present phase of each roll-out, 0 for the other phases.",
+    help: "1 for the current phase of each roll-out, 0 for the other phases.",
     read: (all) =>
       all.flatMap(({ name, version, phase: present }) =>
         phases.map((phase) => ({ labels: { rollout: name, version, phase }, value: Number(phase === present) })),

@@ -156,8 +156,9 @@ export interface NodeState extends MemberState, WriteValue {
  * The map of keys that every member may write. The last write wins, by a hybrid logical clock, then by the writer's name.
  * Errors are as for `NodeState`. Writes also reject with TOO_MANY_KEYS when the tombstones reach the limit of keys.
  *
- * With `levels` there are further maps, to which the members of all zones write (`scope: "all"`), or those of the zones in a region
- * (`"region"`). The writers have the names `name.zone` there. Without `levels`, or without a region, these scopes give UNSUPPORTED.
+ * With `levels`, all zones share a further map (`scope: "all"`), and the zones of each region share another
+ * (`scope: "region"`). In these maps, a writer is named `name.zone`. Both scopes give UNSUPPORTED without `levels`,
+ * and `"region"` also does if this node has no region.
  */
 export interface SharedState extends ReadValue, WriteValue {
   /** The value of a shared key; undefined if this node knows none. */
@@ -183,7 +184,7 @@ export interface SharedState extends ReadValue, WriteValue {
 
 /** The functions of a node for keys. */
 export interface KeysApi {
-  /** This node's own keys, and those of the other members. */
+  /** This node's own keys, and the other members' keys. */
   readonly state: NodeState;
   /** Keys that every member may write. */
   readonly shared: SharedState;

@@ -121,12 +121,12 @@ export const stateTables: FeatureTables = {
     counter(
       "hearsay_state_packets_sent_total",
       "statePacketsSent",
-      "Messages of replicated state, counters, aggregates and channels sent in packets.",
+      "Messages sent over UDP for replicated state, counters, aggregates and channels.",
     ),
     counter(
       "hearsay_state_packets_received_total",
       "statePacketsReceived",
-      "Messages of replicated state, counters, aggregates and channels received in packets.",
+      "Messages received over UDP for replicated state, counters, aggregates and channels.",
     ),
     counter(
       "hearsay_state_sent_bytes_total",
@@ -142,7 +142,7 @@ export const stateTables: FeatureTables = {
       name: "hearsay_state_write_delay_seconds",
       type: "histogram",
       limits: writeDelayLimits,
-      help: "Time from the write of a shared key by another member to its arrival, by the clocks of both machines.",
+      help: "Time that another member's write to a shared key took to reach this node. Includes clock skew.",
       read: ({ measures }) => measures.writeDelay,
     },
   ],

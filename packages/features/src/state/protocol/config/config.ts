@@ -39,8 +39,8 @@ export interface StateConfig {
   /** Largest packet sent, type byte included: bytes, at least 512. */
   readonly maxPacketBytes: number;
   /**
-   * Maximum number of writes in one packet, those of node maps and of the shared map together: at least 1. Infinity:
-   * limited by bytes only.
+   * Maximum number of writes in one packet, counting node maps and the shared map together: at least 1. With
+   * Infinity, only `maxPacketBytes` limits a packet.
    */
   readonly maxPacketWrites: number;
   /**
