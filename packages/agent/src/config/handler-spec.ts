@@ -1,7 +1,7 @@
 /**
  * Parses the value of `-event-handler`: `[FILTER=]COMMAND`, as in Serf (`event_handler.go ParseEventScript`). The filter is a
- * comma-separated list of event names, `user:NAME`, `query:NAME` or `*`; the default is `*`. It ends at the first `=`, so a
- * command that contains `=` needs a filter: `*=env X=1 cmd`. Blanks are significant.
+ * comma-separated list of event names, `user:NAME`, `query:NAME` or `*`; the default is `*`. The filter ends at the first `=`
+ * outside a tag filter in brackets, so a command that contains `=` needs a filter: `*=env X=1 cmd`. Blanks are significant.
  *
  * Hearsay also accepts tag filters after a member event: `member-join[role=web][dc=eu-.*]=COMMAND`. Each is an RE2 pattern that
  * must match the whole value of the tag; a missing tag counts as empty. The command gets only members that match all filters.

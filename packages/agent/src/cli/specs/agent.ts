@@ -41,9 +41,9 @@ SERF_EVENT, SERF_SELF_NAME, SERF_TAG_... and more. Its input is the list of memb
 output is the answer to a query.
 
 FILTER is a comma-separated list of member-join, member-leave, member-failed, member-update, member-reap,
-user, user:NAME, query, query:NAME and *. The default is *, all events. FILTER ends at the first "=". A
-member event can be limited to members with certain tags, by regular expressions that match the whole value:
-'member-join[role=web][dc=eu-.*]=COMMAND'.`,
+user, user:NAME, query, query:NAME and *. The default is *, all events. FILTER ends at the first "="
+outside a tag filter in brackets. A member event can be limited to members with certain tags, by regular
+expressions that match the whole value: 'member-join[role=web][dc=eu-.*]=COMMAND'.`,
   flags: [],
   loadFlags: () => agentFlags(program),
   flagGroups,
