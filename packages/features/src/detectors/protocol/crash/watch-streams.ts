@@ -99,6 +99,7 @@ export class WatchStreams {
   }
 
   handleTimeout(now: number): void {
+    if (now < this.#next) return;
     for (const watch of this.#watches.values()) {
       if (watch.dialAt > now) continue;
       watch.dialAt = Number.POSITIVE_INFINITY;
