@@ -5,6 +5,8 @@
  *   node bench/hosts-sim.mjs large [--n 1000,5000]    until all know of a lost host, and packets at rest
  *   node bench/hosts-sim.mjs faults                   wrong failures with slow members and one-way links
  *   node bench/hosts-sim.mjs loss [--percent 5] [--seeds 24] [--minutes 60]    wrong failures with lost packets
+ *
+ * `--only-on` skips the runs without the option.
  */
 import { parseArgs } from "node:util";
 import { build } from "../scripts/build.mjs";
@@ -17,6 +19,7 @@ const { values: flags, positionals } = parseArgs({
     percent: { type: "string", default: "5" },
     seeds: { type: "string", default: "24" },
     minutes: { type: "string", default: "60" },
+    "only-on": { type: "boolean" },
   },
 });
 await build();
@@ -78,10 +81,18 @@ function wrongFailures(options, hostGraceMs, play) {
  *  @param {Omit<Parameters<typeof hearsayPool>[0], "seed">} options
  *  @param {Parameters<typeof wrongFailures>[2]} play */
 function compare(title, seeds, options, play) {
-  const [off = [], on = []] = [0, 500].map((ms) => seeds.map((seed) => wrongFailures({ ...options, seed }, ms, play)));
-  const sum = (/** @type {typeof on} */ runs, /** @type {"wrong" | "byHost"} */ key) =>
-    runs.reduce((total, run) => total + run[key], 0);
-  row(title, sum(off, "wrong"), sum(on, "wrong"), sum(on, "byHost"));
+  const sums = (/** @type {number} */ hostGraceMs) => {
+    const total = { wrong: 0, byHost: 0 };
+    for (const seed of seeds) {
+      const { wrong, byHost } = wrongFailures({ ...options, seed }, hostGraceMs, play);
+      console.error(`${title}, hostGraceMs ${hostGraceMs}, seed ${seed}: ${wrong} wrong, ${byHost} by a silent host`);
+      total.wrong += wrong;
+      total.byHost += byHost;
+    }
+    return total;
+  };
+  const on = sums(500);
+  row(title, flags["only-on"] ? "not run" : sums(0).wrong, on.wrong, on.byHost);
 }
 
 const head =
