@@ -13,7 +13,7 @@ const options = { members: { type: "string", default: "1000" } };
 const { values, positionals } = parseArgs({ options, allowPositionals: true });
 const size = Number(values.members);
 
-console.log("| Subscribers | Publishers | Connections of a member, median | Most |\n| ---: | ---: | ---: | ---: |");
+console.log("| Subscribers | Publishers | Connections of a member, median | Maximum |\n| ---: | ---: | ---: | ---: |");
 for (const row of positionals.length > 0 ? positionals : ["10:10", "100:100", "3:600"]) {
   const [subscribers, publishers] = row.split(":").map(Number);
   const pool = new ExtendedPool({ seed: 1, size, fidelity: "objects" });

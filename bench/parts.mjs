@@ -12,7 +12,7 @@ export const parts = {
   "hosts-large": "bench/hosts-sim.mjs large",
   "hosts-pauses": "bench/hosts.mjs pauses",
   "hosts-faults": "bench/hosts-sim.mjs faults",
-  "hosts-loss": "bench/hosts-sim.mjs loss",
+  "hosts-loss": "bench/hosts-sim.mjs loss --only-on",
   "hosts-heavy-loss": "bench/hosts-sim.mjs loss --percent 20 --seeds 1",
   "hosts-rest": "bench/hosts.mjs rest",
 
@@ -24,6 +24,7 @@ export const parts = {
   "channels-nats": "bench/channels.mjs --with nats --runs 3 --ms 400",
   "channels-ten": "bench/channels.mjs --subscribers 10 --runs 3 --ms 400",
   "channels-encrypted": "bench/channels.mjs --encrypt --runs 3 --ms 400",
+  connections: "bench/connections.mjs",
   "socket-io": "bench/socket-io.mjs",
   "rate-limit": "bench/rate-limit.mjs",
   "rate-limit-memory": "--expose-gc bench/rate-limit.mjs --memory",

@@ -75,7 +75,7 @@ export interface BaseOptions extends PoolOptions {
   readonly tags?: Readonly<Record<string, string>>;
   /**
    * Run the protocol and the sockets in a worker thread, so that a blocked main thread does not make the pool suspect this
-   * node, nor make this node suspect others. Costs about 15 MB and 50 ms at the start. Default false.
+   * node, nor make this node suspect others. The thread needs more memory and a longer start. Default false.
    */
   readonly isolate?: boolean;
   /**

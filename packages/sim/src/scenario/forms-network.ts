@@ -70,7 +70,7 @@ export const networkForms: readonly Form[] = [
   {
     name: "bandwidth",
     usage: "bandwidth BYTES/s queue BYTES | bandwidth off",
-    about: "Limits the bytes that each node sends in a second, and those that may wait to be sent.",
+    about: "Limits each node's sending rate, and the size of its send queue.",
     parse: (words) => {
       if (words.take("off")) return { type: "network", conditions: { bandwidth: undefined } };
       const bytesPerSecond = words.bytes("bandwidth", "/s");
@@ -127,13 +127,13 @@ export const networkForms: readonly Form[] = [
     name: "flip",
     usage: "flip NODES [>|<> NODES] every TIME [down TIME] for TIME",
     about:
-      "Cuts and restores links again and again: cut for half of each period (or `down`). Default: the links to all other nodes.",
+      "Cuts and restores links periodically (default: the links to all other nodes). Each cut lasts for `down`, or half a period.",
     parse: flip,
   },
   {
     name: "heal",
     usage: "heal",
-    about: "Ends partitions, cuts, flips, resets, and loss at nodes and on links. Settings for all packets stay.",
+    about: "Ends partitions, cuts, flips, resets, and the loss of single nodes or links. Network-wide settings stay.",
     parse: (_, reading) => {
       reading.cuts = [];
       return { type: "heal" };

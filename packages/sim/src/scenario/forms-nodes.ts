@@ -59,7 +59,7 @@ export const nodeForms: readonly Form[] = [
   {
     name: "stop",
     usage: "stop NODES [over TIME]",
-    about: "Processes end as planned, without leaving. Nodes that can announce this do so before.",
+    about: "Processes shut down without leaving the pool. Hearsay nodes first announce the stop.",
     parse: (words, reading) => ({ type: "stop", nodes: nodesThere(words, reading), overMs: over(words) }),
   },
   {
@@ -91,7 +91,7 @@ export const nodeForms: readonly Form[] = [
   {
     name: "clock",
     usage: "clock NODES +TIME|-TIME",
-    about: "The clocks of these nodes jump. A clock that was set back stands still until it is right again.",
+    about: "The clocks of these nodes jump. A clock that is set back stands still for that long, and then stays behind.",
     parse: (words, reading) => {
       const nodes = nodesThere(words, reading);
       const sign = /^[+-]/.exec(words.ahead)?.[0];
