@@ -40,7 +40,7 @@ export const parts = {
   package: "bench/package.mjs",
   rest: "bench/rest.mjs",
   sidecar: "bench/sidecar.mjs",
-  scrape: "bench/scrape.mjs",
+  scrape: "bench/scrape.mjs --n 200",
   identity: "bench/identity.mjs",
   dashboard: "bench/dashboard.mjs",
   sim: "bench/sim.mjs",
