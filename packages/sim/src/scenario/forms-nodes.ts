@@ -26,7 +26,7 @@ export const nodeForms: readonly Form[] = [
     name: "join",
     usage: "join [NODES] [over TIME] [via NODE]",
     about:
-      "New nodes join, all at once or one after another, through this node (default: the first running node that they reach).",
+      "New nodes join through the node after `via` (default: the first running node that they reach), at once or spread `over` a time.",
     parse: (words, reading) => {
       const named = /^(all|\d[\d.,]*)$/.test(words.ahead);
       const nodes = named ? words.nodes("NODES", reading.size) : absent(reading);
@@ -66,7 +66,7 @@ export const nodeForms: readonly Form[] = [
     name: "restart",
     usage: "restart NODES [with memory] [over TIME] [down TIME]",
     about:
-      "Processes end, and new ones with the same names and addresses start after the downtime (default: none) and join.",
+      "Processes end. After the time `down` (default: 0), new processes with the same names and addresses start and join.",
     parse: (words, reading) => {
       const nodes = nodesThere(words, reading);
       const memory = words.take("with");
