@@ -72,14 +72,14 @@ export const headlines = [
     other: "memberlist",
   },
   {
-    title: "Channels: messages of 100 bytes a second (higher is better)",
+    title: "Channels, 2 subscribers: pipelined messages of 100 bytes a second (higher is better)",
     part: "channels",
     row: "100 B, 256 in flight: messages a second",
     ours: "channel",
     other: "Redis",
   },
   {
-    title: "Channels: median latency, µs",
+    title: "Channels, 2 subscribers: median latency, µs",
     part: "channels",
     row: "100 B at rest: median latency, µs",
     ours: "channel",

@@ -1,5 +1,6 @@
 /** `hearsay plan`: flags and output. */
 
+import { readFileSync } from "node:fs";
 import { parseCommand } from "@hearsay/agent/cli/parse";
 import { lanConfig } from "@hearsay/core";
 import * as sim from "@hearsay/sim";
@@ -257,4 +258,15 @@ test.each([
   [Number.POSITIVE_INFINITY, "ms", "never"],
 ] as const)("%d %s is written %s", (amount, unit, text) => {
   expect(value(amount, unit)).toBe(text);
+});
+
+test("docs/scopes.md has the planner's traffic between zones", async () => {
+  const page = readFileSync(new URL("../../../../docs/scopes.md", import.meta.url), "utf8");
+  const rows = [...page.matchAll(/^\| Traffic between zones, ([\d,]+) members in (\d+) zones \| (.*) \|$/gm)];
+  expect(rows).toHaveLength(3);
+  for (const [, members, zones, cells] of rows) {
+    const { out } = await cli(`-nodes=${members!.replace(",", "")}`, `-zones=${zones}`, "-meta=30");
+    const figures = [...out.matchAll(/^ +(?:at rest, one pool|with the tag zone|with levels) +(\S+ \S+)/gm)];
+    expect(cells).toBe(figures.map(([, figure]) => figure).join(" | "));
+  }
 });
