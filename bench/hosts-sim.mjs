@@ -100,36 +100,37 @@ const head =
 
 function faults() {
   console.log(head);
+  const seeds = [1, 2, 3, 4, 5];
   // The default interval runs of the experiment `lifeguard`, in its configuration "Lifeguard".
   const config = { awarenessMaxMult: 9, suspicionMult: 5, suspicionMaxTimeoutMult: 6 };
   for (const count of [4, 12, 24]) {
-    compare(`\`lifeguard\`: ${count} of 128 members are slow`, [1], { nodes: 128, config }, ({ world, nodes }) => {
-      const slow = drawn(nodes.length, count, new Rng(world.seed));
-      const slowNodes = nodes.filter(({ index }) => slow.has(index));
-      slowDown(world, slowNodes, { durationMs: 16_384, intervalMs: 64 }, world.now + 120_000);
-      world.run(132_000);
-      return slow;
-    });
-  }
-  for (const percent of [10, 30]) {
     compare(
-      `${percent} % of the links among 30 members are cut one way, 5 × 2 min`,
-      [1, 2, 3, 4, 5],
-      { nodes: 30 },
-      (pool) => {
-        const { world, nodes } = pool;
-        const rng = new Rng(world.seed);
-        for (const a of nodes) {
-          for (const b of nodes.slice(a.index + 1)) {
-            if (rng.below(100) >= percent) continue;
-            if (rng.below(2) === 0) world.network.cut(a, b);
-            else world.network.cut(b, a);
-          }
-        }
-        world.run(120_000);
-        return undefined;
+      `\`lifeguard\`: ${count} of 128 members are slow, 5 × 2 min`,
+      seeds,
+      { nodes: 128, config },
+      ({ world, nodes }) => {
+        const slow = drawn(nodes.length, count, new Rng(world.seed));
+        const slowNodes = nodes.filter(({ index }) => slow.has(index));
+        slowDown(world, slowNodes, { durationMs: 16_384, intervalMs: 64 }, world.now + 120_000);
+        world.run(132_000);
+        return slow;
       },
     );
+  }
+  for (const percent of [10, 30]) {
+    compare(`${percent} % of the links among 30 members are cut one way, 5 × 2 min`, seeds, { nodes: 30 }, (pool) => {
+      const { world, nodes } = pool;
+      const rng = new Rng(world.seed);
+      for (const a of nodes) {
+        for (const b of nodes.slice(a.index + 1)) {
+          if (rng.below(100) >= percent) continue;
+          if (rng.below(2) === 0) world.network.cut(a, b);
+          else world.network.cut(b, a);
+        }
+      }
+      world.run(120_000);
+      return undefined;
+    });
   }
 }
 
