@@ -6,7 +6,7 @@
  *   node scripts/experiments.mjs                       lists the differences
  *   node scripts/experiments.mjs --write               updates tables and pictures; check the text around them by hand
  *   node scripts/experiments.mjs --only churn          runs only commands that contain this word
- *   node scripts/experiments.mjs --list                lists the commands; running them all takes about half an hour
+ *   node scripts/experiments.mjs --list                lists the commands; running them all takes about an hour
  *
  * The fence of a table contains its command (```text hearsay sim run churn). The title of a picture contains the command and
  * the name of the plot ("hearsay sim run spread --nodes 1000: growth").

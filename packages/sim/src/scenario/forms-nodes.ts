@@ -91,7 +91,8 @@ export const nodeForms: readonly Form[] = [
   {
     name: "clock",
     usage: "clock NODES +TIME|-TIME",
-    about: "The clocks of these nodes jump. A clock that is set back stands still for that long, and then stays behind.",
+    about:
+      "The clocks of these nodes jump. A clock that is set back stands still for that long, and then stays behind.",
     parse: (words, reading) => {
       const nodes = nodesThere(words, reading);
       const sign = /^[+-]/.exec(words.ahead)?.[0];
