@@ -23,7 +23,7 @@ async function serve(options: NodeOptions, create = createNode) {
   const http = createServer();
   const io = new Server(http, { adapter: createAdapter(node), cleanupEmptyChildNamespaces: true });
   io.of("/").adapter.on("error", (error) => errors.push(error));
-  io.of(/^\/team-/).on("connection", (socket) => socket.on("disconnect", () => socket.nsp.emit("gone", node.name)));
+  io.of(/^\/team-/);
   cleanUps.push(() => io.close().then(() => node.close()));
   await Promise.all([once(http.listen(0, loopback), "listening"), io.of("/").adapter.init()]);
   const url = `http://${loopback}:${(http.address() as AddressInfo).port}`;
@@ -156,6 +156,7 @@ describe.each(variants.filter(({ missing }) => !missing))("$where", ({ isolate, 
     const [one, two, elsewhere] = [await a.open("/team-1"), await b.open("/team-1"), await b.open("/team-2")];
     expect(await one.socket.nsp.fetchSockets()).toHaveLength(2);
     // Socket.IO closes the adapter before the handler of "disconnect" runs.
+    two.socket.on("disconnect", () => two.socket.nsp.emit("gone", "b"));
     two.client.close();
     await expect.poll(() => one.heard).toEqual([["gone", "b"]]);
     expect([await one.socket.nsp.fetchSockets(), elsewhere.heard]).toEqual([[one.socket], []]);
