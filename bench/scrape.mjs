@@ -4,7 +4,7 @@
  * Measures the CPU time of a scrape: an agent in a pool of N members answers `GET /metrics` again and again. The other members run
  * in this process, and do nothing but answer.
  *
- *   node bench/scrape.mjs [--n 1000] [--scrapes 2000] [--net 63]
+ *   node bench/scrape.mjs [--n 200] [--scrapes 2000] [--net 63]
  *
  * The CPU time is `process_cpu_seconds_total` of the agent, less its time in a pause of the same length. Prints Markdown.
  */
@@ -17,7 +17,7 @@ import { createNode } from "../packages/hearsay/dist/index.js";
 
 const { values: flags } = parseArgs({
   options: {
-    n: { type: "string", default: "1000" },
+    n: { type: "string", default: "200" },
     scrapes: { type: "string", default: "2000" },
     net: { type: "string", default: "63" },
   },
@@ -30,6 +30,10 @@ const bin = fileURLToPath(new URL("../dist/bin.js", import.meta.url));
 const binding = ["-node=agent", `-bind=${address}:7946`, `-rpc-addr=${address}:7373`, `-http-addr=${address}:7374`];
 const agent = spawn(process.execPath, [bin, "agent", ...binding, "-log-level=err"], { stdio: "ignore" });
 process.on("exit", () => agent.kill("SIGKILL"));
+const startLimit = setTimeout(() => {
+  console.error(`the agent did not list ${count} members within two minutes: try a lower --n, or another --net`);
+  process.exit(1);
+}, 120_000);
 while (!(await fetch(url).catch(() => undefined))?.ok) await sleep(100);
 
 /** No timers: these members only answer. */
@@ -42,6 +46,7 @@ for (let i = 0; i < count - 1; i++) {
 // On a busy machine some are failed for a moment. The list has them all the same.
 while ((await sample('hearsay_members{status="alive"}')) + (await sample('hearsay_members{status="failed"}')) < count)
   await sleep(1000);
+clearTimeout(startLimit);
 await run(scrapes / 4);
 
 const before = await cpuMs();
