@@ -193,6 +193,8 @@ interface MainHost<Settings = unknown> {
 
 export interface ApiHost<Settings = unknown> extends MainHost<Settings> {
   readonly logger: Logger | undefined;
+  /** See `awaitsJoin` in `join-wait.ts`. */
+  awaitsJoin(): boolean;
   /** Emits a public event. `make` is called only if the event has a listener. */
   emit(name: string, make: () => unknown): void;
 }

@@ -2,8 +2,9 @@
 
 import crypto from "node:crypto";
 import { NodeError } from "@hearsay/node/api/errors";
-import type { ApiPart, Calls, Feature, Host, Service } from "@hearsay/node/feature";
+import type { ApiHost, ApiPart, Calls, Feature, Host, Service } from "@hearsay/node/feature";
 import { checkWantedTags } from "@hearsay/node/options/call-checks";
+import { pause } from "@hearsay/node/time/pause";
 import { requestsOf } from "../../requests/node/feature.ts";
 import { decodeValue } from "../../requests/node/value-codec.ts";
 import { DrainTag, hasDrained } from "../protocol/drain-tag.ts";
@@ -19,6 +20,8 @@ import type { RingApi } from "./ring-api.ts";
 
 /** Beyond this number of rings, a ring that only a caller has named is not kept. */
 const MAX_KEPT = 100;
+/** Interval at which the join is checked while requests wait for it: ms. */
+const JOIN_POLL_MS = 10;
 
 type Drains = Service & Pick<RingHost, "announceDrain">;
 
@@ -29,6 +32,24 @@ const drainsOf = ({ scope }: Host): Drains => ({
   },
 });
 
+/** All requests that wait for the join share one timer. */
+function joinWaitOf({ node, awaitsJoin }: ApiHost, ended: AbortSignal): RingHost["joinWait"] {
+  let wait: AbortController | undefined;
+  const poll = async () => {
+    do await pause(node.scheduler.time, JOIN_POLL_MS, ended);
+    while (awaitsJoin() && !ended.aborted);
+    wait!.abort();
+    wait = undefined;
+  };
+  return () => {
+    if (!wait && awaitsJoin()) {
+      wait = new AbortController();
+      void poll();
+    }
+    return wait?.signal;
+  };
+}
+
 export const ringFeature: Feature<Drains, Calls<Drains>> = {
   name: "ring",
   extensions: ({ isExtended }) => (isExtended ? [(scope) => new DrainTag(scope)] : []),
@@ -37,7 +58,9 @@ export const ringFeature: Feature<Drains, Calls<Drains>> = {
     const { node, settings } = api;
     const requests = requestsOf(api);
     const ending = new AbortController();
-    const host: RingHost = { name: settings.name, node, requests, ended: ending.signal, metrics: [], announceDrain };
+    const ended = ending.signal;
+    const joinWait = joinWaitOf(api, ended);
+    const host: RingHost = { name: settings.name, node, requests, ended, metrics: [], announceDrain, joinWait };
     const rings = new Map<string, NodeRing>();
     const ringOf = (tags: unknown, isKept: boolean): NodeRing => {
       const entries = Object.entries(checkWantedTags(tags)).sort(([a], [b]) => (a < b ? -1 : 1));

@@ -42,6 +42,8 @@ export interface RingHost {
   /** Sources of further metrics of the node. */
   readonly metrics: (() => readonly MetricFamily[])[];
   announceDrain(ring: string): Promise<void>;
+  /** A signal that fires when the node has joined, serves alone, or has stopped. Undefined: the node does not wait for its join. */
+  joinWait(): AbortSignal | undefined;
 }
 
 export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
@@ -99,7 +101,10 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
   async request<R>(key: string, name: string, value?: unknown, options?: RequestOptions): Promise<R> {
     const attempts = this.#attempts("ring.request", options);
     checkHandlerName(name);
-    const request: OwnerRequest = [this.#tags, key, name, encodeLimited(value)];
+    const request: OwnerRequest = [this.#tags, checkOwnedKey(key), name, encodeLimited(value)];
+    // A node that knows only itself would own every key.
+    const joined = this.#host.joinWait();
+    if (joined) await attempts.awaitJoin(joined);
     /** The owner according to the last member asked, whose member list may be newer. */
     let named: string | undefined;
     for (;;) {
@@ -155,6 +160,13 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
         requests
           .request(to, name, value, { timeoutMs: Math.max(1, end - time.now()), ...(signal && { signal }) })
           .catch((error) => error) as Promise<R | NodeError>,
+      async awaitJoin(joined: AbortSignal) {
+        await pause(time, timeoutMs, signal ? AbortSignal.any([signal, joined]) : joined);
+        requests.requireOpen();
+        throwIfAborted(signal, method);
+        if (!joined.aborted)
+          throw new NodeError("NO_OWNER", `the node has not joined its pool within timeoutMs: ${node.joinProblem}`);
+      },
       /** Throws `problem` if no time is left for another attempt. */
       async wait(problem: NodeError) {
         const hasTime = time.now() + 2 * waitMs < end;

@@ -168,3 +168,43 @@ test.each([1, 2])("the sharded cache loses no key in a rolling restart under loa
   const read = await pool.until(Promise.all([...written.keys()].map(client.get)));
   expect(read).toEqual([...written.values()]);
 });
+
+/** A new process of `b`, whose seeds do not answer. */
+async function joining() {
+  const started = await setUp();
+  const { pool } = started;
+  pool.crash(1);
+  pool.partition([1]);
+  const startedAt = pool.now();
+  const node = await pool.restart(1);
+  node.handle("who", () => "b");
+  expect(node.health().reasons).toMatchObject([{ code: "joining" }]);
+  return { ...started, node, startedAt };
+}
+
+test("a request on a joining node waits for the join", async () => {
+  const { pool, node, client } = await joining();
+  const replies = Promise.all(keys.map((key) => node.ring(tags).request(key, "who")));
+  await pool.advance(500);
+  pool.heal();
+  expect(await pool.until(replies)).toEqual(keys.map((key) => client.owner(key, tags)!.name));
+});
+
+test("the wait for the join ends by the time limit, the signal, or 10 s after the start", async () => {
+  const { pool, node, startedAt } = await joining();
+  const ring = node.ring(tags);
+  const controller = new AbortController();
+  const calls = [{ timeoutMs: 500 }, { signal: controller.signal }, {}].map((options) =>
+    codeOf(ring.request("key", "who", null, options)),
+  );
+  controller.abort();
+  expect(await pool.until(Promise.all(calls))).toEqual(["NO_OWNER", "ABORTED", "b"]);
+  expect(pool.now() - startedAt).toBeCloseTo(10_000, -3);
+});
+
+test("a close ends the wait for the join", async () => {
+  const { pool, node } = await joining();
+  const call = codeOf(node.ring(tags).request("key", "who"));
+  await pool.until(node.close());
+  expect(await call).toBe("CLOSED");
+});
