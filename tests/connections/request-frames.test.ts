@@ -6,9 +6,9 @@ import { FramePool } from "./connection-pool.ts";
 
 const none = new Uint8Array(0);
 
-function setUp() {
+function setUp(revision = 4) {
   const before = [(scope: ConstructorParameters<typeof Requests>[0]) => new Requests(scope)];
-  const pool = new FramePool({}, (name) => ({ before, revision: name === "d" ? 2 : 3 }));
+  const pool = new FramePool({}, (name) => ({ before, revision: name === "d" ? 2 : revision }));
   pool.addConverged(4);
   const act = (
     i: number,
@@ -18,8 +18,10 @@ function setUp() {
     pool.world.run(100);
   };
   return {
-    call: (i: number, to: string) =>
-      act(i, (scope, now) => scope.get(Requests).carryOut(["call", 1, none, to, "x", 9000], now)),
+    pool,
+    act,
+    call: (i: number, to: string, number = 1) =>
+      act(i, (scope, now) => scope.get(Requests).carryOut(["call", number, none, to, "x", 9000], now)),
     send: (i: number, to: string, frame: Uint8Array) => act(i, (scope) => scope.connections.send(to, [frame])),
     notices: (i: number) => pool.nodes[i]!.machine.scope.get(Requests).takeNotices(),
   };
@@ -49,10 +51,27 @@ test("a repeated request starts no second job", () => {
   expect(notices(1)).toHaveLength(1);
 });
 
+test.each([
+  [4, "leaving"],
+  [3, "lost"],
+])("with revision %i, a request that a leaving member has not read ends as %s", (revision, outcome) => {
+  const { pool, act, call, notices } = setUp(revision);
+  call(0, "b", 1);
+  const callee = pool.nodes[1]!;
+  callee.machine.scope.get(Requests).onFrame = () => true;
+  call(0, "b", 2);
+  act(1, (scope) => scope.get(Requests).beginLeaving());
+  call(0, "b", 3);
+  pool.world.crash(callee);
+  pool.world.run(100);
+  const outcomes = Object.fromEntries(notices(0).map(([, number, , end]) => [number, end]));
+  expect(outcomes).toEqual({ 1: "lost", 2: outcome, 3: outcome });
+});
+
 test("the bytes of a request are fixed, and a shortened or unknown frame is malformed", () => {
   const head = requestHead(2 ** 40 + 2, "é", 258);
   expect(Buffer.from(head).toString("hex")).toBe("e6000100000000020000010202c3a9");
   expect(readMessage(head)).toEqual({ kind: "request", id: 2 ** 40 + 2, name: "é", timeoutMs: 258, value: none });
   const wrong = [...head.keys()].map((length) => head.subarray(0, length));
-  expect([...wrong, head.with(1, 8), head.with(14, 0)].filter(readMessage)).toEqual([]);
+  expect([...wrong, head.with(1, 9), head.with(14, 0)].filter(readMessage)).toEqual([]);
 });

@@ -189,6 +189,46 @@ describe("a loss is reported", () => {
   });
 });
 
+describe("the connection of a member that has left", () => {
+  function left() {
+    const started = start();
+    const { pool, world, a, b } = started;
+    pool.send(a, b, 1);
+    world.run(100);
+    world.act(b, (machine, now) => machine.leave(now));
+    world.runUntil(() => !tableOf(a).supports("b"), 10_000);
+    return started;
+  }
+
+  test("is read to its end, and is not written to", () => {
+    const { pool, world, a, b } = left();
+    const { bytesSent } = tableOf(a).counters;
+    pool.send(b, a, 2);
+    world.run(2000);
+    expect([idsAt(a), causesAt(a), tableOf(a).counters.bytesSent]).toEqual([[2], [], bytesSent]);
+    world.crash(b);
+    world.run(5);
+    expect([causesAt(a), tableOf(a).size]).toEqual([["gone"], 0]);
+  });
+
+  test("ends although the member never closes it", () => {
+    const { world, a, b } = left();
+    world.crash(b, { host: true });
+    world.run(connectionLimits.silenceMs + 1500);
+    expect([causesAt(a), tableOf(a).size]).toEqual([["gone"], 0]);
+  });
+
+  test("ends when the member returns", () => {
+    const { pool, world, a, b } = left();
+    world.crash(b, { host: true });
+    pool.restart(b, a);
+    world.runUntil(() => tableOf(a).supports("b"), 5000);
+    pool.send(a, b, 2);
+    world.run(1000);
+    expect([causesAt(a), idsAt(b)]).toEqual([["gone"], [2]]);
+  });
+});
+
 describe("limits", () => {
   test("a peer that does not read holds a bounded queue, which is released", () => {
     const { pool, world, a, b } = start();

@@ -3,6 +3,7 @@
  *
  * - If both members dial at once, the connection of the smaller name stays. No frame is written before that is settled.
  * - An idle connection ends with a `bye` and its ack in each direction, so that no frame is lost. Any other end is a loss.
+ * - The connection of a member that has left is read to its end, because gossip overtakes the member's last frames.
  * - A member that has read items writes something within a second. A longer silence after a write shows a dead connection.
  */
 import type { ConnectionMachine, ConnectionOutput, StreamReply } from "@hearsay/core";
@@ -61,6 +62,8 @@ class Pair {
   silentAt = never;
   isOverdue = false;
   isWriter = false;
+  /** The peer has left. Its connection is only read, at most until `silentAt`: a write could make its host reset the connection. */
+  hasLeft = false;
 
   constructor(name: string, now: number) {
     this.name = name;
@@ -174,15 +177,16 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     return { bytes: scope.streams.reply(source, handshake.welcome(nonce, hello.nonce)), keep: pair.accepted.id };
   }
 
-  onPeer(name: string, _now: number, before: CapablePeer | undefined): void {
+  onPeer(name: string, now: number, before: CapablePeer | undefined): void {
     const pair = this.#pairs.get(name);
     if (pair === undefined) return;
     const { address, port } = this.#scope.peers.find(name)?.endpoint ?? {};
     const isSupported = this.supports(name);
-    if (isSupported && address === before?.endpoint.address && port === before?.endpoint.port) return;
-    this.#endHandshake(pair);
-    this.#pairs.delete(name);
-    this.#lose(pair, isSupported ? "lost" : "gone");
+    const hasMoved = address !== before?.endpoint.address || port !== before?.endpoint.port;
+    if (isSupported && !hasMoved && !pair.hasLeft) return;
+    if (!pair.link || hasMoved || this.#scope.serf.member(name)?.state !== "left" || isSupported)
+      this.#remove(pair, isSupported ? "lost" : "gone");
+    else if (!pair.hasLeft) this.#readToEnd(pair, now);
   }
 
   nextDeadline(): number {
@@ -226,7 +230,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       if (typeof result === "string") {
         this.#scope.drop(result, source);
         this.#onEnd(link);
-      } else if (link === pair.link) {
+      } else if (link === pair.link && !pair.hasLeft) {
         // No further write would set the time limit again.
         if (!link.isFull && !link.isClosing) pair.silentAt = never;
         else this.#expectAnswer(pair, now);
@@ -349,7 +353,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   #write(pair: Pair, out: ConnectionOutput, now: number): void {
     const { link, queue } = pair;
     pair.isWriter = false;
-    if (link === undefined || link.isFull) return;
+    if (link === undefined || link.isFull || pair.hasLeft) return;
     const before = queue.bytes;
     for (let count = 0; count < batchesPerTurn && !link.isFull; count++) {
       const buffer = out.buffer(batchBytes);
@@ -417,6 +421,21 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     this.#wantWrite(pair);
   }
 
+  #readToEnd(pair: Pair, now: number): void {
+    this.#endHandshake(pair);
+    pair.hasLeft = true;
+    pair.link!.isClosing = true;
+    pair.answerAt = never;
+    this.#expectAnswer(pair, now);
+  }
+
+  /** Ends the connection and any handshake, and forgets the backoff. */
+  #remove(pair: Pair, cause: Disconnection): void {
+    this.#endHandshake(pair);
+    this.#pairs.delete(pair.name);
+    this.#lose(pair, pair.hasLeft ? "gone" : cause);
+  }
+
   /** Ends a connection without a loss. */
   #finish(pair: Pair): void {
     this.#dropLink(pair);
@@ -425,7 +444,8 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
 
   #onEnd(link: Link): void {
     const pair = this.#pairs.get(link.peer)!;
-    if (link === pair.link) this.#lose(pair, "lost");
+    if (pair.hasLeft) this.#remove(pair, "gone");
+    else if (link === pair.link) this.#lose(pair, "lost");
     else {
       this.#endHandshake(pair);
       this.#connect(pair);

@@ -14,8 +14,9 @@ export const smallFrameBytes = 64 * 1024;
 export const maxFrameBytes = 4 * 1024 * 1024 + smallFrameBytes;
 
 /**
- * "gone": the member has failed or left. "unreachable": no connection could be opened. "lost": the open connection has ended or
- * fallen silent, as it does when the peer's process ends.
+ * "gone": the member has failed or left. The connection of a member that has left is first read to its end, so frames may arrive from
+ * a peer that is not alive. "unreachable": no connection could be opened. "lost": the open connection has ended or fallen silent, as it
+ * does when the peer's process ends.
  */
 export type Disconnection = "gone" | "unreachable" | "lost";
 

@@ -5,8 +5,11 @@ import type { Host, Service } from "@hearsay/node/feature";
 import { pause } from "@hearsay/node/time/pause";
 import { type Command, type Notice, Requests } from "../protocol/requests.ts";
 
-/** Longest time that a leave waits for open requests, and the interval at which it checks them: ms. */
+/** Longest time that a leave waits for open requests: ms. */
 const LEAVE_WAIT_MS = 500;
+/** Longest time that a leave waits in all, while replies wait for a slow connection: ms. */
+const LEAVE_WRITE_MS = 3000;
+/** Interval at which a leave checks both: ms. */
 const LEAVE_POLL_MS = 5;
 
 export type RequestPort = Pick<RequestService, "submit" | "onNotices">;
@@ -42,8 +45,11 @@ export class RequestService implements Service {
     const machine = this.#machine;
     const { time } = this.#host.platform.scheduler;
     const { signal } = this.#stopped;
-    machine.isLeaving = true;
-    for (const end = time.now() + LEAVE_WAIT_MS; machine.isBusy && time.now() < end && !signal.aborted; )
+    if (signal.aborted) return;
+    this.#host.scope.run(Requests, () => machine.beginLeaving());
+    const began = time.now();
+    const isWithin = (ms: number) => time.now() < began + ms && !signal.aborted;
+    while ((isWithin(LEAVE_WAIT_MS) && machine.isBusy) || (isWithin(LEAVE_WRITE_MS) && machine.isReplying))
       await pause(time, LEAVE_POLL_MS, signal);
   }
 

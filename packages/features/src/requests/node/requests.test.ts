@@ -196,6 +196,46 @@ test("a leave waits briefly for open requests, and refuses new ones", async () =
   expect([await pool.until(slow), held[1]!.context.signal.aborted]).toEqual(["REPLY_LOST", true]);
 });
 
+test.each([0, 20, 240, 480, 499])("a leave loses no request whose handler takes %i ms", async (ms) => {
+  const { pool, a, b } = await setUp();
+  const ran = new Set<unknown>();
+  const due: { at: number; reply(id: unknown): void }[] = [];
+  b.handle("work", (id) => ran.add(id) && new Promise((reply) => due.push({ at: pool.now() + ms, reply })));
+  await pool.until(a.request("b", "echo"));
+  const calls: Promise<string>[] = [];
+  for (let id = 0; id < 900; id++) {
+    if (id === 20) void b.leave();
+    calls.push(codeOf(a.request("b", "work", id)));
+    while (due.length > 0 && due[0]!.at <= pool.now()) due.shift()!.reply(id);
+    await pool.advance(1);
+  }
+  const codes = await pool.until(Promise.all(calls));
+  expect(codes).toEqual(codes.map((_, id) => (ran.has(id) ? "resolved" : "MEMBER_GONE")));
+  expect([ran.size > 10, a.member("b")!.status]).toEqual([true, "left"]);
+});
+
+test("a leave is announced when its large replies are written", async () => {
+  const { pool, a, b, held, holding } = await setUp();
+  const calls = [1, 2].map(() => codeOf(a.request("b", "hold")));
+  await holding(2);
+  pool.pause(0, 1500);
+  const left = b.leave();
+  for (const { reply } of held) reply(Buffer.alloc(2 * MiB));
+  await pool.advance(1400);
+  expect(pool.nodes[2]!.member("b")!.status).toBe("alive");
+  expect(await pool.until(Promise.all(calls))).toEqual(["resolved", "resolved"]);
+  await pool.until(left);
+});
+
+test("the successor of a member that has left gets requests", async () => {
+  const { pool, a, b } = await setUp();
+  await pool.until(a.request("b", "echo"));
+  await pool.until(b.leave());
+  (await pool.restart(1)).handle("echo", () => "new");
+  await pool.until(() => a.member("b")?.status === "alive");
+  expect(await pool.until(a.request("b", "echo"))).toBe("new");
+});
+
 test("a close ends calls and handlers", async () => {
   const { pool, b, held, holding } = await setUp();
   const calls = [b.request("b", "hold")];

@@ -4,15 +4,19 @@
  *     request   time limit in ms (uint32), length of the handler's name (uint8), the name, the value
  *     cancel    padding
  *     outcome   the value of the reply or of the handler's error, or nothing
+ *     closed    nothing. The sender leaves, and runs no request after the one with this id; 0 if it has accepted none
  */
 import { requestMessageType } from "@hearsay/core";
 import { readUtf8, utf8Length, writeUtf8 } from "@hearsay/wire";
+
+/** The first revision of the protocol with the message `closed`. */
+export const closedRevision = 4;
 
 /** The outcomes that a callee reports. */
 const remoteOutcomes = ["replied", "threw", "no-handler", "overloaded", "leaving", "reply-dropped"] as const;
 export type RemoteOutcome = (typeof remoteOutcomes)[number];
 /** By their number on the wire. */
-const kinds = ["request", "cancel", ...remoteOutcomes] as const;
+const kinds = ["request", "cancel", ...remoteOutcomes, "closed"] as const;
 
 const ID_END = 8;
 const NAME_AT = ID_END + 5;
@@ -24,6 +28,11 @@ export interface Message {
   readonly name: string;
   readonly timeoutMs: number;
   readonly value: Uint8Array;
+}
+
+/** Whether a request was made after another one, or by another process. The ids of one process count up from a random number. */
+export function isLater(id: number, other: number): boolean {
+  return id > other || other - id > 2 ** 32;
 }
 
 /** The bytes of a frame before its value. */

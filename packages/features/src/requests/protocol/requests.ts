@@ -6,7 +6,15 @@ import { emptyBytes, requestMessageType } from "@hearsay/core";
 import type { CapablePeer } from "@hearsay/mesh/capable-peers";
 import { type Disconnection, type Frame, smallFrameBytes } from "@hearsay/mesh/connections/contract";
 import type { Extension, ZoneScope } from "@hearsay/mesh/extension";
-import { headOf, type Message, type RemoteOutcome, readMessage, requestHead } from "./messages.ts";
+import {
+  closedRevision,
+  headOf,
+  isLater,
+  type Message,
+  type RemoteOutcome,
+  readMessage,
+  requestHead,
+} from "./messages.ts";
 
 /** Most open calls of a node, and most running handlers. As many refusals may wait for their connections. */
 const MAX_OPEN = 16_384;
@@ -36,8 +44,18 @@ interface Call {
   readonly isLarge: boolean;
 }
 
+/** A member that has sent requests to this node. */
+interface Caller {
+  /** The id of the latest request that this node has accepted. */
+  acceptedId: number;
+  /** The last reply in each lane of the connection. */
+  smallReply: Frame;
+  largeReply: Frame;
+}
+
 interface Job {
   readonly key: string;
+  readonly caller: Caller;
   readonly from: string;
   readonly id: number;
   readonly deadline: number;
@@ -46,12 +64,10 @@ interface Job {
   isWanted: boolean;
 }
 
-const ownFrame: Frame = { isSent: true, cancel() {} };
+const sentFrame: Frame = { isSent: true, cancel() {} };
 
 export class Requests implements Extension {
   readonly frameTypes = [requestMessageType];
-  /** From now on the node takes no requests. */
-  isLeaving = false;
   /** Set while a turn is due after notices. Commands that are added here need no drain of their own. */
   deferred: (readonly Command[])[] | undefined;
   readonly #scope: ZoneScope;
@@ -64,6 +80,10 @@ export class Requests implements Extension {
   readonly #replies = new Map<Job, readonly Uint8Array[]>();
   /** Number of calls and wanted jobs by member. */
   readonly #uses = new Map<string, number>();
+  readonly #callers = new Map<string, Caller>();
+  /** The members that have sent `closed` on their present connection. */
+  readonly #closed = new Set<string>();
+  #isLeaving = false;
   #toSelf: Message[] = [];
   #notices: Notice[] = [];
   #heldBytes = 0;
@@ -76,6 +96,18 @@ export class Requests implements Extension {
 
   get isBusy(): boolean {
     return this.#calls.size + this.#jobs.size + (this.deferred?.length ?? 0) > 0;
+  }
+
+  /** Whether replies are not written yet. */
+  get isReplying(): boolean {
+    const isWaiting = ({ smallReply, largeReply }: Caller) => !smallReply.isSent || !largeReply.isSent;
+    return this.#replies.size > 0 || [...this.#callers.values()].some(isWaiting);
+  }
+
+  /** From now on the node takes no requests. Callers are told at once, because a busy one may send its request after this node's end. */
+  beginLeaving(): void {
+    this.#isLeaving = true;
+    for (const name of this.#scope.peers.names()) if (this.#scope.connections.isOpen(name)) this.#sendClosed(name);
   }
 
   /** The new notices. The event `requests` announces them. */
@@ -101,7 +133,7 @@ export class Requests implements Extension {
     const { deferred = [] } = this;
     this.deferred = undefined;
     for (const commands of deferred) for (const command of commands) this.carryOut(command, now);
-    for (const [job, parts] of this.#replies) if (this.#send(job.from, parts)) this.#release(job);
+    for (const [job, parts] of this.#replies) if (this.#reply(job, parts)) this.#release(job);
     if (this.#toSelf.length === 0) return;
     const messages = this.#toSelf;
     this.#toSelf = [];
@@ -109,13 +141,21 @@ export class Requests implements Extension {
   }
 
   onDisconnect(name: string, cause: Disconnection): void {
+    const caller = this.#callers.get(name);
+    if (caller) caller.smallReply = caller.largeReply = sentFrame;
+    this.#closed.delete(name);
     for (const [number, { to, frame }] of this.#calls)
       if (to === name) this.#end(number, frame.isSent ? "lost" : cause === "gone" ? cause : "unreachable");
     for (const job of this.#jobs.values()) if (job.from === name) this.#stop(job, "lost");
   }
 
+  onPeer(name: string): void {
+    if (this.#scope.peers.find(name) === undefined) this.#callers.delete(name);
+  }
+
+  /** An idle close is not reported, and would leave a member in `#closed`. */
   usesConnection(name: string): boolean {
-    return this.#uses.has(name);
+    return this.#uses.has(name) || this.#closed.has(name);
   }
 
   nextDeadline(): number {
@@ -150,6 +190,7 @@ export class Requests implements Extension {
 
   #refusal(to: string): Outcome | undefined {
     const { name, connections, serf } = this.#scope;
+    if (this.#closed.has(to)) return "leaving";
     if (to === name || connections.supports(to)) return this.#calls.size < MAX_OPEN ? undefined : "full";
     const status = serf.member(to)?.status;
     if (status === undefined) return "unknown";
@@ -178,28 +219,59 @@ export class Requests implements Extension {
     const { kind, id, value } = message;
     if (kind === "request") this.#accept(from, message, now);
     else if (kind === "cancel") this.#stop(this.#jobs.get(`${id} ${from}`), "aborted");
+    else if (kind === "closed") this.#onClosed(from, id);
     else if (this.#calls.get(id - this.#firstId)?.to === from) this.#end(id - this.#firstId, kind, value);
+  }
+
+  #sendClosed(to: string): void {
+    const { peers, connections, revision } = this.#scope;
+    if (Math.min(revision, peers.find(to)?.revision ?? 0) >= closedRevision)
+      connections.send(to, [headOf("closed", this.#callers.get(to)?.acceptedId ?? 0)]);
+  }
+
+  #onClosed(from: string, acceptedId: number): void {
+    if (this.#closed.has(from)) return;
+    this.#closed.add(from);
+    for (const [number, { to, frame }] of this.#calls) {
+      if (to !== from || (frame.isSent && !isLater(this.#firstId + number, acceptedId))) continue;
+      frame.cancel();
+      this.#end(number, "leaving");
+    }
   }
 
   #accept(from: string, { id, name, timeoutMs, value }: Message, now: number): void {
     const key = `${id} ${from}`;
     if (this.#jobs.has(key)) return;
-    const isRefused = this.isLeaving || this.#jobs.size >= MAX_OPEN || this.#heldBytes + value.length > MAX_HELD_BYTES;
-    const job = { key, from, id, deadline: now + timeoutMs, bytes: isRefused ? 0 : value.length, isWanted: true };
+    const isRefused = this.#isLeaving || this.#jobs.size >= MAX_OPEN || this.#heldBytes + value.length > MAX_HELD_BYTES;
+    const caller = this.#caller(from);
+    const bytes = isRefused ? 0 : value.length;
+    const job = { key, caller, from, id, deadline: now + timeoutMs, bytes, isWanted: true };
     this.#jobs.set(job.key, job);
     this.#use(from, 1);
     this.#heldBytes += job.bytes;
     this.#deadline = Math.min(this.#deadline, job.deadline);
-    if (isRefused) this.#answer(job, this.isLeaving ? "leaving" : "overloaded", emptyBytes);
+    if (isRefused) this.#answer(job, this.#isLeaving ? "leaving" : "overloaded", emptyBytes);
     else this.#notify(["run", job.key, value, from, name]);
+    // The connection may have been opened during the leave.
+    if (this.#isLeaving) this.#sendClosed(from);
+    else if (isLater(id, caller.acceptedId)) caller.acceptedId = id;
     if (this.#jobs.size <= 2 * MAX_OPEN) return;
     this.#release(job);
     this.#scope.drop("queue-full", undefined);
   }
 
+  #caller(name: string): Caller {
+    let caller = this.#callers.get(name);
+    if (caller === undefined) {
+      caller = { acceptedId: 0, smallReply: sentFrame, largeReply: sentFrame };
+      this.#callers.set(name, caller);
+    }
+    return caller;
+  }
+
   #answer(job: Job, outcome: RemoteOutcome, value: Uint8Array): void {
     const parts = [headOf(outcome, job.id), value];
-    if (!job.isWanted || this.#send(job.from, parts)) this.#release(job);
+    if (!job.isWanted || this.#reply(job, parts)) this.#release(job);
     else if (value.length > 0 && this.#heldBytes + value.length - job.bytes > MAX_HELD_BYTES)
       this.#answer(job, "reply-dropped", emptyBytes);
     else {
@@ -207,6 +279,15 @@ export class Requests implements Extension {
       job.bytes = value.length;
       this.#replies.set(job, parts);
     }
+  }
+
+  /** False: the connection's queue is full. */
+  #reply({ from, caller }: Job, parts: readonly Uint8Array[]): boolean {
+    const frame = this.#send(from, parts);
+    if (frame === undefined) return false;
+    if (parts[0]!.length + parts[1]!.length > smallFrameBytes) caller.largeReply = frame;
+    else caller.smallReply = frame;
+    return true;
   }
 
   /** The caller no longer waits. The job counts towards the limits until its handler has ended. */
@@ -237,7 +318,7 @@ export class Requests implements Extension {
     if (to !== name) return connections.send(to, parts);
     this.#toSelf.push({ ...readMessage(parts[0]!)!, value: parts[1]! });
     connections.requestTurn();
-    return ownFrame;
+    return sentFrame;
   }
 
   #notify(notice: Notice): void {
