@@ -20,13 +20,10 @@ export function createEmitter(node, { name = "mqemitter", onError = console.erro
   }
   follow().catch(onError);
 
-  // Calls `done` when the listeners of this process have run, and another subscribing member has the message.
-  mq.emit = (message, done = (error) => error && !mq.closed && onError(error)) => {
-    if (mq.closed) return emit(message, done);
-    const published = channel.publish(serialize(message)); // serialize keeps Buffers
-    const delivered = new Promise((resolve) => emit(message, resolve));
-    Promise.all([published, delivered]).then(() => done(), done);
-    return mq;
+  // Calls `done` when the listeners of this process have run. It does not wait for other members: a lost host would stall all clients.
+  mq.emit = (message, done) => {
+    if (!mq.closed) channel.publish(serialize(message)).catch((error) => mq.closed || onError(error)); // serialize keeps Buffers
+    return emit(message, done);
   };
   mq.close = (done) => {
     messages.close();

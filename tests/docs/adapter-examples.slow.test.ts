@@ -54,6 +54,26 @@ describe("mqemitter", () => {
     await pool.advance("5s");
     expect(heard).toEqual(emitters.map(() => [sent[0], sent[2]]));
   });
+
+  test("emit calls back while the only other member is cut off, which gets the message later", async () => {
+    await using pool = await createTestPool(2);
+    const heard: number[] = [];
+    const emitters = pool.nodes.map((node) => createEmitter(node));
+    for (const [i, mq] of emitters.entries())
+      mq.on("sensor", (_, done) => {
+        heard.push(i);
+        done();
+      });
+    await pool.advance("5s");
+    pool.partition([0], [1]);
+    // No virtual time passes here.
+    await new Promise((done) => emitters[0]!.emit({ topic: "sensor" }, done));
+    expect(heard).toEqual([0]);
+    await pool.advance("2s");
+    pool.heal();
+    await pool.until(() => heard.includes(1));
+    for (const mq of emitters) mq.close(() => {});
+  });
 });
 
 test("graphql-subscriptions: a subscription receives the events of another member, and ends", async () => {
