@@ -185,3 +185,34 @@ test("a sweep drops the messages that had been read at the one before", async ()
   expect([1, 2, 3].map(() => log.sweep() ?? log.start)).toEqual([0, 1, 1]);
   expect((await reader.next()).value).toMatchObject({ value: "2", missed: 0 });
 });
+
+test("a message leaves the log when the slowest subscription has read it, or has ended", async () => {
+  const { log, push, open } = setUp();
+  const [fast, slow, idle] = [open(), open(), open()];
+  for (const value of ["1", "2"]) push(value);
+  await Promise.all([fast.next(), fast.next(), slow.next()]);
+  void fast.next();
+  expect(log.start).toBe(0);
+  idle.close();
+  expect(log.start).toBe(1);
+  await slow.next();
+  const next = slow.next();
+  expect([log.start, log.at(1)]).toEqual([2, undefined]);
+  push("3");
+  expect((await next).value).toMatchObject({ value: "3", missed: 0 });
+  void slow.next();
+  expect(log.start).toBe(3);
+  expect(log.latest.get("a")).not.toHaveProperty("value");
+});
+
+test("read messages stay for a further subscription if the program uses positions", async () => {
+  const { log, push, open } = setUp();
+  const [stays, leaves] = [open(), open()];
+  const saved = leaves.position;
+  leaves.close();
+  push("1");
+  await stays.next();
+  void stays.next();
+  const resumed = log.open(Promise.resolve(), { begin: 0, saved }, undefined);
+  expect((await resumed.next()).value).toMatchObject({ value: "1", missed: 0 });
+});

@@ -1,6 +1,7 @@
 /**
  * The messages of one channel, shared by all subscriptions of this node. A subscription is a place in this log, so a slow reader
- * costs no memory: the oldest messages are dropped, and the reader finds the gaps by the numbers of the messages.
+ * costs no memory: the oldest messages are dropped, and the reader finds the gaps by the numbers of the messages. A message leaves
+ * the log when all subscriptions have read it, unless the program uses positions: a further subscription may then resume before it.
  */
 
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
@@ -13,12 +14,21 @@ import type { LogEntry } from "./channel-port.ts";
 const MAX_MESSAGES = 16_384;
 const MAX_BYTES = 32 * 1024 * 1024;
 
-/** A subscription's place among the messages of one sender. */
+/** A place among the messages of one sender. It is updated in place, and holds no reference to a message and its value. */
 interface Place {
-  readonly generation: number;
+  generation: number;
   /** See `ReceivedMessage.ordinal`. Undefined for a saved position, whose numbers belong to another run. */
-  readonly ordinal: number | undefined;
-  readonly seq: number;
+  ordinal: number | undefined;
+  seq: number;
+}
+
+function moveTo(places: Map<string, Place>, from: string, place: Place | undefined, to: Readonly<Place>): void {
+  if (!place) places.set(from, { generation: to.generation, ordinal: to.ordinal, seq: to.seq });
+  else {
+    place.generation = to.generation;
+    place.ordinal = to.ordinal;
+    place.seq = to.seq;
+  }
 }
 
 interface ReaderStart {
@@ -31,6 +41,8 @@ interface ReaderStart {
 }
 
 export class ChannelLog {
+  /** Whether a subscription has resumed from a position, or its position was read. */
+  usesPositions = false;
   #messages: (LogEntry | undefined)[] = [];
   /** Number of the first message in `#messages`, and number of the oldest that is kept. */
   #offset = 0;
@@ -61,7 +73,7 @@ export class ChannelLog {
 
   push(message: LogEntry): void {
     if (message.type === "channel-forgotten") this.#latest.delete(message.from);
-    else this.#latest.set(message.from, message);
+    else moveTo(this.#latest, message.from, this.#latest.get(message.from), message);
     // A burst that no subscription reads must not push out the messages of other senders.
     let isRead = this.#readers.size === 0;
     for (const { ignored } of this.#readers) isRead ||= ignored !== message.from;
@@ -71,6 +83,19 @@ export class ChannelLog {
     while (this.end - this.#start > MAX_MESSAGES || (this.#bytes > MAX_BYTES && this.#start < this.end - 1))
       this.#drop();
     for (const reader of this.#readers) reader.wake();
+  }
+
+  /** Drops the messages that all subscriptions have read, unless a further subscription may resume before them. */
+  dropRead(): void {
+    if (this.usesPositions || this.#start === this.end) return;
+    let upTo = this.end;
+    for (const { place } of this.#readers) upTo = Math.min(upTo, place);
+    if (upTo < this.end) while (this.#start < upTo) this.#drop();
+    else {
+      this.#messages = [];
+      this.#offset = this.#start = upTo;
+      this.#bytes = 0;
+    }
   }
 
   /** Drops the messages that all subscriptions had read at the last call. They were kept for a further subscription with a position. */
@@ -94,8 +119,10 @@ export class ChannelLog {
   open(ready: Promise<void>, from: ReaderStart, signal: AbortSignal | undefined): LogReader {
     const reader = new LogReader(this, ready, from, signal, () => {
       this.#readers.delete(reader);
+      this.dropRead();
       if (this.#readers.size === 0) this.#onUnused();
     });
+    this.usesPositions ||= from.saved !== undefined;
     this.#readers.add(reader);
     this.#readUpTo = Math.min(this.#readUpTo, reader.place);
     return reader;
@@ -118,6 +145,8 @@ class LogReader implements ChannelSubscription {
   readonly #position: Map<string, readonly [generation: number, index: number, seq: number]>;
   readonly #places: Map<string, Place>;
   #place: number;
+  /** Its place when it last waited for a message. */
+  #waitedAt: number;
   #hasEnded = false;
   #error: Error | undefined;
   readonly #waiting: { resolve(result: IteratorResult<ChannelMessage>): void; reject(error: Error): void }[] = [];
@@ -134,10 +163,13 @@ class LogReader implements ChannelSubscription {
     this.ignored = ignored;
     this.#position = new Map(Object.entries({ [BEGIN]: [begin, 0, 0], ...saved }));
     this.#place = saved ? log.start : log.end;
+    this.#waitedAt = this.#place;
     const places = Object.entries(saved ?? {}).map(([from, [generation, , seq]]) => {
       return [from, { generation, ordinal: undefined, seq }] as const;
     });
-    this.#places = new Map<string, Place>(saved ? places : log.latest);
+    this.#places = new Map<string, Place>(
+      saved ? places : [...log.latest].map(([from, place]) => [from, { ...place }]),
+    );
     this.#onEnd = onEnd;
     this.#stopAbortListener = onAbort(signal, this.close);
     if (signal?.aborted) queueMicrotask(this.close);
@@ -148,6 +180,7 @@ class LogReader implements ChannelSubscription {
   }
 
   get position(): SavedPosition {
+    this.#log.usesPositions = true;
     return Object.fromEntries(this.#position);
   }
 
@@ -183,6 +216,9 @@ class LogReader implements ChannelSubscription {
     this.#error = undefined;
     if (error) return Promise.reject(error);
     if (this.#hasEnded) return Promise.resolve({ done: true, value: undefined });
+    // Only a reader that has passed the oldest message can free any.
+    if (this.#waitedAt <= this.#log.start) this.#log.dropRead();
+    this.#waitedAt = this.#place;
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
   }
 
@@ -211,16 +247,16 @@ class LogReader implements ChannelSubscription {
       const isKnown = isSame ? seq <= last.seq : generation < (last?.generation ?? 0);
       if (isKnown) {
         // The saved position is at this message or after it: later messages are counted from there.
-        if (isSame) this.#places.set(from, { ...last, ordinal: ordinal + last.seq - seq });
+        if (isSame) last.ordinal = ordinal + last.seq - seq;
         continue;
       }
-      this.#places.set(from, message);
       this.#position.set(from, [generation, index, seq]);
       // A sender that was removed from the member list begins to count again.
       const before = (last?.ordinal ?? 0) < ordinal ? (last?.ordinal ?? 0) : ordinal - message.missed - 1;
       // Also counts the messages that were dropped from the log before this reader came to them.
       const missed = isSame && last.ordinal === undefined ? seq - last.seq - 1 : ordinal - before - 1;
       const restarted = last === undefined ? message.restarted : !isSame;
+      moveTo(this.#places, from, last, message);
       return { from, seq, value: decodeValue(value), missed, restarted };
     }
     return undefined;
