@@ -174,6 +174,24 @@ describe("listen", () => {
     await running;
   });
 
+  test("-position: a file with more senders than a request takes keeps the members and the latest senders", async () => {
+    const path = join(folder, "large");
+    const keeper = stand.node.channel("large").subscribe();
+    for (const value of ["read", "unread"]) await stand.node.channel("large").publish(value);
+    await keeper.next();
+    const gone = Array.from({ length: 8000 }, (_, i) => [`web-5c7d9b8f64-${10_000 + i}`, [1_700_000_000_000, 1, 1]]);
+    writeFileSync(path, JSON.stringify({ ...keeper.position, "": [1, 0, 0], ...Object.fromEntries(gone) }));
+    keeper.close();
+    const running = stand.run(["channel", "listen", "large", `-position=${path}`]);
+    const senders = () => Object.keys(JSON.parse(readFileSync(path, "utf8")));
+    await expect.poll(() => senders().at(-1)).toBe("n1");
+    expect(stand.printed).toBe("n1  unread\n");
+    expect(senders()).toEqual(["", ...gone.slice(2 - senders().length).map(([name]) => name), "n1"]);
+    process.emit("SIGINT");
+    const err = `${path} has too many senders: the ${8002 - senders().length} that were silent for longest are forgotten\n`;
+    expect(await running).toMatchObject({ code: 0, err });
+  });
+
   test("-position: a new file has the time of the subscription", async () => {
     const path = join(folder, "new");
     const before = Date.now();

@@ -7,6 +7,7 @@ import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
 import { cut, jsonValue, named, valueText } from "@hearsay/agent/cli/value-text";
 import type { RpcError } from "@hearsay/agent/rpc/client/rpc-error";
+import { MAX_SENT_VALUE_BYTES } from "@hearsay/agent/rpc/value-splitter";
 import { CHANNEL_OPERATIONS, type ChannelRecord } from "../operations.ts";
 import { PositionFile } from "./position-file.ts";
 import { noChannels } from "./publish.ts";
@@ -23,6 +24,9 @@ export async function run(call: Call): Promise<number> {
     const { signal } = interruption;
     let started = false;
     await file?.begin();
+    const members = async () => (await client.members()).map((member) => member.name);
+    const removed = await file?.shorten(MAX_SENT_VALUE_BYTES, members);
+    if (removed) io.err(`${path} has too many senders: the ${removed} that were silent for longest are forgotten\n`);
     try {
       const position = file?.position && JSON.stringify(file.position);
       const messages = await client.of(CHANNEL_OPERATIONS).listen({ name, position, scope }, { signal });
