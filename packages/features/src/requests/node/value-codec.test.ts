@@ -32,6 +32,39 @@ test("plain JSON is its text, and other values follow the rules of JSON.stringif
   expect(copy([odd, Buffer.of(1)])).toEqual([plain, Buffer.of(1)]);
 });
 
+test.each<[string, unknown]>([
+  [
+    "returns its object",
+    {
+      x: 1,
+      toJSON() {
+        return this;
+      },
+    },
+  ],
+  ["returns an object with a toJSON", { toJSON: () => ({ x: 1, toJSON: () => 2 }) }],
+  ["returns a date", { toJSON: () => new Date(0) }],
+  ["returns nothing", { toJSON() {} }],
+  ["returns a mark", { toJSON: () => "\x001" }],
+  ["reads its key", { field: { toJSON: (key: string) => key }, list: [{ toJSON: (key: string) => key }] }],
+  ["belongs to an array", Object.assign([1], { toJSON: () => "array" })],
+  ["belongs to a function", Object.assign(() => {}, { toJSON: () => "function" })],
+  ["hides a cycle", Object.assign(Object.create({ toJSON: () => 1 }), { cycle: globalThis })],
+  ["is missing, and the prototype has a cycle", Object.create({ cycle: globalThis })],
+  ["is missing in a boxed symbol", Object(Symbol())],
+])("a value arrives as in JSON if its toJSON %s", (_, item) => {
+  const text = JSON.stringify(item);
+  const holder = JSON.parse(JSON.stringify({ item }));
+  expect(copy(item)).toStrictEqual(text && JSON.parse(text));
+  expect(copy({ item })).toStrictEqual(holder);
+  expect(copy({ item, bytes: Buffer.of(1) })).toStrictEqual({ ...holder, bytes: Buffer.of(1) });
+});
+
+test("toJSON runs once", () => {
+  let calls = 0;
+  expect(copy([{ toJSON: () => ++calls }, Buffer.of(1)])).toEqual([1, Buffer.of(1)]);
+});
+
 test("all kinds of bytes arrive as Buffers that share no memory with the input", () => {
   const source = Uint8Array.of(1, 2, 3, 4);
   const encoded = encodeValue([source.buffer, new DataView(source.buffer, 1, 2), { toJSON: () => source.subarray(3) }]);

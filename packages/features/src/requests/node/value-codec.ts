@@ -1,9 +1,9 @@
 /**
- * The codec for JSON values with bytes at any depth. A value without bytes is its JSON text, and `undefined` is empty. Otherwise:
+ * The codec for JSON values with bytes at any depth. A value that needs no marks is its JSON text, and `undefined` is empty. Otherwise:
  *
  *     0x00, length of the text (uint32), JSON text, all bytes in the order of the text
  *
- * In that text the string "\0" + length stands for bytes, and a string of the value that begins with "\0" gets a second one.
+ * In that text the mark "\0" + length stands for bytes, and a string of the value that begins with "\0" gets a second one.
  */
 
 import { types } from "node:util";
@@ -22,12 +22,13 @@ type Holder = Record<string, unknown>;
  */
 export function encodeValue(value: unknown): Buffer {
   try {
-    if (!hasBytes(value, 0)) return Buffer.from(JSON.stringify(value) ?? "");
-    const blocks: Uint8Array[] = [];
-    const text = Buffer.from(JSON.stringify(marked(value, blocks, 0)));
+    if (isPlain(value, 0)) return Buffer.from(JSON.stringify(value) ?? "");
+    const marks: Marks = { blocks: [], isUsed: false };
+    const text = Buffer.from(JSON.stringify(marked(value, "", marks, 0)) ?? "");
+    if (!marks.isUsed) return text;
     const head = Buffer.alloc(HEAD_BYTES);
     head.writeUInt32BE(text.length, 1);
-    return Buffer.concat([head, text, ...blocks]);
+    return Buffer.concat([head, text, ...marks.blocks]);
   } catch (cause) {
     const problem = cause instanceof Error ? cause.message.split("\n")[0] : String(cause);
     throw new NodeError("BAD_VALUE", `the value cannot be sent (${problem}); want JSON, with bytes at any depth`, {
@@ -77,26 +78,55 @@ function bytesOf(value: object): Uint8Array | undefined {
   return "byteLength" in value && types.isAnyArrayBuffer(value) ? new Uint8Array(value) : undefined;
 }
 
-function hasBytes(value: unknown, depth: number): boolean {
-  if (!isNested(value, depth)) return false;
-  if (Array.isArray(value)) return value.some((item) => hasBytes(item, depth + 1));
-  if (bytesOf(value)) return true;
-  if (typeof value.toJSON === "function") return hasBytes(value.toJSON(), depth + 1);
-  for (const key in value) if (hasBytes(value[key], depth + 1)) return true;
-  return false;
+/** Only objects, functions and `BigInt`s are asked for their `toJSON` (ECMAScript, SerializeJSONProperty). */
+function toJsonOf(value: unknown): ((key: string) => unknown) | undefined {
+  const type = typeof value;
+  const method = type === "object" || type === "function" || type === "bigint" ? (value as Holder)?.toJSON : undefined;
+  return typeof method === "function" ? (method as (key: string) => unknown) : undefined;
 }
 
-/** A copy of the value with marks for its bytes, which are added to `blocks`. */
-function marked(value: unknown, blocks: Uint8Array[], depth: number): unknown {
-  if (typeof value === "string") return value[0] === MARK ? MARK + value : value;
-  if (!isNested(value, depth)) return value;
-  if (Array.isArray(value)) return value.map((item) => marked(item, blocks, depth + 1));
-  const bytes = bytesOf(value);
-  if (bytes) {
-    blocks.push(bytes);
-    return MARK + bytes.length;
+/** Whether `JSON.stringify` alone can encode the value. Calls no `toJSON`, which could return bytes, and must run only once. */
+function isPlain(value: unknown, depth: number): boolean {
+  const toJson = toJsonOf(value);
+  if (toJson) return toJson === Date.prototype.toJSON;
+  if (typeof value !== "object" || value === null) return true;
+  if (depth >= MAX_DEPTH) return false;
+  if (Array.isArray(value)) return value.every((item) => isPlain(item, depth + 1));
+  if (bytesOf(value)) return false;
+  for (const key in value) if (!isPlain((value as Holder)[key], depth + 1)) return false;
+  return true;
+}
+
+/** The bytes of a value, and whether its text has marks. */
+interface Marks {
+  readonly blocks: Uint8Array[];
+  isUsed: boolean;
+}
+
+/** A copy of the value as plain data, with marks for its bytes. `key`: its name in its holder, for `toJSON`. */
+function marked(original: unknown, key: string | number, marks: Marks, depth: number): unknown {
+  const toJson = ArrayBuffer.isView(original) ? undefined : toJsonOf(original);
+  const value = primitiveOf(toJson ? toJson.call(original, String(key)) : original);
+  if (typeof value === "string" && value[0] === MARK) {
+    marks.isUsed = true;
+    return MARK + value;
   }
-  if (typeof value.toJSON === "function") return marked(value.toJSON(), blocks, depth + 1);
-  if (types.isBoxedPrimitive(value)) return marked(value.valueOf(), blocks, depth);
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, marked(item, blocks, depth + 1)]));
+  // In the copy, a function named `toJSON` would be called.
+  if (!isNested(value, depth)) return typeof value === "function" ? undefined : value;
+  if (Array.isArray(value))
+    return Array.from({ length: value.length }, (_, i) => marked(value[i], i, marks, depth + 1));
+  const bytes = bytesOf(value);
+  if (!bytes)
+    return Object.fromEntries(Object.keys(value).map((name) => [name, marked(value[name], name, marks, depth + 1)]));
+  marks.isUsed = true;
+  marks.blocks.push(bytes);
+  return MARK + bytes.length;
+}
+
+/** The content of a boxed primitive or of `JSON.rawJSON`. Other values stay as they are. */
+function primitiveOf(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (types.isBoxedPrimitive(value) && !types.isSymbolObject(value)) return value.valueOf();
+  const isRaw = "rawJSON" in value && (JSON as { isRawJSON?(value: unknown): boolean }).isRawJSON?.(value);
+  return isRaw ? JSON.parse(value.rawJSON as string) : value;
 }
