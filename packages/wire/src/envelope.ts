@@ -97,6 +97,11 @@ export class Envelope {
     }
     return this.ciphers;
   }
+
+  /** A cipher for each of `Keyring.retired`. */
+  retired(): readonly Cipher[] {
+    return this.options.keyring.retired().map(this.options.cipherFactory);
+  }
 }
 
 /** Length without the padding; −1 if the padding is invalid. */

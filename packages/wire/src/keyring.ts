@@ -18,15 +18,24 @@ export class KeyringError extends Error {
   }
 }
 
+/** How long a removed key still opens the batches of connections, which may wait in TCP buffers during a whole rotation: ms. */
+const retiredMs = 10_000;
+/** Most removed keys that are kept for that. */
+const maxRetired = 16;
+
 export class Keyring {
   private list: Uint8Array[] = [];
   private changes = 0;
+  private removed: { readonly key: Uint8Array; readonly until: number }[] = [];
+  private readonly now: (() => number) | undefined;
 
   /**
    * @param keys 16, 24 or 32 bytes each; copied; duplicates are dropped
    * @param primary moved to the front, and added if missing. Default: the first key
+   * @param now monotonic ms. Without a clock `retired` is always empty
    */
-  constructor(keys: Iterable<Uint8Array> = [], primary?: Uint8Array) {
+  constructor(keys: Iterable<Uint8Array> = [], primary?: Uint8Array, now?: () => number) {
+    this.now = now;
     for (const key of keys) this.add(key);
     if (primary !== undefined) {
       this.add(primary);
@@ -52,6 +61,12 @@ export class Keyring {
   /** Copies of all keys, the primary one first. */
   keys(): Uint8Array[] {
     return this.list.map((key) => copyOf(key));
+  }
+
+  /** Copies of the keys that were removed within the last `retiredMs`. */
+  retired(): Uint8Array[] {
+    this.removed = this.removed.filter(({ until }) => this.now!() < until);
+    return this.removed.map(({ key }) => copyOf(key));
   }
 
   has(key: Uint8Array): boolean {
@@ -83,6 +98,8 @@ export class Keyring {
     if (index < 0) return;
     this.list.splice(index, 1);
     this.changes++;
+    if (this.now)
+      this.removed = [...this.removed, { key: copyOf(key), until: this.now() + retiredMs }].slice(-maxRetired);
   }
 
   private indexOf(key: Uint8Array): number {

@@ -18,7 +18,7 @@ import type {
 } from "@hearsay/core";
 import { copyOf, viewOf } from "./byte-views.ts";
 import { ByteWriter } from "./byte-writer.ts";
-import type { CipherFactory, NonceSource } from "./cipher.ts";
+import type { Cipher, CipherFactory, NonceSource } from "./cipher.ts";
 import { Compressor } from "./compressor.ts";
 import { EncryptingPeers } from "./encrypting-peers.ts";
 import { Envelope, envelopeOverhead, tagBytes } from "./envelope.ts";
@@ -267,9 +267,8 @@ export class MemberlistCodec implements Codec {
     if (!isSealed) return this.envelope?.active && this.streamOptions.verifyIncoming ? "not-encrypted" : batch;
     if (batch.length < tagBytes) return "decrypt-failed";
     const plain = new Uint8Array(batch.length - tagBytes);
-    return this.envelope?.current().some((cipher) => cipher.open(nonce, aad, batch, plain, 0))
-      ? plain
-      : "decrypt-failed";
+    const opens = (cipher: Cipher) => cipher.open(nonce, aad, batch, plain, 0);
+    return this.envelope?.current().some(opens) || this.envelope?.retired().some(opens) ? plain : "decrypt-failed";
   }
 
   streamReader(acceptor: boolean, from?: Endpoint): StreamReader {

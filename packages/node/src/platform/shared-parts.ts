@@ -32,9 +32,12 @@ let names = new NameTable();
 let nodesOfTable = 0;
 const seen = new Map<string, Member>();
 
-/** Undefined without keys: such a node never encrypts. */
-export function keyringOf(keys: readonly Uint8Array[]): Keyring | undefined {
-  return keys.length > 0 ? new Keyring(keys) : undefined;
+/**
+ * Undefined without keys: such a node never encrypts.
+ * @param now the clock for `Keyring.retired`
+ */
+export function keyringOf(keys: readonly Uint8Array[], now?: () => number): Keyring | undefined {
+  return keys.length > 0 ? new Keyring(keys, undefined, now) : undefined;
 }
 
 /** Whether a node encrypts all messages and accepts no others. */
