@@ -1,12 +1,14 @@
 /** A simulated pool whose members have one extension, which sends and records frames. */
 
 import { withCapabilities } from "@hearsay/mesh/capabilities";
+import { connectionLimits } from "@hearsay/mesh/connection-table";
 import type { Frame } from "@hearsay/mesh/connections/contract";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { Extension, ExtensionFactory, ZoneScope } from "@hearsay/mesh/extension";
 import type { MeshOptions } from "@hearsay/mesh/types";
 import type { SerfOptions, Tags } from "@hearsay/serf";
 import { PoolOfSerfs, type SerfPoolOptions } from "@hearsay/sim/pools/serf-pool";
+import { onTestFinished } from "vitest";
 
 export const frameType = 0xfe;
 
@@ -65,6 +67,13 @@ export class FramePool extends PoolOfSerfs<ExtendedSerf, { type: string }> {
       machine.run(now, () => sendFrame(machine.scope, to.machine.name, id, length)),
     );
   }
+}
+
+/** Lowers a limit until the end of the test. */
+export function setLimit(name: keyof typeof connectionLimits, value: number): void {
+  const before = connectionLimits[name];
+  Object.assign(connectionLimits, { [name]: value });
+  onTestFinished(() => void Object.assign(connectionLimits, { [name]: before }));
 }
 
 export const recorderOf = (node: Node) => node.machine.scope.get(Recorder);

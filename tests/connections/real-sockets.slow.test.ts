@@ -1,6 +1,6 @@
 /** Long-lived connections between members, on real sockets. */
 import { once } from "node:events";
-import { connect, type Socket } from "node:net";
+import { connect, Socket } from "node:net";
 import { lanConfig, MessageType, Rng } from "@hearsay/core";
 import { Handshake } from "@hearsay/mesh/connection-handshake";
 import { ConnectionTable, connectionLimits } from "@hearsay/mesh/connection-table";
@@ -12,8 +12,8 @@ import { nodeCipher, randomNonces } from "@hearsay/node/keys/cipher";
 import { Driver } from "@hearsay/node/network/driver";
 import { openSockets } from "@hearsay/node/network/sockets";
 import { createCodec, Keyring, type MemberlistCodecOptions } from "@hearsay/wire";
-import { expect, onTestFinished, test } from "vitest";
-import { Recorder, sendFrame } from "./connection-pool.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { Recorder, sendFrame, setLimit } from "./connection-pool.ts";
 
 async function member(name: string, settings: MemberlistCodecOptions) {
   const sockets = await openSockets("127.0.0.1", 0);
@@ -65,6 +65,37 @@ test.each([
     expect(ids().indexOf(3)).toBeLessThan(ids().indexOf(0));
     expect([recorder.disconnects, machine.scope.get(ConnectionTable).counters.opened]).toEqual([[], 1]);
   }
+});
+
+test("both ends of a connection send TCP keepalives", async () => {
+  const { a, b } = await pair();
+  const setKeepAlive = vi.spyOn(Socket.prototype, "setKeepAlive");
+  onTestFinished(() => setKeepAlive.mockRestore());
+  a.send("b", 1);
+  await expect.poll(b.ids).toEqual([1]);
+  expect(setKeepAlive.mock.calls).toEqual([1, 2].map(() => [true, 15_000]));
+});
+
+test("a socket is not read while its large frame exceeds the budget", async () => {
+  setLimit("incomingBytes", maxFrameBytes);
+  const { a, b } = await pair();
+  const c = await member("c", {});
+  c.driver.run((now) => c.machine.join(b.at, now));
+  await expect.poll(() => c.machine.scope.peers.find("b") && b.machine.scope.peers.find("c")).toBeDefined();
+  const holder = await greet(b);
+  // A batch with the confirmation, and the announcement of 4 MiB.
+  holder.write(Uint8Array.of(0, 0, 0, 8, 5, 0, 0, 0, 1, 64, 0, 0));
+  const table = b.machine.scope.get(ConnectionTable);
+  await expect.poll(() => table.isReceiving("a")).toBe(true);
+  c.send("b", 1, 4_000_000);
+  // The first answer of the paused connection.
+  await expect
+    .poll(() => c.machine.scope.get(ConnectionTable).counters.bytesReceived, { timeout: 8000 })
+    .toBeGreaterThan(0);
+  expect([b.ids(), table.counters.bytesReceived < 500_000]).toEqual([[], true]);
+  holder.destroy();
+  await expect.poll(b.ids).toEqual([1]);
+  expect([a, c].map(({ recorder }) => recorder.disconnects)).toEqual([[], []]);
 });
 
 test("a node that closes writes its last frames, and its peer sees the end", async () => {

@@ -1,14 +1,14 @@
 /** Long-lived connections between members, in the simulator. */
 import { Rng } from "@hearsay/core";
-import { identityExtension } from "@hearsay/features/identity/protocol/extension";
+import { Identity, identityExtension } from "@hearsay/features/identity/protocol/extension";
 import { Step } from "@hearsay/mesh/connection-handshake";
 import { ConnectionTable, connectionLimits } from "@hearsay/mesh/connection-table";
 import { type Frame, maxFrameBytes, smallFrameBytes } from "@hearsay/mesh/connections/contract";
 import { nodeCipher, randomNonces } from "@hearsay/node/keys/cipher";
 import { createCodec, Keyring } from "@hearsay/wire";
 import { describe, expect, test } from "vitest";
-import { identities } from "../identities.ts";
-import { causesAt, FramePool, idsAt, recorderOf } from "./connection-pool.ts";
+import { identities, keyPairOf } from "../identities.ts";
+import { causesAt, FramePool, idsAt, recorderOf, setLimit } from "./connection-pool.ts";
 
 type Node = FramePool["nodes"][number];
 const tableOf = (node: Node) => node.machine.scope.get(ConnectionTable);
@@ -252,6 +252,40 @@ describe("limits", () => {
     expect([others.filter((node) => idsAt(node).length !== 1).length, causesAt(a)]).toEqual([0, []]);
   });
 
+  test.each(["a", "b"])("a member that waits in vain for a free connection of %s is told so", (name) => {
+    setLimit("connections", 1);
+    const { pool, world, a, b, c } = start();
+    pool.send(c, name === "a" ? a : b, 1);
+    world.run(100);
+    pool.send(a, b, 2);
+    world.run(connectionLimits.openMs + 100);
+    expect(causesAt(a)).toEqual(["crowded"]);
+  });
+
+  test("large frames beyond the budget wait, for longer than a silent peer may, and all arrive", () => {
+    setLimit("incomingBytes", maxFrameBytes);
+    const { pool, world, a } = start(4, { network: { bandwidth: { bytesPerSecond: 200_000, queueBytes: 1e6 } } });
+    for (const [i, node] of pool.nodes.slice(1).entries()) pool.send(node, a, i, 3_000_000);
+    world.run(10_000);
+    expect(tableOf(a).counters.bytesReceived).toBeLessThan(2_000_000 + 2 * 300_000);
+    pool.send(a, pool.nodes[3]!, 9);
+    world.run(40_000);
+    expect([idsAt(a).sort(), pool.nodes.flatMap(causesAt)]).toEqual([[0, 1, 2], []]);
+  });
+
+  test("a large frame that stops ends its connection, and frees the budget", () => {
+    setLimit("incomingBytes", maxFrameBytes);
+    const { pool, world, a, b, c } = start(3, { config: { suspicionMult: 100 } });
+    pool.send(b, a, 1, 4_000_000);
+    world.runUntil(() => a.machine.scope.connections.isReceiving("b"), 100, 0.01);
+    world.stall(b, 60_000);
+    pool.send(c, a, 2, 4_000_000);
+    world.run(5000);
+    expect(idsAt(a)).toEqual([]);
+    world.run(8000);
+    expect([idsAt(a), causesAt(a), causesAt(c)]).toEqual([[2], ["lost"], []]);
+  });
+
   test("a connection takes nothing before its confirmation", () => {
     const { pool, world, a, b } = start();
     pool.send(a, b, 1);
@@ -276,7 +310,8 @@ describe("with encryption", () => {
   const key = (byte: number) => new Uint8Array(32).fill(byte);
 
   function encrypted() {
-    const rings = { a: new Keyring([key(1)]), b: new Keyring([key(1)]) };
+    const ring = (): Keyring => new Keyring([key(1)], undefined, () => started.world.now);
+    const rings = { a: ring(), b: ring() };
     const codecOf = (name: string) =>
       createCodec({
         label: "pool",
@@ -316,6 +351,37 @@ describe("with encryption", () => {
         world.run(100);
       }
     expect([idsAt(b).length, idsAt(a).length, tableOf(a).counters.opened]).toEqual([7, 6, 1]);
+  });
+
+  test.each([
+    [9900, [1, 2], []],
+    [10_100, [1], ["lost"]],
+  ])("a batch with a key that was removed %i ms ago gives the frames %j", (ms, ids, causes) => {
+    const { pool, world, a, b, rings } = encrypted();
+    for (const ring of [rings.a, rings.b]) ring.add(key(2));
+    rings.b.use(key(2));
+    rings.b.remove(key(1));
+    rings.a.use(key(2));
+    world.run(ms);
+    rings.a.use(key(1));
+    pool.send(a, b, 2);
+    world.run(10);
+    expect([idsAt(b), causesAt(b)]).toEqual([ids, causes]);
+  });
+
+  test.each(Array.from({ length: 24 }, (_, bit) => bit))("a changed bit %i of a length ends the connection", (bit) => {
+    const { pool, world, a, b } = encrypted();
+    let isArmed = true;
+    intercept(b, (chunk) => {
+      if (isArmed) chunk[3 - (bit >> 3)]! ^= 1 << (bit & 7);
+      isArmed = false;
+      return [chunk];
+    });
+    for (let id = 2; id < 26 && causesAt(b).length === 0; id++) {
+      pool.send(a, b, id, 100);
+      world.run(500);
+    }
+    expect([idsAt(b), causesAt(b)]).toEqual([[1], ["lost"]]);
   });
 
   test("a member without the new key reads nothing more", () => {
@@ -358,6 +424,42 @@ describe("with encryption", () => {
   });
 });
 
+describe("after a restart of the peer", () => {
+  /** Stands in for the exchange of process ids. */
+  function connected(revision: number) {
+    const ids: Record<string, number> = { a: 1, b: -2 };
+    const started = start(2, {}, () => ({ revision, before: [() => ({ processIdOf: (name) => ids[name] })] }));
+    started.pool.send(started.a, started.b, 1);
+    started.world.run(3000);
+    const tell = () => {
+      started.world.act(started.a, (machine, now) => machine.run(now, () => tableOf(started.a).onRestart("b", now)));
+      started.world.run(100);
+    };
+    return { ...started, ids, tell };
+  }
+
+  test("the connection to the earlier process ends, although that process still runs", () => {
+    const { a, ids, tell } = connected(4);
+    ids.b = 3;
+    tell();
+    expect(causesAt(a)).toEqual(["lost"]);
+  });
+
+  test.each([3, 4])("a connection to the new process stays, with revision %i", (revision) => {
+    const { a, b, tell } = connected(revision);
+    tell();
+    expect([causesAt(a), tableOf(a).isOpen("b"), dropsOf(b)["extension-unknown-type"] ?? 0]).toEqual([[], true, 0]);
+  });
+
+  test("with revision 3, the reset by the peer's host is asked for at once", () => {
+    const { pool, world, a, b, tell } = connected(3);
+    world.crash(b, { host: true });
+    pool.restart(b, a);
+    tell();
+    expect(causesAt(a)).toEqual(["lost"]);
+  });
+});
+
 describe("in the mode enforce", () => {
   function signing() {
     const identityOf = identities();
@@ -373,6 +475,24 @@ describe("in the mode enforce", () => {
     pool.send(a, b, 1);
     world.run(10);
     expect(idsAt(b)).toEqual([1]);
+  });
+
+  test.each([
+    ["revoked", (key: string) => ({ revoked: [key] })],
+    ["replaced", () => ({ keys: { b: keyPairOf("another").publicKey } })],
+  ])("a connection ends at once when the peer's key is %s, and others stay", (_, lists) => {
+    const { pool, world, a, b, c } = signing();
+    for (const node of [b, c]) pool.send(node, a, 1);
+    world.run(100);
+    const trust = { keys: {}, authority: undefined, firstUse: true, revoked: [], unsigned: [] };
+    const changed = { ...trust, ...lists(keyPairOf("b").publicKey) };
+    world.act(a, (machine, now) => machine.run(now, () => machine.scope.get(Identity).setTrust(changed)));
+    expect([tableOf(a).size, recorderOf(a).disconnects.map(({ name }) => name)]).toEqual([1, ["b"]]);
+    for (const id of [2, 3]) {
+      pool.send(b, a, id);
+      world.run(1000);
+    }
+    expect(idsAt(a)).toEqual([1, 1]);
   });
 
   test.each([

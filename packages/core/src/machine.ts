@@ -70,6 +70,8 @@ export interface ConnectionOutput {
   buffer(bytes: number): Uint8Array;
   /** Writes the first bytes of that buffer. False: the socket takes no more until `handleDrain`. */
   write(id: number, length: number): boolean;
+  /** Reads a socket again: see `ConnectionMachine.isPaused`. */
+  resume(id: number): void;
 }
 
 /** The part of a machine that has long-lived connections. The driver polls the machine after each call. */
@@ -79,6 +81,8 @@ export interface ConnectionMachine {
   write(out: ConnectionOutput, now: number): void;
   /** Returns whether the machine may have kept `bytes`. */
   handleBytes(id: number, bytes: Uint8Array, now: number): boolean;
+  /** Whether the driver must stop reading this socket until `ConnectionOutput.resume`. Only `handleBytes` makes it true. */
+  isPaused(id: number): boolean;
   handleDrain(id: number): void;
   handleClose(id: number, now: number): void;
 }

@@ -5,7 +5,9 @@
  *     hello      0xe5   0   nonce, 12 bytes   length of the acceptor's name, u8   that name   proof
  *     welcome    0xe5   1   nonce, 12 bytes   proof
  *     later      0xe5   2                     instead of a welcome: dial again soon
+ *     crowded    0xe5   2   1                 the same, because the acceptor has too many connections
  *     confirm    proof                        the first item of the first batch
+ *     process    0xe5   2   process id, u32   a frame of each side, between members of `processFrameRevision`
  */
 import { connectionMessageType, emptyBytes } from "@hearsay/core";
 import { encodeUtf8, FixedReader, FixedWriter } from "@hearsay/wire";
@@ -14,6 +16,11 @@ import type { Attestor } from "./attestor.ts";
 export const nonceBytes = 12;
 export const Step = { hello: 0, welcome: 1, later: 2, confirm: 3 } as const;
 export const later = Uint8Array.of(connectionMessageType, Step.later);
+export const crowded = Uint8Array.of(...later, 1);
+/** The first revision of the protocol in which both sides of a connection name their processes. */
+export const processFrameRevision = 4;
+/** Follows the flags of `packet-detour.ts`, whose frames have the same type. */
+const processFlag = 2;
 
 const prefix = encodeUtf8("hearsay connection 1");
 
@@ -68,6 +75,18 @@ export function readWelcome(body: Uint8Array): Greeting | undefined {
   reader.check(reader.u8() === connectionMessageType && reader.u8() === Step.welcome);
   const nonce = reader.copy(nonceBytes);
   return reader.ok ? { nonce, proof: reader.rest() } : undefined;
+}
+
+export const isCrowded = (body: Uint8Array): boolean => crowded.every((byte, i) => body[i] === byte);
+
+export function processFrame(id: number): Uint8Array {
+  return new FixedWriter().u8(connectionMessageType).u8(processFlag).u32(id).finish();
+}
+
+/** Undefined for any other frame. */
+export function readProcessFrame(body: Uint8Array): number | undefined {
+  const isProcess = body[0] === connectionMessageType && body[1] === processFlag && body.length === 6;
+  return isProcess ? new FixedReader(body, 2).i32() : undefined;
 }
 
 function statement(step: number, signer: string, reader: string, nonce: Uint8Array, other: Uint8Array): Uint8Array {

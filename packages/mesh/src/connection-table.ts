@@ -4,11 +4,24 @@
  * - If both members dial at once, the connection of the smaller name stays. No frame is written before that is settled.
  * - An idle connection ends with a `bye` and its ack in each direction, so that no frame is lost. Any other end is a loss.
  * - The connection of a member that has left is read to its end, because gossip overtakes the member's last frames.
+ * - A connection belongs to the process and the identity key of its handshake, and ends with either.
  * - A member that has read items writes something within a second. A longer silence after a write shows a dead connection.
  */
 import type { ConnectionMachine, ConnectionOutput, StreamReply } from "@hearsay/core";
 import type { CapablePeer } from "./capable-peers.ts";
-import { Handshake, later, nonceBytes, readHello, readWelcome, Step } from "./connection-handshake.ts";
+import {
+  crowded,
+  Handshake,
+  isCrowded,
+  later,
+  nonceBytes,
+  processFrame,
+  processFrameRevision,
+  readHello,
+  readProcessFrame,
+  readWelcome,
+  Step,
+} from "./connection-handshake.ts";
 import {
   type Connections,
   connectionRevision,
@@ -17,6 +30,7 @@ import {
   maxFrameBytes,
 } from "./connections/contract.ts";
 import { FrameQueue, frameCostBytes, QueuedFrame } from "./connections/frame-queue.ts";
+import { IncomingBudget } from "./connections/incoming-budget.ts";
 import { batchBytes, Item, Link, type LinkHost } from "./connections/link.ts";
 import type { Extension, ZoneScope } from "./extension.ts";
 import type { ZoneStreams } from "./zone-streams.ts";
@@ -29,7 +43,7 @@ export const connectionLimits = {
   crowded: 448,
   peerQueueBytes: 16 * MiB,
   allQueuesBytes: 128 * MiB,
-  /** Large frames that have arrived in part. */
+  /** Large frames that are read at once. */
   incomingBytes: 128 * MiB,
   idleMs: 60_000,
   openMs: 5000,
@@ -61,6 +75,10 @@ class Pair {
   /** When the peer counts as silent, and whether it has had a last second since. */
   silentAt = never;
   isOverdue = false;
+  /** When the progress of a partly received batch or frame is checked. */
+  checkAt = never;
+  /** Whether the last attempt to connect has met the limit of connections, here or at the peer. */
+  isCrowded = false;
   isWriter = false;
   /** The peer has left. Its connection is only read, at most until `silentAt`: a write could make its host reset the connection. */
   hasLeft = false;
@@ -84,13 +102,13 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   readonly counters = { opened: 0, lost: 0, bytesSent: 0, bytesReceived: 0, queuedBytes: 0 };
   readonly #scope: TableHost;
   readonly #linkHost: LinkHost;
+  readonly #budget = new IncomingBudget(connectionLimits.incomingBytes);
   readonly #pairs = new Map<string, Pair>();
   readonly #links = new Map<number, Link>();
   /** The pairs that may have something to write. */
   #writers: Pair[] = [];
   #wantsTurn = false;
   #dials = 0;
-  #incomingBytes = 0;
   #wakeAt = never;
   /** After a vain search for an idle connection, the time of the next one. */
   #searchAt = 0;
@@ -100,11 +118,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     this.#linkHost = {
       codec: scope.serf.codec,
       onItem: (link, kind, content) => this.#onItem(link, kind, content),
-      reserve: (bytes) => {
-        if (this.#incomingBytes + bytes > connectionLimits.incomingBytes) return false;
-        this.#incomingBytes += bytes;
-        return true;
-      },
+      budget: this.#budget,
     };
   }
 
@@ -130,6 +144,10 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
 
   queuedBytes(to: string): number {
     return this.#pairs.get(to)?.queue.bytes ?? 0;
+  }
+
+  isReceiving(from: string): boolean {
+    return this.#pairs.get(from)?.link?.isReceiving === true;
   }
 
   requestTurn(): void {
@@ -167,7 +185,8 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     const isBusy = known?.link?.isClosing || (known?.dial?.isWritten && scope.name < from.name);
     // The news of a member that has just joined, or of its key, may still be on its way.
     const isAcceptable = !isBusy && this.supports(from.name) && handshake.accepts(Step.hello, hello);
-    if (!isAcceptable || !this.#makeRoom()) return { bytes: scope.streams.reply(source, later) };
+    if (!isAcceptable) return { bytes: scope.streams.reply(source, later) };
+    if (!this.#makeRoom()) return { bytes: scope.streams.reply(source, crowded) };
     const pair = this.#pair(from.name);
     this.#endHandshake(pair);
     const nonce = scope.randomBytes(nonceBytes);
@@ -189,6 +208,21 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     else if (!pair.hasLeft) this.#readToEnd(pair, now);
   }
 
+  /** The news of a restart may come after the new process has connected. */
+  onRestart(name: string, now: number): void {
+    const pair = this.#pairs.get(name);
+    if (pair?.link === undefined) return;
+    const { processId } = pair.link;
+    // The host of an earlier process answers any write with a reset.
+    if (processId === undefined) this.#answerNow(pair, now);
+    else if (processId !== this.#processIdOf(name)) this.#lose(pair, "lost");
+  }
+
+  onKeyWithdrawn(name: string): void {
+    const pair = this.#pairs.get(name);
+    if (pair?.link) this.#remove(pair, "lost");
+  }
+
   nextDeadline(): number {
     return this.#wakeAt;
   }
@@ -204,7 +238,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   // For the driver
 
   get hasOutput(): boolean {
-    return this.#wantsTurn || this.#writers.length > 0;
+    return this.#wantsTurn || this.#writers.length > 0 || this.#budget.resumed.length > 0;
   }
 
   write(out: ConnectionOutput, now: number): void {
@@ -216,6 +250,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       const writers = this.#writers;
       this.#writers = [];
       for (const pair of writers) this.#write(pair, out, now);
+      while (this.#budget.resumed.length > 0) out.resume(this.#budget.resumed.shift()!);
     });
   }
 
@@ -235,11 +270,16 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
         if (!link.isFull && !link.isClosing) pair.silentAt = never;
         else this.#expectAnswer(pair, now);
         if (result && pair.answerAt === never) pair.answerAt = this.#wake(now + answerMs);
+        if (pair.checkAt === never && link.isReceiving) pair.checkAt = this.#wake(now + answerMs);
         if (link.isDone) this.#finish(pair);
         else if (link.isClosing) this.#wantWrite(pair);
       }
     });
     return link.hasLentChunk;
+  }
+
+  isPaused(id: number): boolean {
+    return this.#budget.isWaiting(id);
   }
 
   handleDrain(id: number): void {
@@ -262,6 +302,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     if (pair.giveUpAt === never) pair.giveUpAt = this.#wake(scope.now + connectionLimits.openMs);
     if (pair.dial || pair.accepted || pair.dialAt !== never) return;
     if (!this.#makeRoom()) {
+      pair.isCrowded = true;
       pair.dialAt = this.#wake(scope.now + retryMs);
       return;
     }
@@ -279,6 +320,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       onEnd: (reply, now) => {
         const welcome = reply && readWelcome(reply);
         pair.dial = undefined;
+        pair.isCrowded = reply !== undefined && isCrowded(reply);
         this.#dials--;
         if (welcome && handshake.accepts(Step.welcome, welcome, nonce)) {
           const link = this.#addLink(id, peer, nonce, welcome.nonce);
@@ -305,7 +347,11 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     const pair = this.#pairs.get(link.peer)!;
     if (link === pair.link) {
       pair.usedAt = scope.now;
-      return kind === Item.frame && scope.handleFrame(scope.peers.find(link.peer)!, content, scope.now);
+      if (kind !== Item.frame) return false;
+      const processId = readProcessFrame(content);
+      if (processId === undefined) return scope.handleFrame(scope.peers.find(link.peer)!, content, scope.now);
+      link.processId = processId;
+      return true;
     }
     const greeting = { nonce: link.peerNonce, proof: content };
     if (kind !== Item.confirm) return false;
@@ -326,8 +372,13 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     pair.failures = 0;
     pair.backoffUntil = 0;
     pair.usedAt = this.#scope.now;
+    pair.isCrowded = false;
     this.counters.opened++;
     this.#wantWrite(pair);
+    const { name, revision, peers } = this.#scope;
+    const processId = this.#processIdOf(name);
+    if (processId !== undefined && Math.min(revision, peers.find(pair.name)!.revision!) >= processFrameRevision)
+      this.send(pair.name, [processFrame(processId)]);
   }
 
   /** Returns whether one more connection is allowed now. */
@@ -372,6 +423,12 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     else if (before > batchBytes / 4 && !link.isFull && !link.isClosing) this.#wantWrite(pair);
   }
 
+  /** Writes a batch in this turn, even an empty one. */
+  #answerNow(pair: Pair, now: number): void {
+    pair.answerAt = now;
+    this.#wantWrite(pair);
+  }
+
   #expectAnswer(pair: Pair, now: number): void {
     pair.silentAt = this.#wake(now + connectionLimits.silenceMs);
     pair.isOverdue = false;
@@ -386,6 +443,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       pair.dialAt = never;
       this.#connect(pair);
     }
+    if (now >= pair.checkAt) this.#checkProgress(pair, now);
     if (now >= pair.silentAt) {
       // After a pause of this process, timers fire before its sockets are read.
       pair.silentAt = now + answerMs;
@@ -403,9 +461,23 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       }
       if (this.#isIdle(pair)) this.#retire(pair);
     }
-    this.#wake(
-      Math.min(pair.acceptedUntil, pair.giveUpAt, pair.dialAt, pair.silentAt, pair.usedAt + connectionLimits.idleMs),
-    );
+    const idleAt = pair.usedAt + connectionLimits.idleMs;
+    this.#wake(Math.min(pair.acceptedUntil, pair.giveUpAt, pair.dialAt, pair.checkAt, pair.silentAt, idleAt));
+  }
+
+  /** Counts checks instead of time, so that a pause of this process is not held against the peer. */
+  #checkProgress(pair: Pair, now: number): void {
+    const link = pair.link!;
+    pair.checkAt = link.isReceiving && !pair.hasLeft ? now + answerMs : never;
+    if (pair.checkAt === never) return;
+    if (this.isPaused(link.id)) {
+      // This node reads no answers for now, and shows the peer that it is only slow.
+      pair.silentAt = never;
+      this.#answerNow(pair, now);
+    } else if (link.countStalls() * answerMs >= connectionLimits.silenceMs) {
+      this.#scope.drop("stream-truncated", this.#scope.peers.find(pair.name)!.endpoint);
+      this.#onEnd(link);
+    }
   }
 
   #isIdle(pair: Pair): boolean {
@@ -456,7 +528,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     this.#endHandshake(pair);
     pair.backoffUntil = now + Math.min(maxBackoffMs, 1000 * 2 ** pair.failures);
     pair.failures++;
-    this.#lose(pair, "unreachable");
+    this.#lose(pair, pair.isCrowded ? "crowded" : "unreachable");
   }
 
   #lose(pair: Pair, cause: Disconnection): void {
@@ -466,6 +538,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     pair.queue = new FrameQueue();
     pair.dialAt = never;
     pair.giveUpAt = never;
+    pair.isCrowded = false;
     if (!this.#scope.isRunning) return;
     for (const extension of this.#scope.extensions) extension.onDisconnect?.(pair.name, cause, this.#scope.now);
   }
@@ -474,6 +547,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     if (pair.link) this.#close(pair.link);
     pair.link = undefined;
     pair.answerAt = never;
+    pair.checkAt = never;
     pair.silentAt = never;
   }
 
@@ -508,6 +582,10 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       this.#wake(pair.usedAt + connectionLimits.idleMs);
     }
     return pair;
+  }
+
+  #processIdOf(name: string): number | undefined {
+    return this.#scope.extensions.find(({ processIdOf }) => processIdOf)?.processIdOf?.(name);
   }
 
   #handshake(name: string): Handshake {

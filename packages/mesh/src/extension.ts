@@ -99,6 +99,10 @@ export interface Extension {
   onZoneChanged?(name: string, now: number): void;
   /** A live member, or this node, is a new process of a name that the pool knew. `onPeer` may not have been called for it. */
   onRestart?(name: string, now: number): void;
+  /** The id of this node's process, or of the latest known process of a member: an int32. */
+  processIdOf?(name: string): number | undefined;
+  /** The identity key of a member was replaced or revoked, so its earlier proofs are void. */
+  onKeyWithdrawn?(name: string): void;
   /** The message for the held streams before a planned stop. */
   stopNotice?(incarnation: number): Uint8Array;
   /** Makes the instance for several zones. Undefined: the feature has none in this scope. */

@@ -16,9 +16,10 @@ export const maxFrameBytes = 4 * 1024 * 1024 + smallFrameBytes;
 /**
  * "gone": the member has failed or left. The connection of a member that has left is first read to its end, so frames may arrive from
  * a peer that is not alive. "unreachable": no connection could be opened. "lost": the open connection has ended or fallen silent, as it
- * does when the peer's process ends.
+ * does when the peer's process ends; or the peer has restarted, or its identity key was replaced or revoked. "crowded": no connection
+ * could be opened, because this node or the peer has too many.
  */
-export type Disconnection = "gone" | "unreachable" | "lost";
+export type Disconnection = "gone" | "unreachable" | "lost" | "crowded";
 
 export interface Frame {
   /** Whether the last byte was written. A frame for which this is false at `onDisconnect` has not arrived. */
@@ -42,6 +43,8 @@ export interface Connections {
   send(to: string, parts: readonly Uint8Array[]): Frame | undefined;
   /** Bytes of frames for this peer that are not written yet. At most 16 MiB; a sender of much data stays below 1 MiB or so. */
   queuedBytes(to: string): number;
+  /** Whether frames of this peer have arrived in part. */
+  isReceiving(from: string): boolean;
   /** Has `Extension.onTurn` called at the end of this turn of the event loop, although no frame is queued. */
   requestTurn(): void;
 }

@@ -16,6 +16,8 @@ interface ConnectionHandler {
 /** The buffer for batches, shared by all nodes of the thread. A socket that cannot pass a batch to the system at once keeps it. */
 let spare: Buffer | undefined;
 const noBytes = Buffer.alloc(0);
+/** Time without traffic after which the system sends a TCP keepalive, so that a firewall or NAT does not forget the flow: ms. */
+const KEEP_ALIVE_MS = 15_000;
 
 export class ConnectionSockets implements ConnectionOutput {
   readonly #handler: ConnectionHandler;
@@ -34,7 +36,8 @@ export class ConnectionSockets implements ConnectionOutput {
     socket.on("error", () => {});
     socket.on("close", () => this.#sockets.delete(id) && this.#handler.close(id));
     // The node's own sockets decide whether the process stays alive.
-    socket.setNoDelay(true).unref();
+    socket.unref();
+    socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
     if (socket.readableEnded) socket.destroy();
   }
 
@@ -52,6 +55,14 @@ export class ConnectionSockets implements ConnectionOutput {
     // A callback for each write would cost a tick.
     socket.write(noBytes, (error) => error || socket.destroyed || this.#handler.drain(id));
     return false;
+  }
+
+  pause(id: number): void {
+    this.#sockets.get(id)?.pause();
+  }
+
+  resume(id: number): void {
+    this.#sockets.get(id)?.resume();
   }
 
   /** Closes a socket without a report. */

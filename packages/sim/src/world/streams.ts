@@ -54,7 +54,8 @@ export class Streams<M extends Machine<E>, E> {
     };
     const write = (id: number, length: number) =>
       this.#ends.get(node.index)?.get(id)?.write(this.#buffer.slice(0, length)) ?? false;
-    this.#host.run(node, (_, now) => machine.connections!.write({ buffer, write }, now));
+    const resume = (id: number) => this.#ends.get(node.index)?.get(id)?.resume();
+    this.#host.run(node, (_, now) => machine.connections!.write({ buffer, write, resume }, now));
   }
 
   answer(node: number, { id, bytes, onEnd }: StreamAnswer): void {

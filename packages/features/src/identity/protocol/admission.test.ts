@@ -100,3 +100,17 @@ test("names are released, unless their key is listed", () => {
   ]);
   expect([trust.admit("learned", "b", 0), trust.admit("learned", "c", 0)]).toEqual([false, true]);
 });
+
+test("a name is withdrawn when its key is replaced or revoked, or when it newly needs one", () => {
+  const lists = { keys: {}, authority: "authority", firstUse: true, revoked: [], unsigned: ["agent"] };
+  const trust = new Trust(lists);
+  for (const name of ["kept", "replaced", "revoked"]) trust.admit(name, name, 1);
+  trust.admit("kept", "kept", 2);
+  trust.admit("kept", "with an older ticket", 1);
+  trust.setLists(lists, () => true);
+  expect([...trust.withdrawn]).toEqual([]);
+  trust.admit("replaced", "new", 2);
+  trust.revoke("revoked");
+  trust.setLists({ ...lists, unsigned: [] }, () => true);
+  expect([...trust.withdrawn]).toEqual(["replaced", "revoked", "agent"]);
+});

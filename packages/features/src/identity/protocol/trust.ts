@@ -38,6 +38,8 @@ export interface KnownKey extends LearnedKey {
 
 export class Trust {
   readonly authority: string | undefined;
+  /** The names whose key was replaced or revoked, and the names that newly need a key. The reader empties the set. */
+  readonly withdrawn = new Set<string>();
   #listed: ReadonlyMap<string, string>;
   #unsigned: ReadonlySet<string>;
   /** Keys that the authority has revoked. */
@@ -57,6 +59,7 @@ export class Trust {
 
   /** Replaces the lists. Under first-use trust, a living member that is no longer listed keeps its key as a learned one. */
   setLists({ keys, revoked, unsigned }: TrustSettings, isLiving: (name: string) => boolean): void {
+    const [known, wereUnsigned] = [this.known(), this.#unsigned];
     if (this.#firstUse && this.authority === undefined) {
       for (const [name, key] of this.#listed) if (isLiving(name)) this.#learned.set(name, { key, until: 0 });
     }
@@ -66,6 +69,8 @@ export class Trust {
     for (const [name, { key }] of this.#learned) {
       if (this.#listed.has(name) || this.isUnsigned(name) || this.isRevoked(key)) this.#learned.delete(name);
     }
+    for (const { name, key } of known) if (this.keyOf(name) !== key) this.withdrawn.add(name);
+    for (const name of wereUnsigned) if (!this.isUnsigned(name)) this.withdrawn.add(name);
   }
 
   /** The key that this name belongs to; undefined if none is known, or if it is revoked. */
@@ -93,7 +98,10 @@ export class Trust {
 
   /** Revokes a key for good. Its names are released, unless they are listed. */
   revoke(key: string): void {
-    for (const name of this.namesOf(key)) this.#learned.delete(name);
+    for (const name of this.namesOf(key)) {
+      this.#learned.delete(name);
+      this.withdrawn.add(name);
+    }
     this.#revoked.add(key);
   }
 
@@ -126,6 +134,7 @@ export class Trust {
         ? isSame || (learned === undefined && this.#firstUse)
         : until > 0 && (isSame || until > (learned?.until ?? 0));
     if (mayUse) this.#learned.set(name, { key, until });
+    if (mayUse && learned && !isSame) this.withdrawn.add(name);
     return mayUse;
   }
 

@@ -87,9 +87,13 @@ export class Processes implements Extension {
     this.#ids = new NameMap(scope.names ?? new NameTable());
   }
 
+  processIdOf(name: string): number | undefined {
+    return name === this.#scope.name ? this.#id : this.#ids.get(name);
+  }
+
   /** Eight hexadecimal digits. Undefined until the member has answered. */
   idOf(name: string): string | undefined {
-    const id = name === this.#scope.name ? this.#id : this.#ids.get(name);
+    const id = this.processIdOf(name);
     return id === undefined ? undefined : (id >>> 0).toString(16).padStart(8, "0");
   }
 

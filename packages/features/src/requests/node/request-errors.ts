@@ -18,6 +18,8 @@ const failures: Readonly<Record<Exclude<Outcome, "replied">, readonly [NodeError
     "the member takes no requests: it has a version before 0.3.0 or state: false, or is a Serf agent",
   ],
   unreachable: ["UNREACHABLE", "the member cannot be reached by TCP on its gossip port"],
+  unsent: ["UNREACHABLE", "the connection has ended before the request was written; try again"],
+  crowded: ["OVERLOADED", "this node or the member has too many connections in use; try again later"],
   "no-handler": ["NO_HANDLER", "the member has no handler with this name"],
   overloaded: ["OVERLOADED", "too many handlers of the member are running; try again later"],
   full: ["OVERLOADED", "this node has too many open requests or unsent bytes; try again later"],

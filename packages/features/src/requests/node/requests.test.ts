@@ -172,6 +172,38 @@ test("a reply to an earlier process of the caller answers no new request", async
   expect(await pool.until(call)).toBe("new");
 });
 
+test("a connection ends when its peer restarts, and not by the next request", async () => {
+  const { pool, a, end, holding } = await setUp();
+  const call = a.request("b", "hold", 1, { timeoutMs: 60_000 });
+  const lost = codeOf(call);
+  await holding();
+  await pool.advance("3s");
+  pool.crash(1, { powerCut: true });
+  let hasRestarted = false;
+  a.on("member-restart", () => (hasRestarted = true));
+  (await pool.restart(1)).handle("echo", () => "new");
+  await pool.until(() => hasRestarted);
+  expect([(await end(a.request("b", "echo"))).code, await lost]).toEqual(["resolved", "REPLY_LOST"]);
+});
+
+test("a batch under way survives the removal of its key", async () => {
+  const [old, fresh] = [1, 2].map((byte) => new Uint8Array(16).fill(byte)) as [Uint8Array, Uint8Array];
+  const { pool, a, b } = await setUp({ keys: [old, fresh] });
+  await pool.until(a.request("b", "echo"));
+  await pool.advance("3s");
+  pool.partition([0]);
+  const call = a.request("b", "echo", "sealed with the old key");
+  await pool.advance(10);
+  // Each node applies its own key query at once.
+  for (const node of [a, b]) void node.keys.use(fresh).catch(() => {});
+  await pool.advance(10);
+  for (const node of [a, b]) void node.keys.remove(old).catch(() => {});
+  await pool.advance(10);
+  pool.heal();
+  expect(await pool.until(call)).toBe("sealed with the old key");
+  expect(Object.keys((await pool.until(b.keys.list())).keys)).toHaveLength(1);
+});
+
 test("a short pause delays a request, and a slow handler keeps its connection", async () => {
   const { pool, a, held, holding } = await setUp();
   pool.pause(1, "1s");

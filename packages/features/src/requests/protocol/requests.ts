@@ -22,8 +22,14 @@ const MAX_OPEN = 16_384;
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
 /** Shortest time between two searches for expired requests: ms. */
 const SWEEP_MS = 10;
+/**
+ * Turns of the event loop for which an expired call waits, because its reply may be unread. The sockets are read between two turns, but
+ * only 2 MiB of each, so the call waits longer while its member's frames arrive.
+ */
+const MIN_OVERDUE_TURNS = 2;
+const MAX_OVERDUE_TURNS = 16;
 
-export type Outcome = RemoteOutcome | "unknown" | "gone" | "old" | "unreachable" | "full" | "lost" | "timed-out";
+export type Outcome = RemoteOutcome | Disconnection | "unknown" | "old" | "unsent" | "full" | "timed-out";
 
 /** From the program. A call is a request of this node, and a job is one that it has received. */
 export type Command =
@@ -74,6 +80,8 @@ export class Requests implements Extension {
   /** A request's id is this plus its call's number. Random, so that a reply to an earlier process matches no call. */
   readonly #firstId: number;
   readonly #calls = new Map<number, Call>();
+  /** The expired calls, with the number of turns since. */
+  readonly #overdue = new Map<number, number>();
   /** Until the handler has ended and its reply is queued. */
   readonly #jobs = new Map<string, Job>();
   /** Replies that wait because their connection's queue is full. */
@@ -134,10 +142,12 @@ export class Requests implements Extension {
     this.deferred = undefined;
     for (const commands of deferred) for (const command of commands) this.carryOut(command, now);
     for (const [job, parts] of this.#replies) if (this.#reply(job, parts)) this.#release(job);
-    if (this.#toSelf.length === 0) return;
-    const messages = this.#toSelf;
-    this.#toSelf = [];
-    for (const message of messages) this.#receive(this.#scope.name, message, now);
+    if (this.#toSelf.length > 0) {
+      const messages = this.#toSelf;
+      this.#toSelf = [];
+      for (const message of messages) this.#receive(this.#scope.name, message, now);
+    }
+    if (this.#overdue.size > 0) this.#expire();
   }
 
   onDisconnect(name: string, cause: Disconnection): void {
@@ -145,7 +155,7 @@ export class Requests implements Extension {
     if (caller) caller.smallReply = caller.largeReply = sentFrame;
     this.#closed.delete(name);
     for (const [number, { to, frame }] of this.#calls)
-      if (to === name) this.#end(number, frame.isSent ? "lost" : cause === "gone" ? cause : "unreachable");
+      if (to === name) this.#end(number, frame.isSent ? "lost" : cause === "lost" ? "unsent" : cause);
     for (const job of this.#jobs.values()) if (job.from === name) this.#stop(job, "lost");
   }
 
@@ -167,8 +177,9 @@ export class Requests implements Extension {
     let next = Number.POSITIVE_INFINITY;
     for (const [number, { deadline }] of this.#calls) {
       if (deadline > now) next = Math.min(next, deadline);
-      else this.#withdraw(number);
+      else if (!this.#overdue.has(number)) this.#overdue.set(number, 0);
     }
+    if (this.#overdue.size > 0) this.#scope.connections.requestTurn();
     for (const job of this.#jobs.values()) {
       if (job.deadline > now) next = Math.min(next, job.deadline);
       else this.#stop(job, "timed-out");
@@ -195,6 +206,20 @@ export class Requests implements Extension {
     const status = serf.member(to)?.status;
     if (status === undefined) return "unknown";
     return status === "alive" ? "old" : "gone";
+  }
+
+  #expire(): void {
+    const { connections } = this.#scope;
+    for (const [number, turns] of this.#overdue) {
+      const call = this.#calls.get(number);
+      const limit = call && connections.isReceiving(call.to) ? MAX_OVERDUE_TURNS : MIN_OVERDUE_TURNS;
+      if (turns + 1 < limit) this.#overdue.set(number, turns + 1);
+      else {
+        this.#overdue.delete(number);
+        this.#withdraw(number);
+      }
+    }
+    if (this.#overdue.size > 0) connections.requestTurn();
   }
 
   /** Ends a call whose time is over, or that the program has aborted and forgotten. */

@@ -1,0 +1,77 @@
+/** Requests and their connections between this version and 0.3.0, in both directions. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { createNode, type HearsayNode, type NodeError } from "hearsay";
+import { expect, it, onTestFinished } from "vitest";
+import { releasedLibrary, thirdRelease } from "../../scripts/released.mjs";
+
+const [key, nextKey] = [1, 2].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array];
+
+async function start(name: "old" | "new", seed?: HearsayNode): Promise<HearsayNode> {
+  const create = name === "old" ? (await releasedLibrary(thirdRelease)).createNode : createNode;
+  const node = await create({ name, bind: "127.0.0.1:0", keys: [key], seeds: seed ? [`127.0.0.1:${seed.port}`] : [] });
+  onTestFinished(() => node.close());
+  node.handle("echo", (value) => value);
+  return node;
+}
+
+const connectionDrops = (node: HearsayNode) =>
+  Object.entries(node.stats().drops).filter(([reason, count]) => /malformed|unknown-type/.test(reason) && count > 0);
+
+it.each([
+  ["old", "new"],
+  ["new", "old"],
+] as const)("a connection that the %s member opens serves both, also across a key rotation", async (first, second) => {
+  const a = await start(first);
+  const b = await start(second, a);
+  const large = Buffer.alloc(4 * 1024 * 1024, "abc");
+  const exchange = async () => {
+    for (const [from, to] of [
+      [a, b],
+      [b, a],
+    ] as const) {
+      const value = { at: new Date(0), text: "\0", bytes: Buffer.of(1) };
+      expect(await from.request(to.name, "echo", value)).toEqual({ ...value, at: value.at.toJSON() });
+      expect(await from.request(to.name, "echo", { toJSON: () => "\0" })).toBe("\0");
+      expect(large.equals(await from.request<Buffer>(to.name, "echo", large))).toBe(true);
+    }
+  };
+  await exchange();
+  await a.keys.install(nextKey);
+  await a.keys.use(nextKey);
+  expect((await a.keys.remove(key)).ok).toBe(true);
+  await exchange();
+  expect([a, b].map(connectionDrops)).toEqual([[], []]);
+});
+
+/** Sends requests of 5 ms until the callee has left. Returns the outcomes, with whether the handler has run. */
+async function outcomesOfLeave(caller: HearsayNode, callee: HearsayNode): Promise<string[]> {
+  const ran = new Set<unknown>();
+  const outcomes = new Set<string>();
+  let [count, hasLeft] = [0, false];
+  callee.handle("work", (id) => ran.add(id) && sleep(5));
+  const lanes = Array.from({ length: 8 }, async () => {
+    for (; !hasLeft; await sleep(1)) {
+      const id = count++;
+      const code = await caller.request(callee.name, "work", id).catch((error: NodeError) => error.code);
+      outcomes.add(`${code ?? "replied"}, ${ran.has(id) ? "run" : "not run"}`);
+    }
+  });
+  await expect.poll(() => ran.size).toBeGreaterThan(50);
+  await callee.leave();
+  hasLeft = true;
+  await Promise.all(lanes);
+  return [...outcomes].sort();
+}
+
+it("the leave of an old member loses no request of a new one", async () => {
+  const caller = await start("new");
+  expect(await outcomesOfLeave(caller, await start("old", caller))).toEqual(["MEMBER_GONE, not run", "replied, run"]);
+});
+
+it("a new member that leaves sends an old one only messages that it knows", async () => {
+  const caller = await start("old");
+  const outcomes = await outcomesOfLeave(caller, await start("new", caller));
+  // 0.3.0 stops reading when it learns of the leave.
+  expect(outcomes.filter((one) => !one.startsWith("REPLY_LOST"))).toEqual(["MEMBER_GONE, not run", "replied, run"]);
+  expect(connectionDrops(caller)).toEqual([]);
+});
