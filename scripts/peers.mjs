@@ -97,6 +97,8 @@ export function missing(peers) {
   if (missingPrograms().length > 0)
     lines.push(`services, containers and the examples for a sidecar: apt-get install ${missingPrograms().join(" ")}`);
   if (!findPm2()) lines.push("workers under PM2: CI=true npm test installs it, if npm reaches its registry");
+  if (!findLimiters())
+    lines.push("versions of rate limiters: CI=true npm test installs them, if npm reaches its registry");
   return [...lines, ...missingHttpPeers(), ...missingShells()];
 }
 
@@ -145,9 +147,36 @@ export function findPm2() {
   return cachedProgram(pm2, "node_modules/pm2/bin/pm2");
 }
 
-export async function bringPm2() {
-  const flags = ["--ignore-scripts", "--no-audit", "--no-fund"];
-  await bring(pm2, (folder) => step("npm", ["install", "--prefix", folder, ...flags, pm2]));
+/** The versions of rate limiters beside those in `devDependencies`, with their frameworks. docs/rate-limit.md names them. */
+const limiters = [
+  "fastify-4@npm:fastify@4.29.1",
+  "fastify-rate-limit-8@npm:@fastify/rate-limit@8.1.1",
+  "fastify-rate-limit-9@npm:@fastify/rate-limit@9.1.0",
+  "fastify-rate-limit-10@npm:@fastify/rate-limit@10.3.0",
+  "express-rate-limit-6@npm:express-rate-limit@6.11.2",
+  "express-rate-limit-7@npm:express-rate-limit@7.5.1",
+  "throttler-5@npm:@nestjs/throttler@5.2.0",
+  "throttler-6@npm:@nestjs/throttler@6.8.0",
+  "@nestjs/common@10.4.20",
+  "@nestjs/core@10.4.20",
+  "@nestjs/platform-express@10.4.20",
+  "reflect-metadata@0.2.2",
+  "rxjs@7.8.2",
+];
+const limitersEntry = `rate-limiters-${shortHash(limiters.join())}`;
+
+/** The folder whose `node_modules` has them. */
+export function findLimiters() {
+  return findCached(limitersEntry);
+}
+
+/** Installs PM2 and the rate limiters. */
+export async function bringNpmPeers() {
+  const install = (/** @type {string} */ entry, /** @type {string[]} */ args) =>
+    bring(entry, (folder) =>
+      step("npm", ["install", "--prefix", folder, "--ignore-scripts", "--no-audit", "--no-fund", ...args]),
+    );
+  await Promise.all([install(pm2, [pm2]), install(limitersEntry, ["--legacy-peer-deps", ...limiters])]);
 }
 
 function missingHttpPeers() {

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import type { HearsayNode, MetricFamily } from "hearsay";
 import { expect, test } from "vitest";
 import { agentMetricSpecs } from "../../packages/agent/src/metrics/agent-metrics.ts";
-import { rateLimitMetricSpecs } from "../../packages/features/src/rate-limit/node/limiter.ts";
+import { rateLimitMetricSpecs } from "../../packages/features/src/rate-limit/node/node-counts.ts";
 import { requestMetricSpecs } from "../../packages/features/src/requests/node/feature.ts";
 import { rolloutMetricSpecs } from "../../packages/features/src/rollouts/node/metrics.ts";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/index.ts";

@@ -85,7 +85,7 @@ describe("names of features", () => {
     requests: "requests? (extension|feature|message)|no handler|handler failed|reply lost",
     processes: "process (id|message)|member restart",
     ring: "ring (feature|change|host)|node ring",
-    "rate-limit": "(express|fastify) store",
+    "rate-limit": "(express|fastify) store|nest storage",
     "socket-io": "socket\\.io",
     "dial-back": "dial ?backs?",
     "broadcast-tree": "broadcast tree|plumtree|tree (extension|feature|message)",

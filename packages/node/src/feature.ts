@@ -171,6 +171,8 @@ export interface ApiPart<Members extends object = object> {
   /** `createNode` waits for it. */
   start?(): Promise<void>;
   reconfigure?(settings: NodeSettings): void;
+  /** Called before the leave begins, while all calls still work. The leave waits for it. */
+  handOver?(): Promise<unknown> | undefined;
   /** Called when the node has stopped. */
   end?(): void | Promise<void>;
   metrics?(): readonly MetricFamily[];

@@ -1,8 +1,8 @@
 /** The public types of `hearsay/rate-limit`. */
 
-/** Options of `expressStore` and `fastifyStore`. */
+/** Options of `expressStore`, `fastifyStore` and `nestStorage`. */
 export interface RateLimitOptions {
-  /** The members that count. Each of them must have a store. Default: all members. */
+  /** Selects the members that count, among those with a store. Default: all of them. */
   readonly tags?: Readonly<Record<string, string>>;
   /** Separates the counts of limits that have equal keys and windows. Default: none. */
   readonly prefix?: string;
@@ -37,4 +37,23 @@ export type FastifyCall = (
 /** A store of @fastify/rate-limit. */
 export interface FastifyStore extends Record<"incr" | "read" | "decr", FastifyCall> {
   child(routeOptions: object): FastifyStore;
+}
+
+/** The state of a key for @nestjs/throttler. Times are in seconds. */
+export interface NestRecord {
+  totalHits: number;
+  timeToExpire: number;
+  isBlocked: boolean;
+  timeToBlockExpire: number;
+}
+
+/** A `ThrottlerStorage` of @nestjs/throttler. */
+export interface NestStorage {
+  increment(
+    key: string,
+    ttl: number,
+    limit?: number,
+    blockDuration?: number,
+    throttlerName?: string,
+  ): Promise<NestRecord>;
 }

@@ -1,19 +1,9 @@
-/** The store for Express in the test pool, and the table of windows. */
-import type { HearsayNode } from "hearsay";
-import { expressStore, fastifyStore, type RateLimitOptions } from "hearsay/rate-limit";
+/** The stores in the test pool, and the table of windows. */
+import { expressStore, fastifyStore, nestStorage } from "hearsay/rate-limit";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
-import { Windows } from "./windows.ts";
-
-const metric = (node: HearsayNode, name: string) =>
-  node.metrics().find((one) => one.name === `hearsay_${name}`)!.samples[0]!.value;
-const keys = Array.from({ length: 30 }, (_, i) => `client-${i}`);
-
-function storeOf(node: HearsayNode, windowMs = 60_000, options?: RateLimitOptions) {
-  const store = expressStore(node, options);
-  store.init({ windowMs });
-  return store;
-}
+import { keys, metric, storeOf } from "./testing/stores.ts";
+import { type Count, RESET, Windows } from "./windows.ts";
 
 async function setUp() {
   const pool = await createTestPool({ nodes: 3 });
@@ -26,9 +16,12 @@ async function setUp() {
 
 test("all members share each count until its window ends, with one request for each owner", async () => {
   const { pool, stores, hit, first } = await setUp();
-  const began = pool.now();
+  await pool.advance("5s");
+  const [began, replies] = [pool.now(), metric(first, "request_replies_total")];
   for (const [i, store] of stores.entries()) expect(await hit(store)).toEqual(keys.map(() => i + 1));
-  expect([metric(first, "request_replies_total"), metric(first, "rate_limit_fallbacks_total")]).toEqual([2, 0]);
+  expect([metric(first, "request_replies_total") - replies, metric(first, "rate_limit_fallbacks_total")]).toEqual([
+    2, 0,
+  ]);
   await pool.until(Promise.all([stores[1]!.decrement(keys[0]!), stores[2]!.resetKey(keys[1]!)]));
   const [refunded, reset] = await pool.until(Promise.all(keys.slice(0, 2).map(stores[0]!.get)));
   expect([refunded!.totalHits, +refunded!.resetTime - began, reset]).toEqual([
@@ -62,16 +55,65 @@ test("infinite limits and windows are counted by the owner", async () => {
   expect(metric(first, "rate_limit_fallbacks_total")).toBe(0);
 });
 
-test("the keys of a silent owner are counted locally after the time limit, with a metric", async () => {
+test("the keys of a silent owner continue from their last count after the time limit, with a metric", async () => {
   const { pool, hit, first } = await setUp();
   await hit();
   pool.pause(1, "2s");
   const began = pool.now();
-  const local = (await hit()).filter((count) => count === 1).length;
+  expect(await hit()).toEqual(keys.map(() => 2));
   expect(pool.now() - began).toBeLessThan(350);
-  expect([local > 0, metric(first, "rate_limit_fallbacks_total")]).toEqual([true, local]);
+  expect(metric(first, "rate_limit_fallbacks_total")).toBe(metric(pool.nodes[1]!, "rate_limit_keys"));
+  await pool.advance("3s");
+  expect(await hit()).toEqual(keys.map(() => 3));
   await first.close();
-  expect(await hit()).toHaveLength(keys.length);
+  expect(await hit()).toEqual(keys.map(() => 4));
+});
+
+test("ended windows are freed without a further hit", async () => {
+  const { pool, hit, first } = await setUp();
+  const held = () => metric(first, "rate_limit_keys") + metric(first, "rate_limit_remembered_keys");
+  await hit();
+  expect(held()).toBe(keys.length);
+  await pool.advance("71s");
+  expect(held()).toBe(0);
+});
+
+test("Fastify's keys are those of 0.3.0, but for limiters and routes that they would not keep apart", async () => {
+  const { pool, first } = await setUp();
+  const Store = fastifyStore(first, { prefix: "p" });
+  const root = new Store({ timeWindow: 60_000 });
+  const route = (url: string, constraints?: object) =>
+    root.child({ timeWindow: 60_000, routeInfo: { method: "GET", url, constraints } });
+  const limiter = (max: number) => root.child({ timeWindow: 60_000, max, routeInfo: {} });
+  const stores = [root, route("/a"), route("/a", { version: "2.0.0" }), route("/b", { host: /b/ })];
+  stores.push(limiter(1), limiter(1), limiter(2));
+  const counts = stores.map(
+    (store) => new Promise((end) => store.incr("k", (_, { current }) => end(current), 60_000, 9)),
+  );
+  expect(await pool.until(Promise.all(counts))).toEqual(stores.map(() => 1));
+  const reads = ["p 60000 k", "p 60000GET//a k", "p 60000GET//b k"].map((key) => [key, 0, 0]);
+  const replies = await pool.until(first.request<Count[]>("node-1", "hearsay:rate-limit", reads));
+  expect(replies.map(([hits]) => hits)).toEqual([1, 1, 1]);
+});
+
+test.each([2000, 90_000])("a block of Nest lasts %i ms on all servers, whatever they saw before", async (blockMs) => {
+  const { pool } = await setUp();
+  const storages = pool.nodes.map((node) => nestStorage(node));
+  const hit = async (server: number, limit = 2) => {
+    const records = await pool.until(
+      Promise.all(keys.map((key) => storages[server]!.increment(key, 60_000, limit, blockMs))),
+    );
+    return [...new Set(records.map((record) => `${record.totalHits} ${record.isBlocked} ${record.timeToBlockExpire}`))];
+  };
+  expect([await hit(0), await hit(1), await hit(2)]).toEqual([
+    ["1 false 0"],
+    ["2 false 0"],
+    [`3 true ${blockMs / 1000}`],
+  ]);
+  await pool.advance(blockMs - 500);
+  expect(await hit(2, 1)).toEqual(["2 true 1"]);
+  await pool.advance(600);
+  expect([await hit(1), await hit(0)]).toEqual([["1 false 0"], ["2 false 0"]]);
 });
 
 test("wrong options and malformed hits are refused", async () => {
@@ -80,13 +122,28 @@ test("wrong options and malformed hits are refused", async () => {
     expect(() => expressStore(first, options as never)).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));
   for (const hits of [1, [["key"]], [["key", "1", 1]], [["x".repeat(129), 1, 1]]])
     await expect(pool.until(first.request("node-1", "hearsay:rate-limit", hits))).rejects.toThrow("malformed hits");
+  for (const content of [1, ["toString", []], ["merge", [["key", -1, 1]]], ["read", [1]], ["left-behind", ["1"]]])
+    await expect(
+      pool.until(first.request("node-1", "hearsay:rate-limit-counts", ["ring", true, content])),
+    ).rejects.toThrow("malformed counts");
 });
 
-test("the table drops ended windows, and when it is full the oldest ones", () => {
-  const windows = new Windows();
-  for (let i = 0; i < 10_000; i++) windows.count([`${i}`, 60_000, 1], i * 60);
-  expect([windows.size < 1200, windows.evicted]).toEqual([true, 0]);
-  for (let i = 0; i <= 500_000; i++) windows.count([`k${i}`, 60_000, 1], 1e6);
-  expect([windows.size, windows.evicted]).toEqual([450_001, 50_000]);
-  expect(["k0", "k50000"].map((key) => windows.count([key, 60_000, 0], 1e6)[0])).toEqual([0, 1]);
+test("a full table drops its ended windows, and then the oldest ones", () => {
+  const windows = new Windows(1000);
+  for (let i = 0; i < 5000; i++) windows.count([`${i}`, 500, 1], i);
+  expect(windows.evicted).toBe(0);
+  for (let i = 0; i <= 1000; i++) windows.count([`k${i}`, 60_000, 1], 1e6);
+  expect([windows.size, windows.evicted]).toEqual([901, 100]);
+  expect(["k99", "k100"].map((key) => windows.read(key, 1e6)[0])).toEqual([0, 1]);
+});
+
+test("no earlier copy of a count changes it, after any hits, refunds and resets", () => {
+  const windows = new Windows(1);
+  const copies: [Count, number][] = [];
+  for (const [now, amount] of [1, 1, -1, 1, RESET, 1, -1, -1, 1, 1, RESET, RESET, 1].entries()) {
+    const count = windows.count(["key", 100, amount], now);
+    copies.push([count, now]);
+    for (const copy of copies) windows.merge("key", ...copy);
+    expect(windows.read("key", now)).toEqual(count);
+  }
 });

@@ -93,6 +93,7 @@ export const ringFeature: Feature<Drains, Calls<Drains>> = {
         for (const ring of rings.values()) ring.refresh();
       },
       metrics: () => host.metrics.flatMap((read) => read()),
+      handOver: () => host.handOver?.(),
       end: () => ending.abort(),
     };
   },

@@ -41,6 +41,8 @@ export interface RingHost {
   readonly ended: AbortSignal;
   /** Sources of further metrics of the node. */
   readonly metrics: (() => readonly MetricFamily[])[];
+  /** Runs before the node leaves, while it still sends and answers requests. */
+  handOver?: () => Promise<unknown>;
   announceDrain(ring: string): Promise<void>;
   /** A signal that fires when the node has joined, serves alone, or has stopped. Undefined: the node does not wait for its join. */
   joinWait(): AbortSignal | undefined;
@@ -86,10 +88,14 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
     return this.owners(key, 1)[0];
   }
 
-  /** The name of `owner`, without a copy of the member. */
-  ownerName(key: string): string | undefined {
-    this.refresh();
-    return this.#candidates.rank(key, 1)[0];
+  /** The same on all members. */
+  get id(): string {
+    return this.#id;
+  }
+
+  /** The names of the members at the last `refresh`, sorted. */
+  get names(): readonly string[] {
+    return this.#candidates.names;
   }
 
   owners(key: string, count: number): Member[] {

@@ -1,0 +1,56 @@
+/** One rate limit on servers of 0.3.0 and of the current version. */
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import * as present from "hearsay";
+import * as presentStores from "hearsay/rate-limit";
+import { expect, onTestFinished, test } from "vitest";
+import { released, thirdRelease } from "../../scripts/released.mjs";
+import { loopback } from "../../tests/loopback.ts";
+import { waitFor } from "../harness.ts";
+
+type Library = typeof present & typeof presentStores;
+
+const keys = Array.from({ length: 60 }, (_, i) => `client-${i}`);
+const ownedBy = (node: present.HearsayNode) =>
+  node.metrics().find(({ name }) => name === "hearsay_rate_limit_keys")!.samples[0]!.value;
+
+test("both versions share each count, and a member of 0.3.0 owns keys only with a store", async () => {
+  const load = createRequire(join(await released(thirdRelease), "package.json"));
+  const old: Library = { ...load("./dist/index.cjs"), ...load("./dist/rate-limit.cjs") };
+  const current: Library = { ...present, ...presentStores };
+  const nodes: present.HearsayNode[] = [];
+  const start = async (library: Library, name: string) => {
+    const seeds = nodes.map(({ address, port }) => `${address}:${port}`);
+    const node = await library.createNode({ name, bind: `${loopback}:0`, seeds, config: { suspicionMult: 30 } });
+    onTestFinished(() => node.close());
+    nodes.push(node);
+    await waitFor(() => nodes.every((one) => one.alive().length === nodes.length - 1));
+    const openStore = () => {
+      const store = library.expressStore(node, { timeoutMs: 30_000 });
+      store.init({ windowMs: 600_000 });
+      return store;
+    };
+    return { node, openStore };
+  };
+  const hit = async (store: presentStores.ExpressStore, group = "") => [
+    ...new Set(await Promise.all(keys.map(async (key) => (await store.increment(group + key)).totalHits))),
+  ];
+
+  const oldStore = (await start(old, "old")).openStore();
+  expect(await hit(oldStore)).toEqual([1]);
+  const [a, b] = [(await start(current, "a")).openStore(), (await start(current, "b")).openStore()];
+  await Promise.all(keys.map(a.resetKey));
+  expect([await hit(a), await hit(oldStore), await hit(b)]).toEqual([[1], [2], [3]]);
+  await Promise.all(keys.map(oldStore.resetKey));
+  expect([await hit(b), await hit(oldStore), await hit(a)]).toEqual([[1], [2], [3]]);
+
+  const late = await start(old, "late");
+  expect([await hit(a), await hit(b)]).toEqual([[4], [5]]);
+  const lateStore = late.openStore();
+  let round = 0;
+  for (const store of [a, b]) {
+    const before = ownedBy(late.node);
+    await waitFor(() => hit(store, `probe ${++round} `).then(() => ownedBy(late.node) > before));
+  }
+  expect([await hit(a, "new "), await hit(lateStore, "new "), await hit(b, "new ")]).toEqual([[1], [2], [3]]);
+});

@@ -1,0 +1,30 @@
+/** The storage for @nestjs/throttler 5 and 6. */
+
+import type { RingApi } from "../../ring/node/ring-api.ts";
+import { Limiter } from "./limiter.ts";
+import type { NestStorage, RateLimitOptions } from "./rate-limit-api.ts";
+import { BLOCKED } from "./windows.ts";
+
+/**
+ * The option `storage` of @nestjs/throttler.
+ * @throws NodeError BAD_OPTION, UNSUPPORTED, LEFT, CLOSED
+ */
+export function nestStorage(node: RingApi, options?: RateLimitOptions): NestStorage {
+  const limiter = new Limiter(node, options);
+  return {
+    // Version 5 passes only `key` and `ttl`.
+    async increment(key, ttl, limit = Number.POSITIVE_INFINITY, blockMs = 0, throttler = "") {
+      const name = `${limiter.prefix} ${ttl}@${throttler} ${key}`;
+      const [hits, remainingMs] = await limiter.count([name, ttl, 1, limit, 0, Math.max(0, blockMs)]);
+      const isBlocked = hits > limit || hits >= BLOCKED;
+      // Without a `blockMs`, or at an owner of revision 3, the key is blocked until the end of its window.
+      const seconds = Math.ceil((hits >= BLOCKED ? remainingMs - ttl : remainingMs) / 1000);
+      return {
+        totalHits: Math.min(hits, limit + 1),
+        timeToExpire: seconds,
+        isBlocked,
+        timeToBlockExpire: isBlocked ? seconds : 0,
+      };
+    },
+  };
+}

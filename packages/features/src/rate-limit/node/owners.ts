@@ -1,0 +1,193 @@
+/**
+ * The members of a ring that own rate limit keys, and the requests to them. A member is an owner until it refuses a request: it has
+ * no store, or is leaving. Probes and its own messages show when it is an owner again.
+ */
+
+import { revisionOf } from "@hearsay/mesh/capabilities";
+import type { NodeError } from "@hearsay/node/api/errors";
+import { isCandidate } from "@hearsay/node/member-selector";
+import { Candidates } from "@hearsay/node/rendezvous";
+import { pause } from "@hearsay/node/time/pause";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
+import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
+import { type Content, countsHandler, countsRevision, hitsHandler, isCount } from "./messages.ts";
+import type { Count } from "./windows.ts";
+
+/** Time after a change of owners, or after the last moved count, in which counts may still be on their way: ms. */
+const SETTLE_MS = 3000;
+/** Time limit for the first answer of a new member, which accepts no connection until gossip has announced this node: ms. */
+const FIRST_ANSWER_MS = 1000;
+/** First and longest pause between two probes of a member: ms. */
+const FIRST_PAUSE_MS = 100;
+const LONGEST_PAUSE_MS = 60_000;
+/** Number of members that are asked for a count that may be on its way. More than one, because several members may join at once. */
+const HOLDERS = 4;
+
+/** "refused": the member is no owner. "unsent": the request has not run for another reason. "unknown": it may have run. */
+export type Failure = "refused" | "unsent" | "unknown";
+
+interface Peer {
+  /** Undefined until the member has answered. */
+  isOwner: boolean | undefined;
+  isProbed: boolean;
+  /** Monotonic ms. */
+  readonly addedAt: number;
+}
+
+export class Owners {
+  readonly host: RingHost;
+  readonly time: TimeSource;
+  readonly #ring: NodeRing;
+  readonly #onChange: () => void;
+  /** The other members of the ring. */
+  readonly #peers = new Map<string, Peer>();
+  #owners = new Candidates([]);
+  /** The owners, and the living members that were owners since the ring was last settled. */
+  #holders = new Candidates([]);
+  #settledAt = Number.NEGATIVE_INFINITY;
+  #isLeaving = false;
+  #isOwner = false;
+
+  /** @param onChange called when the owners have changed */
+  constructor(ring: NodeRing, onChange: () => void) {
+    this.host = NodeRing.hostOf(ring);
+    this.time = this.host.node.scheduler.time;
+    this.#ring = ring;
+    this.#onChange = onChange;
+  }
+
+  start(): void {
+    this.#ring.on("change", () => this.#follow());
+    this.#follow();
+  }
+
+  /** Whether this node owns keys. */
+  get isOwner(): boolean {
+    return this.#isOwner;
+  }
+
+  get isLeaving(): boolean {
+    return this.#isLeaving;
+  }
+
+  /** Rendezvous hashing gives a key the same owner as the whole ring does, if that member is an owner. */
+  ownerOf(key: string): string | undefined {
+    this.#ring.refresh();
+    return this.#owners.rank(key, 1)[0];
+  }
+
+  /** The other members that most likely had this key before. */
+  holdersOf(key: string): string[] {
+    return this.#holders.rank(key, HOLDERS + 1).filter((name) => name !== this.host.name);
+  }
+
+  isSettled(now: number): boolean {
+    return now >= this.#settledAt || this.#holders.names.length <= 1;
+  }
+
+  /** Notes that counts are on their way. */
+  unsettle(): void {
+    this.#settledAt = this.time.now() + SETTLE_MS;
+  }
+
+  leave(): void {
+    this.#isLeaving = true;
+    this.#update();
+  }
+
+  /** Notes what a member has said about itself. */
+  learn(name: string, isOwner: boolean, hasStore = true): void {
+    const peer = this.#peers.get(name);
+    if (!peer || peer.isOwner === isOwner) return;
+    peer.isOwner = isOwner;
+    this.#update();
+    if (!hasStore) this.#holders = new Candidates(this.#holders.names.filter((holder) => holder !== name));
+    void this.#probe(name, peer);
+  }
+
+  takesCounts(name: string): boolean {
+    return revisionOf(this.host.node.member(name)?.reservedTags ?? {}) >= countsRevision;
+  }
+
+  /** The time for which a caller waits for this member: ms. */
+  patienceFor(name: string, timeoutMs: number): number {
+    const peer = this.#peers.get(name);
+    if (!peer || peer.isOwner !== undefined) return timeoutMs;
+    return Math.max(timeoutMs, Math.ceil(peer.addedAt + FIRST_ANSWER_MS - this.time.now()));
+  }
+
+  /** Never rejects. A member of revision 3 gets no counts. */
+  async send(to: string, content: Content, timeoutMs: number): Promise<readonly Count[] | Failure> {
+    const { requests } = this.host;
+    const [kind, items] = content;
+    const peer = this.#peers.get(to);
+    let reply: unknown;
+    let hasStore = true;
+    try {
+      reply = await (this.takesCounts(to)
+        ? requests.request(to, countsHandler, [this.#ring.id, this.#isOwner, content], { timeoutMs })
+        : requests.request(to, hitsHandler, asHits(content), { timeoutMs }));
+    } catch (error) {
+      const { code } = error as NodeError;
+      if (code === "UNREACHABLE" || code === "OVERLOADED") return "unsent";
+      if (!["NO_HANDLER", "OLD_MEMBER", "MEMBER_GONE", "UNKNOWN_MEMBER"].includes(code)) return "unknown";
+      [reply, hasStore] = [null, false];
+    }
+    // A former owner answers `read`, too. A late reply says nothing about the member's next process.
+    if ((reply === null || kind !== "read") && peer === this.#peers.get(to)) this.learn(to, reply !== null, hasStore);
+    if (reply === null) return "refused";
+    const length = kind === "merge" || kind === "left-behind" ? 0 : items.length;
+    return Array.isArray(reply) && reply.length === length && reply.every(isCount) ? reply : "unknown";
+  }
+
+  #follow(): void {
+    const names = new Set(this.#ring.names);
+    const wasOwner = this.#isOwner;
+    for (const name of this.#peers.keys()) if (!names.has(name)) this.#peers.delete(name);
+    const added = [...names].filter((name) => name !== this.host.name && !this.#peers.has(name));
+    for (const name of added) this.#peers.set(name, { isOwner: undefined, isProbed: false, addedAt: this.time.now() });
+    this.#update();
+    // A probe also tells its receiver that this node is an owner.
+    for (const name of this.#isOwner && !wasOwner ? this.#peers.keys() : added)
+      void this.#probe(name, this.#peers.get(name)!, true);
+  }
+
+  #update(): void {
+    const { name: own, node } = this.host;
+    const names = this.#ring.names.filter((name) =>
+      name === own ? !this.#isLeaving : this.#peers.get(name)?.isOwner !== false,
+    );
+    const before = this.#owners.names;
+    if (names.length === before.length && names.every((name, i) => name === before[i])) return;
+    const former = (this.isSettled(this.time.now()) ? before : this.#holders.names).filter((name) => {
+      const member = node.member(name);
+      return member && isCandidate(member, {});
+    });
+    this.#owners = new Candidates(names);
+    this.#holders = new Candidates([...names, ...former]);
+    this.#isOwner = names.includes(own);
+    this.unsettle();
+    this.#onChange();
+  }
+
+  /** Probes a member, with exponential backoff, until it answers as an owner. */
+  async #probe(name: string, peer: Peer, isAtOnce = false): Promise<void> {
+    const { ended } = this.host;
+    const probe = () => this.send(name, ["merge", []], FIRST_ANSWER_MS);
+    const isWanted = () => !peer.isOwner && peer === this.#peers.get(name) && !this.#isLeaving && !ended.aborted;
+    if (isAtOnce) await probe();
+    if (peer.isProbed) return;
+    peer.isProbed = true;
+    for (let ms = FIRST_PAUSE_MS; isWanted(); ms = Math.min(2 * ms, LONGEST_PAUSE_MS)) {
+      await pause(this.time, ms, ended);
+      if (isWanted()) await probe();
+    }
+    peer.isProbed = false;
+  }
+}
+
+/** The content for a member of revision 3, which knows only hits. */
+function asHits([kind, items]: Content): readonly unknown[] {
+  if (kind === "read") return items.map((key) => [key, 0, 0]);
+  return kind === "hits" || kind === "forwarded" ? items : [];
+}

@@ -1,0 +1,247 @@
+/** The counts of one ring in a node: takes each hit to the owner of its key, and counts the hits of this node's own keys. */
+
+import { pause } from "@hearsay/node/time/pause";
+import type { NodeRing } from "../../ring/node/node-ring.ts";
+import type { KeyCount } from "./messages.ts";
+import { MOVE_TIMEOUT_MS, Mover } from "./mover.ts";
+import { Owners } from "./owners.ts";
+import { type Count, type Hit, noCount, RESET, totalOf, Windows } from "./windows.ts";
+
+const MAX_OWNED = 500_000;
+const MAX_SEEN = 50_000;
+const MAX_BATCH = 2048;
+/** Most members that may refuse one hit. */
+const MAX_REFUSALS = 8;
+/** Time for which a refund or reset waits for its owner, and pause before it is sent again: ms. */
+const CORRECTION_MS = 30_000;
+const RESEND_MS = 200;
+/** Most hits in the batches that wait so long. A batch counts as `BATCH_WEIGHT` more, so that they leave room for other requests. */
+const MAX_WAITING = 65_536;
+const BATCH_WEIGHT = 16;
+
+export interface Measures {
+  fallbacks: number;
+  lostCorrections: number;
+  leftBehind: number;
+}
+
+/** A hit on its way. */
+interface Call {
+  readonly hit: Hit;
+  /** A store of this node, another member, or another member that has forwarded the hit. */
+  readonly source: "store" | "hits" | "forwarded";
+  readonly timeoutMs: number;
+  /** Monotonic ms. */
+  readonly beganAt: number;
+  resolve(count: Count): void;
+  refusals: number;
+  /** The total that this node had seen when it sent the hit. */
+  seenTotal: number;
+  hasAskedHolders: boolean;
+  /** Whether the caller has got a local count. Only a refund or reset is then still on its way. */
+  isAnswered: boolean;
+}
+
+const isCorrection = ({ hit }: Call) => hit[2] < 0;
+const isRefund = ({ hit }: Call) => hit[2] < 0 && hit[2] !== RESET;
+
+export class RingCounts {
+  readonly owners: Owners;
+  /** The counts of this node's keys. */
+  readonly owned = new Windows(MAX_OWNED);
+  /** The last counts that this node saw of other members' keys. */
+  readonly seen = new Windows(MAX_SEEN);
+  /** Time limit for the requests that the hits of other members need: ms. */
+  timeoutMs = 1;
+  readonly #mover: Mover;
+  readonly #measures: Measures;
+  /** The calls of this turn of the event loop: by owner, separately if they are forwarded, and those that need the former owners. */
+  readonly #batches = { hits: new Map<string, Call[]>(), forwarded: new Map<string, Call[]>() };
+  readonly #misses = new Map<string, Call[]>();
+  /** Number of answered refunds that are still on their way, by key. They are not in `seen`, whose merge would repeat them. */
+  readonly #owed = new Map<string, number>();
+  #waiting = 0;
+
+  constructor(ring: NodeRing, measures: Measures) {
+    this.#measures = measures;
+    this.owners = new Owners(ring, () => this.#mover.restart());
+    this.#mover = new Mover(this.owners, this.owned, this.seen);
+    this.owners.start();
+  }
+
+  /** Never rejects. */
+  count(hit: Hit, source: Call["source"], timeoutMs = this.timeoutMs): Promise<Count> {
+    const beganAt = this.owners.time.now();
+    return new Promise((resolve) => {
+      // biome-ignore format: one line for the arguments, one for the state
+      const call = {
+        hit, source, timeoutMs, beganAt, resolve,
+        refusals: 0, seenTotal: 0, hasAskedHolders: false, isAnswered: false,
+      };
+      this.#route(call, beganAt);
+    });
+  }
+
+  /** Counts a hit of another member. The usual one needs no hash and no promise. */
+  serve(hit: Hit, source: Call["source"], now: number): Count | Promise<Count> {
+    const { owners, owned } = this;
+    return owners.isOwner && owners.isSettled(now) && owned.has(hit[0], now)
+      ? owned.count(hit, now)
+      : this.count(hit, source);
+  }
+
+  read(key: string, now: number): Count {
+    const [owned, seen] = [this.owned.read(key, now), this.seen.read(key, now)];
+    return totalOf(owned) >= totalOf(seen) ? owned : seen;
+  }
+
+  merge(counts: readonly KeyCount[], now: number): void {
+    for (const [key, ...count] of counts) this.owned.merge(key, count, now);
+    if (counts.some(([key]) => this.owners.ownerOf(key) !== this.owners.host.name)) this.#mover.repeat();
+    // A mover still sends. Without a change of owners, the counts are only those that a server has restored.
+    if (counts.length > 0 && !this.owners.isSettled(now)) this.owners.unsettle();
+  }
+
+  async leave(): Promise<void> {
+    await this.#mover.leave();
+    this.owned.sweep(this.owners.time.now());
+    const { size } = this.owned;
+    const heir = this.owners.ownerOf("");
+    this.#measures.leftBehind += size;
+    // The metrics of this process are unlikely to be read again.
+    if (size > 0 && heir !== undefined) void this.owners.send(heir, ["left-behind", [size]], MOVE_TIMEOUT_MS);
+  }
+
+  #route(call: Call, now: number): void {
+    const { owners, owned, seen } = this;
+    const [key] = call.hit;
+    const owner = owners.ownerOf(key);
+    const isOwn = owner === owners.host.name;
+    if (owner === undefined) this.#giveUp(call, now);
+    else if (!isOwn && !(call.source === "forwarded" && owners.isOwner)) {
+      const kind = call.source === "store" ? "hits" : "forwarded";
+      call.seenTotal = totalOf(seen.read(key, now));
+      this.#enqueue(this.#batches[kind], owner, call, (batch) => this.#send(owner, kind, batch));
+    } else if (!call.hasAskedHolders && !owners.isSettled(now) && !owned.has(key, now))
+      this.#enqueue(this.#misses, "", call, (batch) => this.#askHolders(batch));
+    else {
+      owned.merge(key, seen.read(key, now), now);
+      seen.delete(key);
+      this.#finish(call, owned.count(call.hit, now));
+      if (!isOwn) this.#mover.repeat();
+    }
+  }
+
+  #enqueue(batches: Map<string, Call[]>, name: string, call: Call, send: (batch: Call[]) => Promise<void>): void {
+    const open = batches.get(name);
+    if (open && open.length < MAX_BATCH) return void open.push(call);
+    const batch = [call];
+    batches.set(name, batch);
+    this.owners.time.afterInput(() => {
+      if (batches.get(name) === batch) batches.delete(name);
+      void send(batch);
+    });
+  }
+
+  /** Fetches counts that may not have moved here yet. Half of the time limit is left for the caller's own request. */
+  async #askHolders(batch: readonly Call[]): Promise<void> {
+    const { owners } = this;
+    const byHolder = new Map<string, string[]>();
+    for (const key of new Set(batch.map(({ hit }) => hit[0])))
+      for (const name of owners.holdersOf(key)) if (!byHolder.get(name)?.push(key)) byHolder.set(name, [key]);
+    const timeoutMs = Math.min(...batch.map((call) => call.timeoutMs)) / 2;
+    const sentAt = owners.time.now();
+    const ask = async ([name, keys]: [string, string[]]) => {
+      const counts = await owners.send(name, ["read", keys], owners.patienceFor(name, Math.ceil(timeoutMs)));
+      if (typeof counts !== "string") for (const [i, key] of keys.entries()) this.owned.merge(key, counts[i]!, sentAt);
+    };
+    await Promise.all(Array.from(byHolder, ask));
+    for (const call of batch) {
+      call.hasAskedHolders = true;
+      this.#route(call, owners.time.now());
+    }
+  }
+
+  /** A batch with a refund or reset is not withdrawn at its time limit, so a busy owner runs it later. */
+  async #send(owner: string, kind: "hits" | "forwarded", batch: readonly Call[]): Promise<void> {
+    const { owners } = this;
+    const { time, host } = owners;
+    const timeoutMs = owners.patienceFor(owner, Math.min(...batch.map((call) => call.timeoutMs)));
+    const sentAt = time.now();
+    const weight = this.#waiting < MAX_WAITING && batch.some(isCorrection) ? BATCH_WEIGHT + batch.length : 0;
+    const answerAll = (now: number) => {
+      for (const call of batch) this.#answerLocally(call, now);
+    };
+    const timer = weight > 0 ? host.node.scheduler.add(answerAll) : undefined;
+    timer?.set(sentAt + timeoutMs);
+    this.#waiting += weight;
+    const hits = batch.map(({ hit }) => hit);
+    const reply = await owners.send(owner, [kind, hits], timer ? Math.max(timeoutMs, CORRECTION_MS) : timeoutMs);
+    timer?.close();
+    if (reply === "unsent" && timer) {
+      answerAll(time.now());
+      await pause(time, RESEND_MS, host.ended);
+    }
+    this.#waiting -= weight;
+    const now = time.now();
+    if (typeof reply !== "string") return this.#accept(owner, batch, reply, sentAt, now);
+    for (const call of batch) {
+      const isWanted = !call.isAnswered || (isCorrection(call) && now < call.beganAt + CORRECTION_MS);
+      const isRepeated = reply === "refused" ? ++call.refusals <= MAX_REFUSALS : reply === "unsent" && weight > 0;
+      if (isWanted && isRepeated) this.#route(call, now);
+      else this.#giveUp(call, now);
+    }
+  }
+
+  /** If the owner knows fewer hits than this node has seen, as after a crash, the count continues from here and is restored there. */
+  #accept(owner: string, batch: readonly Call[], counts: readonly Count[], sentAt: number, now: number): void {
+    const { seen } = this;
+    const restored = new Set<string>();
+    for (const [i, call] of batch.entries()) {
+      const [key, , amount] = call.hit;
+      let count = counts[i]!;
+      const isNews = !call.isAnswered || isRefund(call);
+      const isBelow = (total: number) => totalOf(count) < total + Math.max(0, amount);
+      // A member of revision 3 does not report resets, which would look like a loss.
+      if (count[2] === undefined) seen.delete(key);
+      else if (isNews && isBelow(call.seenTotal) && isBelow(totalOf(seen.read(key, now)))) restored.add(key);
+      if (restored.has(key) && isNews) count = seen.count(call.hit, now);
+      else seen.merge(key, count, sentAt);
+      this.#finish(call, count);
+    }
+    if (restored.size === 0) return;
+    const copies = Array.from(restored, (key): KeyCount => [key, ...seen.read(key, now)]);
+    void this.owners.send(owner, ["merge", copies], MOVE_TIMEOUT_MS);
+  }
+
+  /** Continues from the last count that this node saw. */
+  #answerLocally(call: Call, now: number): void {
+    if (call.isAnswered) return;
+    const [key, , amount] = call.hit;
+    call.isAnswered = true;
+    this.#measures.fallbacks++;
+    this.seen.merge(key, this.owned.read(key, now), now);
+    if (isRefund(call)) this.#owe(key, 1);
+    const [hits, remainingMs, removed = 0] = isRefund(call) ? this.seen.read(key, now) : this.seen.count(call.hit, now);
+    const owed = Math.min(this.#owed.get(key) ?? 0, hits - Math.max(0, amount));
+    call.resolve([hits - owed, remainingMs, removed + owed]);
+  }
+
+  #giveUp(call: Call, now: number): void {
+    this.#answerLocally(call, now);
+    if (isCorrection(call)) this.#measures.lostCorrections++;
+    if (isRefund(call)) this.seen.count(call.hit, now);
+    this.#finish(call, noCount);
+  }
+
+  #finish(call: Call, count: Count): void {
+    if (!call.isAnswered) call.resolve(count);
+    else if (isRefund(call)) this.#owe(call.hit[0], -1);
+  }
+
+  #owe(key: string, change: 1 | -1): void {
+    const owed = (this.#owed.get(key) ?? 0) + change;
+    if (owed > 0) this.#owed.set(key, owed);
+    else this.#owed.delete(key);
+  }
+}
