@@ -1,5 +1,6 @@
 /** Long-lived connections between members, on real sockets. */
 import { once } from "node:events";
+import { stat } from "node:fs/promises";
 import { connect, Socket } from "node:net";
 import { lanConfig, MessageType, Rng } from "@hearsay/core";
 import { Handshake } from "@hearsay/mesh/connection-handshake";
@@ -98,14 +99,33 @@ test("a socket is not read while its large frame exceeds the budget", async () =
   expect([a, c].map(({ recorder }) => recorder.disconnects)).toEqual([[], []]);
 });
 
-test("a node that closes writes its last frames, and its peer sees the end", async () => {
+test.each([5, 70_000])(
+  "a node that closes writes its last frame of %i bytes, and its peer sees the end",
+  async (size) => {
+    const { a, b } = await pair();
+    a.send("b", 1);
+    await expect.poll(b.ids).toEqual([1]);
+    // Longer than the table's `quietMs`.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 250);
+    a.send("b", 2, size);
+    await a.driver.close();
+    await expect.poll(() => b.recorder.disconnects.map(({ cause }) => cause)).toEqual(["lost"]);
+    expect(b.ids()).toEqual([1, 2]);
+  },
+);
+
+test("a node that was busy reads its peer's last frames before it writes much", async () => {
   const { a, b } = await pair();
   a.send("b", 1);
   await expect.poll(b.ids).toEqual([1]);
-  a.send("b", 2);
-  await a.driver.close();
-  await expect.poll(() => b.recorder.disconnects.map(({ cause }) => cause)).toEqual(["lost"]);
-  expect(b.ids()).toEqual([1, 2]);
+  // Continues within the event loop's poll for input, so that the end of the turn comes before the next poll.
+  await stat(".");
+  b.send("a", 2);
+  void b.driver.close();
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 250);
+  a.send("b", 3, 2_000_000);
+  await expect.poll(() => a.recorder.disconnects).toHaveLength(1);
+  expect(a.ids()).toEqual([2]);
 });
 
 /** Opens a connection to `to` in the name of member a, as far as the welcome. */

@@ -28,6 +28,7 @@ import {
   type Disconnection,
   type Frame,
   maxFrameBytes,
+  smallFrameBytes,
 } from "./connections/contract.ts";
 import { FrameQueue, frameCostBytes, QueuedFrame } from "./connections/frame-queue.ts";
 import { IncomingBudget } from "./connections/incoming-budget.ts";
@@ -51,6 +52,8 @@ export const connectionLimits = {
 } as const;
 const retryMs = 50;
 const answerMs = 1000;
+/** After this time without a write, a peer may have left and closed the connection while this process was busy. */
+const quietMs = 200;
 const maxBackoffMs = 30_000;
 /** Batches for one peer in one turn of the event loop. More would delay probes. */
 const batchesPerTurn = 8;
@@ -71,6 +74,7 @@ class Pair {
   failures = 0;
   backoffUntil = 0;
   usedAt: number;
+  wroteAt = never;
   answerAt = never;
   /** When the peer counts as silent, and whether it has had a last second since. */
   silentAt = never;
@@ -406,6 +410,13 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     pair.isWriter = false;
     if (link === undefined || link.isFull || pair.hasLeft) return;
     const before = queue.bytes;
+    // A second write to a closed connection fails, and the socket then drops its unread bytes. So the socket is read first.
+    const readsFirst = before > smallFrameBytes && now - pair.wroteAt > quietMs;
+    pair.wroteAt = readsFirst ? never : now;
+    if (readsFirst) {
+      this.#wantWrite(pair);
+      return;
+    }
     for (let count = 0; count < batchesPerTurn && !link.isFull; count++) {
       const buffer = out.buffer(batchBytes);
       const end = link.fill(buffer, queue);

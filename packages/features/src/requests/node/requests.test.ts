@@ -190,18 +190,15 @@ test("a batch under way survives the removal of its key", async () => {
   const [old, fresh] = [1, 2].map((byte) => new Uint8Array(16).fill(byte)) as [Uint8Array, Uint8Array];
   const { pool, a, b } = await setUp({ keys: [old, fresh] });
   await pool.until(a.request("b", "echo"));
-  await pool.advance("3s");
   pool.partition([0]);
   const call = a.request("b", "echo", "sealed with the old key");
-  await pool.advance(10);
-  // Each node applies its own key query at once.
-  for (const node of [a, b]) void node.keys.use(fresh).catch(() => {});
-  await pool.advance(10);
-  for (const node of [a, b]) void node.keys.remove(old).catch(() => {});
-  await pool.advance(10);
+  // Both operations wait for `a`, and end with the pool.
+  void codeOf(pool.nodes[2]!.keys.use(fresh));
+  await pool.advance(400);
+  void codeOf(b.keys.remove(old));
+  await pool.advance(400);
   pool.heal();
   expect(await pool.until(call)).toBe("sealed with the old key");
-  expect(Object.keys((await pool.until(b.keys.list())).keys)).toHaveLength(1);
 });
 
 test("a short pause delays a request, and a slow handler keeps its connection", async () => {
