@@ -1,16 +1,18 @@
-/** The samples of docs/rate-limit.md with the real libraries, on three servers. */
+/** The samples of docs/rate-limit.md with the real libraries, on three servers, and a leave on real sockets. */
 
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import fastifyLimit from "@fastify/rate-limit";
 import express from "express";
 import { rateLimit as expressLimit } from "express-rate-limit";
 import fastify from "fastify";
 import type { HearsayNode } from "hearsay";
-import { expressStore, fastifyStore } from "hearsay/rate-limit";
+import { type ExpressStore, expressStore, fastifyStore } from "hearsay/rate-limit";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { Nodes, variants } from "../../../../node/src/testing/variants.ts";
+import { keys } from "./testing/stores.ts";
 
 const nodes = new Nodes(variants[0]!);
 afterEach(() => nodes.close());
@@ -71,4 +73,19 @@ test("Fastify's routes count separately, and its penalties, reads and refunds wo
     for (let i = 0; i < 4; i++) waits.push((await app.inject(path)).headers["retry-after"]);
   expect(waits).toEqual([undefined, "100", "200", "400", undefined, "100", "100", "100"]);
   expect((await app.inject("/own")).json()).toEqual([4, 4, 5]);
+});
+
+test.for(variants)("a leave moves the counts, $where", async (variant, { skip }) => {
+  skip(variant.missing);
+  const own = new Nodes(variant);
+  onTestFinished(() => own.close());
+  const [a, b] = await own.pool(["a", "b"], () => ({ config: { suspicionMult: 30 } }));
+  const { expressStore: open } = variant.isolate
+    ? createRequire(import.meta.url)("../../../../../dist/rate-limit.cjs")
+    : { expressStore };
+  const [leaving, staying]: ExpressStore[] = [open(a, patient), open(b, patient)];
+  await Promise.all(keys.map(leaving!.increment));
+  await a.leave();
+  const counts = await Promise.all(keys.map(staying!.increment));
+  expect(counts.map(({ totalHits }) => totalHits)).toEqual(keys.map(() => 2));
 });

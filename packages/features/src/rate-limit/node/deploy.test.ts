@@ -65,6 +65,14 @@ test("hits are exact while two members at a time leave and return", async () => 
   }
 });
 
+test("a new member that cannot reach an owner continues from the counts that the others saw", async () => {
+  const { pool, stores, hit } = await setUp(4, 3);
+  await hit(stores[0]!);
+  pool.crash(1);
+  expect(await hit(storeAt(pool.nodes[3]!))).toEqual([2]);
+  expect(metric(pool.nodes[3]!, "rate_limit_fallbacks_total")).toBeGreaterThan(0);
+});
+
 test("a drain moves the counts", async () => {
   const { pool, stores, hit, each } = await setUp(3);
   await hit(stores[0]!);
@@ -153,7 +161,7 @@ test("a leave does not wait for a silent heir, and a metric counts the keys that
   const [own, , others] = each("keys") as [number, number, number];
   pool.pause(1, "5s");
   const left = pool.nodes[0]!.leave();
-  await pool.advance(350);
+  await pool.advance(450);
   const leftBehind = each("keys_left_behind_total")[0]!;
   const kept = each("keys")[2]!;
   await pool.until(left);

@@ -13,7 +13,7 @@ const formerOwnerPauses = { slice: 1, pass: 100 };
 export const MOVE_TIMEOUT_MS = 2000;
 /** Time for which a leave sends counts, and time after which it stops waiting for their confirmation: ms. */
 const LEAVE_SEND_MS = 200;
-const LEAVE_WAIT_MS = 300;
+const LEAVE_WAIT_MS = 400;
 const LEAVE_POLL_MS = 5;
 
 export class Mover {

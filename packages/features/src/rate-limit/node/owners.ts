@@ -3,7 +3,6 @@
  * no store, or is leaving. Probes and its own messages show when it is an owner again.
  */
 
-import { revisionOf } from "@hearsay/mesh/capabilities";
 import type { NodeError } from "@hearsay/node/api/errors";
 import { isCandidate } from "@hearsay/node/member-selector";
 import { Candidates } from "@hearsay/node/rendezvous";
@@ -21,7 +20,7 @@ const FIRST_ANSWER_MS = 1000;
 const FIRST_PAUSE_MS = 100;
 const LONGEST_PAUSE_MS = 60_000;
 /** Number of members that are asked for a count that may be on its way. More than one, because several members may join at once. */
-const HOLDERS = 4;
+const HOLDERS = 6;
 
 /** "refused": the member is no owner. "unsent": the request has not run for another reason. "unknown": it may have run. */
 export type Failure = "refused" | "unsent" | "unknown";
@@ -41,11 +40,14 @@ export class Owners {
   readonly #onChange: () => void;
   /** The other members of the ring. */
   readonly #peers = new Map<string, Peer>();
+  /** The members of the ring at the last `#follow`. */
+  #followed: readonly string[] | undefined;
   #owners = new Candidates([]);
   /** The owners, and the living members that were owners since the ring was last settled. */
   #holders = new Candidates([]);
   #settledAt = Number.NEGATIVE_INFINITY;
-  #isLeaving = false;
+  /** Ends the probes, for which a leave would wait. */
+  readonly #leaving = new AbortController();
   #isOwner = false;
 
   /** @param onChange called when the owners have changed */
@@ -66,13 +68,11 @@ export class Owners {
     return this.#isOwner;
   }
 
-  get isLeaving(): boolean {
-    return this.#isLeaving;
-  }
-
   /** Rendezvous hashing gives a key the same owner as the whole ring does, if that member is an owner. */
   ownerOf(key: string): string | undefined {
     this.#ring.refresh();
+    // The program shares the ring, and may have removed its listeners.
+    this.#follow();
     return this.#owners.rank(key, 1)[0];
   }
 
@@ -91,11 +91,11 @@ export class Owners {
   }
 
   leave(): void {
-    this.#isLeaving = true;
+    this.#leaving.abort();
     this.#update();
   }
 
-  /** Notes what a member has said about itself. */
+  /** Notes what a member has said about itself. @param hasStore false: it cannot be asked for counts either */
   learn(name: string, isOwner: boolean, hasStore = true): void {
     const peer = this.#peers.get(name);
     if (!peer || peer.isOwner === isOwner) return;
@@ -106,7 +106,7 @@ export class Owners {
   }
 
   takesCounts(name: string): boolean {
-    return revisionOf(this.host.node.member(name)?.reservedTags ?? {}) >= countsRevision;
+    return this.#ring.revisionOf(name) >= countsRevision;
   }
 
   /** The time for which a caller waits for this member: ms. */
@@ -117,16 +117,22 @@ export class Owners {
   }
 
   /** Never rejects. A member of revision 3 gets no counts. */
-  async send(to: string, content: Content, timeoutMs: number): Promise<readonly Count[] | Failure> {
+  async send(
+    to: string,
+    content: Content,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<readonly Count[] | Failure> {
     const { requests } = this.host;
     const [kind, items] = content;
     const peer = this.#peers.get(to);
+    const options = signal ? { timeoutMs, signal } : { timeoutMs };
     let reply: unknown;
     let hasStore = true;
     try {
       reply = await (this.takesCounts(to)
-        ? requests.request(to, countsHandler, [this.#ring.id, this.#isOwner, content], { timeoutMs })
-        : requests.request(to, hitsHandler, asHits(content), { timeoutMs }));
+        ? requests.request(to, countsHandler, [this.#ring.id, this.#isOwner, content], options)
+        : requests.request(to, hitsHandler, asHits(content), options));
     } catch (error) {
       const { code } = error as NodeError;
       if (code === "UNREACHABLE" || code === "OVERLOADED") return "unsent";
@@ -141,7 +147,9 @@ export class Owners {
   }
 
   #follow(): void {
-    const names = new Set(this.#ring.names);
+    if (this.#followed === this.#ring.names) return;
+    this.#followed = this.#ring.names;
+    const names = new Set(this.#followed);
     const wasOwner = this.#isOwner;
     for (const name of this.#peers.keys()) if (!names.has(name)) this.#peers.delete(name);
     const added = [...names].filter((name) => name !== this.host.name && !this.#peers.has(name));
@@ -155,7 +163,7 @@ export class Owners {
   #update(): void {
     const { name: own, node } = this.host;
     const names = this.#ring.names.filter((name) =>
-      name === own ? !this.#isLeaving : this.#peers.get(name)?.isOwner !== false,
+      name === own ? !this.#leaving.signal.aborted : this.#peers.get(name)?.isOwner !== false,
     );
     const before = this.#owners.names;
     if (names.length === before.length && names.every((name, i) => name === before[i])) return;
@@ -173,8 +181,9 @@ export class Owners {
   /** Probes a member, with exponential backoff, until it answers as an owner. */
   async #probe(name: string, peer: Peer, isAtOnce = false): Promise<void> {
     const { ended } = this.host;
-    const probe = () => this.send(name, ["merge", []], FIRST_ANSWER_MS);
-    const isWanted = () => !peer.isOwner && peer === this.#peers.get(name) && !this.#isLeaving && !ended.aborted;
+    const { signal } = this.#leaving;
+    const probe = () => this.send(name, ["merge", []], FIRST_ANSWER_MS, signal);
+    const isWanted = () => !peer.isOwner && peer === this.#peers.get(name) && !signal.aborted && !ended.aborted;
     if (isAtOnce) await probe();
     if (peer.isProbed) return;
     peer.isProbed = true;

@@ -37,12 +37,14 @@ interface Call {
   refusals: number;
   /** The total that this node had seen when it sent the hit. */
   seenTotal: number;
-  hasAskedHolders: boolean;
+  /** The step after the former owners were asked for the count. They are asked only once. */
+  afterHolders: "route" | "giveUp" | undefined;
   /** Whether the caller has got a local count. Only a refund or reset is then still on its way. */
   isAnswered: boolean;
 }
 
 const isCorrection = ({ hit }: Call) => hit[2] < 0;
+const timeoutOf = (batch: readonly Call[]) => Math.min(...batch.map((call) => call.timeoutMs));
 const isRefund = ({ hit }: Call) => hit[2] < 0 && hit[2] !== RESET;
 
 export class RingCounts {
@@ -73,10 +75,16 @@ export class RingCounts {
   count(hit: Hit, source: Call["source"], timeoutMs = this.timeoutMs): Promise<Count> {
     const beganAt = this.owners.time.now();
     return new Promise((resolve) => {
-      // biome-ignore format: one line for the arguments, one for the state
       const call = {
-        hit, source, timeoutMs, beganAt, resolve,
-        refusals: 0, seenTotal: 0, hasAskedHolders: false, isAnswered: false,
+        hit,
+        source,
+        timeoutMs,
+        beganAt,
+        resolve,
+        refusals: 0,
+        seenTotal: 0,
+        afterHolders: undefined,
+        isAnswered: false,
       };
       this.#route(call, beganAt);
     });
@@ -122,8 +130,7 @@ export class RingCounts {
       const kind = call.source === "store" ? "hits" : "forwarded";
       call.seenTotal = totalOf(seen.read(key, now));
       this.#enqueue(this.#batches[kind], owner, call, (batch) => this.#send(owner, kind, batch));
-    } else if (!call.hasAskedHolders && !owners.isSettled(now) && !owned.has(key, now))
-      this.#enqueue(this.#misses, "", call, (batch) => this.#askHolders(batch));
+    } else if (this.#isMiss(call, now)) this.#askHolders(call, "route");
     else {
       owned.merge(key, seen.read(key, now), now);
       seen.delete(key);
@@ -143,30 +150,48 @@ export class RingCounts {
     });
   }
 
-  /** Fetches counts that may not have moved here yet. Half of the time limit is left for the caller's own request. */
-  async #askHolders(batch: readonly Call[]): Promise<void> {
+  #isMiss({ hit, afterHolders }: Call, now: number): boolean {
+    return !afterHolders && !this.owners.isSettled(now) && !this.owned.has(hit[0], now);
+  }
+
+  /** Fetches the count of a key that may be on its way, then takes the call's next step. */
+  #askHolders(call: Call, next: Call["afterHolders"]): void {
+    call.afterHolders = next;
+    this.#enqueue(this.#misses, "", call, async (batch) => {
+      const keys = new Set(batch.map(({ hit }) => hit[0]));
+      // Half of the time limit is left for the caller's own request.
+      const timeoutMs = Math.ceil(timeoutOf(batch) / 2);
+      // A member that has left meanwhile may have moved its counts to one that had answered already.
+      if (await this.#fetch(keys, timeoutMs)) await this.#fetch(keys, timeoutMs);
+      const now = this.owners.time.now();
+      for (const one of batch) {
+        if (one.afterHolders === "route") this.#route(one, now);
+        else this.#giveUp(one, now);
+      }
+    });
+  }
+
+  /** Merges the counts of the keys' former owners. Resolves to whether one of these members has gone. */
+  async #fetch(keys: Iterable<string>, timeoutMs: number): Promise<boolean> {
     const { owners } = this;
     const byHolder = new Map<string, string[]>();
-    for (const key of new Set(batch.map(({ hit }) => hit[0])))
+    for (const key of keys)
       for (const name of owners.holdersOf(key)) if (!byHolder.get(name)?.push(key)) byHolder.set(name, [key]);
-    const timeoutMs = Math.min(...batch.map((call) => call.timeoutMs)) / 2;
     const sentAt = owners.time.now();
-    const ask = async ([name, keys]: [string, string[]]) => {
-      const counts = await owners.send(name, ["read", keys], owners.patienceFor(name, Math.ceil(timeoutMs)));
-      if (typeof counts !== "string") for (const [i, key] of keys.entries()) this.owned.merge(key, counts[i]!, sentAt);
+    const ask = async ([name, asked]: [string, string[]]) => {
+      const counts = await owners.send(name, ["read", asked], owners.patienceFor(name, timeoutMs));
+      if (typeof counts === "string") return counts !== "unknown";
+      for (const [i, key] of asked.entries()) this.owned.merge(key, counts[i]!, sentAt);
+      return false;
     };
-    await Promise.all(Array.from(byHolder, ask));
-    for (const call of batch) {
-      call.hasAskedHolders = true;
-      this.#route(call, owners.time.now());
-    }
+    return (await Promise.all(Array.from(byHolder, ask))).includes(true);
   }
 
   /** A batch with a refund or reset is not withdrawn at its time limit, so a busy owner runs it later. */
   async #send(owner: string, kind: "hits" | "forwarded", batch: readonly Call[]): Promise<void> {
     const { owners } = this;
     const { time, host } = owners;
-    const timeoutMs = owners.patienceFor(owner, Math.min(...batch.map((call) => call.timeoutMs)));
+    const timeoutMs = owners.patienceFor(owner, timeoutOf(batch));
     const sentAt = time.now();
     const weight = this.#waiting < MAX_WAITING && batch.some(isCorrection) ? BATCH_WEIGHT + batch.length : 0;
     const answerAll = (now: number) => {
@@ -189,6 +214,9 @@ export class RingCounts {
       const isWanted = !call.isAnswered || (isCorrection(call) && now < call.beganAt + CORRECTION_MS);
       const isRepeated = reply === "refused" ? ++call.refusals <= MAX_REFUSALS : reply === "unsent" && weight > 0;
       if (isWanted && isRepeated) this.#route(call, now);
+      // A member that has just joined has seen no counts, and learns late of an owner that left at the same time.
+      else if (!call.isAnswered && now < sentAt + timeoutMs / 2 && this.#isMiss(call, now))
+        this.#askHolders(call, "giveUp");
       else this.#giveUp(call, now);
     }
   }

@@ -45,7 +45,11 @@ function reset(window: Window): void {
   window.hits = 0;
 }
 
-const countOf = ({ hits, endsAt, removed }: Window, now: number): Count => [hits, Math.round(endsAt - now), removed];
+const countOf = ({ hits, endsAt, removed }: Window, now: number): Count => [
+  hits,
+  Math.max(0, Math.round(endsAt - now)),
+  removed,
+];
 
 export class Windows {
   /** Number of windows that were removed before their end. */

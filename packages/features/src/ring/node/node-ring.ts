@@ -98,6 +98,12 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
     return this.#candidates.names;
   }
 
+  /** The revision of a member's protocol. For a member of the ring this is cheap enough for each request. */
+  revisionOf(name: string): number {
+    this.refresh();
+    return revisionOf((this.#members.get(name) ?? this.#host.node.member(name))?.reservedTags ?? {});
+  }
+
   owners(key: string, count: number): Member[] {
     this.refresh();
     const names = this.#candidates.rank(checkOwnedKey(key), checkOwnerCount(count));
