@@ -2,15 +2,17 @@
 /**
  * HTTP requests a second through express-rate-limit on three server processes: with `hearsay/rate-limit`, and with `rate-limit-redis` on
  * a Redis of this run. With `--memory`: the heap of three members under 100,000 new clients a minute, for ten minutes of virtual time.
- * Needs `npm run build`.
+ * With `--leave`: the leave of a member with 500,000 keys, beside two other processes. Needs `npm run build`.
  *
  *   node bench/rate-limit.mjs [--runs 20] [--ms 300] [--redis /path/redis-server]
  *   node --expose-gc bench/rate-limit.mjs --memory
+ *   node bench/rate-limit.mjs --leave
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import { Agent, get } from "node:http";
 import { createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { createNode } from "hearsay";
@@ -23,6 +25,8 @@ const { values } = parseArgs({
     ms: { type: "string", default: "300" },
     redis: { type: "string", default: "redis-server" },
     memory: { type: "boolean", default: false },
+    leave: { type: "boolean", default: false },
+    heir: { type: "string" },
     serve: { type: "string" },
   },
 });
@@ -55,7 +59,7 @@ async function serve(/** @type {{ name: string, seed: string, redisPort: number 
   });
   const ready = await Promise.all(ports);
   process.on("message", () => process.send?.(metric(node, "fallbacks_total"))).on("disconnect", () => process.exit());
-  while (node.alive(tags).length < 2) await new Promise((resolve) => setTimeout(resolve, 20));
+  while (node.alive(tags).length < 2) await sleep(20);
   process.send?.(ready);
 }
 
@@ -134,5 +138,30 @@ async function memory() {
   }
 }
 
+/** A member that creates its store at a message, so that the leaving member has all keys until then. */
+async function heir(/** @type {string} */ seed) {
+  const node = await createNode({ name: `heir-${process.pid}`, bind: "127.0.0.1:0", seeds: [seed] });
+  process.on("disconnect", () => process.exit());
+  process.on("message", () => process.send?.(expressStore(node).prefix));
+}
+
+async function leave() {
+  const node = await createNode({ name: "leaver", bind: "127.0.0.1:0" });
+  const store = expressStore(node);
+  store.init({ windowMs: 3_600_000 });
+  for (let i = 0; i < 500_000; i++) await store.increment(`10.${i >> 16}.${(i >> 8) & 255}.${i & 255}`);
+  const heirs = [1, 2].map(() => fork(fileURLToPath(import.meta.url), ["--heir", `127.0.0.1:${node.port}`]));
+  await sleep(4000);
+  await Promise.all(heirs.map((child) => child.send("store") && once(child, "message")));
+  const began = performance.now();
+  await node.leave();
+  const [ms, leftBehind] = [Math.round(performance.now() - began), metric(node, "keys_left_behind_total")];
+  console.log("| leave, ms | keys moved | keys left behind |\n| ---: | ---: | ---: |");
+  console.log(`| ${ms} | ${500_000 - leftBehind} | ${leftBehind} |`);
+  process.exit();
+}
+
 if (values.serve) await serve(JSON.parse(values.serve));
+else if (values.heir) await heir(values.heir);
+else if (values.leave) await leave();
 else await (values.memory ? memory() : speed());
