@@ -2,9 +2,9 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { createNode, type HearsayNode } from "hearsay";
-import { expect, it } from "vitest";
-import { releasedLibrary, secondRelease } from "../../scripts/released.mjs";
+import { type ChannelMessage, createNode, type HearsayNode, type NodeOptions } from "hearsay";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { releasedLibrary, secondRelease, thirdRelease } from "../../scripts/released.mjs";
 
 it("a channel connects this version with the second release, beside the first one, which has no channels", async () => {
   const nodes: HearsayNode[] = [];
@@ -33,6 +33,75 @@ it("a channel connects this version with the second release, beside the first on
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
   }
+});
+
+describe.each([
+  ["0.2.0", secondRelease],
+  ["0.3.0", thirdRelease],
+])("beside members of %s", (_, release) => {
+  async function start(isOld: boolean, options: NodeOptions): Promise<HearsayNode> {
+    const create = isOld ? (await releasedLibrary(release)).createNode : createNode;
+    const node = await create({ bind: "127.0.0.1:0", ...options });
+    onTestFinished(() => node.close());
+    return node;
+  }
+
+  async function listen(node: HearsayNode, scope: "zone" | "all") {
+    const subscription = node.channel<string>("x", { scope }).subscribe();
+    const got: ChannelMessage<string>[] = [];
+    void (async () => {
+      for await (const message of subscription) got.push(message);
+    })();
+    await subscription.ready;
+    return () => got.map(({ value, missed }) => `${value.trim()}${missed > 0 ? ` -${missed}` : ""}`);
+  }
+
+  const long = { timeout: 30_000 };
+
+  it.each([false, true])(
+    "a sender restarts twice, and a late subscription gets only new messages (old sender: %s)",
+    async (isOld) => {
+      const keeper = await start(!isOld, { name: "keeper" });
+      const seeds = [`127.0.0.1:${keeper.port}`];
+      const [kept, late] = [await listen(keeper, "zone"), await start(false, { name: "late", seeds })];
+      let sender = await start(isOld, { name: "sender", seeds });
+      const publish = async (text: string) => {
+        await expect.poll(() => sender.members().filter(({ status }) => status === "alive"), long).toHaveLength(3);
+        await sender.channel("x").publish(text.padEnd(5000));
+        await expect.poll(kept, long).toContain(text);
+      };
+      const restart = async () => {
+        const bind = `127.0.0.1:${sender.port}`;
+        await sender.leave();
+        sender = await start(isOld, { name: "sender", bind, seeds });
+      };
+      await publish("old");
+      await restart();
+      await publish("between");
+      const got = await listen(late, "zone");
+      await restart();
+      await publish("new");
+      await expect.poll(got, long).toEqual(["new"]);
+      expect(kept()).toEqual(["old", "between", "new"]);
+    },
+  );
+
+  it("messages cross zones in both directions", async () => {
+    const zoned = (name: string, zone: string, more: NodeOptions = {}, wan: string[] = []): NodeOptions => {
+      return { name, tags: { zone }, levels: { bind: "127.0.0.1:0", seeds: wan }, ...more };
+    };
+    const eu = await start(false, zoned("a", "eu"));
+    await expect.poll(async () => (await eu.zones()).bridges, long).toHaveLength(1);
+    const { address, port } = (await eu.zones()).bridges[0]!;
+    const us = await start(true, zoned("b", "us", {}, [`${address}:${port}`]));
+    const nodes = [eu, us];
+    nodes.push(await start(true, zoned("c", "eu", { seeds: [`127.0.0.1:${eu.port}`] })));
+    nodes.push(await start(false, zoned("d", "us", { seeds: [`127.0.0.1:${us.port}`] })));
+    for (const node of nodes) await expect.poll(async () => (await node.zones()).memberCount, long).toBe(4);
+    const readers = await Promise.all(nodes.map((node) => listen(node, "all")));
+    await Promise.all(nodes.map((node) => node.channel("x", { scope: "all" }).publish(node.name.padEnd(5000))));
+    for (const got of readers) await expect.poll(() => got().sort(), long).toEqual(["a", "b", "c", "d"]);
+  });
 });
 
 it("five processes miss none of 50,000 messages in bursts", async () => {

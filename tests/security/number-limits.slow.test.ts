@@ -12,7 +12,7 @@ import {
   generationLimit,
   maxGeneration,
   maxIndex,
-} from "../../packages/features/src/channels/protocol/messages.ts";
+} from "../../packages/features/src/channels/protocol/peers/messages.ts";
 import { encodeCounterMessage, maxVersion } from "../../packages/features/src/counters/protocol/counter-codec.ts";
 import { CounterTable } from "../../packages/features/src/counters/protocol/counter-table.ts";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";

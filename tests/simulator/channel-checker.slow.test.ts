@@ -1,14 +1,14 @@
 /** The checker of channels in swarm runs finds each kind of deliberate bug, and nothing without one. */
 import { runSwarm } from "@hearsay/sim";
 import { afterEach, expect, it, vi } from "vitest";
-import { Feed, type FeedMessage } from "../../packages/features/src/channels/protocol/feed.ts";
+import { type LogMessage, SenderLog } from "../../packages/features/src/channels/protocol/common/sender-log.ts";
 
-const { read } = Feed.prototype;
+const { read } = SenderLog.prototype;
 afterEach(() => vi.restoreAllMocks());
 
-/** Changes how each feed is read. Returns the messages of the checker. */
-function violations(change: (feed: Feed, next: () => FeedMessage | undefined) => FeedMessage | undefined): string[] {
-  vi.spyOn(Feed.prototype, "read").mockImplementation(function (this: Feed) {
+/** Changes how each log is read. Returns the messages of the checker. */
+function violations(change: (log: SenderLog, next: () => LogMessage | undefined) => LogMessage | undefined): string[] {
+  vi.spyOn(SenderLog.prototype, "read").mockImplementation(function (this: SenderLog) {
     return change(this, () => read.call(this));
   });
   const settings = {
@@ -28,51 +28,51 @@ it("nothing without a bug", () => {
 });
 
 it("a lost message that does not count as missed", () => {
-  const found = violations((feed, next) => {
+  const found = violations((log, next) => {
     const message = next();
     if (message?.seq !== 5) return message;
-    feed.counted = 5;
+    log.counted = 5;
     return next();
   });
   expect(found.join("\n")).toMatch(/channels: (got message 6 of \S+ after 4, and 0 counted as missed|has 4 of \d+)/);
 });
 
 it("a message that is delivered twice", () => {
-  const repeated = new WeakSet<Feed>();
-  const last = new WeakMap<Feed, FeedMessage>();
-  const found = violations((feed, next) => {
-    const before = last.get(feed);
-    if (before?.seq === 3 && !repeated.has(feed)) {
-      repeated.add(feed);
+  const repeated = new WeakSet<SenderLog>();
+  const last = new WeakMap<SenderLog, LogMessage>();
+  const found = violations((log, next) => {
+    const before = last.get(log);
+    if (before?.seq === 3 && !repeated.has(log)) {
+      repeated.add(log);
       return before;
     }
     const message = next();
-    if (message) last.set(feed, message);
+    if (message) last.set(log, message);
     return message;
   });
   expect(found.join("\n")).toMatch(/channels: got message 3 of \S+ after 3/);
 });
 
 it("a message that counts as missed although it arrives", () => {
-  const found = violations((feed, next) => {
+  const found = violations((log, next) => {
     const message = next();
-    if (message?.seq === 5) feed.counted = 3;
+    if (message?.seq === 5) log.counted = 3;
     return message;
   });
   expect(found.join("\n")).toMatch(/channels: got message 5 of \S+, and counts 6 in all, which is more than there are/);
 });
 
 it("messages out of order", () => {
-  const held = new WeakMap<Feed, FeedMessage>();
-  const found = violations((feed, next) => {
-    const waiting = held.get(feed);
+  const held = new WeakMap<SenderLog, LogMessage>();
+  const found = violations((log, next) => {
+    const waiting = held.get(log);
     const message = next();
     if (message?.seq === 4) {
-      held.set(feed, message);
+      held.set(log, message);
       return next();
     }
     if (message || !waiting) return message;
-    held.delete(feed);
+    held.delete(log);
     return waiting;
   });
   expect(found.join("\n")).toMatch(/channels: got message 4 of \S+ after 5/);

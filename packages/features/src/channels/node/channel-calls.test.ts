@@ -2,7 +2,7 @@
 import { getEventListeners } from "node:events";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { expect, test } from "vitest";
-import { channelRefusal } from "../protocol/types.ts";
+import { channelRefusal } from "../protocol/common/types.ts";
 import { ChannelCalls } from "./channel-calls.ts";
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
@@ -22,6 +22,7 @@ function setUp() {
     askListeners() {},
     inBatch: (calls: () => void) => calls(),
     withdraw() {},
+    setJoining() {},
   };
   const commands = { closed: false, requireOpen() {} };
   const time = { now: () => 0, wallNow: () => 0 } as TimeSource;
@@ -30,6 +31,7 @@ function setUp() {
     time,
     run: (command) => command(machine, 0),
     find: () => undefined,
+    hasJoined: () => true,
     listener: () => {},
   });
   const settled: string[] = [];

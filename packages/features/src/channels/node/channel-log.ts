@@ -6,7 +6,7 @@
 
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
 import { decodeValue } from "../../state/node/value-codec.ts";
-import { isSameProcess } from "../protocol/messages.ts";
+import { isSameProcess } from "../protocol/peers/messages.ts";
 import { BEGIN, type ChannelMessage, type ChannelSubscription, type SavedPosition } from "./channel-api.ts";
 import type { LogEntry } from "./channel-port.ts";
 

@@ -3,7 +3,7 @@
  * Arguments and messages can be cloned.
  */
 
-import type { ChannelEvent } from "../protocol/types.ts";
+import type { ChannelEvent } from "../protocol/common/types.ts";
 import type { SavedPosition } from "./channel-api.ts";
 
 /** The channels of one scope. */

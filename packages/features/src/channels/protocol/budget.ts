@@ -26,7 +26,7 @@ export class Budget {
 
   /** Bytes that all channels keep. */
   get bytes(): number {
-    for (const channel of this.#changed) this.#count(channel, channel.senders.bytes);
+    for (const channel of this.#changed) this.#count(channel, channel.bytes);
     this.#changed.clear();
     return this.#total;
   }
@@ -65,8 +65,7 @@ export class Budget {
     this.#changes = 0;
     const target = this.#limit * (1 - freedShare);
     for (const channel of [...this.#keeping].sort((a, b) => b.countedBytes - a.countedBytes))
-      while (this.#total > target && channel.senders.shrink(now, channel.publications.windowFrom))
-        this.#count(channel, channel.senders.bytes);
+      while (this.#total > target && channel.shrink(now)) this.#count(channel, channel.bytes);
     this.isTight = this.#total > this.#limit;
   }
 }

@@ -2,7 +2,7 @@
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
 import { Channels } from "./channels.ts";
-import { decodeChannelMessage } from "./messages.ts";
+import { decodeChannelMessage } from "./peers/messages.ts";
 import { type Node, Pool, texts, value } from "./testing/channel-pool.ts";
 
 describe("a channel", () => {

@@ -1,7 +1,7 @@
 /** What subscribers receive, and count as missed, when processes are killed at any point, pause, or are cut off. */
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
-import { encodeChannelMessage, type Position } from "./messages.ts";
+import { encodeChannelMessage, type Position } from "./peers/messages.ts";
 import { type Node, Pool, texts, value } from "./testing/channel-pool.ts";
 
 interface Sent {

@@ -1,7 +1,7 @@
 /** Announcements of subscriptions, and members of earlier revisions beside them. */
 import { expect, test } from "vitest";
-import { decodeListMessage, encodeListMessage, isListMessage, type List } from "./list-messages.ts";
-import { decodeChannelMessage, encodeRun } from "./messages.ts";
+import { decodeListMessage, encodeListMessage, isListMessage, type List } from "./peers/list-messages.ts";
+import { decodeChannelMessage, encodeRun } from "./peers/messages.ts";
 import { type Node, Pool, texts, value } from "./testing/channel-pool.ts";
 
 test("members of both revisions receive each other's messages despite lost packets", () => {
@@ -106,7 +106,9 @@ test("a list or a run that is cut off is malformed", () => {
   const records = [1, 2].map((seq) => ({ seq, isEnd: true, bytes: value("text") }));
   const head = { channel: "x", sender: "a", generation: 1, first: 1, index: 1, segment: undefined, reply: true };
   const run = { type: "data", ...head, records, isRun: true } as const;
+  const dated = { ...run, records: [{ ...records[0]!, ageMs: 700 }, records[1]!], datedAt: 9000, datedBy: 4 };
   for (const [message, bytes, decode] of [
+    [dated, Uint8Array.from(Buffer.concat(encodeRun(dated, 4))), decodeChannelMessage],
     [list, encodeListMessage(list), decodeListMessage],
     [run, Uint8Array.from(Buffer.concat(encodeRun(run))), decodeChannelMessage],
   ] as const) {

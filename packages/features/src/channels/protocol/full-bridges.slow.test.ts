@@ -2,7 +2,7 @@
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { Channels } from "./channels.ts";
-import { type ChannelMessage, decodeChannelMessage, encodeChannelMessage, type Positions } from "./messages.ts";
+import { type ChannelMessage, decodeChannelMessage, encodeChannelMessage, type Positions } from "./peers/messages.ts";
 import { value } from "./testing/channel-pool.ts";
 import { type Member, Zones } from "./testing/zoned-channels.ts";
 

@@ -1,6 +1,6 @@
 /** What a member keeps and sends while subscriptions begin and end, in a flat pool and over several zones. */
 import { describe, expect, it } from "vitest";
-import { decodeChannelMessage, encodeChannelMessage, type Positions } from "./messages.ts";
+import { decodeChannelMessage, encodeChannelMessage, type Positions } from "./peers/messages.ts";
 import { type Node, Pool, texts, value } from "./testing/channel-pool.ts";
 import { type Member, Zones } from "./testing/zoned-channels.ts";
 

@@ -2,9 +2,9 @@
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { type ChannelPeers, type ChannelSettings, Channels } from "./channels.ts";
-import { type ChannelMessage, decodeChannelMessage, encodeChannelMessage } from "./messages.ts";
-import { Senders } from "./senders.ts";
-import type { ChannelContext } from "./types.ts";
+import { Senders } from "./common/senders.ts";
+import type { ChannelContext } from "./common/types.ts";
+import { type ChannelMessage, decodeChannelMessage, encodeChannelMessage } from "./peers/messages.ts";
 
 function start(settings: Partial<ChannelSettings> = {}, peers: Partial<ChannelPeers> = {}): Channels {
   const all = { name: "me", living: () => [], isAlive: () => true, ...peers };

@@ -3,6 +3,7 @@
  */
 import { Rng } from "@hearsay/core";
 import { type ChannelEvent, type ChannelSettings, Channels } from "../channels.ts";
+import { datedRevision } from "../peers/messages.ts";
 
 export type Message = Extract<ChannelEvent, { type: "channel-message" }>;
 
@@ -88,14 +89,15 @@ export class Pool {
     const rng = this.#rng.fork(`${node.name} ${node.generation}`);
     const isListed = (name: string) => !this.#old.includes(name) && !this.#old.includes(node.name);
     node.machine = new Channels(
-      { name: node.name, living, isAlive, isListed },
+      { name: node.name, living, isAlive, isListed, revisionOf: (name) => (isListed(name) ? datedRevision : 2) },
       rng,
       node.generation,
       1300,
       this.#settings,
     );
     for (const other of this.nodes) {
-      if (other !== node && this.#connected(node, other)) other.machine?.onPeer(node.name, this.now);
+      if (other !== node && this.#connected(node, other))
+        other.machine?.onPeer(node.name, this.now, node.generation > 1 ? node : undefined);
     }
   }
 
@@ -121,7 +123,7 @@ export class Pool {
         if (other === node) continue;
         const was = before.get(node)!.includes(other);
         if (was && !this.#connected(node, other)) node.machine.onPeerGone(other.name, false, this.now);
-        if (!was && this.#connected(node, other)) node.machine.onPeer(other.name, this.now);
+        if (!was && this.#connected(node, other)) node.machine.onPeer(other.name, this.now, other);
       }
     }
   }

@@ -1,0 +1,184 @@
+/** Informs other members which messages of a channel this node receives and holds. */
+import { utf8Length } from "@hearsay/wire";
+import type { Hello, Holding, Position, Positions, Query } from "../peers/messages.ts";
+import { frameBytes } from "../peers/transport.ts";
+import type { SenderLog } from "./sender-log.ts";
+import type { Senders } from "./senders.ts";
+import { type ChannelContext, isElsewhere } from "./types.ts";
+import type { Zones } from "./zones.ts";
+
+/** What each report says about this node. */
+interface Reporter {
+  isSubscribed(): boolean;
+  zones(): Zones;
+}
+
+type Options = Pick<Positions, "reply"> & Partial<Pick<Positions, "greeting" | "more" | "range" | "helloAgeMs">>;
+
+/** Most bytes of a report around its positions and its names. */
+const reportOverhead = 64;
+
+export class Reports {
+  readonly #channel: string;
+  readonly #context: ChannelContext;
+  readonly #senders: Senders;
+  readonly #reporter: Reporter;
+
+  constructor(channel: string, context: ChannelContext, senders: Senders, reporter: Reporter) {
+    this.#channel = channel;
+    this.#context = context;
+    this.#senders = senders;
+    this.#reporter = reporter;
+  }
+
+  /**
+   * Greets a member, which answers with the positions after which the subscription begins.
+   * @param ageMs time since the subscription began
+   * @param all whether the answer should list all senders. Members of earlier versions do not answer then
+   */
+  greet(to: string, ageMs: number, all: boolean): void {
+    const subscribed = this.#reporter.isSubscribed();
+    const hello: Hello = { type: "hello", channel: this.#channel, subscribed, ageMs, all };
+    this.#context.send(to, this.#reporter.zones().describe(to, hello));
+  }
+
+  /** Sends the checksum of all positions. A member with another one answers with its positions. */
+  sendDigest(to: string): void {
+    this.#context.send(to, { type: "digest", channel: this.#channel, checksum: this.#senders.checksum });
+  }
+
+  /** Sends positions that fit into one packet. */
+  send(to: string, positions: readonly Position[], options: Options): void {
+    const { reply, greeting = false, more = false, range, ...hello } = options;
+    const subscribed = this.#reporter.isSubscribed();
+    const channel = this.#channel;
+    const report: Positions = {
+      type: "positions",
+      channel,
+      subscribed,
+      reply,
+      greeting,
+      more,
+      range,
+      positions,
+      ...hello,
+    };
+    this.#context.send(to, this.#reporter.zones().describe(to, report));
+  }
+
+  /** Sends the positions of these logs, in as many packets as they need. */
+  sendLogs(to: string, logs: readonly SenderLog[], options: Options): void {
+    const positions = logs.map(({ position }) => position);
+    for (const part of this.#divide(to, positions)) this.send(to, part, options);
+  }
+
+  /** Sends all positions, so that the receiver also notices senders that this node does not know. */
+  sendAll(to: string): void {
+    const positions = this.#senders.logs().map(({ position }) => position);
+    positions.sort((a, b) => (a.sender < b.sender ? -1 : a.sender > b.sender ? 1 : 0));
+    const parts = positions.length > 0 ? this.#divide(to, positions) : [[]];
+    let from = "";
+    for (const part of parts) {
+      const upTo = part === parts.at(-1) ? "" : part.at(-1)!.sender;
+      this.send(to, part, { reply: true, range: [from, upTo] });
+      from = upTo;
+    }
+  }
+
+  /** Divides positions into parts that fit into a frame if this member has a connection, and otherwise into a packet. */
+  #divide(to: string, positions: readonly Position[]): Position[][] {
+    const { transport, maxBytes } = this.#context;
+    const longestName = positions.reduce((most, { sender }) => Math.max(most, utf8Length(sender)), 0);
+    // A range has two names.
+    const around = reportOverhead + utf8Length(this.#channel) + 2 * longestName;
+    const space = (transport.isOpen(to) ? frameBytes : maxBytes) - around;
+    const parts: Position[][] = [];
+    let left = 0;
+    for (const position of positions) {
+      const bytes = positionBytes(position);
+      if (bytes > left) {
+        parts.push([]);
+        left = space;
+      }
+      parts.at(-1)!.push(position);
+      left -= bytes;
+    }
+    return parts;
+  }
+
+  /** Tells a subscriber which logs of a sender this node holds, and where the subscription begins in each. */
+  onQuery(to: string, { sender, ageMs }: Query, now: number): void {
+    const since = now - ageMs;
+    const held = this.#senders.get(sender)?.logs.filter((log) => log.last > 0 && log !== this.#senders.own) ?? [];
+    const logs = held.map((log): Holding => {
+      const start = log.startAt(since);
+      return {
+        position: log.position,
+        start: { index: start.last, seq: start.seq },
+        known: { index: log.known.index, seq: Math.max(0, log.known.seq) },
+        isWitness: log.isWitness(since, start),
+      };
+    });
+    this.#context.send(to, { type: "holdings", channel: this.#channel, sender, ageMs, logs });
+  }
+
+  /**
+   * Tells a subscriber where it begins: after the messages from before its subscription. Without `all`, only the senders that cannot
+   * answer themselves are listed.
+   * @param keepFrom the first message of this node that no subscriber has yet: the subscription includes it
+   */
+  onGreeting(to: string, { ageMs, all }: { ageMs: number; all: boolean }, keepFrom: number, now: number): void {
+    const announcedAt = this.#context.directory?.since(this.#channel, to) ?? now;
+    const since = Math.min(now - ageMs, announcedAt);
+    this.answerGreeting(to, [...this.otherStarts(since, all), this.ownStart(since, keepFrom)], ageMs);
+  }
+
+  /** The position in this node's messages after which a subscription of this time begins. */
+  ownStart(since: number, keepFrom: number): Position {
+    return this.#startIn(this.#senders.own, since, keepFrom);
+  }
+
+  /** The same for other senders: for all, or for those whose process of that time cannot answer. */
+  otherStarts(since: number, all: boolean): Position[] {
+    const { name, isAlive, directory } = this.#context;
+    return [...this.#senders].flatMap((sender) => {
+      const log = sender.name === name ? undefined : sender.logAt(since);
+      if (!log) return [];
+      const start = this.#startIn(log, since);
+      const isOver = log !== sender.latest || log.generation < (directory?.generationOf(sender.name) ?? 0);
+      // For the senders of other zones, only bridges answer.
+      const cannotAnswer = isElsewhere(sender.name, this.#context)
+        ? this.#reporter.zones().isBridge
+        : !isAlive(sender.name) || (isOver && start.last < log.last);
+      return all || cannotAnswer ? [start] : [];
+    });
+  }
+
+  /** Bridges greet for the whole retention, and must not count what is older as missed. */
+  #startIn(log: SenderLog, since: number, before?: number): Position {
+    return this.#context.others ? log.positionAt(since, before) : log.startAt(since, before);
+  }
+
+  /**
+   * Answers a greeting with the positions after which the subscription begins.
+   * @param helloAgeMs age of the subscription, as the greeting named it
+   */
+  answerGreeting(to: string, positions: readonly Position[], helloAgeMs: number): void {
+    const parts = this.#divide(to, positions);
+    for (const part of parts)
+      this.send(to, part, { reply: false, greeting: true, more: part !== parts.at(-1), helloAgeMs });
+  }
+}
+
+/** Most bytes of an encoded position. */
+function positionBytes({ sender, last, seq, next }: Position): number {
+  const largest = Math.max(last + 1, seq, next);
+  const counterBytes = largest < 128 ? 1 : largest < 65_536 ? 3 : largest < 2 ** 32 ? 5 : 9;
+  // The head of the array and of the name, the generation, and `droppedMs`.
+  return 1 + 3 + 9 + 5 + utf8Length(sender) + 4 * counterBytes;
+}
+
+/** Whether a name is in the range of a report: after the first bound and not after the second. */
+export function isWithin(name: string, [from, to]: NonNullable<Positions["range"]>): boolean {
+  return (from === "" || name > from) && (to === "" || name <= to);
+}

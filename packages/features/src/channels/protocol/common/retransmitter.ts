@@ -1,0 +1,78 @@
+/** Retransmits records to members that lack them, but none while an earlier copy may still be on its way. */
+
+import type { DataPackets } from "./packets.ts";
+import type { SenderLog } from "./sender-log.ts";
+import { type ChannelContext, isElsewhere } from "./types.ts";
+
+/** Packets sent at once to a member that lacks messages. */
+const maxPackets = 64;
+/** Packets that were sent to a member are not sent again within this time: ms. */
+export const resendMs = 100;
+/** Records younger than this may still be on their way in a stream, or to another zone: ms. */
+export const transitMs = 300;
+
+interface Sent {
+  /** Up to which index records were sent, and when. */
+  index: number;
+  at: number;
+  /** The first record that the member has last reported to lack, and since when. */
+  lacked: number;
+  lackedAt: number;
+}
+
+export class Retransmitter {
+  readonly #context: ChannelContext;
+  readonly #packets: DataPackets;
+  /** By member and log. */
+  #sent: Map<string, Sent> | undefined;
+
+  constructor(context: ChannelContext, packets: DataPackets) {
+    this.#context = context;
+    this.#packets = packets;
+  }
+
+  /** Notes that records up to this index were sent to a member. */
+  noteSent(to: string, log: SenderLog, index: number, now: number): void {
+    const key = sentKey(to, log);
+    this.#sent ??= new Map();
+    this.#sent.set(key, { lacked: 0, lackedAt: now, ...this.#sent.get(key), index, at: now });
+  }
+
+  /**
+   * Sends the records from an index on.
+   * @param next index of the first later record that the member holds; 0 if it holds none
+   */
+  send(to: string, log: SenderLog, from: number, next: number, now: number): void {
+    const sent = this.#sent?.get(sentKey(to, log));
+    let start = from;
+    if (sent) {
+      // Later packets say nothing about this record: a steady stream must not put off its repetition.
+      const isLost = sent.lacked === from ? now - sent.lackedAt >= resendMs : next > 0;
+      if (isLost || sent.lacked !== from) [sent.lacked, sent.lackedAt] = [from, now];
+      if (!isLost && now - sent.at < resendMs) start = Math.max(from, sent.index + 1);
+    }
+    let end = next > 0 ? Math.min(next - 1, log.last) : log.last;
+    // While a stream reaches this node, it probably reaches the member too. None goes to the sender, which lacks records after a restart.
+    const isUnderWay = now - log.streamedAt < transitMs || isElsewhere(to, this.#context);
+    if (next === 0 && to !== log.sender && isUnderWay) {
+      while (end >= start && now - (log.record(end)?.at ?? Number.NEGATIVE_INFINITY) < transitMs) end--;
+    }
+    const packets = this.#packets.write(log, start, end, maxPackets, now);
+    const last = packets.at(-1);
+    if (!last) return;
+    for (const packet of packets) this.#context.send(to, { ...packet, reply: packet === last });
+    this.noteSent(to, log, last.index + last.records.length - 1, now);
+    if (start === from) Object.assign(this.#sent!.get(sentKey(to, log))!, { lacked: from, lackedAt: now });
+  }
+
+  /** Forgets what was sent long ago. */
+  limitMemory(now: number): void {
+    for (const [key, { at, lackedAt }] of this.#sent ?? [])
+      if (now - Math.max(at, lackedAt) > transitMs) this.#sent!.delete(key);
+    if (this.#sent?.size === 0) this.#sent = undefined;
+  }
+}
+
+function sentKey(to: string, { sender, generation }: SenderLog): string {
+  return `${to}\0${sender}\0${generation}`;
+}

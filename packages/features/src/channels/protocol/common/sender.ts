@@ -1,0 +1,362 @@
+/**
+ * The messages of one sender, as one subscriber receives them: a log for each of its processes. The messages of a process are
+ * delivered before those of the next one.
+ */
+import { isSameProcess, maxLogs } from "../peers/messages.ts";
+import { type Certainty, type LogPlace, type Retention, SenderLog } from "./sender-log.ts";
+import type { ReceivedMessage } from "./types.ts";
+
+/** Longest time for which the messages of a new process wait for those of earlier ones: ms. */
+const tailMs = 3000;
+/** The same for a sender of another zone, whose messages come over two bridges: ms. */
+const farTailMs = 8000;
+/** Time that members of other zones get to send the messages of an earlier process: ms. */
+export const farHoldMs = 2000;
+
+/** Up to where the messages of a sender were delivered. */
+export interface SenderPlace extends LogPlace {
+  readonly generation: number;
+  /** See `Sender.since`. */
+  readonly since: number;
+  /** When the latest message that has arrived was published: ms. */
+  readonly heardAt: number;
+}
+
+export class Sender {
+  readonly name: string;
+  /** Time since which no member of that name is expected to return: ms. */
+  goneAt: number | undefined;
+  /** Until then its messages wait for its own answer, which may have an earlier start than that of another member: ms. */
+  waitsUntil = Number.NEGATIVE_INFINITY;
+  /** Set once it has named the start of the subscription: when, and the log that begins there. */
+  named: { readonly at: number; readonly log: SenderLog | undefined } | undefined;
+  /** Whether it belongs to another zone. */
+  isFar = false;
+  /** When it first answered a greeting so late that the start it named may be wrong: ms. */
+  lateAt: number | undefined;
+  /** Messages that were published before this time are from before the subscription: ms. */
+  since = Number.NEGATIVE_INFINITY;
+  /** By generation, the oldest first. */
+  #logs: SenderLog[] = [];
+  /** Processes before this generation are over: their messages are old, or count as missed. */
+  #oldest = 0;
+  /** Processes before this generation have ended before the subscription began. */
+  #floor = 0;
+  /** Processes after this generation have started after the subscription began. Between the two, members must be asked. */
+  #ceiling = Number.POSITIVE_INFINITY;
+  /** The members were asked for the messages of the processes before this generation, and their answers are due at this time: ms. */
+  readonly #asked = { generation: 0, until: 0 };
+  /** Number of messages that were delivered or missed since the subscription began. */
+  #ordinal = 0;
+  /** Delivery continues there when the log of that process exists. */
+  #resume: SenderPlace | undefined;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  /** Payload bytes held. */
+  get bytes(): number {
+    return this.#logs.reduce((sum, log) => sum + log.bytes, 0);
+  }
+
+  /** Whether no message is kept. */
+  get isEmpty(): boolean {
+    return this.#logs.every(({ isEmpty }) => isEmpty);
+  }
+
+  get logs(): readonly SenderLog[] {
+    return this.#logs;
+  }
+
+  /** The log of the latest process. */
+  get latest(): SenderLog | undefined {
+    return this.#logs.at(-1);
+  }
+
+  find(generation: number): SenderLog | undefined {
+    for (const log of this.#logs) if (isSameProcess(log.generation, generation)) return log;
+    return undefined;
+  }
+
+  /** The process of a log has taken a higher generation. Its delivery continues. */
+  #raise(log: SenderLog, generation: number): SenderLog | undefined {
+    this.#logs = this.#logs.filter((other) => other !== log);
+    // Its messages were taken for those of a process that is over.
+    const isUndelivered = log.counted === 0 || log.generation < this.#floor;
+    if (log.generation < this.#oldest && isUndelivered) return undefined;
+    if (this.#oldest === log.generation) this.#oldest = generation;
+    if (this.#floor === log.generation) this.#floor = generation;
+    if (this.#ceiling === log.generation) this.#ceiling = generation;
+    log.generation = generation;
+    this.#insert(log);
+    return log;
+  }
+
+  /** Begins after a position that is certain. Earlier messages and processes are not delivered, and all later ones are. */
+  startAt(generation: number, position: LogPlace, now: number): SenderLog {
+    const log = new SenderLog(this.name, generation, now, position);
+    this.#logs = [log];
+    this.#pin(generation);
+    return log;
+  }
+
+  #pin(generation: number): void {
+    this.#oldest = generation;
+    this.#floor = generation;
+    this.#ceiling = generation;
+  }
+
+  /**
+   * A member has named the start of the subscription in the log of a process. An exact start is final. If messages were delivered since
+   * an estimate, those before it count as missed. Returns the log, if the start has changed it.
+   */
+  propose(generation: number, start: LogPlace, certainty: Certainty, now: number): SenderLog | undefined {
+    const log = this.find(generation);
+    if (!log || log.certainty === "exact") return undefined;
+    const isUnread = log.certainty === "open" || (this.#ordinal === 0 && this.#oldest <= generation);
+    if (log.certainty === "estimated") {
+      const isBetter = certainty === "exact" || (certainty === "estimated" && start.index < log.start.index);
+      if (!isBetter) return undefined;
+      log.certainty = certainty;
+      if (!isUnread) log.countBefore(start);
+      if (!isUnread || start.index === log.start.index) return undefined;
+    } else if (certainty === "open" && start.index <= log.last) return undefined;
+    return this.#replace(log, start, certainty, now);
+  }
+
+  #replace(old: SenderLog, start: LogPlace, certainty: Certainty, now: number): SenderLog {
+    const log = new SenderLog(this.name, old.generation, now, start);
+    log.certainty = certainty;
+    log.droppedAt = old.droppedAt;
+    if (old.known.index > start.index) log.known = old.known;
+    this.#logs[this.#logs.indexOf(old)] = log;
+    return log;
+  }
+
+  /** This process has run after the subscription began, so the subscription has all messages of later processes. */
+  includeAfter(generation: number): void {
+    this.#ceiling = Math.min(this.#ceiling, Math.max(this.#floor, generation));
+  }
+
+  /** This process has run before the subscription began, so the subscription has no messages of earlier processes. */
+  excludeBefore(generation: number, now: number): void {
+    if (generation > this.#ceiling || generation <= this.#floor) return;
+    this.#floor = generation;
+    this.#oldest = Math.max(this.#oldest, generation);
+    for (const log of this.#logs)
+      if (log.generation < generation && log.certainty === "open") this.#replace(log, log.known, "exact", now);
+  }
+
+  /** Whether members must be asked for the messages of earlier processes before those of this one are delivered. */
+  needsInquiry(generation: number): boolean {
+    return generation > Math.max(this.#floor, this.#asked.generation);
+  }
+
+  /** The members were asked for the messages of the processes before this generation. @param until when their last ones are due: ms */
+  onAsked(generation: number, until: number): void {
+    if (generation <= this.#asked.generation) return;
+    this.#asked.generation = generation;
+    this.holdUntil(until);
+  }
+
+  /** The first message of a process waits at least until this time for those of earlier processes: ms. */
+  holdUntil(until: number): void {
+    this.#asked.until = Math.max(this.#asked.until, until);
+  }
+
+  /** The process with the first message since a time, or the latest one. */
+  logAt(time: number): SenderLog | undefined {
+    return this.#logs.find((log) => log.positionAt(time).last < log.last) ?? this.latest;
+  }
+
+  /** Gives this node's process a higher generation, since an earlier process had a later clock. */
+  renumber(generation: number): void {
+    this.latest!.generation = generation;
+    this.#pin(generation);
+  }
+
+  /** Delivers the messages after a position again, to a new subscription. */
+  rewind(position: LogPlace): void {
+    this.latest?.rewind(position);
+    this.#ordinal = 0;
+  }
+
+  /**
+   * Begins again, for a new subscription at a node that holds the messages already.
+   * @param saved where an earlier subscription ended. Undefined: begin with the messages published since a time
+   */
+  seek(saved: (LogPlace & { readonly generation: number }) | undefined, time: number, now: number): void {
+    this.since = saved ? Number.NEGATIVE_INFINITY : time;
+    const generation = saved?.generation ?? this.logAt(time)?.generation;
+    if (generation === undefined) return;
+    if (saved && !this.find(generation)) this.#insert(new SenderLog(this.name, generation, now, saved));
+    const log = this.find(generation);
+    const at = log?.positionAt(time);
+    log?.rewind(saved ?? { index: at!.last, seq: at!.seq });
+    for (const later of this.#logs) if (later.generation > generation) later.rewind({ index: 0, seq: 0 });
+    if (log) log.certainty = "exact";
+    this.#pin(generation);
+    this.includeAfter(generation);
+    this.onAsked(this.latest!.generation, now);
+    this.#ordinal = 0;
+  }
+
+  /** Up to where messages were delivered. Undefined if no process is known. */
+  get place(): SenderPlace | undefined {
+    const log = this.find(this.#oldest);
+    const heardAt = Math.max(...this.#logs.map(({ latestAt, droppedAt }) => Math.max(latestAt, droppedAt)));
+    return log && { ...log.readPlace, generation: log.generation, since: this.since, heardAt };
+  }
+
+  /** Delivers only messages after this place. Earlier ones are kept for others. */
+  resume(place: SenderPlace): void {
+    this.since = place.since;
+    this.#pin(place.generation);
+    const log = this.find(place.generation);
+    // The member that has named the start may have subscribed later than this node.
+    if (log?.isEmpty && !this.isFar && place.index < log.last)
+      this.#logs = [new SenderLog(this.name, place.generation, log.createdAt, place)];
+    else if (log) log.rewind(place);
+    else {
+      this.#resume = place;
+      // A later process waits for this log. If the sender's clock was set back, the log's report makes it raise its generation.
+      const { latest } = this;
+      if (latest && (!this.isFar || latest.generation < place.generation)) this.log(place.generation, latest.createdAt);
+      // This node may have been cut off, so that only other zones hold the last messages of that process.
+      if (latest && !this.isFar && latest.generation > place.generation) latest.notePause(farHoldMs);
+    }
+  }
+
+  /**
+   * The log of a process, which is added if it is new. Undefined if the process is too old to be kept.
+   * @param past where the log begins if the process has ended before the subscription began. Undefined: no such log is added
+   * @param mayBeOld whether the process may be an earlier one despite its generation, because the sender's clock was set back
+   */
+  log(generation: number, now: number, past?: LogPlace, mayBeOld = false): SenderLog | undefined {
+    let known = this.find(generation);
+    if (known && known.generation < generation) known = this.#raise(known, generation);
+    const log = known ?? this.#add(generation, now, past);
+    if (log?.certainty === "open" && generation > this.#ceiling && !mayBeOld) log.certainty = "exact";
+    return log;
+  }
+
+  #add(generation: number, now: number, past: LogPlace | undefined): SenderLog | undefined {
+    const isPast = generation < this.#floor;
+    const isForgotten = this.#logs.length === maxLogs && generation < this.#logs[0]!.generation;
+    if (isForgotten || (isPast && !past)) return undefined;
+    const log = new SenderLog(this.name, generation, now, isPast ? past : undefined);
+    if (this.#resume?.generation === generation) log.rewind(this.#resume);
+    else if (!isPast) log.certainty = "open";
+    this.#insert(log);
+    return log;
+  }
+
+  /** Keeps the logs of the latest processes. */
+  #insert(log: SenderLog): void {
+    this.#logs = [...this.#logs, log].sort((a, b) => a.generation - b.generation).slice(-maxLogs);
+  }
+
+  /** When the next process that is held back will be delivered: ms; Infinity if none is. */
+  heldUntil(now: number): number {
+    for (let i = 0; i < this.#logs.length; i++) if (this.#isHeldBack(i, now)) return this.#holdEnd(i);
+    return Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * Continues after the gaps whose wait is over. The wait ends early before a later process is delivered. Returns when the next wait
+   * ends: ms.
+   */
+  skipGaps(now: number): number {
+    let next = Number.POSITIVE_INFINITY;
+    for (let i = 0; i < this.#logs.length; i++) {
+      const log = this.#logs[i]!;
+      const { gap } = log;
+      if (gap?.last !== log.last) continue;
+      const until = gap.since + gap.pausedMs + gap.waitMs;
+      const isPassed = (this.#logs[i + 1]?.last ?? 0) > 0 && !this.#isHeldBack(i + 1, now);
+      if (now >= until || (isPassed && log.generation >= this.#oldest)) log.skipTo(gap.to, now);
+      else next = Math.min(next, until);
+    }
+    return next;
+  }
+
+  /**
+   * Delivers the messages whose turn it is, and drops those beyond the retention.
+   * @param keepFrom records from this index on are kept in any case
+   */
+  deliver(
+    now: number,
+    retention: Retention,
+    channel: string,
+    emit: ((message: ReceivedMessage) => void) | undefined,
+    keepFrom = Number.POSITIVE_INFINITY,
+  ): void {
+    for (let i = 0; i < this.#logs.length; i++) {
+      const log = this.#logs[i]!;
+      if (this.#isHeldBack(i, now)) break;
+      for (let message = log.read(); message; message = log.read()) {
+        if (log.generation < this.#oldest) continue;
+        // The times of messages from other zones are estimates, which need not rise.
+        if (message.at < this.since && this.#ordinal === 0) {
+          log.counted = message.seq;
+          this.#oldest = log.generation;
+          continue;
+        }
+        const restarted = log.counted === 0 && i > 0 && this.#isIncluded(this.#logs[i - 1]!);
+        const missed = Math.max(0, message.seq - log.counted - 1) + this.#countMissed(i);
+        log.counted = message.seq;
+        this.#oldest = log.generation;
+        this.#ordinal += 1 + missed;
+        const { generation } = log;
+        const { index, seq, value } = message;
+        const from = this.name;
+        const ordinal = this.#ordinal;
+        emit?.({ type: "channel-message", channel, from, generation, index, seq, value, missed, restarted, ordinal });
+      }
+      log.evict(now, retention, keepFrom);
+    }
+    this.#noteDropped();
+  }
+
+  /** Members that have heard nothing of an earlier process learn from the later one that messages were dropped. */
+  #noteDropped(): void {
+    let droppedAt = Number.NEGATIVE_INFINITY;
+    for (const log of this.#logs) {
+      log.droppedAt = Math.max(log.droppedAt, droppedAt);
+      // The messages that are kept of a process show themselves that earlier ones are missing.
+      if (log.isEmpty) droppedAt = log.droppedAt;
+    }
+  }
+
+  /** Number of messages of the processes before this one that were neither delivered nor counted yet. */
+  #countMissed(i: number): number {
+    let missed = 0;
+    for (let earlier = 0; earlier < i; earlier++) {
+      const log = this.#logs[earlier]!;
+      if (!this.#isIncluded(log) || log.known.seq <= log.counted) continue;
+      missed += log.known.seq - log.counted;
+      log.counted = log.known.seq;
+    }
+    return missed;
+  }
+
+  /** Whether the subscription can have messages of this process. */
+  #isIncluded({ generation, certainty }: SenderLog): boolean {
+    return generation >= this.#floor && certainty !== "open";
+  }
+
+  #isHeldBack(i: number, now: number): boolean {
+    const log = this.#logs[i]!;
+    const isNext = log.generation > this.#oldest && log.readSeq === 0 && log.last > 0;
+    return isNext && now < this.#holdEnd(i);
+  }
+
+  /** The first message of a process waits while messages of earlier processes are missing, or members have not said whether they are. */
+  #holdEnd(i: number): number {
+    const { generation, createdAt, pausedMs } = this.#logs[i]!;
+    const limit = createdAt + pausedMs + (this.isFar ? farTailMs : tailMs);
+    const lacksEarlier = this.#logs.some((log, k) => k < i && log.generation >= this.#oldest && !log.isComplete);
+    return lacksEarlier || this.needsInquiry(generation) ? limit : Math.min(limit, this.#asked.until + pausedMs);
+  }
+}

@@ -1,0 +1,179 @@
+/** Types that the parts of a channel share. */
+import type { Rng, Zone } from "@hearsay/core";
+import type { Connections } from "@hearsay/mesh/connections/contract";
+import type { Directory } from "../peers/directory.ts";
+import { type ChannelMessage, datedRevision } from "../peers/messages.ts";
+import type { Transport } from "../peers/transport.ts";
+import type { Mark, Retention, SenderLog } from "./sender-log.ts";
+
+/** A message as a subscriber receives it. */
+export interface ReceivedMessage {
+  readonly type: "channel-message";
+  readonly channel: string;
+  readonly from: string;
+  readonly generation: number;
+  /** Index of the message's last record: with `generation` and `seq`, the position after the message. */
+  readonly index: number;
+  /** Counts the messages of the sender's process in this channel, from 1. */
+  readonly seq: number;
+  readonly value: Uint8Array;
+  /** Messages of this sender that were lost before this one, because no member holds them any more. */
+  readonly missed: number;
+  /** The first message of a new process of the sender. */
+  readonly restarted: boolean;
+  /** Counts the messages of the sender since the subscription began, with those that were missed. */
+  readonly ordinal: number;
+}
+
+/** Where a subscription continues: by sender, the process and the last message received. */
+export type ChannelPosition = ReadonlyMap<
+  string,
+  { readonly generation: number; readonly index: number; readonly seq: number }
+>;
+
+export type ChannelEvent =
+  | ReceivedMessage
+  /** A subscriber holds the message, or the channel has no subscriber. */
+  | { readonly type: "channel-published"; readonly id: number }
+  /** Too few subscribers have confirmed the message in time. It may still arrive. */
+  | {
+      readonly type: "channel-timeout";
+      readonly channel: string;
+      readonly id: number;
+      readonly holders: number;
+      readonly needed: number;
+    }
+  /** The window that has refused a message has space for it. */
+  | { readonly type: "channel-space"; readonly channel: string }
+  /** The subscription receives all messages from now on. */
+  | { readonly type: "channel-ready"; readonly channel: string }
+  /**
+   * Over several zones: the bridges of this zone take part in too many other channels. The messages with these ids are not published, and a
+   * subscription that was not ready has ended.
+   */
+  | { readonly type: "channel-refused"; readonly channel: string; readonly ids: readonly number[] }
+  /** A sender has been gone for so long that no member keeps its messages. */
+  | { readonly type: "channel-forgotten"; readonly channel: string; readonly from: string };
+
+/** Limits of the messages that channels keep for retransmission. */
+export interface ChannelSettings extends Retention {
+  /** Payload bytes that the channels of a node keep together. */
+  readonly maxTotalBytes: number;
+}
+
+export const channelDefaults: ChannelSettings = {
+  maxMessages: 1024,
+  maxBytes: 4 * 1024 * 1024,
+  maxAgeMs: 600_000,
+  maxTotalBytes: 64 * 1024 * 1024,
+};
+
+export interface ChannelPeers {
+  readonly name: string;
+  /** Names of the live members that support channels, without this node. */
+  living(): readonly string[];
+  isAlive(name: string): boolean;
+  /** Whether a member announces its subscriptions to the directory. Default: none does. */
+  isListed?(name: string): boolean;
+  /** The revision of the protocol that a member speaks. Undefined: it is not known, as over several zones. */
+  revisionOf?(name: string): number | undefined;
+  /** Called at the first need. Undefined: all messages are packets. */
+  readonly connections?: () => Connections;
+  /** This node's zone. Undefined: random subscribers are chosen among all. */
+  readonly zone?: Zone | undefined;
+  /** Name of a member's zone. Undefined if it has none, or does not forward messages within it. */
+  zoneOf?(name: string): string | undefined;
+  /** Set if the channels cover several zones. All names are `name.zone` then, and `living` are the members of this zone. */
+  readonly others?: OtherZones;
+  /** The wall clock, for the limit of generations: ms since 1970. Default: the machine's time. */
+  wallAt?(now: number): number;
+}
+
+interface OtherZones {
+  /** Living bridges of other zones that a bridge reaches. */
+  bridges(): readonly string[];
+}
+
+/** The last message that this node has published in a channel. */
+export interface OwnPlace {
+  readonly generation: number;
+  readonly index: number;
+  readonly seq: number;
+  /** When it was published: ms. */
+  readonly droppedAt: number;
+  readonly marks: Mark[] | undefined;
+}
+
+export interface ChannelContext {
+  /** This node's name. */
+  readonly name: string;
+  readonly generation: number;
+  /** Set if the channel was closed, and is opened again: this node's messages continue there. */
+  readonly ownPlace?: OwnPlace | undefined;
+  readonly rng: Rng;
+  readonly retention: Retention;
+  /** Largest encoded message: bytes. */
+  readonly maxBytes: number;
+  /** Names of the other live members that are greeted in each channel: those that the directory does not cover. */
+  peers(): readonly string[];
+  /** Whether the subscriptions of a member are those of the directory, whatever its other messages say. */
+  isListed(name: string): boolean;
+  /** Undefined: it is not known, as over several zones. */
+  revisionOf(name: string): number | undefined;
+  /** Whether this node is still looking for its pool. */
+  isJoining(): boolean;
+  /** Undefined over several zones. */
+  readonly directory: Directory | undefined;
+  readonly transport: Transport;
+  /** Whether all channels together keep more than their limit, and cannot drop it. */
+  isTight(): boolean;
+  isAlive(name: string): boolean;
+  /** This node's zone. Undefined: random subscribers are chosen among all. */
+  readonly zone: Zone | undefined;
+  /** Name of a member's zone. Undefined if it has none, or does not forward messages within it. */
+  zoneOf(name: string): string | undefined;
+  /** Undefined in a channel of one zone. */
+  readonly others: { bridges(): readonly string[]; now(): number } | undefined;
+  send(to: string, message: ChannelMessage): void;
+  onMessage(message: ReceivedMessage): void;
+  /** A subscriber holds the message, or the channel has no subscriber. */
+  onPublished(id: number): void;
+  /** The others are described at `ChannelEvent`. */
+  onTimeout(channel: string, id: number, holders: number, needed: number): void;
+  onSpace(channel: string): void;
+  onReady(channel: string): void;
+  onRefused(channel: string, ids: readonly number[]): void;
+  onForgotten(channel: string, from: string): void;
+}
+
+/** The seam between the stream and the repair: the stream reports what it sees, and the repair decides what to do. */
+export interface RepairTriggers {
+  /** Messages may have been lost. */
+  onEvidence(now: number): void;
+  /** This node has sent messages of its own, which subscribers must confirm. */
+  onSent(now: number): void;
+  /** A stream has brought new records. */
+  onStreamed(log: SenderLog, now: number): void;
+  /** New records have come another way: by retransmission, or in packets, of which others may be lost. */
+  onRepaired(log: SenderLog, now: number): void;
+  /** A member holds a log up to this index, and this node does not. */
+  onBehind(from: string, log: SenderLog, last: number, now: number): void;
+}
+
+/** The text of the error if the bridges of a zone refuse a channel. */
+export const channelRefusal = "channel: this zone uses as many channels of several zones as its bridges can take";
+
+/** The zone of a member that is named `name.zone`. */
+export function zoneIn(name: string): string {
+  return name.slice(name.lastIndexOf(".") + 1);
+}
+
+/** Whether a member belongs to another zone. */
+export function isElsewhere(name: string, context: ChannelContext): boolean {
+  return context.others !== undefined && zoneIn(name) !== zoneIn(context.name);
+}
+
+/** Whether a member is known to date messages by their arrival, and may begin a log in the middle of a message. */
+export function isOlder(name: string, context: ChannelContext): boolean {
+  return (context.revisionOf(name) ?? datedRevision) < datedRevision;
+}

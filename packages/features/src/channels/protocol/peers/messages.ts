@@ -1,0 +1,518 @@
+/**
+ * Encodes the messages of channels: a type byte, then one MessagePack array that begins with the kind and the channel.
+ *
+ *     hello      subscribed, age of the subscription in ms, all        first contact, until it is answered
+ *     digest     checksum of the positions                             comparison of two subscribers
+ *     positions  subscribed, reply, greeting, more, range, positions   what the sender holds, and so what it lacks
+ *     data       sender, generation, first, index, segment, reply, records
+ *     run        the same, with the sizes of the records               only in frames: the payloads follow the array as one block
+ *     ack        generation, last                                      the answer to a run of the receiver's own records
+ *     query      sender, age of the subscription in ms                 where does the subscription begin in this sender's logs?
+ *     holdings   sender, the query's age, logs                         the answer
+ *
+ * A message of a channel is one record, or several if it is too large for a packet. The records of a sender have consecutive
+ * indexes. In channels over several zones, each structure has further fields at its end. Only members of `datedRevision` get queries,
+ * and runs with a clock and ages.
+ */
+import { channelMessageType } from "@hearsay/core";
+import { Reader, utf8Length, Writer } from "@hearsay/wire";
+
+/** The first revision of the protocol that dates records by their publication, and answers queries. */
+export const datedRevision = 4;
+
+/** What a member does in a channel over several zones. */
+export interface Part {
+  /** It passes messages on to other zones, and holds all of them. */
+  readonly isBridge: boolean;
+  /** Its program uses the channel. */
+  readonly isUser: boolean;
+}
+
+/** Which messages of one sender's process a member holds. */
+export interface Position {
+  readonly sender: string;
+  /** Generation of the sender's process. It grows with each restart. */
+  readonly generation: number;
+  /** Index of the oldest record held. */
+  readonly first: number;
+  /** The member holds all records up to this index. */
+  readonly last: number;
+  /** Number of the message that ends at or before `last`. */
+  readonly seq: number;
+  /** Index of the first record beyond a gap after `last`; 0 if there is no gap. */
+  readonly next: number;
+  /** Over several zones: see `Data.droppedMs`. */
+  readonly droppedMs?: number;
+}
+
+export interface ChannelRecord {
+  /** Number of the message. */
+  readonly seq: number;
+  /** Whether the message ends with this record. */
+  readonly isEnd: boolean;
+  readonly bytes: Uint8Array;
+  /** Time since the record was published, without the time in the network: ms. Undefined: it is new, or its age is not known. */
+  readonly ageMs?: number;
+}
+
+export interface Positions {
+  readonly type: "positions";
+  readonly channel: string;
+  /** Whether the sender of this list subscribes to the channel. */
+  readonly subscribed: boolean;
+  /** Whether the receiver should answer with its own positions. */
+  readonly reply: boolean;
+  /** Whether this answers a hello: the subscription begins after these positions. */
+  readonly greeting: boolean;
+  /** In the answer to a hello: whether more packets of it follow. Otherwise: whether this is a notice, which asks for no records. */
+  readonly more: boolean;
+  /** The list is complete for senders with names in this range; "" is open. Undefined: it is not complete. */
+  readonly range: readonly [from: string, to: string] | undefined;
+  readonly positions: readonly Position[];
+  /** In the answer to a hello: its `ageMs`. Earlier versions leave it out. */
+  readonly helloAgeMs?: number;
+  /** Over several zones: the sender is a bridge, but in as many channels as it can be. Earlier versions leave it out. */
+  readonly isFull?: boolean;
+  /** Over several zones. */
+  readonly part?: Part;
+  /** Over several zones: the process of the receiver, and up to which index all zones have its records. */
+  readonly passed?: { readonly generation: number; readonly index: number };
+}
+
+export interface Data {
+  readonly type: "data";
+  readonly channel: string;
+  readonly sender: string;
+  readonly generation: number;
+  /** Index of the oldest record that the sender of this packet holds. */
+  readonly first: number;
+  /** Index of the first record in this packet. */
+  readonly index: number;
+  /**
+   * The receiver forwards the packet to this part of the subscribers. A number from `count` on is `count` more than that of a part of
+   * the receiver's zone. Undefined: the receiver does not forward.
+   */
+  readonly segment: readonly [number: number, count: number] | undefined;
+  /** Whether the receiver should answer with its position. */
+  readonly reply: boolean;
+  readonly records: readonly ChannelRecord[];
+  /**
+   * Over several zones: time since the latest record before `first` was published, by this process or an earlier one whose messages were
+   * all dropped: ms. 0: there was none.
+   */
+  readonly droppedMs?: number;
+  /** Whether it has arrived as a run. */
+  readonly isRun?: boolean;
+  /** When the records had their ages, by the clock of the member that sends the run: ms. Packets do not carry it. */
+  readonly datedAt?: number | undefined;
+  /** In a run that has arrived with `datedAt`: the generation of the process that has sent it. */
+  readonly datedBy?: number | undefined;
+}
+
+/** What a member holds of one process of a sender, and where a subscription begins in it. */
+export interface Holding {
+  readonly position: Position;
+  /** The subscription begins after this record, which belongs to this message. */
+  readonly start: { readonly index: number; readonly seq: number };
+  /** The last record that the member knows of. It may hold that beyond a gap. */
+  readonly known: Holding["start"];
+  /** Whether the member knows that the records up to `start` are older than the subscription. Otherwise it only lacks them. */
+  readonly isWitness: boolean;
+}
+
+export interface Query {
+  readonly type: "query";
+  readonly channel: string;
+  readonly sender: string;
+  /** Time since the subscription began: ms. */
+  readonly ageMs: number;
+}
+
+export interface Holdings extends Omit<Query, "type"> {
+  readonly type: "holdings";
+  readonly logs: readonly Holding[];
+}
+
+export interface Hello {
+  readonly type: "hello";
+  readonly channel: string;
+  readonly subscribed: boolean;
+  /** Time since the subscription began: ms. The answer has the positions of that time. */
+  readonly ageMs: number;
+  /** Whether the answer should list all senders, and not only those that cannot answer themselves. */
+  readonly all: boolean;
+  /** Over several zones. */
+  readonly part?: Part;
+}
+
+export type ChannelMessage =
+  | Hello
+  | Query
+  | Holdings
+  | { readonly type: "digest"; readonly channel: string; readonly checksum: number }
+  | { readonly type: "ack"; readonly channel: string; readonly generation: number; readonly last: number }
+  | Positions
+  | Data;
+
+/** `list-messages.ts` decodes the kinds "list" and "listed". */
+const kinds = ["hello", "digest", "positions", "data", "run", "ack", "list", "listed", "query", "holdings"] as const;
+/** Largest number of processes of one sender whose logs are kept. */
+export const maxLogs = 16;
+export const maxGeneration = 2 ** 52;
+export const maxIndex = 2 ** 48;
+const maxSegments = 1024;
+/** Stands for `Positions.isFull`. */
+const fullText = "full";
+export const maxChannelNameBytes = 128;
+/** Bytes of a data message around its records, without the names. */
+const dataOverhead = 48;
+/** Bytes around the payload of one record. */
+export const recordOverhead = 14;
+/** Further bytes of a record that has an age. */
+export const ageBytes = 5;
+/** Largest run: bytes. */
+const maxRunBytes = 128 * 1024;
+
+/** Shared, because a new buffer costs more than a short message. */
+const writer = new Writer({ dialect: "new" });
+
+export function encodeChannelMessage(message: ChannelMessage): Uint8Array {
+  writer.reset();
+  writer.byte(channelMessageType);
+  const { type, channel } = message;
+  const begin = (fields: number) =>
+    writer
+      .array(2 + fields)
+      .uint(kinds.indexOf(type))
+      .text(channel);
+  switch (message.type) {
+    case "hello":
+      // Earlier versions refuse the third field.
+      begin(message.part ? 4 : message.all ? 3 : 2)
+        .bool(message.subscribed)
+        .uint(Math.round(message.ageMs));
+      if (message.all || message.part) writer.bool(message.all);
+      if (message.part) writePart(writer, message.part);
+      break;
+    case "digest":
+      begin(1).uint(message.checksum);
+      break;
+    case "ack":
+      begin(2).uint(message.generation).uint(message.last);
+      break;
+    case "query":
+      begin(2).text(message.sender).uint(Math.round(message.ageMs));
+      break;
+    case "holdings":
+      begin(3).text(message.sender).uint(message.ageMs).array(message.logs.length);
+      for (const { position, start, known, isWitness } of message.logs) {
+        writer.array(9).uint(position.generation).uint(position.first).uint(position.last).uint(position.seq);
+        writer.uint(start.index).uint(start.seq).uint(known.index).uint(known.seq).bool(isWitness);
+      }
+      break;
+    case "positions": {
+      const { subscribed, reply, greeting, more, range, positions, helloAgeMs, isFull, part, passed } = message;
+      // Without a range, earlier versions ignore the text.
+      const text = range ?? [helloAgeMs === undefined ? "" : `${Math.round(helloAgeMs)}`, isFull ? fullText : ""];
+      begin(part ? 10 : 7)
+        .bool(subscribed)
+        .bool(reply)
+        .bool(greeting)
+        .bool(more);
+      writer.bool(range !== undefined).text(text.join("\0"));
+      writer.array(positions.length);
+      for (const { sender, generation, first, last, seq, next, droppedMs } of positions) {
+        writer
+          .array(droppedMs === undefined ? 6 : 7)
+          .text(sender)
+          .uint(generation);
+        writer.uint(first).uint(last).uint(seq).uint(next);
+        if (droppedMs !== undefined) writer.uint(Math.round(droppedMs));
+      }
+      if (part)
+        writePart(writer, part)
+          .uint(passed?.generation ?? 0)
+          .uint(passed?.index ?? 0);
+      break;
+    }
+    case "data": {
+      const { sender, generation, first, index, segment = [0, 0], reply, records, droppedMs } = message;
+      begin(droppedMs === undefined ? 8 : 9)
+        .text(sender)
+        .uint(generation)
+        .uint(first)
+        .uint(index)
+        .uint(segment[0])
+        .uint(segment[1])
+        .bool(reply);
+      writer.array(records.length);
+      for (const { seq, isEnd, bytes, ageMs } of records) {
+        writer
+          .array(ageMs === undefined ? 3 : 4)
+          .uint(seq)
+          .bool(isEnd)
+          .bytes(bytes);
+        if (ageMs !== undefined) writer.uint(Math.round(ageMs));
+      }
+      if (droppedMs !== undefined) writer.uint(Math.round(droppedMs));
+    }
+  }
+  return writer.finish();
+}
+
+/**
+ * The parts of a frame. The records must be consecutive, and of one zone.
+ * @param datedBy generation of this process. Undefined: the receiver is older than `datedRevision`
+ */
+export function encodeRun(run: Data, datedBy?: number): Uint8Array[] {
+  const { channel, sender, generation, first, index, segment, reply, records, datedAt = 0 } = run;
+  writer.reset();
+  writer.byte(channelMessageType).array(datedBy === undefined ? 11 : 14);
+  writer.uint(kinds.indexOf("run")).text(channel).text(sender);
+  writer.uint(generation).uint(first).uint(index);
+  writer
+    .uint(segment?.[0] ?? 0)
+    .uint(segment?.[1] ?? 0)
+    .bool(reply);
+  writer.uint(records[0]?.seq ?? 1).array(records.length);
+  for (const { bytes, isEnd } of records) writer.uint(2 * bytes.length + Number(isEnd));
+  if (datedBy !== undefined) {
+    const aged = records.findLastIndex(({ ageMs }) => ageMs !== undefined) + 1;
+    // A simulated clock may be set back to before its start.
+    writer.uint(datedBy).uint(Math.max(0, Math.ceil(datedAt)));
+    writer.array(aged);
+    for (let i = 0; i < aged; i++) writer.uint(Math.floor(records[i]!.ageMs ?? 0));
+  }
+  // The connection copies each part, which costs less than a further buffer.
+  const parts = [writer.finish()];
+  for (const { bytes } of records) parts.push(bytes);
+  return parts;
+}
+
+/** Divides a run of records into packets of this size. Only the last one asks for a reply. */
+export function split(run: Data, maxBytes: number): Data[] {
+  const { records } = run;
+  const space = maxBytes - headBytes(run.channel, run.sender);
+  const packets: Data[] = [];
+  for (let start = 0, end = 0; start < records.length; start = end) {
+    for (let left = space; end < records.length; end++) {
+      const { bytes, ageMs } = records[end]!;
+      left -= bytes.length + recordOverhead + (ageMs === undefined ? 0 : ageBytes);
+      if (left < 0 && end > start) break;
+    }
+    const reply = run.reply && end === records.length;
+    packets.push({ ...run, index: run.index + start, reply, records: records.slice(start, end) });
+  }
+  return packets;
+}
+
+/** Most bytes of a data message around its records. */
+export function headBytes(channel: string, sender: string): number {
+  return dataOverhead + utf8Length(channel) + utf8Length(sender);
+}
+
+function writePart(writer: Writer, { isBridge, isUser }: Part): Writer {
+  return writer.uint(Number(isBridge) + 2 * Number(isUser));
+}
+
+function readPart(reader: Reader): Part {
+  const flags = reader.uint(3);
+  return { isBridge: flags % 2 === 1, isUser: flags >= 2 };
+}
+
+/** Undefined if the message is malformed. Payloads are copied, but for those of a long run in a frame. */
+export function decodeChannelMessage(bytes: Uint8Array, isFrame = false): ChannelMessage | undefined {
+  if (bytes[0] !== channelMessageType) return undefined;
+  const reader = new Reader(bytes, 1);
+  const fields = reader.array();
+  const type = kinds[reader.uint(kinds.length - 1)]!;
+  const channel = reader.text();
+  const message = decodeFields(reader, type, channel, fields - 2, isFrame);
+  return reader.ok && reader.remaining === 0 && channel !== "" ? message : undefined;
+}
+
+function decodeFields(
+  reader: Reader,
+  type: (typeof kinds)[number],
+  channel: string,
+  fields: number,
+  isFrame: boolean,
+): ChannelMessage | undefined {
+  if (type === "hello") {
+    if (fields < 2 || fields > 4) return undefined;
+    const [subscribed, ageMs] = [reader.bool(), reader.uint(maxIndex)];
+    const all = fields > 2 && reader.bool();
+    return { type, channel, subscribed, ageMs, all, ...(fields > 3 ? { part: readPart(reader) } : {}) };
+  }
+  if (type === "digest") return fields === 1 ? { type, channel, checksum: reader.uint(0xffff_ffff) } : undefined;
+  if (type === "ack")
+    return fields === 2
+      ? { type, channel, generation: reader.uint(maxGeneration), last: reader.uint(maxIndex) }
+      : undefined;
+  if (type === "list" || type === "listed") return undefined;
+  if (type === "query" || type === "holdings") return decodeInquiry(reader, type, channel, fields);
+  if (type === "positions") {
+    if (fields !== 7 && fields !== 10) return undefined;
+    const [subscribed, reply, greeting] = [reader.bool(), reader.bool(), reader.bool()];
+    const [more, isComplete] = [reader.bool(), reader.bool()];
+    const [from = "", to = ""] = reader.text().split("\0");
+    const positions = Array.from({ length: reader.array() }, () => decodePosition(reader));
+    if (!positions.every((position) => position !== undefined)) return undefined;
+    const range = isComplete ? ([from, to] as const) : undefined;
+    const hello = !isComplete && /^\d{1,15}$/.test(from) ? { helloAgeMs: Number(from) } : {};
+    const full = !isComplete && to === fullText ? { isFull: true } : {};
+    const message = { type, channel, subscribed, reply, greeting, more, range, positions, ...hello, ...full };
+    if (fields === 7) return message;
+    const part = readPart(reader);
+    return { ...message, part, passed: { generation: reader.uint(maxGeneration), index: reader.uint(maxIndex) } };
+  }
+  if (fields !== 9 && fields !== (type === "run" ? 12 : 8)) return undefined;
+  const sender = reader.text();
+  const generation = reader.uint(maxGeneration);
+  const [first, index] = [reader.uint(maxIndex), reader.uint(maxIndex)];
+  const [number, count] = [reader.uint(maxSegments), reader.uint(maxSegments)];
+  const reply = reader.bool();
+  const segment = count === 0 ? undefined : ([number, count] as const);
+  if (sender === "" || first === 0 || index < first) return undefined;
+  if (type === "run") {
+    const seq = reader.uint(maxIndex);
+    const sizes = readNumbers(reader, 2 * maxRunBytes);
+    const datedBy = fields === 12 ? reader.uint(maxGeneration) : undefined;
+    const datedAt = fields === 12 ? reader.uint(maxIndex) : undefined;
+    const ages = fields === 12 ? readNumbers(reader, maxIndex) : [];
+    const records = decodeBlock(reader, seq, sizes, ages, isFrame);
+    if (!records) return undefined;
+    return {
+      type: "data",
+      channel,
+      sender,
+      generation,
+      first,
+      index,
+      segment,
+      reply,
+      records,
+      isRun: true,
+      datedAt,
+      datedBy,
+    };
+  }
+  const records = Array.from({ length: reader.array() }, () => decodeRecord(reader));
+  if (!records.every((record) => record !== undefined)) return undefined;
+  const message = { type, channel, sender, generation, first, index, segment, reply, records };
+  return fields === 8 ? message : { ...message, droppedMs: reader.uint(maxIndex) };
+}
+
+function decodeInquiry(
+  reader: Reader,
+  type: "query" | "holdings",
+  channel: string,
+  fields: number,
+): Query | Holdings | undefined {
+  const sender = reader.text();
+  const ageMs = reader.uint(maxIndex);
+  if (sender === "" || fields !== (type === "query" ? 2 : 3)) return undefined;
+  if (type === "query") return { type, channel, sender, ageMs };
+  const count = reader.array();
+  const logs: Holding[] = [];
+  while (logs.length < Math.min(count, maxLogs)) {
+    if (reader.array() !== 9) return undefined;
+    const generation = reader.uint(maxGeneration);
+    const [first, last, seq] = [reader.uint(maxIndex), reader.uint(maxIndex), reader.uint(maxIndex)];
+    const start = { index: reader.uint(last), seq: reader.uint(maxIndex) };
+    const known = { index: reader.uint(maxIndex), seq: reader.uint(maxIndex) };
+    if (first < 1 || first > last + 1) return undefined;
+    logs.push({ position: { sender, generation, first, last, seq, next: 0 }, start, known, isWitness: reader.bool() });
+  }
+  return count === logs.length ? { type, channel, sender, ageMs, logs } : undefined;
+}
+
+function readNumbers(reader: Reader, most: number): number[] {
+  const numbers: number[] = [];
+  for (let count = reader.array(); count > 0; count--) numbers.push(reader.uint(most));
+  return numbers;
+}
+
+/**
+ * The records of a run. They share the block. It is copied if it would pin many other bytes.
+ * @param ages of the first records
+ */
+function decodeBlock(
+  reader: Reader,
+  firstSeq: number,
+  sizes: readonly number[],
+  ages: readonly number[],
+  isFrame: boolean,
+): ChannelRecord[] | undefined {
+  if (firstSeq === 0 || reader.remaining > maxRunBytes) return undefined;
+  let seq = firstSeq;
+  const view = new Uint8Array(reader.bytes.buffer, reader.bytes.byteOffset + reader.offset, reader.remaining);
+  const block = isFrame && view.length >= Math.min(maxRunBytes, view.buffer.byteLength) / 4 ? view : view.slice();
+  reader.offset = reader.end;
+  let at = 0;
+  const records = sizes.map((size, i): ChannelRecord => {
+    const isEnd = (size & 1) === 1;
+    const bytes = sizes.length === 1 ? block : block.subarray(at, at + (size >> 1));
+    at += size >> 1;
+    const record = { seq: isEnd ? seq++ : seq, isEnd, bytes };
+    return i < ages.length ? { ...record, ageMs: ages[i]! } : record;
+  });
+  return at === block.length ? records : undefined;
+}
+
+function decodePosition(reader: Reader): Position | undefined {
+  const fields = reader.array();
+  if (fields !== 6 && fields !== 7) return undefined;
+  const position = {
+    sender: reader.text(),
+    generation: reader.uint(maxGeneration),
+    first: reader.uint(maxIndex),
+    last: reader.uint(maxIndex),
+    seq: reader.uint(maxIndex),
+    next: reader.uint(maxIndex),
+    ...(fields === 7 ? { droppedMs: reader.uint(maxIndex) } : {}),
+  };
+  const { sender, first, last, next } = position;
+  return sender !== "" && first >= 1 && first <= last + 1 && (next === 0 || next > last + 1) ? position : undefined;
+}
+
+function decodeRecord(reader: Reader): ChannelRecord | undefined {
+  const fields = reader.array();
+  if (fields !== 3 && fields !== 4) return undefined;
+  const seq = reader.uint(maxIndex);
+  const isEnd = reader.bool();
+  const bytes = reader.blobCopy();
+  const age = fields === 4 ? { ageMs: reader.uint(maxIndex) } : {};
+  return seq > 0 && bytes ? { seq, isEnd, bytes, ...age } : undefined;
+}
+
+/**
+ * Highest generation that a message may have now. The limit rises, so that a sender can supersede a forged generation at the limit.
+ * @param wallMs ms since 1970
+ */
+export function generationLimit(wallMs: number): number {
+  return maxGeneration / 2 + wallMs;
+}
+
+export function highestGenerationIn(message: ChannelMessage): number {
+  if (message.type === "data" || message.type === "ack") return message.generation;
+  if (message.type === "holdings") return Math.max(0, ...message.logs.map(({ position }) => position.generation));
+  return message.type === "positions" ? message.positions.reduce((most, one) => Math.max(most, one.generation), 0) : 0;
+}
+
+/**
+ * A process that must raise its generation adds a multiple of this prime, so that subscribers recognise the messages that they have
+ * received under the lower one. Generations are times in ms: those of two processes are congruent by a chance of 1 in 16 million.
+ */
+const generationStep = 16_777_213;
+
+export function isSameProcess(a: number, b: number): boolean {
+  return a === b || (a - b) % generationStep === 0;
+}
+
+/** The generation that a process takes in order to supersede another one. */
+export function generationAbove(other: number, own: number): number {
+  const raised = own + Math.ceil((other - own) / generationStep) * generationStep;
+  // Near the limit, or at this node's generation, the other generation is forged.
+  return raised > other && raised < maxGeneration / 2 ? raised : other + 1;
+}

@@ -1,0 +1,158 @@
+/**
+ * The transport of channels, chosen for each peer: frames of a connection, or paced packets. Published messages open
+ * connections. Other messages use a connection that is open.
+ */
+import { Fifo } from "@hearsay/core";
+import { type Connections, smallFrameBytes } from "@hearsay/mesh/connections/contract";
+import { encodeListMessage, type List, type Listed } from "./list-messages.ts";
+import { type ChannelMessage, type Data, datedRevision, encodeChannelMessage, encodeRun, split } from "./messages.ts";
+
+/** Largest frame that is built: bytes. Frames of up to `smallFrameBytes` keep their order. */
+export const frameBytes = smallFrameBytes - 2048;
+/** A connection takes no further run of records while this many bytes wait. */
+const busyBytes = 1024 * 1024;
+/** Packets sent in one interval, and its length: ms. More at once would overflow the receivers' socket buffers. */
+const burstPackets = 128;
+const burstMs = 5;
+/** Packets that wait to be sent. Beyond it, new ones are dropped: a comparison sends them again. */
+const maxWaiting = 65_536;
+
+type Message = ChannelMessage | List | Listed;
+
+interface Source {
+  resume(name: string, now: number): void;
+}
+
+interface TransportPeers {
+  readonly connections?: () => Connections;
+  revisionOf?(name: string): number | undefined;
+}
+
+export class Transport {
+  /** Largest message in a packet: bytes. */
+  readonly packetBytes: number;
+  readonly #connections: (() => Connections) | undefined;
+  readonly #peers: TransportPeers;
+  readonly #generation: number;
+  readonly #stats: { unsent: number };
+  readonly #packets = new Fifo<{ readonly to: string; readonly message: Message }>();
+  /** By member: the channels whose runs wait for its connection. */
+  readonly #deferred = new Map<string, Set<Source>>();
+  #burstAt = Number.NEGATIVE_INFINITY;
+  #burstLeft = burstPackets;
+
+  /** @param generation of this process */
+  constructor(packetBytes: number, peers: TransportPeers, generation: number, stats: { unsent: number }) {
+    this.packetBytes = packetBytes;
+    this.#connections = peers.connections;
+    this.#peers = peers;
+    this.#generation = generation;
+    this.#stats = stats;
+  }
+
+  get hasConnections(): boolean {
+    return this.#connections !== undefined;
+  }
+
+  /** Number of packets that wait. */
+  get waiting(): number {
+    return this.#packets.length;
+  }
+
+  get nextDeadline(): number {
+    return this.#packets.length > 0 ? this.#burstAt + burstMs : Number.POSITIVE_INFINITY;
+  }
+
+  reaches(name: string): boolean {
+    return this.#connections?.().reaches(name) === true;
+  }
+
+  isOpen(name: string): boolean {
+    return this.#connections?.().isOpen(name) === true;
+  }
+
+  /** Whether a connection takes no further run now. If so, the source is resumed later. */
+  defers(name: string, source: Source): boolean {
+    if (!this.#isBusy(name)) return false;
+    this.#deferred.set(name, (this.#deferred.get(name) ?? new Set()).add(source));
+    return true;
+  }
+
+  /** Lets the deferred sources send in turn, as far as their connections take runs again. */
+  resume(now: number): void {
+    for (const [name, sources] of this.#deferred) {
+      for (const source of sources) {
+        if (this.#isBusy(name)) break;
+        sources.delete(source);
+        source.resume(name, now);
+      }
+      if (sources.size === 0) this.#deferred.delete(name);
+    }
+  }
+
+  #isBusy(name: string): boolean {
+    return (this.#connections?.().queuedBytes(name) ?? 0) >= busyBytes;
+  }
+
+  /** @param connects whether the message is worth opening a connection */
+  send(to: string, message: Message, connects = false): void {
+    if (connects || this.isOpen(to)) {
+      const frame = message.type === "data" ? encodeRun(message, this.#datedBy(to)) : [encode(message)];
+      if (this.#connections!().send(to, frame)) return;
+    }
+    this.#queue(to, message);
+  }
+
+  /** Sends records in one frame to each member that a connection reaches, and in packets to the others. */
+  sendRun(targets: readonly string[], run: Data): void {
+    let dated: Uint8Array[] | undefined;
+    let undated: Uint8Array[] | undefined;
+    let packets: Data[] | undefined;
+    for (const to of targets) {
+      if (this.reaches(to)) {
+        const datedBy = this.#datedBy(to);
+        const frame = datedBy === undefined ? (undated ??= encodeRun(run)) : (dated ??= encodeRun(run, datedBy));
+        if (this.#connections!().send(to, frame)) continue;
+      }
+      packets ??= split(run, this.packetBytes);
+      for (const packet of packets) this.#queue(to, packet);
+    }
+  }
+
+  /** If a run will wait for a new connection, sends its first records in a packet as well, so that the receiver can begin its own work. */
+  sendAhead(to: string, run: Data): void {
+    if (this.isOpen(to) || !this.reaches(to)) return;
+    this.#queue(to, { ...split(run, this.packetBytes)[0]!, reply: false });
+  }
+
+  #datedBy(to: string): number | undefined {
+    return (this.#peers.revisionOf?.(to) ?? 0) >= datedRevision ? this.#generation : undefined;
+  }
+
+  /** The next packet, or undefined if there is none, or if enough were sent for now. */
+  pollPacket(now: number): { readonly to: string; readonly bytes: Uint8Array } | undefined {
+    if (this.#packets.length === 0) return undefined;
+    if (now >= this.#burstAt + burstMs) {
+      this.#burstAt = now;
+      this.#burstLeft = burstPackets;
+    }
+    if (this.#burstLeft === 0) return undefined;
+    const { to, message } = this.#packets.shift()!;
+    this.#burstLeft--;
+    const bytes = encode(message);
+    // A list that was made for a connection is sent again.
+    const isTooLong = bytes.length > this.packetBytes && (message.type === "list" || message.type === "listed");
+    return isTooLong ? this.pollPacket(now) : { to, bytes };
+  }
+
+  #queue(to: string, message: Message): void {
+    if (this.#packets.length >= maxWaiting) this.#stats.unsent++;
+    else this.#packets.push({ to, message });
+  }
+}
+
+function encode(message: Message): Uint8Array {
+  return message.type === "list" || message.type === "listed"
+    ? encodeListMessage(message)
+    : encodeChannelMessage(message);
+}

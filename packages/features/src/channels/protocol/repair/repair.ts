@@ -1,0 +1,171 @@
+/**
+ * The repair of a channel finds lost records and has them retransmitted. While streams run without loss, it sends only notices, and asks
+ * for missing confirmations. Evidence of a loss starts anti-entropy rounds with random subscribers, which back off while nothing is
+ * missing.
+ */
+import { exchangesPerZone, ZonedPeers } from "@hearsay/core";
+import { isWithin, type Reports } from "../common/reports.ts";
+import type { Retransmitter } from "../common/retransmitter.ts";
+import type { SenderLog } from "../common/sender-log.ts";
+import type { Senders } from "../common/senders.ts";
+import { isDirect } from "../common/subscribers.ts";
+import { type ChannelContext, isElsewhere, type RepairTriggers } from "../common/types.ts";
+import type { Position, Positions } from "../peers/messages.ts";
+import type { Subscription } from "../stream/subscription.ts";
+import { type ConfirmationParts, Confirmations, firstIntervalMs, lastIntervalMs } from "./confirmations.ts";
+import { Notices } from "./notices.ts";
+
+/** Rounds stop after this time without evidence: ms. It is longer than a suspicion, after which members return. */
+const quietMs = 90_000;
+
+interface RepairParts extends ConfirmationParts {
+  readonly senders: Senders;
+  readonly subscription: Subscription;
+  readonly reports: Reports;
+  readonly retransmitter: Retransmitter;
+}
+
+export class Repair implements RepairTriggers {
+  readonly #context: ChannelContext;
+  readonly #parts: RepairParts;
+  readonly #confirmations: Confirmations;
+  readonly #notices: Notices;
+  #roundAt = Number.POSITIVE_INFINITY;
+  #intervalMs = firstIntervalMs;
+  #evidenceAt = Number.NEGATIVE_INFINITY;
+
+  constructor(context: ChannelContext, parts: RepairParts) {
+    this.#context = context;
+    this.#parts = parts;
+    this.#confirmations = new Confirmations(context, parts);
+    this.#notices = new Notices(context, parts.subscribers, parts.reports);
+  }
+
+  get nextDeadline(): number {
+    return Math.min(this.#roundAt, this.#confirmations.nextDeadline, this.#notices.nextDeadline);
+  }
+
+  onEvidence(now: number): void {
+    this.#evidenceAt = now;
+    this.#intervalMs = firstIntervalMs;
+    if (this.#roundAt <= now + firstIntervalMs) return;
+    this.#roundAt = Math.min(this.#roundAt, now + this.#context.rng.jitter(firstIntervalMs, 0.3));
+  }
+
+  onSent(now: number): void {
+    const { senders, subscribers, subscription } = this.#parts;
+    this.#confirmations.onSent(now);
+    if (subscription.isActive && !isDirect(subscribers.living)) this.#notices.onGrowth(senders.own, now);
+  }
+
+  onStreamed(log: SenderLog, now: number): void {
+    log.streamedAt = now;
+    this.#notices.onGrowth(log, now);
+  }
+
+  onRepaired(log: SenderLog, now: number): void {
+    this.onEvidence(now);
+    if (this.#context.transport.hasConnections) this.#notices.onGrowth(log, now);
+  }
+
+  onBehind(from: string, log: SenderLog, last: number, now: number): void {
+    if (this.#context.transport.hasConnections) this.#notices.expect(from, log, last, now);
+    else this.onEvidence(now);
+  }
+
+  handleTimeout(now: number): void {
+    this.#parts.publisher.flush(now);
+    this.#parts.retransmitter.limitMemory(now);
+    if (now >= this.#confirmations.nextDeadline) this.#confirmations.handleTimeout(now);
+    if (this.#notices.handleTimeout(now)) this.onEvidence(now);
+    if (now >= this.#roundAt) this.#round(now);
+  }
+
+  #round(now: number): void {
+    const { senders, subscribers, subscription, reports, zones, publisher } = this.#parts;
+    const { rng, zone } = this.#context;
+    const { living } = subscribers;
+    const isActive = living.length > 0 && now - this.#evidenceAt < quietMs;
+    this.#roundAt = isActive ? now + rng.jitter(this.#intervalMs, 0.2) : Number.POSITIVE_INFINITY;
+    this.#intervalMs = Math.min(lastIntervalMs, this.#intervalMs * 2);
+    if (!isActive) return;
+    const zoned = new ZonedPeers<string>(zone, (name) => name);
+    zoned.set(living);
+    const to = this.#pick(zoned.candidates(1, exchangesPerZone, rng));
+    if (!subscription.isActive) {
+      if (!isDirect(living) && senders.own.last > 0) publisher.poll([to]);
+    } else if (subscription.starts.isReady) {
+      reports.sendDigest(to);
+      // Only bridges certainly have the messages of other zones.
+      const { bridges } = zones;
+      if (bridges.length > 0 && !zones.isBridge && !bridges.includes(to)) reports.sendDigest(this.#pick(bridges));
+    }
+  }
+
+  /** A member has sent the checksum of its positions. */
+  onDigest(from: string, checksum: number, now: number): void {
+    const { senders, subscription, publisher, reports } = this.#parts;
+    if (!subscription.isActive || checksum === senders.checksum) return;
+    publisher.flush(now);
+    reports.sendAll(from);
+  }
+
+  /** Asks a member at once for the records that it holds and this node lacks. */
+  pull(from: string, positions: readonly Position[], now: number): void {
+    const lacking = positions.flatMap((position) => {
+      const log = this.#parts.subscription.learn(from, position, now);
+      return log && log.last < position.last ? [log] : [];
+    });
+    this.#parts.reports.sendLogs(from, lacking, { reply: false });
+  }
+
+  /** Sends a member the records that its report lacks, and asks it for those that this node lacks. */
+  onPositions(from: string, { subscribed, reply, more: isNotice, range, positions }: Positions, now: number): void {
+    const { senders, subscription, reports, zones, retransmitter, publisher } = this.#parts;
+    if (isNotice) {
+      for (const position of positions) subscription.learn(from, position, now);
+      return;
+    }
+    const isFar = isElsewhere(from, this.#context);
+    const lacking: SenderLog[] = [];
+    for (const position of positions) {
+      const { sender, last } = position;
+      if (sender === this.#context.name) publisher.onPosition(from, position, subscribed, now);
+      if (isFar) zones.onPosition(from, position, now);
+      const log = subscription.learn(from, position, now);
+      if (!log) continue;
+      if (log.last > last) {
+        if (subscribed && log === senders.own) publisher.resend(from, position, range !== undefined, now);
+        else if (subscribed) retransmitter.send(from, log, last + 1, position.next, now);
+      } else if (log.last < last) lacking.push(log);
+    }
+    if (range && subscribed) this.#offerUnlisted(from, range, positions, now);
+    if (lacking.length > 0) reports.sendLogs(from, lacking, { reply: false });
+    else if (reply) {
+      publisher.flush(now);
+      const held = positions.flatMap(({ sender, generation }) => senders.find(sender, generation) ?? []);
+      if (held.length > 0) reports.sendLogs(from, held, { reply: false });
+      else reports.send(from, [], { reply: false });
+    }
+  }
+
+  /**
+   * A member's complete report lacks logs. Their records may be older than its subscription, so it gets their positions. Over several
+   * zones it gets the records, whose ages decide.
+   */
+  #offerUnlisted(to: string, range: NonNullable<Positions["range"]>, listed: readonly Position[], now: number): void {
+    const { senders, reports, retransmitter } = this.#parts;
+    const seen = new Set(listed.map(({ sender, generation }) => `${sender} ${generation}`));
+    const unlisted = senders
+      .logs()
+      .filter(
+        ({ sender, generation }) => sender !== to && isWithin(sender, range) && !seen.has(`${sender} ${generation}`),
+      );
+    if (this.#context.others) for (const log of unlisted) retransmitter.send(to, log, 1, 0, now);
+    else reports.sendLogs(to, unlisted, { reply: false });
+  }
+
+  #pick(targets: readonly string[]): string {
+    return targets[this.#context.rng.below(targets.length)]!;
+  }
+}

@@ -1,0 +1,206 @@
+/**
+ * The sending end of a stream: sends the messages that this node publishes in a channel to its subscribers. A subscriber with a connection gets them as runs of
+ * records, as fast as the connection takes them, and confirms each run.
+ */
+
+import type { DataPackets } from "../common/packets.ts";
+import type { Reports } from "../common/reports.ts";
+import { type Retransmitter, resendMs } from "../common/retransmitter.ts";
+import type { SenderLog } from "../common/sender-log.ts";
+import type { Senders } from "../common/senders.ts";
+import { isDirect, type Subscribers } from "../common/subscribers.ts";
+import type { ChannelContext, RepairTriggers } from "../common/types.ts";
+import type { Zones } from "../common/zones.ts";
+import { generationAbove, type Position } from "../peers/messages.ts";
+import { frameBytes } from "../peers/transport.ts";
+import type { SendWindow } from "./send-window.ts";
+
+/** A large group is asked for its positions this many times in each window, so that the window need not wait for the answers. */
+const pollsPerWindow = 4;
+/** Longest time since the last answers at which runs count as a rapid sequence: ms. */
+const rapidMs = 10;
+
+interface PublisherParts {
+  readonly senders: Senders;
+  readonly subscribers: Subscribers;
+  readonly sendWindow: SendWindow;
+  readonly packets: DataPackets;
+  readonly retransmitter: Retransmitter;
+  readonly reports: Reports;
+  readonly zones: Zones;
+  repair(): RepairTriggers;
+}
+
+export class Publisher {
+  readonly #context: ChannelContext;
+  readonly #parts: PublisherParts;
+  /** Index of the last record when a large group was last asked. */
+  #polled = 0;
+
+  constructor(context: ChannelContext, parts: PublisherParts) {
+    this.#context = context;
+    this.#parts = parts;
+  }
+
+  get #own(): SenderLog {
+    return this.#parts.senders.own;
+  }
+
+  /**
+   * Sends the messages that are still collected. Comes before each report of this node's position: subscribers wait for all
+   * messages that they know of, even if this process ends before it has sent them.
+   */
+  flush(now: number): void {
+    const { sendWindow, subscribers, packets, retransmitter, zones, repair } = this.#parts;
+    const { transport } = this.#context;
+    const own = this.#own;
+    const { unsentFrom } = sendWindow;
+    if (unsentFrom > own.last) return;
+    sendWindow.onSent();
+    const { living } = subscribers;
+    const isSmall = isDirect(living);
+    const streamed = isSmall ? living.filter((name) => transport.reaches(name)) : [];
+    this.#stream(streamed, now);
+    if (streamed.length === living.length && !this.#context.others) {
+      if (living.length > 0) repair().onSent(now);
+      return;
+    }
+    const others = isSmall ? living.filter((name) => !streamed.includes(name)) : living;
+    const runs = transport.hasConnections
+      ? []
+      : packets.write(own, unsentFrom, own.last, Number.POSITIVE_INFINITY, now);
+    for (let from = Math.max(unsentFrom, own.first); transport.hasConnections && from <= own.last; ) {
+      runs.push(packets.run(own, from, own.last, frameBytes, now)!);
+      from += runs.at(-1)!.records.length;
+    }
+    subscribers.send(runs, others);
+    for (const name of others) {
+      retransmitter.noteSent(name, own, own.last, now);
+      sendWindow.receiver(name).sent = own.last;
+    }
+    for (const [i, packet] of runs.entries()) zones.send({ ...packet, reply: i === runs.length - 1 }, now);
+    repair().onSent(now);
+    // Packets can be lost without a sign.
+    if (isSmall || !transport.hasConnections) repair().onEvidence(now);
+    if (isSmall || this.#shareAfter(this.#polled) * pollsPerWindow < 1) return;
+    this.#polled = own.last;
+    this.poll(living);
+  }
+
+  /** Asks subscribers which of this node's messages they hold. */
+  poll(names: readonly string[]): void {
+    for (const name of names) this.#parts.reports.send(name, [this.#own.position], { reply: true });
+  }
+
+  /** A new subscriber needs the records after this index. */
+  begin(name: string, index: number, now: number): void {
+    const { sendWindow, retransmitter, repair } = this.#parts;
+    if (this.#own.last === 0) return;
+    sendWindow.receiver(name).sent = index;
+    if (this.#streams(name) && this.#context.transport.reaches(name)) this.#stream([name], now);
+    else retransmitter.send(name, this.#own, index + 1, 0, now);
+    // It may continue at an earlier position.
+    this.poll([name]);
+    repair().onSent(now);
+  }
+
+  /** Handles a member's report of this node's messages that it holds. */
+  onPosition(from: string, position: Position, subscribed: boolean, now: number): void {
+    const { senders, sendWindow, repair } = this.#parts;
+    const { own } = senders;
+    const { generation, last } = position;
+    if (generation > own.generation || (generation === own.generation && last > own.last)) {
+      // An earlier process had a later clock, or records were forged. Subscribers would take this process's messages for old ones.
+      senders.obtain(this.#context.name).renumber(generationAbove(generation, own.generation));
+      sendWindow.forgetAll();
+      repair().onSent(now);
+      repair().onEvidence(now);
+    } else if (subscribed) this.#onHeld(from, position);
+  }
+
+  /** Returns false if the position is in the messages of another process. */
+  #onHeld(from: string, { generation, last }: Pick<Position, "generation" | "last">): boolean {
+    if (generation !== this.#own.generation) return false;
+    const { subscribers, sendWindow } = this.#parts;
+    if (subscribers.has(from)) sendWindow.onHeld(from, last);
+    if (!this.#context.others) sendWindow.confirm(last);
+    return true;
+  }
+
+  /** A subscriber has confirmed a run. */
+  onAck(name: string, ack: Pick<Position, "generation" | "last">, now: number): void {
+    if (!this.#parts.subscribers.has(name) || !this.#onHeld(name, ack)) return;
+    const receiver = this.#parts.sendWindow.receiver(name);
+    receiver.ackedAt = now;
+    if (receiver.sent + 1 >= this.#parts.sendWindow.unsentFrom) return;
+    if (this.#streams(name)) this.#stream([name], now);
+    else this.#parts.retransmitter.send(name, this.#own, receiver.held + 1, 0, now);
+  }
+
+  /**
+   * A subscriber reports that it lacks records.
+   * @param isEarly the report may have crossed records on their way
+   */
+  resend(name: string, { last, next }: Position, isEarly: boolean, now: number): void {
+    const { sendWindow, retransmitter } = this.#parts;
+    const own = this.#own;
+    if (!this.#streams(name) || !this.#context.transport.isOpen(name)) {
+      retransmitter.send(name, own, last + 1, next, now);
+      return;
+    }
+    const receiver = sendWindow.receiver(name);
+    if (now - receiver.resentAt >= resendMs && !(isEarly && now - receiver.ackedAt < resendMs)) {
+      receiver.resentAt = now;
+      receiver.sent = last;
+    }
+    this.#stream([name], now);
+  }
+
+  /** The connection to a subscriber takes runs again. */
+  resume(name: string, now: number): void {
+    if (this.#streams(name) && this.#context.transport.reaches(name)) this.#stream([name], now);
+  }
+
+  /** In a rapid sequence of short runs, a subscriber confirms only some. The first one confirms each run. */
+  #mayBeQuiet(name: string, first: string, now: number): boolean {
+    const { sendWindow } = this.#parts;
+    const { held, ackedAt } = sendWindow.receiver(name);
+    const isRapid = now - Math.min(ackedAt, sendWindow.receiver(first).ackedAt) < rapidMs;
+    return isRapid && !sendWindow.needsAll && this.#shareAfter(held) * pollsPerWindow < 1;
+  }
+
+  /** The share of the window that the records after this index take. */
+  #shareAfter(index: number): number {
+    const { maxMessages, maxBytes } = this.#context.retention;
+    return Math.max(this.#own.messagesAfter(index) / maxMessages, this.#own.bytesAfter(index) / maxBytes);
+  }
+
+  #streams(name: string): boolean {
+    const { subscribers } = this.#parts;
+    return isDirect(subscribers.living) && subscribers.has(name);
+  }
+
+  /** Sends these subscribers the records that they have not been sent. Subscribers at the same index share a frame. */
+  #stream(names: readonly string[], now: number): void {
+    const { sendWindow, packets } = this.#parts;
+    const { transport } = this.#context;
+    const own = this.#own;
+    for (;;) {
+      let sent = own.last;
+      let targets: string[] = [];
+      for (const name of names) {
+        const at = sendWindow.receiver(name).sent;
+        if (at > sent || at === own.last || transport.defers(name, this)) continue;
+        if (at < sent) [sent, targets] = [at, []];
+        targets.push(name);
+      }
+      const run = targets.length > 0 ? packets.run(own, sent + 1, own.last, frameBytes, now) : undefined;
+      if (!run) return;
+      const quiet = targets.slice(1).filter((name) => this.#mayBeQuiet(name, targets[0]!, now));
+
+      transport.sendRun(quiet.length > 0 ? targets.filter((name) => !quiet.includes(name)) : targets, run);
+      if (quiet.length > 0) transport.sendRun(quiet, { ...run, reply: false });
+      for (const name of targets) sendWindow.receiver(name).sent = run.index + run.records.length - 1;
+    }
+  }
+}

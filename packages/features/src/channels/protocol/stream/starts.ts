@@ -1,0 +1,396 @@
+/**
+ * Decides where a subscription begins in the log of each process of each sender. In the order of their rank:
+ *
+ * 1. A saved position.
+ * 2. The position that the process names itself, in the directory or in a handshake.
+ * 3. The position that a witness names: a member that has received the process's messages since before the subscription, and knows when
+ *    they were published.
+ * 4. The earliest estimate of the other members. A later answer of a higher rank corrects it.
+ *
+ * A log takes no records until its start is decided.
+ */
+import type { Announcements } from "../common/announcements.ts";
+import type { Reports } from "../common/reports.ts";
+import { farHoldMs, type Sender } from "../common/sender.ts";
+import { type Certainty, type LogPlace, type SenderLog, unknownSeq } from "../common/sender-log.ts";
+import type { Senders } from "../common/senders.ts";
+import type { Subscribers } from "../common/subscribers.ts";
+import { type ChannelContext, isElsewhere, isOlder } from "../common/types.ts";
+import type { Zones } from "../common/zones.ts";
+import type { Answer } from "../peers/directory.ts";
+import { greetEveryMs, lateMs, lateWaitMs } from "../peers/handshakes.ts";
+import type { Start } from "../peers/list-messages.ts";
+import { datedRevision, type Holdings, type Position, type Positions } from "../peers/messages.ts";
+import { holdMs, Inquiries, type Inquiry } from "./inquiries.ts";
+
+/** Where ages decide, a subscription begins this much early, so that the delay of a question cannot cost a message: ms. */
+const earlyMs = 250;
+/** How long an estimated start waits for the answer of a sender that seems to live. If it has failed, others notice that earlier: ms. */
+const startMs = 10_000;
+/** By how much the times of publication can differ that members of several zones know of a message: ms. */
+const transitMs = 1000;
+
+const beginning: LogPlace = { index: 0, seq: 0 };
+
+/** The records of a sender's process that a member holds. */
+export type Offer = Omit<Position, "next">;
+
+interface StartParts {
+  readonly senders: Senders;
+  readonly subscribers: Subscribers;
+  readonly announcements: Announcements;
+  readonly reports: Reports;
+  readonly zones: Zones;
+  /** Messages of a sender that were held back may be due. */
+  deliver(sender: string, now: number): void;
+}
+
+export class Starts {
+  /** When the subscription began: ms. Undefined: there is none. */
+  since: number | undefined;
+  /** Over several zones, a bridge receives earlier than its program. Since when the program does: ms. */
+  listensSince = Number.NEGATIVE_INFINITY;
+  /** Whether the members had the time to name their starts. Earlier, no records are accepted. */
+  isReady = false;
+  readonly inquiries: Inquiries;
+  readonly #channel: string;
+  readonly #context: ChannelContext;
+  readonly #parts: StartParts;
+  /** The subscription must get every message that is published from this time on: ms. */
+  #owedFrom = Number.POSITIVE_INFINITY;
+  #readyAt = 0;
+  /** Whether the subscription began before it was opened, and has to find out what it has missed. */
+  #isContinued = false;
+  /** Senders whose messages have arrived before this node could accept them. */
+  #early: Set<string> | undefined;
+
+  constructor(channel: string, context: ChannelContext, parts: StartParts) {
+    this.#channel = channel;
+    this.#context = context;
+    this.#parts = parts;
+    this.inquiries = new Inquiries(context, {
+      subscribers: parts.subscribers,
+      handshakes: parts.announcements.handshakes,
+      query: (to, sender, inquiry, now) => this.#query(to, sender, inquiry, now),
+      onEnd: (sender, inquiry, now) => this.#onInquiryEnd(sender, inquiry, now),
+    });
+  }
+
+  begin(ageMs: number, now: number): void {
+    this.since = now - ageMs;
+    this.isReady = false;
+    this.#isContinued = ageMs > 0;
+    this.#owedFrom = ageMs > 0 ? this.since : Number.POSITIVE_INFINITY;
+  }
+
+  onReady(now: number): void {
+    this.isReady = true;
+    this.#readyAt = now;
+    this.#owedFrom = Math.min(this.#owedFrom, now);
+    this.requestEarly(now);
+  }
+
+  end(): void {
+    this.since = undefined;
+    this.#early = undefined;
+    this.inquiries.clear();
+  }
+
+  /** By how much the subscription is announced as older than it is to a member that has not answered before it was ready: ms. */
+  get marginMs(): number {
+    return this.#isContinued ? 0 : Math.max(0, (this.since ?? 0) + earlyMs - this.#owedFrom);
+  }
+
+  /** The age of the subscription for a hello: ms. */
+  ageMs(now: number): number {
+    return this.since === undefined ? 0 : now - this.since + this.marginMs;
+  }
+
+  /** Adds a sender. One that is not alive is forgotten in time, unless it returns. */
+  obtain(name: string, now: number): Sender {
+    const sender = this.#parts.senders.obtain(name);
+    if (!this.#context.isAlive(name)) sender.goneAt ??= now;
+    return sender;
+  }
+
+  // Answers of senders
+
+  /** A member has answered the announcement in the directory with a start. */
+  onStart(from: string, { generation, last, seq }: Start, answer: Answer, now: number): void {
+    if (this.since === undefined) return;
+    const sender = this.#find(from, now) ?? this.obtain(from, now);
+    this.#onOwnStart(sender, { ...answer, generation }, { index: last, seq }, "exact", now);
+    this.requestEarly(now);
+    this.#parts.deliver(from, now);
+  }
+
+  /** A known sender, or a member that had published nothing when it answered the announcement. */
+  #find(name: string, now: number): Sender | undefined {
+    const known = this.#parts.senders.get(name);
+    const answer = known?.named ? undefined : this.#parts.announcements.answerOf(name);
+    if (!answer) return known;
+    const sender = known ?? this.#parts.senders.obtain(name);
+    this.#onOwnStart(sender, answer, beginning, "exact", now);
+    return sender;
+  }
+
+  #onOwnStart(sender: Sender, answer: Answer, start: LogPlace, certainty: Certainty, now: number): void {
+    const { generation, knownAt, isFirst } = answer;
+    const isNew = sender.logs.length === 0;
+    const isFirstAnswer = sender.named === undefined;
+    const named = sender.named?.log;
+    // After a pause, a member answers several copies of the announcement, and the last one tells it the true age.
+    const isCorrected = named?.generation === generation && start.index < named.start.index;
+    if (isCorrected && now < sender.named!.at + lateWaitMs) named.certainty = "estimated";
+    sender.log(generation, now);
+    const log = sender.propose(generation, start, certainty, now);
+    sender.named = { log: log ?? named, at: sender.named?.at ?? now };
+    if (certainty === "exact" && (start.index > 0 || knownAt <= this.#owedFrom)) sender.excludeBefore(generation, now);
+    else if (isFirst && (!this.#isContinued || this.#parts.zones.isBridge)) sender.onAsked(generation, now);
+    // This node has not heard the sender for a while. Subscribers that it has not heard either may return in a moment.
+    else if (isFirstAnswer) sender.holdUntil(knownAt + holdMs);
+    sender.includeAfter(generation);
+    if (isNew) this.#continue(sender);
+    else if (log && !log.isComplete) this.#request(sender.name, log);
+  }
+
+  /** Asks the senders for the messages that had arrived too early. */
+  requestEarly(now: number): void {
+    for (const name of (this.isReady && this.#early) || []) {
+      const log = this.#find(name, now)?.latest;
+      if (!log || log.certainty === "open") continue;
+      this.#early!.delete(name);
+      this.#parts.reports.send(name, [log.position], { reply: true });
+    }
+  }
+
+  /** Handles the answer to a hello. Returns false if it was early or late, and the member is greeted again. */
+  onHandshake(from: string, { positions, helloAgeMs, more }: Positions, now: number): boolean {
+    const { announcements, senders } = this.#parts;
+    const { handshakes } = announcements;
+    // The member may have taken the start of this node's previous subscription, or of its previous process.
+    if (this.since !== undefined && announcements.lacksList(from)) {
+      handshakes.add(from, now + greetEveryMs);
+      return false;
+    }
+    const isLate = this.since !== undefined && this.#isLate(from, helloAgeMs, now);
+    for (const position of this.since === undefined ? [] : positions) {
+      const { sender, generation, last, seq, droppedMs = 0 } = position;
+      if (sender === this.#context.name || (senders.isFull && !senders.get(sender))) continue;
+      if (sender !== from) this.#onThirdStart(from, position, now);
+      else if (!this.#context.isListed(from)) {
+        const answer = { generation, knownAt: now, isFirst: true };
+        this.#onOwnStart(this.obtain(from, now), answer, { index: last, seq }, isLate ? "estimated" : "exact", now);
+      }
+      // Over several zones, other members learn from this when the messages before the start were published.
+      const log = senders.find(sender, generation);
+      if (droppedMs > 0 && log?.droppedAt === Number.NEGATIVE_INFINITY) log.droppedAt = now - droppedMs;
+    }
+    if (isLate) {
+      // Not at once: if the network is overloaded, all answers are late.
+      handshakes.add(from, now + lateMs);
+      return false;
+    }
+    if (!more) handshakes.onAnswer(from);
+    if (!handshakes.has(from)) this.inquiries.onHandshake(from, now);
+    return true;
+  }
+
+  /** Whether the answer to a hello took so long that the start that it names may be wrong. */
+  #isLate(from: string, helloAgeMs: number | undefined, now: number): boolean {
+    if (helloAgeMs === undefined || this.#context.isListed(from)) return false;
+    const sender = this.#parts.senders.obtain(from);
+    // A bridge asks for all kept messages, so that an exact start does not matter to it.
+    const { isBridge } = this.#parts.zones;
+    if (now - helloAgeMs < Math.max(this.#owedFrom, this.since! + lateMs) || isBridge) {
+      sender.lateAt = undefined;
+      return false;
+    }
+    sender.lateAt ??= now;
+    if (now >= sender.lateAt + lateWaitMs) return false;
+    sender.waitsUntil = sender.lateAt + lateWaitMs;
+    return true;
+  }
+
+  // Answers of other members
+
+  /** The answer to a hello names the start for another sender. It does not say whether the member is a witness. */
+  #onThirdStart(from: string, { sender: name, generation, last, seq }: Position, now: number): void {
+    const start = { index: last, seq };
+    const known = this.#find(name, now);
+    if (isElsewhere(name, this.#context)) {
+      if (known) return;
+      // Only bridges answer for the senders of other zones.
+      const sender = this.obtain(name, now);
+      sender.startAt(generation, start, now);
+      sender.since = this.listensSince;
+      this.#continue(sender);
+      return;
+    }
+    const sender = known ?? this.obtain(name, now);
+    const isNew = !sender.find(generation);
+    const log = this.#logOf(sender, generation, from, now);
+    if (!log || log.certainty === "exact") return;
+    if (now <= this.#owedFrom) sender.propose(generation, start, "open", now);
+    else if (isNew || last > log.last || this.inquiries.get(name))
+      this.#estimate(
+        this.inquiries.get(name) ?? this.inquiries.askForStart(name, 0, from, now),
+        from,
+        generation,
+        start,
+      );
+  }
+
+  /** The log of a process that a member mentions. Only the sender is believed that a process follows the last one that it has shown. */
+  #logOf(sender: Sender, generation: number, from: string, now: number, past?: LogPlace): SenderLog | undefined {
+    const shown = this.#context.directory?.generationOf(sender.name) || Number.POSITIVE_INFINITY;
+    return sender.log(generation, now, past, from !== sender.name && generation > shown);
+  }
+
+  #query(to: string, sender: string, inquiry: Inquiry, now: number): void {
+    const ageMs = Math.round(now - Math.min(this.since!, this.#owedFrom - (inquiry.isSlow ? lateMs : earlyMs)));
+    inquiry.firstAgeMs = Math.min(inquiry.firstAgeMs, ageMs);
+    this.#context.send(to, { type: "query", channel: this.#channel, sender, ageMs });
+  }
+
+  /** Takes the starts in the answer to a query. Returns false if the query is repeated: the answer is to an earlier inquiry, or too late to be exact. */
+  onHoldings(from: string, { sender: name, ageMs, logs }: Holdings, now: number): boolean {
+    const inquiry = this.inquiries.get(name);
+    const sender = this.#find(name, now);
+    if (!inquiry || !sender || ageMs < inquiry.firstAgeMs) return false;
+    const isTimely = now - ageMs <= this.#owedFrom;
+    inquiry.isSlow ||= !isTimely;
+    for (const { position, start, known, isWitness } of logs) {
+      const { generation, last } = position;
+      const log = this.#logOf(sender, generation, from, now);
+      if (log && log.certainty !== "open" && known.index > log.known.index) log.known = known;
+      if (!log || log.certainty === "exact") continue;
+      if (!isWitness || !isTimely) this.#estimate(inquiry, from, generation, start);
+      // The process may have published further messages before the subscription, which the witness lacks.
+      else if (start.index === last && log.certainty === "open") sender.propose(generation, start, "open", now);
+      else {
+        const isBounded = log.certainty === "open" && log.last > start.index;
+        const { start: chosen } = isBounded ? log : { start };
+        sender.propose(generation, chosen, "exact", now);
+        this.#excludeOld(sender);
+        if (start.index > 0) sender.excludeBefore(generation, now);
+        if (chosen.index < last) sender.includeAfter(generation);
+      }
+    }
+    return isTimely || sender.logs.every(({ certainty }) => certainty === "exact");
+  }
+
+  #estimate({ estimates }: Inquiry, from: string, generation: number, start: LogPlace): void {
+    const earliest = estimates.get(generation)?.index ?? Number.POSITIVE_INFINITY;
+    if (start.index < earliest) estimates.set(generation, { ...start, from });
+  }
+
+  #onInquiryEnd(name: string, inquiry: Inquiry, now: number): void {
+    const sender = this.#find(name, now);
+    if (!sender) return;
+    const isUndecided = sender.logs.every(({ certainty }) => certainty === "open");
+    for (const log of [...sender.logs]) if (log.certainty !== "exact") this.#applyEstimate(sender, log, inquiry, now);
+    sender.onAsked(inquiry.generation, sender.isFar ? now + farHoldMs : inquiry.holdUntil);
+    if (isUndecided && sender.logs.some(({ certainty }) => certainty !== "open")) this.#continue(sender);
+    this.#parts.deliver(name, now);
+  }
+
+  #applyEstimate(sender: Sender, old: SenderLog, { estimates, holder }: Inquiry, now: number): void {
+    const estimate = estimates.get(old.generation);
+    // The answer to a hello names one process. The member's messages of earlier processes are older than the subscription.
+    const isPassed = old.certainty === "open" && [...estimates.keys()].some((later) => later > old.generation);
+    if (!estimate && !isPassed) return;
+    const named = estimate ?? old.known;
+    const isBounded = old.certainty === "open" && old.last > 0 && old.last >= named.index;
+    if (isBounded && old.isComplete) return;
+    const start = isBounded ? old.start : { index: named.index, seq: named.seq };
+    const log = sender.propose(old.generation, start, isBounded ? "exact" : "estimated", now);
+    if (!log) return;
+    if (estimate && !isBounded && isOlder(estimate.from, this.#context)) log.doubtStart();
+    this.#excludeOld(sender);
+    if (!sender.named) sender.waitsUntil = now + startMs;
+    if (!log.isComplete) sender.includeAfter(log.generation);
+    const source = log.isComplete ? estimate?.from : (holder ?? estimate?.from);
+    if (source !== undefined) this.#request(source, log);
+  }
+
+  /** Another member's start can be too early: it may have dated messages by their arrival, or have had only the front part of one. */
+  #excludeOld(sender: Sender): void {
+    sender.since = Math.max(sender.since, this.since! - lateMs);
+  }
+
+  #request(from: string, log: SenderLog): void {
+    this.#parts.reports.send(from, [log.position], { reply: true });
+  }
+
+  /** Over several zones: the delivery of a sender continues where it was, or begins when the program of a bridge subscribed. */
+  #continue(sender: Sender): void {
+    if (this.#parts.senders.resume(sender) || this.listensSince <= this.since!) return;
+    sender.since = Math.max(sender.since, this.listensSince);
+  }
+
+  // Offers
+
+  /** The log for records that a member holds. If its start is open, members are asked. Undefined: this node keeps none, or not yet. */
+  logFor(from: string, offer: Offer, now: number): SenderLog | undefined {
+    const { sender: name, generation, first, last, seq } = offer;
+    const { senders, announcements, reports, zones } = this.#parts;
+    const known = this.isReady ? this.#find(name, now) : undefined;
+    if (
+      from === name &&
+      !known?.named &&
+      (!known || this.#context.isListed(name)) &&
+      !isElsewhere(from, this.#context)
+    ) {
+      this.#early = (this.#early ?? new Set()).add(from);
+      if (this.isReady) announcements.ask(from, now);
+      if (!known) return undefined;
+    }
+    if (!this.isReady || (!known && senders.isFull)) return undefined;
+    const isFar = isElsewhere(name, this.#context) || isElsewhere(from, this.#context);
+    if (isFar && !known?.logs.some(({ certainty }) => certainty !== "open")) return this.#beginFar(from, offer, now);
+    const sender = known ?? this.obtain(name, now);
+    // The log of a past process counts as held, so that comparisons end. A bridge keeps its messages for other zones.
+    const past = zones.isBridge ? beginning : last > 0 ? { index: last, seq } : undefined;
+    const log = this.#logOf(sender, generation, from, now, past);
+    // The sender's clock was set back: it learns from this that it needs a higher generation.
+    if (from === name && sender.latest && sender.latest !== log)
+      reports.send(from, [sender.latest.position], { reply: false });
+    if (!log) return undefined;
+    if (last > log.known.index) log.known = { index: last, seq };
+    if (log.certainty === "exact") {
+      if (last > 0 && sender.needsInquiry(log.generation) && name !== this.#context.name) this.#askForEarlier(log, now);
+      return log;
+    }
+    const mayBeWitness =
+      first <= Math.min(last, log.start.index) && (this.#context.revisionOf(from) ?? 0) >= datedRevision;
+    const needsStart = log.certainty === "open" ? last > log.last : mayBeWitness;
+    if (needsStart) this.inquiries.askForStart(name, log.generation, from, now);
+    return log;
+  }
+
+  /** A sender has restarted. Other subscribers may hold the last messages of its earlier processes. */
+  #askForEarlier({ sender, generation }: SenderLog, now: number): void {
+    const knownAt = this.#context.directory?.knownAt(sender, generation) ?? now;
+    this.inquiries.askForEarlier(sender, generation, Math.max(knownAt, this.#readyAt), now);
+  }
+
+  /**
+   * Begins to hold the messages of a sender of another zone, or of one that only other zones remember. Only bridges certainly have
+   * all messages that are kept.
+   */
+  #beginFar(from: string, { sender, generation, first, droppedMs = 0 }: Offer, now: number): SenderLog | undefined {
+    const { senders, zones } = this.#parts;
+    if (first !== 1 && !zones.hasBridge(from) && !isElsewhere(from, this.#context)) return undefined;
+    const known = this.obtain(sender, now);
+    known.since = this.listensSince;
+    const log = known.startAt(generation, { index: first - 1, seq: first === 1 ? 0 : unknownSeq }, now);
+    if (droppedMs > 0) log.droppedAt = now - droppedMs;
+    const receivedUntil = Math.max(this.listensSince, senders.heardAt(sender) + transitMs);
+    log.lacksStart = this.listensSince > Number.NEGATIVE_INFINITY && log.droppedAt >= receivedUntil;
+    // Messages of an earlier process are missing.
+    if (log.lacksStart && first === 1) log.countBefore({ index: 0, seq: -1 });
+    senders.resume(known);
+    return log;
+  }
+}

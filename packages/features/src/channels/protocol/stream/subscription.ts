@@ -1,0 +1,294 @@
+/**
+ * The receiving end of the streams of a channel: stores the records of other members, forwards them, and delivers their messages in
+ * order. It receives for this node's program, or for other zones if this node is a bridge.
+ */
+import type { Announcements } from "../common/announcements.ts";
+import type { Reports } from "../common/reports.ts";
+import { type LogPlace, type SenderLog, unknownSeq } from "../common/sender-log.ts";
+import type { Senders } from "../common/senders.ts";
+import type { Subscribers } from "../common/subscribers.ts";
+import {
+  type ChannelContext,
+  type ChannelPosition,
+  isElsewhere,
+  isOlder,
+  type RepairTriggers,
+} from "../common/types.ts";
+import type { Zones } from "../common/zones.ts";
+import type { Data, Position } from "../peers/messages.ts";
+import type { SendWindow } from "./send-window.ts";
+import { type Offer, Starts } from "./starts.ts";
+
+/** Time after which records that no member seems to hold count as lost: ms. */
+export const gapMs = 3000;
+/** Senders that do not return are forgotten after this multiple of the time for which messages are kept. */
+const forgetAges = 4;
+
+interface SubscriptionParts {
+  readonly senders: Senders;
+  readonly subscribers: Subscribers;
+  readonly sendWindow: SendWindow;
+  readonly announcements: Announcements;
+  readonly reports: Reports;
+  readonly zones: Zones;
+  repair(): RepairTriggers;
+}
+
+export class Subscription {
+  readonly starts: Starts;
+  readonly #channel: string;
+  readonly #context: ChannelContext;
+  readonly #senders: Senders;
+  readonly #parts: SubscriptionParts;
+  /** Whether this node's program receives messages. */
+  #isListening = false;
+  #releaseAt = Number.POSITIVE_INFINITY;
+
+  constructor(channel: string, context: ChannelContext, parts: SubscriptionParts) {
+    this.#channel = channel;
+    this.#context = context;
+    this.#senders = parts.senders;
+    this.#parts = parts;
+    this.starts = new Starts(channel, context, { ...parts, deliver: (name, now) => this.deliver(name, now) });
+  }
+
+  /** Whether this node receives messages. */
+  get isActive(): boolean {
+    return this.starts.since !== undefined;
+  }
+
+  /** Whether this node's program receives them. */
+  get isListening(): boolean {
+    return this.#isListening;
+  }
+
+  get nextDeadline(): number {
+    return Math.min(this.#releaseAt, this.#inquiryAt);
+  }
+
+  /** Inquiries wait until the subscribers are known. */
+  get #inquiryAt(): number {
+    return this.starts.isReady ? this.starts.inquiries.nextDeadline : Number.POSITIVE_INFINITY;
+  }
+
+  handleTimeout(now: number): void {
+    if (now >= this.#inquiryAt) this.starts.inquiries.handleTimeout(now);
+    if (now >= this.#releaseAt) this.release(now);
+  }
+
+  /**
+   * The program begins to receive messages.
+   * @param start where an earlier subscription ended
+   * @param ageMs time since the earlier subscription began, for senders that are not in `start`
+   */
+  subscribe(start: ChannelPosition, ageMs: number, now: number): void {
+    const since = now - ageMs;
+    this.#isListening = true;
+    this.#senders.saved = start.size;
+    this.starts.listensSince = since;
+    if (!this.isActive) {
+      this.#begin(start, ageMs, now);
+      return;
+    }
+    this.#senders.forgetPlaces();
+    const { own } = this.#senders;
+    for (const sender of this.#senders) {
+      const saved = start.get(sender.name);
+      const isOver = sender.name === own.sender && saved?.generation !== own.generation;
+      const { generation, last: index, seq } = own.positionAt(since);
+      sender.seek(isOver ? { generation, index, seq } : saved, since, now);
+    }
+    for (const [name, { generation, ...position }] of start) {
+      if (!this.#senders.get(name)) this.starts.obtain(name, now).startAt(generation, position, now);
+    }
+    for (const { name } of this.#senders) this.deliver(name, now);
+  }
+
+  unsubscribe(): void {
+    this.#isListening = false;
+    this.starts.listensSince = Number.NEGATIVE_INFINITY;
+    if (!this.#parts.zones.isBridge) this.#end();
+  }
+
+  /** This node has become a bridge, or has ceased to be one. */
+  onBridgeChange(now: number): void {
+    if (!this.#parts.zones.isBridge) {
+      if (!this.#isListening) this.#end();
+    } else if (this.isActive) this.#beginEarlier(now);
+    else this.#begin(new Map(), this.#context.retention.maxAgeMs, now);
+  }
+
+  #begin(start: ChannelPosition, ageMs: number, now: number): void {
+    this.starts.begin(ageMs, now);
+    const { name } = this.#context;
+    const { own } = this.#senders;
+    const saved = start.get(name);
+    const { last, seq } = own.startAt(now - ageMs);
+    this.#senders.obtain(name).rewind(saved?.generation === own.generation ? saved : { index: last, seq });
+    for (const [sender, { generation, ...position }] of start) {
+      if (sender !== name) this.starts.obtain(sender, now).startAt(generation, position, now);
+    }
+    this.deliver(name, now);
+  }
+
+  /**
+   * This node subscribes, and becomes a bridge. It now needs the messages of its zone from before the subscription, too, because other
+   * zones may lack them. The program does not get them.
+   */
+  #beginEarlier(now: number): void {
+    for (const sender of this.#senders) {
+      if (sender.name !== this.#context.name && !sender.isFar) this.#senders.suspend(sender);
+    }
+    this.starts.begin(this.#context.retention.maxAgeMs, now);
+  }
+
+  #end(): void {
+    this.starts.end();
+    this.#senders.removeOthers();
+  }
+
+  /** Drops the messages that are too old, and the senders that are long gone. Returns whether there is more to drop later. */
+  evict(now: number): boolean {
+    const { retention, onForgotten } = this.#context;
+    let isKept = false;
+    for (const sender of this.#senders) {
+      this.deliver(sender.name, now);
+      // Other members received its messages later, and may still offer them.
+      if (sender.isEmpty && now - (sender.goneAt ?? now) > forgetAges * retention.maxAgeMs) {
+        // One of another zone may only have published nothing.
+        if (sender.isFar) this.#senders.suspend(sender);
+        else this.#senders.remove(sender.name);
+        if (this.#isListening) onForgotten(this.#channel, sender.name);
+      } else isKept ||= !sender.isEmpty || sender.goneAt !== undefined;
+    }
+    return isKept;
+  }
+
+  // Records
+
+  /** Stores, forwards, delivers and confirms the records of a packet or a frame. Returns whether one of them is new. */
+  onData(from: string, data: Data, now: number): boolean {
+    const { subscribers, reports, zones, repair } = this.#parts;
+    const { sender, generation, first, index, segment, records, droppedMs = 0 } = data;
+    const end = records.at(-1);
+    if (!end) return false;
+    const last = index + records.length - 1;
+    const offer = { sender, generation, first, last, seq: end.seq, droppedMs };
+    const log = this.#logFor(from, offer, now);
+    const datedAt = this.#datedAt(from, data, now);
+    const isTaken = log !== undefined && log.certainty !== "open";
+    let isNew = false;
+    if (isTaken) {
+      if (from === sender && first > log.last + 1) this.#onGap(from, log, offer, now);
+      for (let i = 0; i < records.length; i++) if (log.add(index + i, records[i]!, datedAt)) isNew = true;
+    }
+    // The segment relies on this node, also for records that a repair has brought earlier, or that this node cannot take yet.
+    if (segment && (isNew || last > (log?.forwarded ?? 0))) {
+      subscribers.forward(from, { ...data, datedAt }, segment);
+      if (log) log.forwarded = Math.max(log.forwarded, last);
+    }
+    if (!isTaken) return false;
+    if (isNew) {
+      this.deliver(sender, now);
+      if (isElsewhere(from, this.#context)) subscribers.send([data]);
+      else zones.send(data, now);
+      if (isElsewhere(sender, this.#context)) this.#senders.get(sender)!.goneAt &&= now;
+      if (isStreamed(from, data)) repair().onStreamed(log, now);
+      else repair().onRepaired(log, now);
+      if (log.last < last) repair().onBehind(from, log, last, now);
+    }
+    if (!data.reply) return isNew;
+    if (data.isRun && from === sender && log.last >= last)
+      this.#context.send(from, { type: "ack", channel: this.#channel, generation: log.generation, last: log.last });
+    else reports.send(from, [log.position], { reply: false });
+    return isNew;
+  }
+
+  /** When the records had their ages. A frame may have waited long in the network, or for this node. */
+  #datedAt(from: string, { datedBy, datedAt = 0 }: Data, now: number): number {
+    return datedBy === undefined ? now : (this.#context.directory?.localTime(from, datedBy, datedAt, now) ?? now);
+  }
+
+  /** Notes which records of a sender a member holds. Returns the log, if this node keeps it and knows where it begins. */
+  learn(from: string, position: Position, now: number): SenderLog | undefined {
+    const { sender, generation, first, last } = position;
+    if (sender === this.#context.name && !this.#isOwnPast(generation)) return this.#senders.find(sender, generation);
+    const log = this.isActive ? this.#logFor(from, position, now) : undefined;
+    if (!log || (log.certainty === "open" && last > log.last)) return undefined;
+    if (first > log.last + 1) this.#onGap(from, log, position, now);
+    else if (last > log.last) log.gap = undefined;
+    const isStuck = log.gap?.last === log.last && now - log.gap.since > 2 * gapMs;
+    if (last > log.last && !isStuck) this.#parts.repair().onBehind(from, log, last, now);
+    return log;
+  }
+
+  #logFor(from: string, offer: Offer, now: number): SenderLog | undefined {
+    const isOwn = offer.sender === this.#context.name && !this.#isOwnPast(offer.generation);
+    return isOwn ? undefined : this.starts.logFor(from, offer, now);
+  }
+
+  /** Whether an earlier process of this node has sent messages that other zones may still lack. */
+  #isOwnPast(generation: number): boolean {
+    return this.#parts.zones.isBridge && generation < this.#senders.own.generation;
+  }
+
+  /** A member holds later records, but not the next one that this node needs. The subscription waits while another member may keep it. */
+  #onGap(from: string, log: SenderLog, { first, last, seq }: Offer, now: number): void {
+    const { maxMessages, maxAgeMs } = this.#context.retention;
+    const sender = this.#senders.get(log.sender)!;
+    // A restarted sender reports the end of its earlier processes, but holds none of their messages.
+    const isItsProcess = from === log.sender && last >= first;
+    // Otherwise the retention explains the gap, and the other members have dropped the records too.
+    const mayBeKept = last - first + 1 < maxMessages;
+    const hasOthers = () => this.#parts.subscribers.living.some((name) => name !== log.sender);
+    const mayReturn = !sender.isFar && sender.goneAt === undefined && log === sender.latest;
+    const patientMs = mayBeKept && mayReturn && log.sender !== this.#context.name ? Math.max(gapMs, maxAgeMs) : gapMs;
+    const waitMs = isItsProcess ? (mayBeKept && hasOthers() ? gapMs : 0) : patientMs;
+    // The log of an older member can begin in the middle of a message.
+    const isDoubtful = !isItsProcess && isOlder(from, this.#context);
+    const to: LogPlace = { index: first - 1, seq: last < first ? seq : isDoubtful ? unknownSeq : 0 };
+    if (log.gap?.last !== log.last) {
+      log.gap = { last: log.last, to, since: now, waitMs, pausedMs: 0 };
+      this.#parts.repair().onEvidence(now);
+    }
+    const { gap } = log;
+    // The member that offered the earlier records has dropped them since.
+    const isOutdated = now - gap.since > gapMs && isItsProcess;
+    if (isOutdated || to.index < gap.to.index || (to.index === gap.to.index && to.seq > gap.to.seq)) gap.to = to;
+    gap.waitMs = Math.min(gap.waitMs, waitMs);
+    if (waitMs === 0) log.skipTo(to, now);
+    this.deliver(log.sender, now);
+  }
+
+  /** Delivers the messages of a sender whose turn it is. */
+  deliver(name: string, now: number): void {
+    const sender = this.#senders.get(name);
+    if (!sender) return;
+    const context = this.#context;
+    const { announcements, sendWindow, zones } = this.#parts;
+    if (now < sender.waitsUntil && announcements.owesAnswer(name) && context.isAlive(name)) {
+      this.#releaseAt = Math.min(this.#releaseAt, sender.waitsUntil);
+      return;
+    }
+    const keepFrom = name === context.name ? sendWindow.keepFrom : zones.keepFrom(sender, now);
+    const emit = this.#isListening ? context.onMessage : undefined;
+    const skipAt = sender.skipGaps(now);
+    sender.deliver(now, context.retention, this.#channel, emit, keepFrom);
+    this.#releaseAt = Math.min(this.#releaseAt, skipAt, sender.heldUntil(now));
+  }
+
+  /** Delivers the messages that were held back. */
+  release(now: number): void {
+    if (this.#releaseAt === Number.POSITIVE_INFINITY) return;
+    this.#releaseAt = Number.POSITIVE_INFINITY;
+    for (const { name } of this.#senders) this.deliver(name, now);
+  }
+}
+
+/**
+ * Whether records have come the ordinary way: in a frame of their sender or of a forwarder, or in the packet that precedes a forwarder's
+ * first frame. Retransmissions of other members ask for a reply, and other packets show that a connection is missing.
+ */
+function isStreamed(from: string, { sender, isRun, reply, segment }: Data): boolean {
+  return isRun ? from === sender || !reply : segment !== undefined && !reply;
+}
