@@ -21,6 +21,7 @@ export interface Machine {
   /** The warnings in its log since the latest start. */
   warnings: string[];
   pausedUntil: number;
+  clockOffsetMs: number;
   /** The latest time at which the disk was full: infinite while it is. */
   fullUntil: number;
 }
@@ -47,6 +48,8 @@ export interface Context {
   /** All processes of nodes so far. */
   readonly started: readonly Process[];
   report(kind: string, text: string): void;
+  /** Whether no fault lies between two nodes now, and the first one knows that the second one is alive. */
+  reaches(from: Process, to: Process): boolean;
   /**
    * Watches a call. It has to settle before the history ends. It may reject only with these codes, because its process ends, or
    * because its disk was full. Resolves to its result, or to undefined after a rejection.

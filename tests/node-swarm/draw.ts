@@ -7,6 +7,8 @@ import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type 
 
 /** Every seed that this number divides has guests, and measures memory. */
 const GUEST_SEEDS = 40;
+/** Every seed that leaves this remainder when divided by 4 uses only channels. */
+const CHANNEL_SEEDS = 3;
 
 class Dice {
   readonly #seed: number;
@@ -45,6 +47,7 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 
 export function drawHistory(seed: number): History {
   const dice = new Dice(seed);
+  if (seed % 4 === CHANNEL_SEEDS) return drawChannelHistory(seed, dice);
   const zones = dice.chance(30) ? ["eu", "us"] : [];
   const count = zones.length > 0 ? 4 + dice.below(2) : 3 + dice.below(2);
   const devices = Array.from(
@@ -81,6 +84,64 @@ export function drawHistory(seed: number): History {
   const steps = mix(dice, 10 + dice.below(15), calls, faults);
   if (nodes !== residents) steps.splice(dice.below(steps.length), 0, { do: "start", on: "g0" });
   return { ...pool, nodes, devices, steps: withRequests(new Dice(-seed), nodes, steps) };
+}
+
+/** One or two senders that restart often, and subscriptions that begin late, end and resume. */
+function drawChannelHistory(seed: number, dice: Dice): History {
+  const zones = dice.chance(15) ? ["eu", "us"] : [];
+  const nodes = Array.from(
+    { length: 4 + dice.below(2) },
+    (_, i): NodeSpec => ({
+      name: `n${i}`,
+      ...(zones.length > 0 && { zone: zones[i % 2]! }),
+      // The second node retains the messages that late subscribers must not get.
+      ...(dice.chance(i === 1 ? 90 : 25) && { subscribes: true }),
+      ...(dice.chance(40) && { resumes: true }),
+    }),
+  );
+  const scope: Scope = zones.length > 0 ? "all" : "zone";
+  const senders = dice.chance(60) ? ["n0"] : ["n0", "n2"];
+  const node = () => dice.pick(nodes).name;
+  const publish = (on = dice.pick(senders)): Step => {
+    // The larger messages consist of many records.
+    const [count, bytes] = dice.pick([
+      [1, 0],
+      [3, 0],
+      [12, 200],
+      [40, 200],
+      [3, 2000],
+      [6, 5000],
+      [1, 40_000],
+    ]);
+    return { do: "publish", on, scope, count, bytes };
+  };
+  const subscribe = (): Step => ({ do: "subscribe", on: node(), scope });
+  const restart: Kind = () => {
+    const on = dice.pick(senders);
+    const stop: Step = { do: "stop", on, by: dice.pick(["crash", "crash", "power-cut", "leave"]) };
+    const wait = (ms: number): Step => ({ do: "wait", ms });
+    return {
+      now: [stop, wait(dice.pick([0, 300, 3000])), { do: "start", on }, wait(dice.pick([300, 1000])), publish(on)],
+    };
+  };
+  const resume: Kind = () => {
+    const on = node();
+    return { now: [{ do: "unsubscribe", on, scope }], later: [{ do: "subscribe", on, scope, resumes: true }] };
+  };
+  // The sender cannot name the start of a subscription that begins behind a partition.
+  const subscribeAlone: Kind = () => {
+    const on = node();
+    const partition: Step = { do: "partition", side: [dice.chance(70) ? on : dice.pick(senders)] };
+    return {
+      now: [partition, { do: "subscribe", on, scope }, { do: "wait", ms: 4000 }, publish()],
+      later: [{ do: "heal" }],
+    };
+  };
+  const usual: Kind[] = [() => ({ now: [publish()] }), () => ({ now: [subscribe()] })];
+  const calls = [...usual, ...dice.some([...usual, restart, restart, resume, subscribeAlone], 65)];
+  const { disk: _, ...faults } = faultsOf(dice, nodes, []);
+  const steps = mix(dice, 12 + dice.below(12), calls, [restart, ...dice.some(Object.values(faults), 25)]);
+  return { seed, ...(dice.chance(35) && { keptMessages: 4 }), nodes, devices: [], steps: [publish(), ...steps] };
 }
 
 /** Most requests come just before a fault, so that it meets them under way. */

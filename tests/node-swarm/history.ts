@@ -8,8 +8,10 @@ export interface NodeSpec {
   readonly zone?: string;
   readonly hasStateFile?: boolean;
   readonly isGateway?: boolean;
-  /** Its program subscribes to the channels. */
+  /** Its program subscribes to the channels at each start. */
   readonly subscribes?: boolean;
+  /** After a restart, its program subscribes with the position that it has saved. */
+  readonly resumes?: boolean;
   /** Its program takes part in roll-outs. */
   readonly installs?: boolean;
   /** Joins at its first step `start`, and stays away after its last `stop`. All other nodes run at the start and at the end. */
@@ -34,6 +36,9 @@ export type Call = { readonly on: string } & (
   | { readonly do: "reset"; readonly scope: Scope }
   | { readonly do: "save" }
   | { readonly do: "publish"; readonly scope: Scope; readonly count: number; readonly bytes: number }
+  // Ends the node's subscription, if it has one, and begins a new one. With `resumes`, from the position of the last one.
+  | { readonly do: "subscribe"; readonly scope: Scope; readonly resumes?: boolean }
+  | { readonly do: "unsubscribe"; readonly scope: Scope }
   // The handler takes `ms`.
   | { readonly do: "request"; readonly to: string; readonly count: number; readonly bytes: number; readonly ms: number }
   | { readonly do: "publish-file"; readonly file: string; readonly scope: Scope; readonly bytes: number }

@@ -10,8 +10,8 @@ import { isKnown } from "./known-failures.ts";
 import { runHistory } from "./run.ts";
 import { shrink, testOf } from "./shrink.ts";
 
-const USAGE = `npm run swarm -- FROM TO [--jobs N]   runs these seeds, and prints a line for each violation
-npm run swarm -- SEED [--trace]       runs one seed, shrinks each violation and prints it as a test; --trace adds its calls and logs
+const USAGE = `npm run swarm -- FROM TO [--step N] [--jobs N]   runs these seeds, and prints a line for each violation; from 3 in steps of 4, they use only channels
+npm run swarm -- SEED [--trace]                  runs one seed, shrinks each violation and prints it as a test; --trace adds its calls and logs
 Exit codes: 0 no violations, or only known ones; 1 violations; 64 wrong arguments`;
 
 interface Result {
@@ -25,20 +25,20 @@ export async function main(args: string[]): Promise<number> {
     console.error(USAGE);
     return 64;
   }
-  const { from, to, jobs, trace } = options;
-  return Number(await (to === undefined ? runOne(from, trace) : runRange(from, to, jobs)));
+  const { from, to, step, jobs, trace } = options;
+  return Number(await (to === undefined ? runOne(from, trace) : runRange(from, to, step, jobs)));
 }
 
 function readOptions(args: string[]) {
   try {
-    const options = { jobs: { type: "string" }, trace: { type: "boolean" } } as const;
+    const options = { step: { type: "string" }, jobs: { type: "string" }, trace: { type: "boolean" } } as const;
     const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
-    const { jobs = String(availableParallelism()), trace = false } = values;
+    const { step = "1", jobs = String(availableParallelism()), trace = false } = values;
     const [from, to, surplus] = positionals.map(Number) as (number | undefined)[];
-    const areNumbers = [jobs, ...positionals].every((text) => /^\d{1,15}$/.test(text));
-    if (!areNumbers || from === undefined || surplus !== undefined || (to ?? from) < from || Number(jobs) < 1)
-      return undefined;
-    return { from, to, jobs: Number(jobs), trace };
+    const areNumbers = [step, jobs, ...positionals].every((text) => /^\d{1,15}$/.test(text));
+    if (!areNumbers || from === undefined || surplus !== undefined || (to ?? from) < from) return undefined;
+    if (Number(step) < 1 || Number(jobs) < 1) return undefined;
+    return { from, to, step: Number(step), jobs: Number(jobs), trace };
   } catch {
     return undefined;
   }
@@ -59,13 +59,14 @@ async function runOne(seed: number, trace: boolean): Promise<boolean> {
 }
 
 /** Resolves to whether a seed fails. */
-async function runRange(from: number, to: number, jobs: number): Promise<boolean> {
+async function runRange(from: number, to: number, step: number, jobs: number): Promise<boolean> {
   const totals = { failed: 0, known: 0, cpuMs: 0 };
   let next = from;
   const work = async () => {
     let child = startWorker();
     while (next <= to) {
-      const seed = next++;
+      const seed = next;
+      next += step;
       child.process.send(seed);
       const [result] = (await Promise.race([once(child.process, "message"), child.ended])) as [Result];
       if (child.process.exitCode !== null || child.process.signalCode !== null) child = startWorker();
@@ -77,7 +78,7 @@ async function runRange(from: number, to: number, jobs: number): Promise<boolean
     }
     child.process.disconnect();
   };
-  const count = to - from + 1;
+  const count = Math.floor((to - from) / step) + 1;
   await Promise.all(Array.from({ length: Math.min(jobs, count) }, work));
   const cost = `${Math.round(totals.cpuMs / count)} ms of CPU time for each`;
   console.log(`${count} seeds, ${cost}: ${totals.failed} fail, and ${totals.known} more have known failures`);

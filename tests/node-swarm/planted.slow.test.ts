@@ -1,6 +1,7 @@
 /** Each checker of the swarm catches a bug that is planted into the nodes, and finds nothing in the same history without it. */
-import type { ChannelMessage, HearsayNode } from "hearsay";
+import type { ChannelMessage, HearsayNode, SubscribeOptions } from "hearsay";
 import { expect, test } from "vitest";
+import { EARLY_MS } from "../channel-model.ts";
 import { drawHistory } from "./draw.ts";
 import { type History, RESET, type Step } from "./history.ts";
 import { runHistory } from "./run.ts";
@@ -27,7 +28,7 @@ const restart = (on: string): Step[] => [
   { do: "stop", on, by: "crash" },
   { do: "start", on },
 ];
-const publish: Step = { do: "publish", on: "n0", scope: "zone", count: 12, bytes: 0 };
+const publish = { do: "publish", on: "n0", scope: "zone", count: 12, bytes: 0 } satisfies Step;
 const file: Step[] = [{ do: "publish-file", on: "n0", file: "f0", scope: "zone", bytes: 100 }, wait(1000)];
 const rollOut: Step = { do: "roll-out", on: "n0", version: "v1", hasFile: false };
 const gateway = { nodes: [{ name: "n0", isGateway: true }], devices: [{ name: "d0", power: "battery" }] } as const;
@@ -47,6 +48,23 @@ const filterMessages =
       };
       return { publish: channel.publish.bind(channel), subscribe };
     });
+
+function swapFirstTwo(): (message: ChannelMessage) => ChannelMessage[] {
+  let first: ChannelMessage;
+  return (message) => {
+    if (message.seq === 1) first = message;
+    return message.seq === 1 ? [] : message.seq === 2 ? [message, first] : [message];
+  };
+}
+
+/** Replaces the position of each subscription. */
+const subscribeWith =
+  (start: Pick<SubscribeOptions, "position">): Plant =>
+  (node) =>
+    patch(node, "channel", (real) => (name: string) => ({
+      ...real(name),
+      subscribe: ({ position: _, ...options }: SubscribeOptions) => real(name).subscribe({ ...options, ...start }),
+    }));
 
 const losesWrites: Plant = (node) => patch(node, "saveState", () => async () => {});
 const guests = ["g0", "g1", "g2"];
@@ -155,11 +173,39 @@ const cases: [kind: string, plant: Plant, history: History][] = [
     historyOf([set("n0"), wait(2000), ...restart("n1")]),
   ],
   [
-    "channels: missed",
+    "channels: uncounted",
     filterMessages((message) => [{ ...message, missed: 0 }]),
     historyOf([{ do: "partition", side: ["n2"] }, publish, wait(20_000)], { keptMessages: 4 }),
   ],
   ["channels: twice", filterMessages((message) => [message, message]), historyOf([publish])],
+  ["channels: order", filterMessages(swapFirstTwo()), historyOf([publish])],
+  ["channels: false missed", filterMessages((message) => [{ ...message, missed: 1 }]), historyOf([publish])],
+  ["channels: restarted", filterMessages((message) => [{ ...message, restarted: true }]), historyOf([publish])],
+  [
+    "channels: damaged",
+    filterMessages((message) => [{ ...message, value: (message.value as Uint8Array).subarray(0, 1000) }]),
+    historyOf([{ ...publish, bytes: 2000 }]),
+  ],
+  [
+    "channels: skipped",
+    filterMessages((message) => (message.seq === 1 ? [] : [{ ...message, missed: Number(message.seq === 2) }])),
+    historyOf([publish]),
+  ],
+  [
+    "channels: old",
+    subscribeWith({ position: { "": [0, 0, 0] } }),
+    historyOf([publish, wait(EARLY_MS + 1000), { do: "subscribe", on: "n1", scope: "zone" }]),
+  ],
+  [
+    "channels: uncounted",
+    subscribeWith({}),
+    historyOf([
+      { do: "unsubscribe", on: "n1", scope: "zone" },
+      publish,
+      wait(EARLY_MS + 1000),
+      { do: "subscribe", on: "n1", scope: "zone", resumes: true },
+    ]),
+  ],
   ["channels: never delivered", filterMessages((message) => (message.seq > 5 ? [] : [message])), historyOf([publish])],
   [
     "files: content",

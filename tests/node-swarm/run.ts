@@ -56,11 +56,14 @@ class Run implements Context {
   readonly #starts = new Map<Machine, number>();
   #sleepers: { readonly until: number; readonly wake: () => void }[] = [];
   #beganAt = 0;
+  /** The machines on one side of the partition. */
+  #side: readonly string[] = [];
+  readonly #badLinks = new Set<Machine>();
 
   constructor(history: History, options: RunOptions) {
     this.history = history;
     this.#options = options;
-    const fresh = () => ({ warnings: [], pausedUntil: 0, fullUntil: 0 });
+    const fresh = () => ({ warnings: [], pausedUntil: 0, clockOffsetMs: 0, fullUntil: 0 });
     for (const spec of history.nodes) this.#machines.set(spec.name, { name: spec.name, spec, ...fresh() });
     const zone = history.nodes.find(({ isGateway }) => isGateway)?.zone;
     for (const device of history.devices) {
@@ -103,6 +106,17 @@ class Run implements Context {
     if (this.#violations.has(kind)) return;
     this.#violations.set(kind, { kind, text: `at ${this.#time}: ${text}` });
     this.#options.trace?.(`${this.#time} VIOLATION ${kind}: ${text}`);
+  }
+
+  reaches(from: Process, to: Process): boolean {
+    const isUndisturbed = (machine: Machine) =>
+      this.#side.includes(machine.name) === this.#side.includes(from.machine.name) &&
+      !this.#badLinks.has(machine) &&
+      machine.pausedUntil <= this.pool.now();
+    // The way to another zone can lead through any machine.
+    if (from.machine.spec.zone !== to.machine.spec.zone) return [...this.#machines.values()].every(isUndisturbed);
+    const isAlive = from.api.members().some(({ name, status }) => name === to.machine.name && status === "alive");
+    return isAlive && isUndisturbed(from.machine) && isUndisturbed(to.machine);
   }
 
   note(text: string): void {
@@ -180,8 +194,11 @@ class Run implements Context {
   async #take(step: Step): Promise<void> {
     if (step.do === "wait") return this.#wait(step.ms);
     this.note(JSON.stringify(step));
-    if (step.do === "heal") this.pool.partition();
-    else if (step.do === "partition") {
+    if (step.do === "heal") {
+      this.#side = [];
+      this.pool.partition();
+    } else if (step.do === "partition") {
+      this.#side = step.side;
       const places = step.side.map((name) => this.#machines.get(name)?.place);
       this.pool.partition(places.filter((place) => typeof place === "number"));
     } else if (step.do === "measure") {
@@ -221,9 +238,13 @@ class Run implements Context {
     if (fault.do === "start") this.#start(machine);
     else if (place === undefined) return;
     else if (fault.do === "stop") this.#stop(machine, place, fault.by);
-    else if (fault.do === "clock") pool.setClock(place, fault.offsetMs);
-    else if (fault.do === "link") {
+    else if (fault.do === "clock") {
+      pool.setClock(place, fault.offsetMs);
+      machine.clockOffsetMs = fault.offsetMs;
+    } else if (fault.do === "link") {
       const { do: _, on: __, ...link } = fault;
+      if (Object.keys(link).length > 0) this.#badLinks.add(machine);
+      else this.#badLinks.delete(machine);
       if (typeof place === "number") pool.setLink(place, link);
     } else if (fault.do === "disk") {
       pool.disk(place).isFull = fault.isFull;
@@ -323,6 +344,8 @@ class Run implements Context {
     this.note("all faults end");
     const machines = [...this.#machines.values()];
     this.pool.heal();
+    this.#side = [];
+    this.#badLinks.clear();
     for (const machine of machines) {
       const on = machine.name;
       this.#disturb({ do: "disk", on, isFull: false }, machine);

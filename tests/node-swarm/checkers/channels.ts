@@ -1,26 +1,46 @@
-/** Channels (docs/channels.md): a ready subscription receives each message once and in order, and `missed` counts the exceptions exactly. */
-import type { ChannelMessage } from "hearsay";
-import { type Checker, type Context, idOf, type Process, type Violation, valueFor } from "../checker.ts";
+/** Channels: records the publications and subscriptions of a history, and lets the model in `tests/channel-model.ts` judge them. */
+import type { ChannelMessage, ChannelSubscription } from "hearsay";
+import { breachesOf, type Delivery, type Publication, type Stream } from "../../channel-model.ts";
+import { type Checker, type Context, idOf, type Machine, type Process, type Violation, valueFor } from "../checker.ts";
 import { type Call, has, type Scope } from "../history.ts";
 
-interface Message {
-  readonly id: number;
+const NEVER = Number.POSITIVE_INFINITY;
+
+interface Message extends Publication {
   readonly sender: Process;
   readonly scope: Scope;
   /** Its number among the messages of its process in its channel. */
   readonly seq: number;
-  /** The subscriptions that were ready when it was published. */
-  readonly audience: readonly Reader[];
+  readonly value: Uint8Array;
+  /** The calls of `subscribe` that have received it, and when. */
+  readonly receivers: Map<Reader, number>;
+  settledAt: number;
   isResolved: boolean;
 }
 
+interface Reading extends Delivery {
+  readonly from: string;
+  /** The calls of `subscribe` that were open, on nodes that the receiver could reach. */
+  readonly reachable: readonly Reader[];
+}
+
+/** A subscription, with those that have resumed it. */
+interface Subscription {
+  readonly machine: Machine;
+  readonly scope: Scope;
+  readonly begunAt: number;
+  /** The error of the machine's clock at `begunAt`. */
+  readonly clockOffsetMs: number;
+  readonly readings: Reading[];
+  readyAt: number;
+  position?: ChannelSubscription["position"];
+}
+
+/** One call of `subscribe`. */
 interface Reader {
   readonly process: Process;
-  readonly scope: Scope;
-  isReady: boolean;
-  readonly received: Set<Message>;
-  /** By the name of a sender's machine: its last message. */
-  readonly senders: Map<string, Message>;
+  readonly subscription: Subscription;
+  readonly stop: AbortController;
 }
 
 export class ChannelChecker implements Checker {
@@ -29,36 +49,31 @@ export class ChannelChecker implements Checker {
   readonly #messages: Message[] = [];
   readonly #readers: Reader[] = [];
   readonly #scopes: readonly Scope[];
-  /** Whether the settings keep all messages until the history ends. */
-  readonly #keepsAll: boolean;
+  readonly #endedAt = new Map<Process, number>();
+  #lastStamp = 0;
 
   constructor(run: Context) {
-    const { history } = run;
     this.#run = run;
-    this.#scopes = [...new Set(history.steps.flatMap((step) => (step.do === "publish" ? step.scope : [])))];
-    this.#keepsAll = history.keptMessages === undefined && !has(history, "measure");
+    this.#scopes = [...new Set(run.history.steps.flatMap((step) => (step.do === "publish" ? step.scope : [])))];
   }
 
   onStart(process: Process): void {
-    if (!process.machine.spec.subscribes) return;
-    for (const scope of this.#scopes) {
-      const reader: Reader = { process, scope, isReady: false, received: new Set(), senders: new Map() };
-      const subscription = process.api.channel("news", { scope }).subscribe();
-      this.#readers.push(reader);
-      process.handles = [...(process.handles ?? []), subscription];
-      void this.#run.call(process, `channel.subscribe ${scope}`, subscription.ready).then((result) => {
-        reader.isReady = result !== undefined;
-      });
-      const read = async () => {
-        for await (const message of subscription) this.#onMessage(reader, message);
-      };
-      if (scope === "zone") void this.#readOthers(process).catch(() => {});
-      read().catch((error) => process.ending ?? this.#run.report("channels: loop throws", `${process.name}: ${error}`));
-    }
+    const { subscribes, resumes = false } = process.machine.spec;
+    if (subscribes) for (const scope of this.#scopes) this.#subscribe(process, scope, resumes);
+  }
+
+  onEnd(process: Process): void {
+    this.#endedAt.set(process, this.#stamp());
+    if (process.ending === "leave" || process.ending === "close") return;
+    for (const message of this.#messages)
+      if (message.sender === process) message.settledAt = Math.min(message.settledAt, this.#stamp());
   }
 
   onCall(call: Call, process: Process): void {
     if (call.do === "publish") for (let i = 0; i < call.count; i++) this.#publish(process, call.scope, call.bytes);
+    if (call.do !== "subscribe" && call.do !== "unsubscribe") return;
+    this.#latestReader(process.machine, call.scope)?.stop.abort();
+    if (call.do === "subscribe") this.#subscribe(process, call.scope, call.resumes ?? false);
   }
 
   /** A loss is reported by the next message of the sender. */
@@ -69,90 +84,145 @@ export class ChannelChecker implements Checker {
           this.#publish(process, scope, 0);
   }
 
-  *unmet(): Iterable<Violation> {
-    const readers = this.#readers.filter(({ process }) => !process.ending);
-    for (const reader of readers)
-      for (const message of this.#messages) {
-        if (!this.#isOwed(reader, message)) continue;
-        const { sender } = message;
-        const isKept = this.#keepsAll && (!sender.ending || readers.some(({ received }) => received.has(message)));
-        const isPassed = (reader.senders.get(sender.machine.name)?.id ?? -1) > message.id;
-        const text = `${reader.process.name} lacks ${nameOf(message)}`;
-        if (isKept && isPassed) yield { kind: "channels: skipped", text };
-        if ((isKept || !sender.ending) && !isPassed) yield { kind: "channels: never delivered", text };
+  /** Only a message that has not arrived yet can still arrive. All other breaches are final. */
+  unmet(): Violation[] {
+    const waiting: Violation[] = [];
+    const senders = new Set(this.#run.started.map(({ machine }) => machine));
+    for (const subscription of new Set(this.#readers.map((reader) => reader.subscription)))
+      for (const sender of senders)
+        for (const { promise, text } of breachesOf(this.#streamOf(subscription, sender))) {
+          const violation = { kind: `channels: ${promise}`, text: `${subscription.machine.name} ${text}` };
+          if (promise === "never delivered") waiting.push(violation);
+          else this.#run.report(violation.kind, violation.text);
+        }
+    return waiting;
+  }
+
+  #streamOf(subscription: Subscription, sender: Machine): Stream<Reading> {
+    const { history } = this.#run;
+    const { machine, scope, begunAt, readyAt, readings } = subscription;
+    const isHeard = scope === "all" || sender.spec.zone === machine.spec.zone;
+    const isForgetful = has(history, "measure");
+    const open = this.#readers.filter(isOpen);
+    const hasHolder = (publication: Publication, reading?: Reading) => {
+      const { sender, receivers } = publication as Message;
+      if (!sender.ending || (reading && this.#endedAt.get(sender)! > reading.at)) return true;
+      // A node's own messages end with its process.
+      if (sender.machine === machine || isForgetful) return false;
+      return (reading?.reachable ?? open).some((reader) => (receivers.get(reader) ?? NEVER) < (reading?.at ?? NEVER));
+    };
+    return {
+      begunAt,
+      readyAt,
+      isOpen: open.some((reader) => reader.subscription === subscription),
+      spansZones: scope === "all",
+      // A history that measures memory retains messages for seconds only. The messages of `onHealed` are still due.
+      retained: isForgetful ? 1 : (history.keptMessages ?? 1024),
+      publications: this.#messages.filter((one) => isHeard && one.sender.machine === sender && one.scope === scope),
+      deliveries: readings.filter(({ from }) => from === senderName(sender, scope)),
+      hasHolder,
+    };
+  }
+
+  #latestReader(machine: Machine, scope: Scope): Reader | undefined {
+    return this.#readers.findLast(
+      ({ subscription }) => subscription.machine === machine && subscription.scope === scope,
+    );
+  }
+
+  #subscribe(process: Process, scope: Scope, resumes: boolean): void {
+    const { api, machine, name } = process;
+    const { clockOffsetMs } = machine;
+    const earlier = this.#latestReader(machine, scope)?.subscription;
+    // A position holds its begin as a time of the wall clock, so a step of that clock moves the begin.
+    const subscription: Subscription =
+      resumes && earlier?.clockOffsetMs === clockOffsetMs
+        ? earlier
+        : { machine, scope, begunAt: this.#stamp(), clockOffsetMs, readings: [], readyAt: NEVER };
+    const reader: Reader = { process, subscription, stop: new AbortController() };
+    const { position } = subscription;
+    const messages = api
+      .channel("news", { scope })
+      .subscribe({ signal: reader.stop.signal, ...(position && { position }) });
+    subscription.position = messages.position;
+    this.#readers.push(reader);
+    process.handles = [...(process.handles ?? []), messages];
+    const ready = messages.ready.then(
+      () => {
+        subscription.readyAt = Math.min(subscription.readyAt, this.#stamp());
+      },
+      (error) => (reader.stop.signal.aborted ? undefined : Promise.reject(error)),
+    );
+    void this.#run.call(process, `channel.subscribe ${scope}${position ? " from a position" : ""}`, ready);
+    const read = async () => {
+      for await (const message of messages) {
+        this.#onMessage(reader, message);
+        subscription.position = messages.position;
       }
+    };
+    if (scope === "zone") void this.#readOthers(reader).catch(() => {});
+    read().catch((error) => process.ending ?? this.#run.report("channels: loop throws", `${name}: ${error}`));
   }
 
   /** A second subscription, with `self: false`. Its node is among the subscribers, and no member is that has never subscribed. */
-  async #readOthers({ api, name, machine }: Process): Promise<void> {
+  async #readOthers({ process: { api, name, machine }, stop: { signal } }: Reader): Promise<void> {
     const channel = api.channel("news");
-    const subscription = channel.subscribe({ self: false });
+    const subscription = channel.subscribe({ self: false, signal });
     await subscription.ready;
     const check = (names: string[]) => {
       const known = this.#readers.map(({ process }) => process.machine.name);
       if (!names.includes(machine.name) || names.some((one) => !known.includes(one)))
         this.#run.report("channels: subscribers", `${name} lists ${names.join(", ")}`);
     };
-    channel.subscribers().then(check, () => {});
+    channel.subscribers({ signal }).then(check, () => {});
     for await (const { from } of subscription)
       if (from === machine.name) this.#run.report("channels: self", `${name} receives its own message`);
   }
 
-  #isOwed(reader: Reader, message: Message): boolean {
-    return message.isResolved && message.audience.includes(reader) && !reader.received.has(message);
-  }
-
   #publish(sender: Process, scope: Scope, bytes: number): void {
-    const { zone } = sender.machine.spec;
+    const seq = this.#messages.filter((one) => one.sender === sender && one.scope === scope).length + 1;
     const message: Message = {
-      id: this.#messages.length,
+      name: `message ${seq} of ${sender.name} (${scope})`,
+      process: sender.name,
       sender,
       scope,
-      seq: this.#messages.filter((one) => one.sender === sender && one.scope === scope).length + 1,
-      audience: this.#readers.filter(
-        (one) => one.isReady && one.scope === scope && (scope === "all" || one.process.machine.spec.zone === zone),
-      ),
+      seq,
+      value: valueFor(this.#messages.length, bytes),
+      receivers: new Map(),
+      calledAt: this.#stamp(),
+      settledAt: NEVER,
       isResolved: false,
     };
     this.#messages.push(message);
-    const publishing = sender.api.channel("news", { scope }).publish(valueFor(message.id, bytes));
-    void this.#run.call(sender, `channel.publish ${nameOf(message)}`, publishing).then((result) => {
+    const publishing = sender.api.channel("news", { scope }).publish(message.value);
+    void this.#run.call(sender, `channel.publish ${message.name}`, publishing).then((result) => {
+      message.settledAt = Math.min(message.settledAt, this.#stamp());
       message.isResolved = result !== undefined;
     });
   }
 
   #onMessage(reader: Reader, { from, seq, value, missed, restarted }: ChannelMessage): void {
-    const message = this.#messages[idOf(value)!]!;
-    const { name, spec } = message.sender.machine;
-    const text = `${reader.process.name} receives ${nameOf(message)} with missed ${missed}`;
-    const report = (kind: string, more: string) => this.#run.report(`channels: ${kind}`, `${text}, ${more}`);
+    const { process, subscription } = reader;
+    const named = value instanceof Uint8Array && value.length >= 4 ? this.#messages[idOf(value)!] : undefined;
+    const message = named && Buffer.compare(named.value, value as Uint8Array) === 0 ? named : undefined;
+    const text = `${process.name} receives ${message?.name ?? "an unknown value"} with missed ${missed}`;
     this.#run.note(text);
-    const last = reader.senders.get(name);
-    if (
-      from !== (reader.scope === "all" ? `${name}.${spec.zone}` : name) ||
-      seq !== message.seq ||
-      message.scope !== reader.scope
-    )
-      report("fields", `as ${seq} from ${from}`);
-    if (last && last.id >= message.id) {
-      report(reader.received.has(message) ? "twice" : "order", `after ${nameOf(last)}`);
-      return;
-    }
-    if (last && restarted !== (last.sender !== message.sender))
-      report("restarted", `${restarted} after ${nameOf(last)}`);
-    const between = this.#messages
-      .slice(last ? last.id + 1 : 0, message.id)
-      .filter((one) => one.sender.machine.name === name && one.scope === reader.scope);
-    // A subscriber cannot count the messages of a process that has ended if no running member has them. Across zones, `missed` can also be too
-    // low for the first message.
-    const isCounted = (one: Message) =>
-      one.sender === message.sender && (reader.scope === "zone" || last !== undefined);
-    const owed = between.filter((one) => isCounted(one) && one.audience.includes(reader));
-    const least = last?.sender === message.sender ? between.length : owed.length;
-    if (missed < least || missed > between.length) report("missed", `instead of ${least} to ${between.length}`);
-    reader.received.add(message);
-    reader.senders.set(name, message);
+    const isSender = ({ machine }: Process) => senderName(machine, subscription.scope) === from;
+    if (!this.#run.started.some(isSender) || (message && seq !== message.seq))
+      this.#run.report("channels: fields", `${text}, as ${seq} from ${from}`);
+    const at = this.#stamp();
+    const reachable = this.#readers.filter((other) => isOpen(other) && this.#run.reaches(process, other.process));
+    subscription.readings.push({ of: message, from, at, seq, missed, restarted, reachable });
+    message?.receivers.set(reader, at);
+  }
+
+  /** The virtual time, raised a little so that events of the same moment keep their order. */
+  #stamp(): number {
+    this.#lastStamp = Math.max(this.#run.pool.now(), this.#lastStamp + 0.001);
+    return this.#lastStamp;
   }
 }
 
-const nameOf = ({ sender, seq, scope }: Message) => `message ${seq} of ${sender.name} (${scope})`;
+const isOpen = ({ process, stop }: Reader) => !process.ending && !stop.signal.aborted;
+
+const senderName = ({ name, spec }: Machine, scope: Scope) => (scope === "all" ? `${name}.${spec.zone}` : name);

@@ -1,0 +1,113 @@
+/**
+ * The contract of channels as a model: what a subscription may and must receive from one sender (docs/channels.md). The swarm
+ * and the fault test of real processes record histories, and this file judges them. All times are ms on one clock.
+ */
+
+/** A subscription may receive or count messages that were published up to this long before it began: ms. */
+export const EARLY_MS = 3000;
+
+/** A call of `publish`. */
+export interface Publication {
+  readonly name: string;
+  /** The sender's process. A restart begins a new one. */
+  readonly process: string;
+  readonly calledAt: number;
+  /** When the call settled, or its process ended. The message was published between these two times, or never. */
+  readonly settledAt: number;
+  readonly isResolved: boolean;
+}
+
+/** A message as the program has read it. */
+export interface Delivery {
+  /** The publication with exactly this value. */
+  readonly of: Publication | undefined;
+  readonly at: number;
+  readonly seq: number;
+  readonly missed: number;
+  readonly restarted: boolean;
+}
+
+/** One subscription and one sender. A subscription that resumes from a saved position continues the earlier one. */
+export interface Stream<D extends Delivery = Delivery> {
+  readonly begunAt: number;
+  /** Infinite if the subscription never became ready. */
+  readonly readyAt: number;
+  /** Whether the subscription is open at the end of the history, when all faults have been over for long enough. */
+  readonly isOpen: boolean;
+  /** Between zones, only the losses after a message of the same process have to be counted. */
+  readonly spansZones: boolean;
+  /** The number of the sender's latest messages that members retain. */
+  readonly retained: number;
+  /** The calls of all processes of the sender, in order. */
+  readonly publications: readonly Publication[];
+  readonly deliveries: readonly D[];
+  /** Whether the message's own process, or a reachable subscriber that has received it, runs at this delivery or else at the end. */
+  hasHolder(message: Publication, delivery?: D): boolean;
+}
+
+export interface Breach {
+  readonly promise:
+    | "damaged"
+    | "twice"
+    | "order"
+    | "old"
+    | "restarted"
+    | "false missed"
+    | "uncounted"
+    | "skipped"
+    | "never delivered";
+  readonly at: number;
+  readonly text: string;
+}
+
+export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Breach> {
+  const { publications, hasHolder } = stream;
+  const isAllowed = (message: Publication) => message.settledAt >= stream.begunAt - EARLY_MS;
+  const isOwed = (message: Publication) => message.isResolved && message.calledAt > stream.readyAt;
+  const isRetained = (message: Publication, at: number) =>
+    (publications[publications.indexOf(message) + stream.retained]?.calledAt ?? Number.POSITIVE_INFINITY) > at;
+  const received = new Set<Publication>();
+  let last: { readonly message: Publication; readonly seq: number } | undefined;
+  let next = 0;
+
+  for (const delivery of stream.deliveries) {
+    const { of: message, at, seq, missed, restarted } = delivery;
+    const what = `${message?.name ?? "an unknown value"} (seq ${seq}, missed ${missed}) after ${last?.message.name ?? "none"}`;
+    const breach = (promise: Breach["promise"], why: string) => ({ promise, at, text: `receives ${what}: ${why}` });
+
+    // Each value is a published one, whole. It arrives once, in order, and is not older than the subscription.
+    const place = message ? publications.indexOf(message, next) : -1;
+    if (!message || place < 0) {
+      if (!message || !publications.includes(message)) yield breach("damaged", "the sender has not published it");
+      else yield breach(received.has(message) ? "twice" : "order", "a later message has arrived");
+      continue;
+    }
+    const ageMs = Math.round(stream.begunAt - message.settledAt);
+    if (!isAllowed(message)) yield breach("old", `it was published ${ageMs} ms before the subscription began`);
+    const isSameProcess = last?.message.process === message.process;
+    if (last && restarted === isSameProcess) yield breach("restarted", `restarted is ${restarted}`);
+
+    // `missed` counts each owed message that was passed over, unless all its holders have ended. It counts no old message.
+    const passed = publications.slice(next, place);
+    const lost = passed.filter(isOwed);
+    const isCountable = (one: Publication) => one.process === message.process || hasHolder(one, delivery);
+    const exact = isSameProcess ? seq - last!.seq - 1 : undefined;
+    const least = Math.max(exact ?? 0, isSameProcess || !stream.spansZones ? lost.filter(isCountable).length : 0);
+    const most = Math.min(exact ?? passed.length, passed.filter(isAllowed).length);
+    if (missed < least) yield breach("uncounted", `at least ${least} are lost`);
+    if (missed > most) yield breach("false missed", `at most ${most} are lost`);
+
+    // An owed message is only passed over if no holder retains it.
+    const available = lost.find((one) => isRetained(one, at) && hasHolder(one, delivery));
+    if (available) yield breach("skipped", `a running member retains ${available.name}`);
+
+    received.add(message);
+    last = { message, seq };
+    next = place + 1;
+  }
+
+  // In the end, the last owed messages arrive without a later one that reveals them.
+  const isDue = (one: Publication) => isOwed(one) && isRetained(one, Number.MAX_VALUE) && hasHolder(one);
+  const due = stream.isOpen ? publications.slice(next).find(isDue) : undefined;
+  if (due) yield { promise: "never delivered", at: due.calledAt, text: `lacks ${due.name}` };
+}
