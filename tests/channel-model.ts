@@ -69,6 +69,7 @@ export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Bre
   const received = new Set<Publication>();
   let last: { readonly message: Publication; readonly seq: number } | undefined;
   let next = 0;
+  let unreported = 0;
 
   for (const delivery of stream.deliveries) {
     const { of: message, at, seq, missed, restarted } = delivery;
@@ -91,11 +92,15 @@ export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Bre
     const passed = publications.slice(next, place);
     const lost = passed.filter(isOwed);
     const isCountable = (one: Publication) => one.process === message.process || hasHolder(one, delivery);
-    const exact = isSameProcess ? seq - last!.seq - 1 : undefined;
-    const least = Math.max(exact ?? 0, isSameProcess || !stream.spansZones ? lost.filter(isCountable).length : 0);
-    const most = Math.min(exact ?? passed.length, passed.filter(isAllowed).length);
+    const gap = isSameProcess ? seq - last!.seq - 1 : undefined;
+    const least = Math.max(gap ?? 0, isSameProcess || !stream.spansZones ? lost.filter(isCountable).length : 0);
+    const allowed = passed.filter(isAllowed);
+    const most = Math.min(gap ?? allowed.length, allowed.length) + unreported;
     if (missed < least) yield breach("uncounted", `at least ${least} are lost`);
     if (missed > most) yield breach("false missed", `at most ${most} are lost`);
+    // A later message can report the losses of an earlier process, when their holder has returned.
+    const earlier = allowed.filter((one) => one.process !== message.process).length;
+    unreported = Math.max(0, Math.min(unreported + earlier, most - missed));
 
     // An owed message is only passed over if no holder retains it.
     const available = lost.find((one) => isRetained(one, at) && hasHolder(one, delivery));
