@@ -91,11 +91,13 @@ export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Bre
     // `missed` counts each owed message that was passed over, unless all its holders have ended. It counts no old message.
     const passed = publications.slice(next, place);
     const lost = passed.filter(isOwed);
-    const isCountable = (one: Publication) => one.process === message.process || hasHolder(one, delivery);
+    const isCountable = (one: Publication) => (last && one.process === message.process) || hasHolder(one, delivery);
     const gap = isSameProcess ? seq - last!.seq - 1 : undefined;
     const least = Math.max(gap ?? 0, isSameProcess || !stream.spansZones ? lost.filter(isCountable).length : 0);
     const allowed = passed.filter(isAllowed);
-    const most = Math.min(gap ?? allowed.length, allowed.length) + unreported;
+    // The first count between zones can include older messages that had not reached the subscriber's zone.
+    const countable = stream.spansZones && !last ? passed.length : allowed.length;
+    const most = Math.min(gap ?? countable, countable) + unreported;
     if (missed < least) yield breach("uncounted", `at least ${least} are lost`);
     if (missed > most) yield breach("false missed", `at most ${most} are lost`);
     // A later message can report the losses of an earlier process, when their holder has returned.
