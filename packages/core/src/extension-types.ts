@@ -35,6 +35,8 @@ export const deviceMessageType = 0xf2;
 export const hostMessageType = 0xf3;
 /** Checks whether a member can be reached at its advertised address. */
 export const dialBackMessageType = 0xf4;
+/** Frames between the Socket.IO servers of two members. */
+export const serverLinkMessageType = 0xf5;
 
 /** The letters of the tag `hs`: see `mesh/src/capabilities.ts`. */
 export const Capability = {

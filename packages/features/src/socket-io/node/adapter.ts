@@ -1,137 +1,276 @@
-/** The Socket.IO adapter of one namespace. Each call serves the local clients at once, and publishes a message for the other servers. */
+/** The Socket.IO adapter of one namespace. Each call serves the local clients at once, and goes to the other servers. */
 
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import { callOptions } from "@hearsay/node/options/call-options";
-import type { BroadcastOptions, ClusterMessage, ClusterResponse, Room } from "socket.io-adapter";
-import { Adapter, ClusterAdapter, MessageType } from "socket.io-adapter";
-import { type Message, type ServerNode, Servers } from "./servers.ts";
-
-/** Socket.IO's time limit for a question to all servers: ms. */
-const TIMEOUT_MS = 5000;
-/** The methods of `ClusterAdapter` would serve the local clients after the publish. */
-const local = Adapter.prototype;
+import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
+import { Adapter, type BroadcastOptions, type Session as Persisted, type Room } from "socket.io-adapter";
+import { Acknowledgements, sendSockets } from "./answers.ts";
+import { type Switchboard, switchboardMethod } from "./feature.ts";
+import { Hub, type Namespace, type SocketServer } from "./hub.ts";
+import { type Call, CallType, type Delivery } from "./messages.ts";
+import type { ServerNode } from "./old-servers.ts";
+import { TIMEOUT_MS } from "./questions.ts";
+import { concerns, optionsOf } from "./selection.ts";
+import type { LoggedEvent, Socket } from "./sessions.ts";
 
 /** Options of `createAdapter`. */
 export interface AdapterOptions {
   /** Name of the application: only servers with the same key exchange messages. 1 to 100 bytes. Default `"default"`. */
   readonly key?: string;
+  /**
+   * With `"rooms"`, a call for rooms goes only to the servers that have one of them, at the cost of a round trip for `socket.join`.
+   * Default: each call goes to all servers.
+   */
+  readonly routing?: "rooms" | undefined;
 }
 
-class HearsayAdapter extends ClusterAdapter {
-  readonly #servers: Servers;
+type Packet = { type: number; data: unknown[]; id?: number };
+/** `accepts` is called for each socket that the rooms select. */
+type Selection = BroadcastOptions & { accepts?: (socket: Socket) => boolean };
+/** Socket.IO's adapter selects sockets with this method, which its declarations make private. */
+type Selecting = { apply(selection: Selection, callback: (socket: Socket) => void): void };
+
+class HearsayAdapter extends Adapter implements Namespace {
+  readonly #hub: Hub;
+  /** When each client connected. */
+  readonly #since = new WeakMap<Socket, number>();
+  #latestSince = Number.NEGATIVE_INFINITY;
+  readonly #openAnswers = new Set<Acknowledgements>();
   #countsAsOne = false;
 
-  constructor(nsp: unknown, servers: Servers) {
+  constructor(nsp: unknown, hub: Hub) {
     super(nsp);
-    this.#servers = servers;
-    servers.namespaces.set(this.nsp.name, this.#receive);
+    this.#hub = hub;
+    hub.namespaces.set(this.nsp.name, this);
+    const selecting = this as unknown as Selecting;
+    const selectByRooms = selecting.apply.bind(this);
+    selecting.apply = (selection, callback) => {
+      const { accepts } = selection;
+      selectByRooms(selection, accepts ? (socket) => accepts(socket) && callback(socket) : callback);
+    };
   }
 
-  override init = () => this.#servers.subscription.ready;
+  override init = () => this.#hub.ready();
 
   override async close(): Promise<void> {
-    const { namespaces } = this.#servers;
-    if (namespaces.get(this.nsp.name) === this.#receive) namespaces.delete(this.nsp.name);
-    if (namespaces.size === 0) await this.#servers.close();
+    const { namespaces } = this.#hub;
+    for (const answer of this.#openAnswers) answer.end();
+    if (namespaces.get(this.nsp.name) === this) namespaces.delete(this.nsp.name);
+    if (namespaces.size === 0) await this.#hub.close();
   }
 
   override async serverCount(): Promise<number> {
     const isOne = this.#countsAsOne;
     this.#countsAsOne = false;
-    return isOne ? 1 : 1 + ((await this.#servers.others())?.length ?? 0);
+    return isOne ? 1 : this.#hub.serverCount();
   }
 
-  override broadcast(packet: unknown, opts: BroadcastOptions): Promise<void> {
-    this.#send(MessageType.BROADCAST, { packet }, opts).catch(this.#onFailed);
-    return Promise.resolve(local.broadcast.call(this, packet, opts));
+  override addAll(id: string, rooms: Set<Room>): Promise<void> | void {
+    const { exchange, sessions, namespaces } = this.#hub;
+    const { name } = this.nsp;
+    const confirmations: Promise<void>[] = [];
+    for (const room of exchange.routes ? rooms : []) {
+      const routes = exchange.routes!;
+      const confirmation = this.sids.get(id)?.has(room)
+        ? routes.confirmation(name, room)
+        : routes.add(name, room, room === id);
+      if (confirmation) confirmations.push(confirmation);
+    }
+    // A socket joins the room of its id when it is connected.
+    const socket: Socket | undefined = this.nsp.sockets.get(id);
+    const isNew = socket !== undefined && !this.#since.has(socket);
+    if (isNew) this.#since.set(socket, this.#hub.now());
+    super.addAll(id, rooms);
+    if (isNew) {
+      this.#latestSince = this.#hub.now();
+      if (sessions) this.#since.set(socket, sessions.onConnect(name, socket));
+      // Socket.IO may have closed an empty dynamic namespace while this client was connecting.
+      if (!namespaces.has(name) && namespaces.size > 0) namespaces.set(name, this);
+    }
+    if (confirmations.length > 0) return Promise.all(confirmations).then(() => {});
   }
 
-  override addSockets(opts: BroadcastOptions, rooms: Room[]): Promise<void> {
-    this.#send(MessageType.SOCKETS_JOIN, { rooms }, opts).catch(this.#onFailed);
-    return Promise.resolve(local.addSockets.call(this, opts, rooms));
+  override del(id: string, room: Room): void {
+    if (this.sids.get(id)?.has(room)) this.#hub.exchange.routes?.remove(this.nsp.name, room, room === id);
+    super.del(id, room);
   }
 
-  override delSockets(opts: BroadcastOptions, rooms: Room[]): Promise<void> {
-    this.#send(MessageType.SOCKETS_LEAVE, { rooms }, opts).catch(this.#onFailed);
-    return Promise.resolve(local.delSockets.call(this, opts, rooms));
+  override delAll(id: string): void {
+    const { exchange, sessions } = this.#hub;
+    sessions?.onSocketEnd(this.nsp.name, id, this.nsp.sockets.get(id));
+    const rooms = this.sids.get(id) ?? [];
+    super.delAll(id);
+    for (const room of rooms) exchange.routes?.remove(this.nsp.name, room, room === id);
   }
 
-  override disconnectSockets(opts: BroadcastOptions, close: boolean): Promise<void> {
-    this.#send(MessageType.DISCONNECT_SOCKETS, { close }, opts).catch(this.#onFailed);
-    return Promise.resolve(local.disconnectSockets.call(this, opts, close));
+  override persistSession(session: Pick<Persisted, "pid" | "rooms" | "data">): void {
+    this.#hub.sessions?.persist(session);
+  }
+
+  override restoreSession(pid: string, offset: string): Promise<Persisted> {
+    return this.#hub.restoreSession(this.nsp.name, pid, offset) as Promise<Persisted>;
+  }
+
+  /** With recovery, `socket.emit` comes here, too. If it has a callback, its packet has an id that only this server knows. */
+  override broadcast(packet: Packet, options: BroadcastOptions): Promise<void> {
+    return this.#call(CallType.broadcast, { packet }, options, packet.id !== undefined);
+  }
+
+  override addSockets(options: BroadcastOptions, rooms: Room[]): Promise<void> {
+    return this.#call(CallType.join, { rooms }, options);
+  }
+
+  override delSockets(options: BroadcastOptions, rooms: Room[]): Promise<void> {
+    return this.#call(CallType.leave, { rooms }, options);
+  }
+
+  override disconnectSockets(options: BroadcastOptions, close: boolean): Promise<void> {
+    return this.#call(CallType.disconnect, { close }, options);
   }
 
   /** Socket.IO calls `serverCount` next, and waits for that many counts. A server can fail meanwhile, so all servers count as one. */
-  override broadcastWithAck(...[packet, opts, onCount, ack]: Parameters<Adapter["broadcastWithAck"]>): void {
+  override broadcastWithAck(...[packet, options, onCount, ack]: Parameters<Adapter["broadcastWithAck"]>): void {
     let clients = 0;
     const onItem = (response: unknown) => {
       clients++;
       ack(response);
     };
     // Socket.IO reports the timeout itself.
-    const onError = (error: NodeError) => error.code === "TIMED_OUT" || this.#onFailed(error);
-    this.#send(MessageType.BROADCAST, { packet }, opts, onItem).then(() => onCount(clients), onError);
-    local.broadcastWithAck.call(this, packet, opts, (count) => (clients += count), ack);
+    const onError = (error: NodeError) =>
+      error.code === "TIMED_OUT" || this.#hub.report(`a message to ${this.nsp.name} may be lost`, error);
+    this.#ask(CallType.broadcast, { packet }, options, onItem).then(() => onCount(clients), onError);
+    const deadline = this.#hub.now() + (options.flags?.timeout || TIMEOUT_MS);
+    clients += this.#askClients(packet, options, { deadline, reply() {} }, ack);
     this.#countsAsOne = true;
   }
 
-  override async fetchSockets(opts: BroadcastOptions): Promise<unknown[]> {
+  override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
     const remote: unknown[] = [];
-    const asking = this.#send(MessageType.FETCH_SOCKETS, {}, opts, (socket) => remote.push(socket));
-    return (await Promise.all([local.fetchSockets.call(this, opts), asking]))[0].concat(remote);
+    const asking = this.#ask(CallType.fetch, {}, options, (socket) => remote.push(socket));
+    const local: unknown[] = this.#select(options);
+    await asking;
+    return local.concat(remote);
   }
 
   override async serverSideEmit(packet: unknown[]): Promise<void> {
-    const [type, ack, responses] = [MessageType.SERVER_SIDE_EMIT, packet.at(-1), [] as unknown[]];
-    if (typeof ack !== "function") return this.#send(type, { packet }).catch(this.#onFailed);
-    const asking = this.#send(type, { packet: packet.slice(0, -1) }, undefined, (response) => responses.push(response));
+    const [type, ack, responses] = [CallType.serverSide, packet.at(-1), [] as unknown[]];
+    if (typeof ack !== "function") return this.#call(type, { packet });
+    const asking = this.#ask(type, { packet: packet.slice(0, -1) }, undefined, (response) => responses.push(response));
     ack((await asking.catch((error) => error)) ?? null, responses);
   }
 
-  protected override doPublish = (message: ClusterMessage) => this.#servers.publish(message).then(() => "");
-
-  protected override async doPublishResponse(to: string, { type, data }: ClusterResponse): Promise<void> {
-    const [id, servers] = [Number(data.requestId), this.#servers];
-    const answer = (items: unknown[], total?: number) => servers.answer(to, { id, items, total });
-    if (type === MessageType.BROADCAST_CLIENT_COUNT) return answer([], data.clientCount);
-    if (type === MessageType.BROADCAST_ACK) return answer([data.packet]);
-    if (type === MessageType.SERVER_SIDE_EMIT_RESPONSE) return answer([data.packet], 1);
-    // A part that is too large or too deep is halved. A client chooses its `auth`, which must not fail the whole call.
-    const send = (items: { handshake: object }[], total = data.sockets.length): Promise<void> =>
-      servers.answer(to, { id, items, total }, async (error) => {
-        const half = items.length >> 1;
-        if (half > 0) return send(items.slice(0, half)).then(() => send(items.slice(half)));
-        servers.report(`a socket is sent to ${to} without handshake.auth`, error);
-        await answer([{ ...items[0], handshake: { ...items[0]!.handshake, auth: {} } }], total);
-      });
-    return send(data.sockets as { handshake: object }[]);
+  carryOut(delivery: Delivery, event: LoggedEvent | undefined): void {
+    const { call, question } = delivery;
+    const { packet, rooms, close } = call.data;
+    const selection = this.#selectionOf(delivery, event);
+    switch (call.type) {
+      case CallType.broadcast:
+        if (question) this.#askClients(packet as Packet, selection, question);
+        else super.broadcast(event ? withOffset(packet as Packet, event) : packet, selection);
+        break;
+      case CallType.join:
+        super.addSockets(selection, rooms!);
+        break;
+      case CallType.leave:
+        super.delSockets(selection, rooms!);
+        break;
+      case CallType.disconnect:
+        super.disconnectSockets(selection, close!);
+        break;
+      case CallType.fetch:
+        if (question) sendSockets(question.reply, this.#select(selection), this.#hub.report);
+        break;
+      case CallType.serverSide:
+        this.nsp._onServerSideEmit(question ? [...(packet as unknown[]), this.#openAnswer(question).add] : packet);
+    }
   }
 
-  /** With `onItem`, the message is a question. */
-  #send(
-    type: MessageType,
-    data: Record<string, unknown>,
-    options?: BroadcastOptions,
-    onItem?: (item: unknown) => void,
-  ): Promise<void> {
+  #selectionOf(delivery: Delivery, event: LoggedEvent | undefined): Selection {
+    const { sessions } = this.#hub;
+    const selection: Selection = optionsOf(delivery.call);
+    if (!sessions && !delivery.isRepeated && delivery.at >= this.#latestSince) return selection;
+    // With uWebSockets.js, a broadcast without exceptions bypasses `apply`. No room has this name.
+    selection.except!.add(Symbol() as never);
+    selection.accepts = (socket) => {
+      const session = sessions?.of(socket);
+      if (!concerns(delivery, this.#since.get(socket) ?? Number.NEGATIVE_INFINITY, session)) return false;
+      if (session && event) sessions!.log(session, event);
+      return true;
+    };
+    return selection;
+  }
+
+  #select(selection: Selection): Socket[] {
+    const sockets: Socket[] = [];
+    (this as unknown as Selecting).apply(selection, (socket) => sockets.push(socket));
+    return sockets;
+  }
+
+  /** Broadcasts with acknowledgements, and forgets their callbacks at the deadline. Returns the number of clients. */
+  #askClients(packet: Packet, selection: Selection, question: Question, onAck?: (value: unknown) => void): number {
+    const sockets = this.#select(selection);
+    const answer = this.#openAnswer(question, () => {
+      for (const { acks } of sockets) acks.delete(packet.id!);
+    });
+    const ack = (value: unknown) => {
+      answer.add(value);
+      onAck?.(value);
+    };
+    super.broadcastWithAck(packet, selection, () => {}, ack);
+    answer.expect(sockets.length);
+    return sockets.length;
+  }
+
+  #openAnswer(question: Question, onEnd?: () => void): Acknowledgements {
+    const answer = new Acknowledgements(question, this.#hub.exchange.peers, this.#hub.report, () => {
+      this.#openAnswers.delete(answer);
+      onEnd?.();
+    });
+    this.#openAnswers.add(answer);
+    return answer;
+  }
+
+  #call(type: number, data: Arguments, options?: BroadcastOptions, isLocal = false): Promise<void> {
+    this.#hub.call(this.#callOf(type, data, options), isLocal || options?.flags?.local === true, this);
+    return Promise.resolve();
+  }
+
+  #ask(type: number, data: Arguments, options: BroadcastOptions | undefined, onItem: (item: unknown) => void) {
+    if (options?.flags?.local) return Promise.resolve();
+    const timeoutMs = Math.min(Math.max(1, options?.flags?.timeout || TIMEOUT_MS), MAX_DELAY_MS);
+    return this.#hub.ask(this.#callOf(type, data, options), { timeoutMs, onItem });
+  }
+
+  #callOf(type: number, data: Arguments, options: BroadcastOptions | undefined): Call {
     const { rooms = [], except = [], flags } = options ?? {};
-    if (flags?.local) return Promise.resolve();
-    data.opts = { rooms: [...rooms], except: [...except], flags };
-    const message = { type, nsp: this.nsp.name, data };
-    return onItem ? this.#servers.ask(message, flags?.timeout || TIMEOUT_MS, onItem) : this.#servers.publish(message);
+    const opts = { rooms: [...rooms], except: [...except], flags };
+    return { type, nsp: this.nsp.name, data: Object.assign(data, { opts }) };
   }
+}
 
-  readonly #receive = (uid: string, { type, nsp, data, ids }: Message) => {
-    const { opts, packet, rooms = [] } = data as { opts?: BroadcastOptions; packet?: Message; rooms?: unknown };
-    // Without its lists, a message would select all clients.
-    const lists = [opts?.rooms, opts?.except, rooms, type === MessageType.BROADCAST ? packet?.data : []];
-    if (!lists.every(Array.isArray)) throw new NodeError("BAD_VALUE", "the message is malformed");
-    if (ids || "requestId" in data!) data!.requestId = ids && `${ids[0]}`;
-    this.onMessage({ type, nsp, uid, data } as ClusterMessage);
-  };
+type Arguments = Omit<Call["data"], "opts">;
+type Question = NonNullable<Delivery["question"]>;
 
-  readonly #onFailed = (error: unknown) => this.#servers.report(`a message to ${this.nsp.name} may be lost`, error);
+/** A client takes the last argument of an event as its offset. */
+function withOffset(packet: Packet, { offset }: LoggedEvent): Packet {
+  return { ...packet, data: [...packet.data, offset] };
+}
+
+/** @throws NodeError UNSUPPORTED */
+function checkVersion(server: SocketServer): void {
+  if (!server._opts)
+    throw new NodeError("UNSUPPORTED", "hearsay/socket.io needs Socket.IO 4.6 or later; update socket.io");
+  // A server does not tell its version. The original `close` ends its sockets with this reason.
+  for (let owner = server; owner; owner = Object.getPrototypeOf(owner)) {
+    const source = String(Object.getOwnPropertyDescriptor(owner, "close")?.value);
+    if (!source.includes("server shutting down") || source.includes("adapter.close")) continue;
+    warnOnce(
+      "HEARSAY_SOCKET_IO",
+      "in this version of Socket.IO, io.close() leaves the adapter open, so messages and sessions can be lost at a stop; " +
+        "update socket.io to 4.8 or later",
+    );
+  }
 }
 
 /**
@@ -141,23 +280,21 @@ class HearsayAdapter extends ClusterAdapter {
  */
 export function createAdapter(node: ServerNode, options?: AdapterOptions): (nsp: unknown) => Adapter {
   if (typeof node?.handle !== "function") throw optionError("node", node, "is no node; want `await createNode(…)`");
-  const { key = "default" } = callOptions("createAdapter", options, ["key"]);
+  const { key = "default", routing } = callOptions("createAdapter", options, ["key", "routing"]);
   if (typeof key !== "string" || key === "" || Buffer.byteLength(key) > 100)
     throw optionError("key", key, "is no name of an application; want 1 to 100 bytes");
-  const all = new WeakMap<object, Servers>();
+  if (routing !== undefined && routing !== "rooms")
+    throw optionError("routing", routing, 'is no routing; want "rooms", or no value to send each call to all servers');
+  const hubs = new WeakMap<object, Hub>();
   // Socket.IO calls this function with `new`, which an arrow function does not allow.
   return function adapterOf(nsp) {
-    const { server } = nsp as Adapter["nsp"];
-    if (server._opts.connectionStateRecovery)
-      throw new NodeError("UNSUPPORTED", "hearsay/socket.io has no connection state recovery; remove that option");
-    const report = (what: string, cause: unknown) => {
-      const code = cause instanceof NodeError ? cause.code : "HANDLER_FAILED";
-      const error = new NodeError(code, `Socket.IO: ${what}: ${(cause as Error)?.message}`, { cause });
-      const main: Adapter = server.of("/").adapter;
-      if (main.listenerCount("error") > 0) queueMicrotask(() => main.emit("error", error));
-      else warnOnce("HEARSAY_SOCKET_IO", `Socket.IO messages fail with ${code}; see io.of("/").adapter.on("error")`);
-    };
-    if (!all.has(server)) all.set(server, new Servers(node, `hearsay:socket.io/${key}`, report));
-    return new HearsayAdapter(nsp, all.get(server)!);
+    const { server } = nsp as { server: SocketServer };
+    if (!hubs.has(server)) {
+      checkVersion(server);
+      const switchboard = (node as { [switchboardMethod]?: () => Switchboard })[switchboardMethod]?.();
+      if (!switchboard) throw new NodeError("UNSUPPORTED", "hearsay/socket.io needs a node with the option state");
+      hubs.set(server, new Hub(node, switchboard, server, key, routing === "rooms"));
+    }
+    return new HearsayAdapter(nsp, hubs.get(server)!);
   };
 }

@@ -18,10 +18,10 @@ afterEach(async () => {
   expect(errors.splice(0)).toEqual([]);
 });
 
-async function serve(options: NodeOptions, create = createNode) {
+async function serve(options: NodeOptions, create = createNode, routing?: "rooms") {
   const node = await create({ bind: `${loopback}:0`, ...options });
   const http = createServer();
-  const io = new Server(http, { adapter: createAdapter(node), cleanupEmptyChildNamespaces: true });
+  const io = new Server(http, { adapter: createAdapter(node, { routing }), cleanupEmptyChildNamespaces: true });
   io.of("/").adapter.on("error", (error) => errors.push(error));
   io.of(/^\/team-/);
   cleanUps.push(() => io.close().then(() => node.close()));
@@ -41,13 +41,17 @@ async function serve(options: NodeOptions, create = createNode) {
 
 const answerOf = (name: string) => ({ name, bytes: Buffer.from(name) });
 
-describe.each(variants.filter(({ missing }) => !missing))("$where", ({ isolate, create }) => {
+const setups = variants
+  .filter(({ missing }) => !missing)
+  .flatMap((variant) => ([undefined, "rooms"] as const).map((routing) => ({ ...variant, routing })));
+
+describe.each(setups)("$where, routing $routing", ({ isolate, create, routing }) => {
   async function start() {
-    const a = await serve({ name: "a", isolate }, create);
+    const a = await serve({ name: "a", isolate }, create, routing);
     const seeds = [`${loopback}:${a.node.port}`];
     const [b, c] = [
-      await serve({ name: "b", isolate, seeds }, create),
-      await serve({ name: "c", isolate, seeds }, create),
+      await serve({ name: "b", isolate, seeds }, create, routing),
+      await serve({ name: "c", isolate, seeds }, create, routing),
     ];
     const all = [a, b, c];
     await expect.poll(() => Promise.all(all.map(({ io }) => io.of("/").adapter.serverCount()))).toEqual([3, 3, 3]);
@@ -64,7 +68,7 @@ describe.each(variants.filter(({ missing }) => !missing))("$where", ({ isolate, 
     const value = { text: "\0é", list: [Buffer.from([1, 2]), { large: Buffer.alloc(100_000, 7) }] };
     a.io.emit("all", value, 2);
     expect(JSON.stringify(await heard())).toBe(JSON.stringify(Array(3).fill([["all", value, 2]])));
-    b.socket.join("room");
+    await b.socket.join("room");
     a.io.to("room").emit("room");
     a.io.except("room").emit("except");
     a.socket.broadcast.emit("others");
@@ -192,7 +196,19 @@ test("the samples of docs/socket-io.md", async () => {
   const node = await createNode({ name: "b", bind: `${loopback}:0`, seeds: [`${loopback}:${a.node.port}`] });
   const io = new Server(createServer());
   cleanUps.push(() => io.close().then(() => node.close()));
-  const run = new Function("io", "createNode", "createAdapter", `return (async () => { ${samples.join("")} })()`);
+  const run = new Function(
+    "io",
+    "createNode",
+    "createAdapter",
+    `return (async () => { ${samples[0]}${samples[2]} })()`,
+  );
   await run(io, () => node, createAdapter);
   expect(await io.fetchSockets()).toMatchObject([{ id: a.socket.id }]);
+
+  a.socket.join("news");
+  const worker = await createNode({ name: "worker", bind: `${loopback}:0`, seeds: [`${loopback}:${a.node.port}`] });
+  const work = new Function("node", "Server", "createAdapter", `return (async () => { ${samples[1]} })()`);
+  await work(worker, Server, createAdapter);
+  await expect.poll(() => a.heard).toEqual([["report", { id: 7 }]]);
+  expect(samples).toHaveLength(3);
 });

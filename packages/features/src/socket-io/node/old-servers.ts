@@ -1,14 +1,20 @@
 /**
- * Connects one Socket.IO server with the others. Messages and questions (scatter-gather) travel on one channel, and answers
- * travel as requests.
+ * Connects one Socket.IO server with the servers of 0.3.0, which have no links. Their messages and questions (scatter-gather) travel on
+ * one channel, and answers travel as requests.
  */
 
-import type { BaseNode } from "@hearsay/node/api/api";
+import { revisionOf } from "@hearsay/mesh/capabilities";
+import { connectionRevision } from "@hearsay/mesh/connections/contract";
+import type { BaseNode, Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
 import { awaitsJoin } from "@hearsay/node/join-wait";
 import type { ChannelApi } from "../../channels/node/channel-api.ts";
 import type { RequestApi } from "../../requests/node/request-api.ts";
 import { decodeValue, encodeValue } from "../../requests/node/value-codec.ts";
+import { linkRevision } from "../protocol/frames.ts";
+import { KEEP_MS } from "./call-log.ts";
+import { type Call, checkCall, type Delivery, encode, malformed, type Reply, type Report } from "./messages.ts";
+import { type Asking, TIMEOUT_MS, timeoutError } from "./questions.ts";
 
 /** Most bytes of the messages that no other server has yet. */
 const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;
@@ -16,8 +22,6 @@ const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 1024;
 /** Interval at which the servers are listed again while a question is open: ms. */
 const WATCH_MS = 200;
-/** Longest time for which `close` waits for messages and questions: ms. PM2 kills a process after 1.6 s. */
-const CLOSE_MS = 500;
 /** Interval at which `close` checks whether messages or questions remain: ms. */
 const CLOSE_POLL_MS = 10;
 
@@ -26,16 +30,25 @@ export type ServerNode = Pick<BaseNode, "name" | "health" | "member"> & ChannelA
 /** A range of question ids, with both ends included. */
 type IdRange = readonly [oldest: number, newest: number];
 
-/** A message of `ClusterAdapter`, or a reminder of open questions. */
-export type Message = {
+/** A call, or a reminder of open questions. */
+type Message = {
   /** The name of the namespace. */
   nsp: string;
   /** In a question: its own id twice. In a reminder: the range of the open questions. */
   ids?: IdRange;
   type?: number;
   /** A reminder has no data. */
-  data?: Record<string, unknown>;
+  data?: Call["data"];
+  /** Set by a sender with links, whose calls reach this server on a link. */
+  hasLinks?: true;
 };
+
+interface OldServersHost {
+  readonly namespaces: ReadonlyMap<string, unknown>;
+  readonly report: Report;
+  now(): number;
+  deliver(delivery: Delivery): void;
+}
 
 /** A part of the answer to one question. */
 interface AnswerPart {
@@ -75,12 +88,9 @@ interface Question {
 /** The id of this process's latest question. Ids begin at random, so that an answer to an earlier process matches no question. */
 let lastId = Math.floor(Math.random() * 2 ** 47);
 
-export class Servers {
-  /** The receivers of the open namespaces, by name. */
-  readonly namespaces = new Map<string, (from: string, message: Message) => void>();
+export class OldServers {
   readonly subscription;
-  /** Tells the program of a failure that no call can reject with. */
-  readonly report: (what: string, cause: unknown) => void;
+  readonly #host: OldServersHost;
   readonly #node: ServerNode;
   readonly #channel;
   readonly #answerHandler;
@@ -88,13 +98,16 @@ export class Servers {
   readonly #questions = new Map<number, Question>();
   /** By member: the id of its first question that was published after this server began. */
   readonly #firstIds = new Map<string, number>();
+  /** The members of 0.3.0 that have not left, and the time until which the channel is used for them. */
+  #members = new Set<string>();
+  #usedUntil = Number.NEGATIVE_INFINITY;
   #backlogBytes = 0;
   #isWatching = false;
   #closedError: NodeError | undefined;
 
-  constructor(node: ServerNode, name: string, report: Servers["report"]) {
+  constructor(node: ServerNode, name: string, host: OldServersHost) {
     this.#node = node;
-    this.report = report;
+    this.#host = host;
     this.#channel = node.channel<Uint8Array>(name);
     try {
       this.#answerHandler = node.handle<Answer>(name, (answer, { from }) => {
@@ -109,18 +122,34 @@ export class Servers {
       );
     }
     this.subscription = this.#channel.subscribe({ self: false });
-    this.#readMessages().catch((error) => report("messages of other servers no longer arrive", error));
+    this.#readMessages().catch((error) => host.report("messages of other servers no longer arrive", error));
   }
 
-  /** The other living servers. Undefined while calls wait for the join: after that time, a node without a pool serves alone. */
+  /** Whether the pool has a member of 0.3.0, has lost one that may return, or is still unknown. */
+  get mayExist(): boolean {
+    return awaitsJoin(this.#node) || (this.#members.size > 0 && this.#host.now() < this.#usedUntil);
+  }
+
+  onMembers(members: readonly Member[]): void {
+    const old = members.filter(({ status, reservedTags }) => {
+      const revision = revisionOf(reservedTags);
+      return status !== "left" && revision >= connectionRevision && revision < linkRevision;
+    });
+    const isOneAlive = old.some(({ status }) => status !== "failed");
+    this.#members = new Set(old.map(({ name }) => name));
+    this.#usedUntil = isOneAlive ? Number.POSITIVE_INFINITY : Math.min(this.#usedUntil, this.#host.now() + KEEP_MS);
+  }
+
+  /** The living servers of 0.3.0. Undefined while calls wait for the join: after that time, a node without a pool serves alone. */
   async others(): Promise<string[] | undefined> {
     if (awaitsJoin(this.#node)) return undefined;
+    if (this.#members.size === 0) return [];
     const subscribers = await this.#channel.subscribers();
-    return subscribers.filter((name) => name !== this.#node.name);
+    return subscribers.filter((name) => this.#members.has(name));
   }
 
   async publish(message: Message): Promise<void> {
-    const bytes = encodeValue(message);
+    const bytes = encodeValue({ ...message, hasLinks: true });
     const cost = bytes.length + MESSAGE_OVERHEAD_BYTES;
     if (this.#backlogBytes + cost > MAX_BACKLOG_BYTES) {
       throw new NodeError("CHANNEL_FULL", "64 MiB of messages wait for the other servers; emit fewer a second");
@@ -134,10 +163,10 @@ export class Servers {
   }
 
   /**
-   * Asks all other servers, and resolves when each living one has answered in full. The question is published during the call,
+   * Asks the servers, and resolves when each living one has answered in full. The question is published during the call,
    * so that it keeps its place among the broadcasts.
    */
-  ask(message: Message, timeoutMs: number, onItem: Question["onItem"]): Promise<void> {
+  ask(message: Message, { timeoutMs, onItem }: Asking): Promise<void> {
     if (this.#closedError) return Promise.reject(this.#closedError);
     return new Promise((resolve, reject) => {
       const id = ++lastId;
@@ -165,22 +194,20 @@ export class Servers {
   /**
    * Sends an answer to the server `to`. That server reports a missing answer, so this server reports only the causes that its own
    * program can remove.
-   * @param onBadValue Called in place of the report if the answer is too large or cannot be encoded.
    */
-  async answer(to: string, answer: Answer, onBadValue?: (error: NodeError) => Promise<void>): Promise<void> {
+  async #answer(to: string, answer: Answer): Promise<void> {
     try {
       await this.#node.request(to, this.#channel.name, answer);
     } catch (cause) {
       const error = cause as NodeError;
-      const isBadValue = error.code.includes("VALUE");
-      if (isBadValue && onBadValue) await onBadValue(error);
-      else if (isBadValue || error.code.includes("OVERLOADED")) this.report(`an answer to ${to} failed`, error);
+      if (error.code === "OVERLOADED") this.#host.report(`an answer to ${to} failed`, error);
     }
   }
 
-  async close(): Promise<void> {
+  /** Waits up to `ms` for messages and questions. */
+  async close(ms: number): Promise<void> {
     this.subscription.close();
-    for (let waitedMs = 0; waitedMs < CLOSE_MS && this.#isBusy(); waitedMs += CLOSE_POLL_MS) {
+    for (let waitedMs = 0; waitedMs < ms && this.#isBusy(); waitedMs += CLOSE_POLL_MS) {
       await sleep(CLOSE_POLL_MS);
     }
     this.#answerHandler.close();
@@ -193,35 +220,51 @@ export class Servers {
   }
 
   #timeoutError({ nsp, awaited }: Question, timeoutMs: number): NodeError {
-    const silent = awaited ? [...awaited].join(", ") : "a member";
-    const problem = awaitsJoin(this.#node) ? "the node has not joined its pool" : `${silent} did not answer`;
-    return new NodeError("TIMED_OUT", `Socket.IO namespace ${nsp}: ${problem} within ${timeoutMs} ms`);
+    return timeoutError(nsp, awaitsJoin(this.#node) ? undefined : (awaited ?? ["a member"]), timeoutMs);
   }
 
   async #readMessages(): Promise<void> {
     for await (const { from, value, missed } of this.subscription) {
-      if (missed > 0) {
+      if (missed > 0 && this.#members.has(from)) {
         // A lost question must end in a timeout, and not count as one from before this server began.
         this.#firstIds.set(from, 0);
-        this.report(`messages of ${from} are lost`, new NodeError("MESSAGES_MISSED", `${missed} were no longer kept`));
+        this.#host.report(
+          `messages of ${from} are lost`,
+          new NodeError("MESSAGES_MISSED", `${missed} were no longer kept`),
+        );
       }
       try {
         const message = decodeValue(value) as Message;
+        if (message.hasLinks) continue;
         if (message.ids) this.#skipUnanswerable(from, message, message.ids);
-        if (message.data) this.namespaces.get(message.nsp)?.(from, message);
+        if (message.data) this.#deliver(from, message as Call, message.ids?.[0]);
       } catch (error) {
-        this.report(`a message of ${from} failed`, error);
+        this.#host.report(`a message of ${from} failed`, error);
       }
     }
   }
 
+  /** The age of such a call is unknown. */
+  #deliver(from: string, call: Call, id: number | undefined): void {
+    checkCall(call);
+    const at = this.#host.now();
+    const reply: Reply = (items, total) => {
+      const answer = { id: id!, items, total };
+      // Throws if the request would be refused for its value.
+      encode(answer);
+      void this.#answer(from, answer);
+    };
+    const deadline = at + (Number(call.data.opts.flags?.timeout) || TIMEOUT_MS);
+    this.#host.deliver({ call, at, question: id === undefined ? undefined : { deadline, reply } });
+  }
+
   /** Tells the asking server which of its questions get no answer: this server began after them, or lacks their namespace. */
   #skipUnanswerable(from: string, { nsp, data }: Message, [oldest, newest]: IdRange): void {
-    if (!Number.isSafeInteger(oldest + newest)) throw new NodeError("BAD_VALUE", "the message is malformed");
+    if (!Number.isSafeInteger(oldest + newest)) throw malformed();
     // A question is itself received. A reminder shows only that the questions after its range will be received.
     const firstId = this.#lowerFirstId(from, data ? newest : newest + 1);
-    const lastSkipped = this.namespaces.has(nsp) ? firstId - 1 : newest;
-    if (lastSkipped >= oldest) void this.answer(from, { nsp, skipped: [oldest, lastSkipped] });
+    const lastSkipped = this.#host.namespaces.has(nsp) ? firstId - 1 : newest;
+    if (lastSkipped >= oldest) void this.#answer(from, { nsp, skipped: [oldest, lastSkipped] });
   }
 
   /** Notes that this server receives the member's questions from `id` on. Returns the lowest such id. */

@@ -1,0 +1,339 @@
+/**
+ * Exchanges calls with the other servers. A call is numbered, logged, and sent on the links of the servers that need it. A server that
+ * may have missed calls, after a lost link or an unconfirmed route, asks for a replay from its position.
+ */
+
+import type { Member } from "@hearsay/node/api/api";
+import { NodeError } from "@hearsay/node/api/errors";
+import { CallLog } from "./call-log.ts";
+import type { Switchboard } from "./feature.ts";
+import {
+  type Call,
+  type Control,
+  type Delivery,
+  type Hello,
+  ItemKind,
+  MAX_VALUE_BYTES,
+  MiB,
+  type NumberedCall,
+  type Reply,
+  type Report,
+  type Request,
+  readCall,
+  readControl,
+  writeCall,
+} from "./messages.ts";
+import { type Origin, Origins, type Pause } from "./origins.ts";
+import { type Peer, type PeerEvents, Peers, SILENCE_MS } from "./peers.ts";
+import { type Asking, Questions } from "./questions.ts";
+import { Routes } from "./routes.ts";
+import type { Sessions } from "./sessions.ts";
+
+/** Most bytes of this server's calls that are kept for replays. */
+const LOG_BYTES = 16 * MiB;
+/** A peer that gets no calls is told the position after this many logged bytes, or after this time in ms. */
+const POSITION_BYTES = MiB;
+const POSITION_MS = 60_000;
+/** Interval of `review`: ms. */
+export const REVIEW_MS = 250;
+/** In a pause of this length, other members may declare this one failed: ms. */
+const LONG_PAUSE_MS = 3000;
+/** A closing server does not wait for calls of this age: ms. */
+const QUIET_MS = 5000;
+/** A replay begins this much earlier than asked, because the offset between the clocks is an estimate: ms. */
+const CLOCK_MARGIN_MS = 1000;
+
+export interface ExchangeHost {
+  readonly ownName: string;
+  readonly report: Report;
+  readonly sessions: Sessions | undefined;
+  awaitsJoin(): boolean;
+  deliver(delivery: Delivery): void;
+  /** Handles a request about sessions. */
+  onRequest(peer: Peer, request: Request): unknown;
+  onMembers(members: readonly Member[]): void;
+  onNodeEnd(): void;
+}
+
+export class Exchange implements PeerEvents {
+  readonly ownName: string;
+  readonly peers: Peers;
+  readonly origins: Origins;
+  readonly questions: Questions;
+  /** Undefined without the routing by rooms. */
+  readonly routes: Routes | undefined;
+  readonly startedAt: number;
+  /** The number of this server's latest call. */
+  seq = 0;
+  readonly #host: ExchangeHost;
+  readonly #log = new CallLog(LOG_BYTES);
+  #calledAt = 0;
+  #longPause: Pause = { start: 0, end: 0 };
+  #reviewedAt: number;
+  #pausedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(switchboard: Switchboard, key: string, abilities: Omit<Hello, "id">, host: ExchangeHost) {
+    this.ownName = host.ownName;
+    this.#host = host;
+    this.peers = new Peers(switchboard, key, abilities, this, host.report);
+    this.origins = new Origins(this.peers);
+    this.questions = new Questions(this.peers, () => host.awaitsJoin());
+    this.routes = abilities.routesByRooms ? new Routes(this.peers) : undefined;
+    this.startedAt = this.peers.now();
+    this.#reviewedAt = this.startedAt;
+  }
+
+  /**
+   * Sends a call. With `asking` it is a question, and `answered` settles with the answers.
+   * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE
+   */
+  send(call: Call, asking?: Asking) {
+    this.peers.readMembers();
+    const at = this.peers.now();
+    const seq = this.seq + 1;
+    const text = writeCall(call, seq, at, asking?.timeoutMs);
+    this.seq = seq;
+    this.#calledAt = at;
+    // After a pause, announcements may still wait in the sockets.
+    const wasPaused = at - this.#reviewedAt > SILENCE_MS || at - this.#pausedAt < SILENCE_MS;
+    const selected = wasPaused ? undefined : this.routes?.select(call);
+    this.#log.add({ seq, at, text, to: selected?.map(({ name }) => name) });
+    for (const peer of selected ?? this.peers.all.values()) {
+      if (!peer.subscription.isOpen) continue;
+      peer.link.send(ItemKind.call, text);
+      this.#noteTold(peer, at);
+      this.routes?.onSent(peer, call);
+    }
+    const answered = asking && this.questions.wait(seq, call.nsp, selected ?? this.peers.all.values(), asking);
+    return { source: { id: this.peers.hello.id, seq, text }, answered };
+  }
+
+  /** Tells a peer that it has been sent all calls so far that it needs. */
+  tellPosition(peer: Peer | undefined): void {
+    if (!peer?.subscription.isOpen) return;
+    peer.tell({ is: "position", seq: this.seq, at: this.#calledAt });
+    this.#noteTold(peer, this.peers.now());
+  }
+
+  review(): void {
+    const now = this.peers.now();
+    if (now - this.#reviewedAt > SILENCE_MS) this.#pausedAt = now;
+    if (now - this.#reviewedAt > LONG_PAUSE_MS) this.#longPause = { start: this.#reviewedAt, end: now };
+    this.#reviewedAt = now;
+    this.peers.readMembers();
+    this.peers.greetAgain();
+    this.#log.trim(now);
+    this.questions.review();
+    this.routes?.review();
+    for (const { name } of this.origins.review(this.#longPause)) this.#onMissed(name, "that server has ended");
+    for (const peer of this.peers.all.values()) {
+      const { seq, bytes, at } = peer.subscription.told;
+      const isDue = this.#log.totalBytes - bytes > POSITION_BYTES || now - at > POSITION_MS;
+      if (seq < this.seq && isDue) this.tellPosition(peer);
+    }
+  }
+
+  /** Resolves when the peers have all calls and this server has all answers, or after `ms`. */
+  async drain(ms: number): Promise<void> {
+    const { peers } = this;
+    const end = peers.now() + ms;
+    // With routing, a peer that lacks the last position would take the calls for other servers as missed.
+    const isQuiet = this.seq === 0 || (!this.routes && peers.now() > this.#calledAt + QUIET_MS);
+    if (isQuiet && this.questions.open.size === 0) return;
+    const confirm = async (peer: Peer) => {
+      await peers.until(() => peer.status !== "alive" || peer.subscription.isOpen, end - peers.now());
+      // A peer that distrusts this server's routes answers the position with a request for a replay.
+      for (let confirmed = 0, seq = this.seq; confirmed < 2 && peers.now() < end; seq = this.seq) {
+        this.tellPosition(peer);
+        if (!(await peers.request(peer, { op: "sync" }, end - peers.now()))) return;
+        confirmed = seq === this.seq ? confirmed + 1 : 0;
+      }
+    };
+    await peers.until(() => this.questions.open.size === 0, ms / 2);
+    await Promise.all([...peers.all.values()].map(confirm));
+    await peers.until(() => this.questions.open.size === 0, end - peers.now());
+  }
+
+  close(error: NodeError): void {
+    for (const peer of this.peers.linked()) {
+      this.tellPosition(peer);
+      peer.tell({ is: "goodbye" });
+    }
+    this.peers.close();
+    this.questions.close(error);
+  }
+
+  onMembers(members: readonly Member[]): void {
+    this.#host.onMembers(members);
+  }
+
+  onNodeEnd(): void {
+    this.#host.onNodeEnd();
+  }
+
+  onUp(peer: Peer, before: Hello | undefined): void {
+    if (before?.id !== peer.hello!.id) peer.unconfirmedSince = Number.NEGATIVE_INFINITY;
+    this.origins.onUp(peer, before);
+    this.routes?.onUp(peer);
+    this.#resume(peer);
+  }
+
+  onGone(peer: Peer): void {
+    this.questions.onGone(peer);
+    this.origins.onGone(this.origins.of(peer), peer.downSince, peer.status === "absent");
+  }
+
+  onHeard(peer: Peer): void {
+    if (peer.intake === "silent") this.#resume(peer);
+  }
+
+  onItem(peer: Peer, kind: number, text: string): void {
+    try {
+      if (kind === ItemKind.control) this.#onControl(peer, readControl(text));
+      else if (peer.intake === "live") this.#onCall(peer, text, kind === ItemKind.skipped);
+    } catch (error) {
+      this.#host.report(`a message of ${peer.name} failed`, error);
+    }
+  }
+
+  #onCall(peer: Peer, text: string, isSkipped: boolean): void {
+    const call = readCall(text);
+    const origin = this.origins.of(peer)!;
+    const at = peer.link.localTime(call.at);
+    this.#apply(origin, call, text, at, call.seq <= origin.seq || (isSkipped && at < peer.unconfirmedSince));
+  }
+
+  #apply(origin: Origin, call: NumberedCall, text: string, at: number, isRepeated: boolean): void {
+    const { seq, timeoutMs } = call;
+    if (seq > origin.seq) {
+      origin.seq = seq;
+      origin.at = at;
+      origin.kept?.add({ seq, at, text });
+    }
+    const question = timeoutMs > 0 ? { deadline: at + timeoutMs, reply: this.#replyTo(origin, seq) } : undefined;
+    this.#host.deliver({ call, at, source: { id: origin.id, seq, text }, isRepeated, question });
+  }
+
+  #replyTo(origin: Origin, seq: number): Reply {
+    return (items, total) => {
+      const peer = this.peers.all.get(origin.name);
+      if (peer?.hello?.id === origin.id) peer.tell({ is: "answer", seq, items, total }, MAX_VALUE_BYTES);
+    };
+  }
+
+  #onControl(peer: Peer, control: Control): void {
+    const origin = this.origins.of(peer)!;
+    switch (control.is) {
+      case "request":
+        this.#onRequest(peer, control.id, control.request);
+        break;
+      case "reply":
+        peer.requests.get(control.id)?.(control.value);
+        break;
+      case "resume":
+        this.#replay(peer, control);
+        break;
+      case "resumed":
+        this.#onResumed(peer, origin, control);
+        break;
+      case "position":
+        // A closing peer and a session move cannot wait for the next request.
+        this.onHeard(peer);
+        if (peer.intake !== "live") break;
+        origin.seq = Math.max(origin.seq, control.seq);
+        origin.at = peer.link.localTime(control.at);
+        peer.unconfirmedSince = Number.POSITIVE_INFINITY;
+        this.#host.sessions?.onReplayed(origin.id);
+        break;
+      case "answer":
+        this.questions.onAnswer(peer, control);
+        break;
+      case "rooms":
+        this.routes?.onRooms(peer, control.keys, control.state);
+        break;
+      case "unwatch":
+        peer.subscription.watches = Math.max(0, peer.subscription.watches - 1);
+        break;
+      case "goodbye":
+        origin.hasClosed = true;
+        this.peers.drop(peer, "absent");
+        break;
+      case "ended":
+        this.origins.onEnded(peer, control);
+        break;
+      case "relay": {
+        const [gone, call] = [this.origins.all.get(control.id), readCall(control.call)];
+        if (gone?.kept && call.seq === gone.seq + 1)
+          this.#apply(gone, call, control.call, peer.link.localTime(control.at), false);
+      }
+    }
+  }
+
+  #onRequest(peer: Peer, id: number, request: Request): void {
+    const { subscription } = peer;
+    // The ids of a restarted peer begin anew, so a reply belongs to the link of its request.
+    const reply = (value: unknown) => subscription === peer.subscription && peer.tell({ is: "reply", id, value });
+    if (request.op === "sync") reply(true);
+    else if (request.op === "watch") {
+      subscription.watches++;
+      this.tellPosition(this.peers.all.get(request.holder));
+      reply(this.seq);
+    } else {
+      Promise.resolve(this.#host.onRequest(peer, request))
+        .then(reply)
+        .catch((error) => this.#host.report(`a request of ${peer.name} failed`, error));
+    }
+  }
+
+  #resume(peer: Peer): void {
+    const origin = this.origins.of(peer)!;
+    let [after, since] = [origin.seq, this.startedAt];
+    for (const session of this.#host.sessions?.behind(origin.id) ?? []) {
+      after = Math.min(after, session.positions.get(origin.id) ?? 0);
+      since = Math.min(since, session.since);
+    }
+    peer.intake = "resuming";
+    peer.tell({ is: "resume", token: ++peer.resumeToken, after, since });
+  }
+
+  #replay(peer: Peer, { token, after, since }: Control & { is: "resume" }): void {
+    const { subscription, link, name } = peer;
+    const { droppedSeq, droppedAt } = this.#log;
+    const earliest = link.localTime(since) - CLOCK_MARGIN_MS;
+    peer.tell({ is: "resumed", token, droppedSeq, droppedAt });
+    for (const { seq, at, text, to } of this.#log.after(after)) {
+      const kind = !to || to.includes(name) ? ItemKind.call : ItemKind.skipped;
+      // A restarted server answers the open questions from before its start, with no items.
+      if (at >= earliest || this.questions.open.has(seq)) link.send(kind, text);
+    }
+    subscription.isOpen = true;
+    this.tellPosition(peer);
+    if (!subscription.rooms) return;
+    // A replayed `socketsJoin` may create rooms.
+    subscription.watches++;
+    void this.peers.request(peer, { op: "sync" }, POSITION_MS).then(() => subscription.watches--);
+  }
+
+  #onResumed(peer: Peer, origin: Origin, { token, droppedSeq, droppedAt }: Control & { is: "resumed" }): void {
+    if (peer.intake !== "resuming" || token !== peer.resumeToken) return;
+    peer.intake = "live";
+    const at = peer.link.localTime(droppedAt);
+    this.#host.sessions?.onDropped(origin.id, droppedSeq, at);
+    if (droppedSeq <= origin.seq) return;
+    if (at >= this.startedAt) {
+      const count = droppedSeq - origin.seq;
+      this.#onMissed(peer.name, `${origin.kept ? count : `up to ${count}`} were no longer kept`);
+    }
+    origin.seq = droppedSeq;
+  }
+
+  #onMissed(name: string, reason: string): void {
+    this.#host.report(`messages of ${name} are lost`, new NodeError("MESSAGES_MISSED", reason));
+  }
+
+  #noteTold({ subscription: { told } }: Peer, now: number): void {
+    told.seq = this.seq;
+    told.bytes = this.#log.totalBytes;
+    told.at = now;
+  }
+}

@@ -1,0 +1,306 @@
+/** Socket.IO servers without clients on a pool in memory: faults, limits and bad input. */
+import { createServer } from "node:http";
+import type { HearsayNode, NodeError } from "hearsay";
+import { type AdapterOptions, createAdapter } from "hearsay/socket.io";
+import { createTestPool, type TestNodeOptions, type TestPool } from "hearsay/testing";
+import { Server } from "socket.io";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { encodeValue } from "../../requests/node/value-codec.ts";
+import { FrameKind } from "../protocol/frames.ts";
+import { newFrame, type Switchboard, switchboardMethod } from "./feature.ts";
+import { encode, ItemKind } from "./messages.ts";
+import { Peers } from "./peers.ts";
+
+const NAME = "hearsay:socket.io/default";
+const MiB = 1024 * 1024;
+let pool: TestPool;
+let routing: AdapterOptions["routing"];
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] }));
+afterEach(async () => {
+  await pool.until(pool.close());
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
+
+/** A server that answers "who" with its name, unless it is named as silent, and collects each "note" and error. */
+function serve(node: HearsayNode, options?: AdapterOptions) {
+  const io = new Server(createServer(), { adapter: createAdapter(node, { routing, ...options }), serveClient: false });
+  const notes: unknown[] = [];
+  const errors: NodeError[] = [];
+  io.on("who", (silent: string, done: (name: string) => void) => silent === node.name || done(node.name));
+  io.on("note", (note: unknown) => notes.push(note));
+  io.of("/").adapter.on("error", (error) => errors.push(error));
+  return { io, notes, errors };
+}
+type Served = ReturnType<typeof serve>;
+
+async function start(options: TestNodeOptions = {}) {
+  const nodes = ["a", "b", "c"].map((name) => ({ name, ...options }));
+  pool = await createTestPool({ nodes, advanceTimers: (ms) => vi.advanceTimersByTimeAsync(ms) });
+  const servers = pool.nodes.map((node) => serve(node));
+  await pool.advance("5s");
+  return servers as [Served, Served, Served];
+}
+
+const who = async ({ io }: Served, silent = "") => (await io.serverSideEmitWithAck("who", silent)).sort();
+
+describe.each([undefined, "rooms"] as const)("routing %s", (value) => {
+  beforeEach(() => void (routing = value));
+
+  test.each<[string, (c: Served) => unknown]>([
+    ["crashes", () => pool.crash(2)],
+    ["leaves", () => void pool.nodes[2]!.leave()],
+    ["closes", ({ io }) => void io.close()],
+    ["closes and begins again", async ({ io }) => serve(await io.close().then(() => pool.nodes[2]!))],
+    [
+      "restarts before its failure is noticed",
+      async () => {
+        pool.crash(2);
+        serve(await pool.restart(2));
+      },
+    ],
+  ])("a question does not wait for a server that %s", async (_, fault) => {
+    const [a, , c] = await start();
+    const asking = who(a, "c");
+    await pool.advance(300);
+    await fault(c);
+    expect(await pool.until(asking, "1s")).toEqual(["b"]);
+    expect(a.errors).toEqual([]);
+  });
+
+  test("a question does not wait for a server that lacks its namespace or closes it", async () => {
+    const [a, b] = await start();
+    expect(await pool.until(a.io.of("/chat").serverSideEmitWithAck("who"), 100)).toEqual([]);
+    b.io.of("/chat");
+    let isOver = false;
+    const asking = a.io
+      .of("/chat")
+      .serverSideEmitWithAck("who")
+      .finally(() => (isOver = true));
+    const other = who(a, "b").catch((error) => error.code);
+    await pool.advance("1s");
+    expect(isOver).toBe(false);
+    await b.io.of("/chat").adapter.close();
+    expect(await pool.until(asking, 500)).toEqual([]);
+    expect(await pool.until(other)).toBe("TIMED_OUT");
+  });
+
+  test("a living server that is silent causes a timeout, which names it", async () => {
+    const [a] = await start();
+    await expect(pool.until(who(a, "c"))).rejects.toMatchObject({
+      code: "TIMED_OUT",
+      message: "Socket.IO namespace /: c did not answer within 5000 ms",
+      responses: ["b"],
+    });
+    pool.pause(2, "2s");
+    await expect(pool.until(a.io.timeout(500).fetchSockets())).rejects.toThrow("c did not answer within 500 ms");
+    await expect(pool.until(a.io.timeout(500).emitWithAck("ping"))).rejects.toThrow("timed out");
+    expect(await pool.until(a.io.local.timeout(500).emitWithAck("ping"), 1)).toEqual([]);
+    expect(await pool.until(who(a))).toEqual(["b", "c"]);
+    expect(a.errors).toEqual([]);
+  });
+
+  test("a server that has just begun asks all others, and members without Socket.IO do not count", async () => {
+    const [a] = await start();
+    await pool.add({ name: "plain" });
+    await pool.add({ name: "like-serf", state: false });
+    const d = serve(await pool.add({ name: "d" }));
+    d.io.serverSideEmit("note", "first");
+    expect(await pool.until(who(d))).toEqual(["a", "b", "c"]);
+    expect(a.notes).toEqual(["first"]);
+    expect(await pool.until(who(a))).toEqual(["b", "c", "d"]);
+    expect(await pool.until(a.io.of("/").adapter.serverCount())).toBe(4);
+  });
+
+  test("the last messages of a server arrive if it closes and leaves at once", async () => {
+    const [a, b, c] = await start();
+    const sent = Array.from({ length: 3000 }, (_, i) => i);
+    for (const i of sent) a.io.serverSideEmit("note", i);
+    const asking = who(a);
+    await pool.until(a.io.close().then(() => pool.nodes[0]!.leave()));
+    expect([b.notes, c.notes, a.errors, await asking]).toEqual([sent, sent, [], ["b", "c"]]);
+    await expect(a.io.fetchSockets()).rejects.toMatchObject({ code: "CLOSED" });
+  });
+
+  test("the end of the server or its node rejects open questions, and later messages are reported", async () => {
+    const [a, b] = await start();
+    const codes = [who(a, "c"), who(b, "c")].map((asking) => asking.catch((error) => error.code));
+    await pool.until(Promise.all([a.io.close(), pool.nodes[1]!.leave()]), "2s");
+    expect(await pool.until(Promise.all(codes), "1s")).toEqual(["CLOSED", "LEFT"]);
+    b.io.emit("late");
+    await pool.advance(1);
+    expect(b.errors).toMatchObject([{ code: "LEFT" }]);
+  });
+
+  test("a server that was cut off reports the messages that are no longer kept", async () => {
+    const [a, b, c] = await start();
+    pool.partition([2]);
+    await pool.until(() => pool.nodes[0]!.member("c")?.status === "failed");
+    for (let i = 0; i < 7; i++) a.io.serverSideEmit("note", i, "x".repeat(3 * MiB));
+    await pool.advance("1s");
+    pool.heal();
+    await pool.until(() => c.notes.includes(6), "2m");
+    expect([b.notes.length, c.notes.length]).toEqual([7, 5]);
+    expect(c.errors).toMatchObject([
+      {
+        code: "MESSAGES_MISSED",
+        message: expect.stringMatching(/messages of a are lost: (up to )?2 were no longer kept/),
+      },
+    ]);
+  });
+
+  test("a question that a living server has missed ends in a timeout", async () => {
+    const [a, , c] = await start({ profile: "wan" });
+    pool.partition([2]);
+    const asking = a.io
+      .timeout(60_000)
+      .fetchSockets()
+      .catch((error) => error.message);
+    for (let i = 0; i < 7; i++) a.io.serverSideEmit("note", i, "x".repeat(3 * MiB));
+    await pool.advance("13s");
+    pool.heal();
+    expect(await pool.until(asking)).toContain("c did not answer");
+    expect(c.errors[0]).toMatchObject({ code: "MESSAGES_MISSED" });
+  });
+
+  test("a frozen server delays no other, and is told that its backlog has overflowed", async () => {
+    const [a, b, c] = await start();
+    pool.pause(2, "3s");
+    const text = "x".repeat(MiB);
+    for (let i = 0; i < 70; i++) {
+      a.io.serverSideEmit("note", i, text);
+      await pool.until(() => b.notes.length > i, 20);
+    }
+    await pool.until(() => c.notes.includes(69));
+    expect(c.notes.slice(-15)).toEqual(b.notes.slice(-15));
+    const missed = 70 - c.notes.length;
+    expect(c.errors).toMatchObject([
+      { code: "MESSAGES_MISSED", message: expect.stringContaining(`${missed} were no`) },
+    ]);
+    expect([a.errors, b.errors]).toEqual([[], []]);
+  });
+
+  test("a message that cannot be sent is reported, and leaves no gap", async () => {
+    const [a, b] = await start();
+    for (const note of [Buffer.alloc(5 * MiB), 1n, "next"]) a.io.serverSideEmit("note", note);
+    await pool.advance("1s");
+    expect(a.errors.map(({ code }) => code)).toEqual(["VALUE_TOO_LARGE", "BAD_VALUE"]);
+    expect([b.notes, b.errors]).toEqual([["next"], []]);
+  });
+});
+
+test("without a listener, a failure is a process warning", async () => {
+  const [a] = await start();
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  a.io.of("/").adapter.removeAllListeners("error");
+  for (let i = 0; i < 3; i++) a.io.serverSideEmit("note", 1n);
+  await pool.advance(1);
+  expect(warn.mock.calls).toMatchObject([[expect.stringContaining("BAD_VALUE"), { code: "HEARSAY_SOCKET_IO" }]]);
+});
+
+test("malformed messages and answers, and a listener that throws, do not stop a server", async () => {
+  const [a, b] = await start();
+  const other = await pool.add({ name: "other" });
+  const opts = { rooms: [], except: [] };
+  const messages = [
+    null,
+    { nsp: {}, data: {} },
+    { nsp: "/", ids: 7 },
+    { nsp: "/", ids: ["x", {}] },
+    { nsp: "/", type: 6, data: { opts: {} } },
+    { nsp: "/", type: 3, data: { opts, packet: 5 } },
+    { nsp: "/", type: 4, data: { opts, rooms: 5 } },
+    { nsp: "/", type: 9, data: { opts, packet: ["error"] } },
+    { nsp: "/", type: 9, data: { opts, packet: ["who", ""] } },
+  ];
+  const ignored = [7, ...[0, 8, 12, 99].map((type) => ({ nsp: "/", type, data: { opts } }))];
+  const values = ["text", new Uint8Array([0, 1]), ...[...messages, ...ignored].map(encodeValue)];
+  await pool.until(Promise.all(values.map((value) => other.channel(NAME).publish(value))));
+  const asking = who(a, "c").catch((error) => error);
+  for (const answer of [undefined, 5, {}, { skipped: null }, { id: 1, items: 2 }, { nsp: "/", skipped: [0, 2 ** 53] }])
+    await pool.until(other.request("a", NAME, answer).catch(() => {}));
+  expect(await pool.until(asking)).toMatchObject({ code: "TIMED_OUT", responses: ["b"] });
+  expect(a.errors).toHaveLength(messages.length + 2);
+  expect(await pool.until(who(b))).toEqual(["a", "c"]);
+});
+
+test("applications with different keys share nodes, and do not hear each other", async () => {
+  const [a, b] = await start();
+  const [one, two] = [0, 1].map((i) => serve(pool.nodes[i]!, { key: "admin" })) as [Served, Served];
+  await pool.advance("1s");
+  one.io.serverSideEmit("note", "admin");
+  a.io.serverSideEmit("note", "default");
+  expect(await pool.until(Promise.all([who(one), who(a)]))).toEqual([["b"], ["b", "c"]]);
+  expect([two.notes, b.notes]).toEqual([["admin"], ["default"]]);
+});
+
+test("refuses what it cannot do", async () => {
+  await start();
+  const node = pool.nodes[0]!;
+  expect(() => serve(node)).toThrow("a Socket.IO server of this node has this key; give createAdapter another key");
+  // Socket.IO 4.6 has added `_opts`.
+  const old = Object.defineProperty(new Server(), "_opts", { value: undefined });
+  expect(() => old.adapter(createAdapter(node, { key: "x" }))).toThrow("needs Socket.IO 4.6 or later");
+  expect(() => createAdapter(node, { routing: "room" as never })).toThrow('routing: "room" is no routing');
+  expect(() => createAdapter(node, { key: "" })).toThrow('key: "" is no name of an application');
+  expect(() => createAdapter(Promise.resolve(node) as never)).toThrow("want `await createNode(…)`");
+  await expect(pool.add({ state: false }).then(serve)).rejects.toMatchObject({ code: "UNSUPPORTED" });
+});
+
+test("warns of a Socket.IO whose close() leaves the adapter open", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  await start();
+  expect(warn).not.toHaveBeenCalled();
+  class OldServer extends Server {
+    override async close() {
+      for (const socket of this.sockets.sockets.values()) socket._onclose("server shutting down");
+    }
+  }
+  new OldServer({ adapter: createAdapter(pool.nodes[0]!, { key: "old" }) });
+  expect(warn.mock.calls).toMatchObject([[expect.stringContaining("leaves the adapter open"), {}]]);
+});
+
+test("malformed frames and items do not stop a server", async () => {
+  const [a, b] = await start();
+  const other = await pool.add({ name: "other" });
+  const switchboard = (other as unknown as Record<symbol, () => Switchboard>)[switchboardMethod]!();
+  const nothing = () => {};
+  const events = {
+    onMembers: nothing,
+    onUp: nothing,
+    onGone: nothing,
+    onHeard: nothing,
+    onItem: nothing,
+    onNodeEnd: nothing,
+  };
+  const abilities = { routesByRooms: true, recovers: true };
+  const peers = new Peers(switchboard, "default", abilities, { ownName: "other", ...events }, nothing);
+  await pool.advance("1s");
+  peers.open();
+  await pool.advance("1s");
+  const { link } = peers.all.get("a")!;
+  const controls = [
+    null,
+    { is: "constructor" },
+    { is: "sync" },
+    { is: "request", id: 1 },
+    { is: "request", id: 1, request: { op: "release", pids: 5 } },
+    { is: "rooms", keys: [{}], state: "firm" },
+    { is: "resume", token: 1, after: "x" },
+    { is: "relay", id: "x", at: 0, call: "{" },
+  ];
+  const calls = [{}, [1, 0, 6, "/", null, null, 0, 1, 0, true]];
+  for (const control of controls) link.send(ItemKind.control, encode(control));
+  link.send(ItemKind.control, encode({ is: "resumed", token: 1, droppedSeq: 0, droppedAt: 0 }));
+  for (const call of calls) link.send(ItemKind.call, encode(call));
+  await pool.advance(100);
+  switchboard.port.send([["a", newFrame(FrameKind.data, "default", 0)]]);
+  switchboard.port.send([["a", newFrame(FrameKind.hello, "default", 0)]]);
+  await pool.advance(100);
+  expect(a.errors.map(({ code }) => code)).toEqual(Array(controls.length + calls.length + 2).fill("BAD_VALUE"));
+  for (const peer of peers.linked()) peer.tell({ is: "goodbye" });
+  peers.close();
+  expect(await pool.until(who(a))).toEqual(["b", "c"]);
+  expect(await pool.until(who(b))).toEqual(["a", "c"]);
+});

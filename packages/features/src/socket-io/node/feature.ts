@@ -1,0 +1,79 @@
+/** The part of the Socket.IO adapter that every node has: it passes frames to the node's servers, or answers that there is none. */
+
+import { serverLinkMessageType } from "@hearsay/core";
+import type { ApiPart, Feature } from "@hearsay/node/feature";
+import type { NodePort } from "@hearsay/node/node-port";
+import { FrameKind, Frames, KEY_AT } from "../protocol/frames.ts";
+import { type FramePort, FrameService } from "./frame-service.ts";
+
+/** The method of a node that returns its `Switchboard`. Not part of the public API. */
+export const switchboardMethod = Symbol.for("hearsay.socket.io");
+
+/** A Socket.IO server, as its node sees it. */
+export interface FrameListener {
+  /** @param body the bytes after the key */
+  onFrame(from: string, kind: number, body: Buffer): void;
+  /** Frames to or from the member may be lost. */
+  onLoss(member: string): void;
+  onMemberChange(): void;
+  onNodeEnd(): void;
+}
+
+/** The Socket.IO servers of a node. */
+export class Switchboard {
+  /** By the UTF-8 bytes of the key, read as Latin-1. */
+  readonly listeners = new Map<string, FrameListener>();
+  readonly node: NodePort;
+  readonly port: FramePort;
+
+  constructor(node: NodePort, port: FramePort) {
+    this.node = node;
+    this.port = port;
+    port.onNotices = (notices) => {
+      for (const [member, frame] of notices) {
+        if (frame) this.#onFrame(member, Buffer.from(frame.buffer, frame.byteOffset, frame.length));
+        else for (const listener of this.listeners.values()) listener.onLoss(member);
+      }
+    };
+  }
+
+  #onFrame(from: string, frame: Buffer): void {
+    const keyEnd = KEY_AT + frame[2]!;
+    const key = frame.toString("latin1", KEY_AT, keyEnd);
+    const listener = this.listeners.get(key);
+    if (listener) listener.onFrame(from, frame[1]!, frame.subarray(keyEnd));
+    else if (frame[1] !== FrameKind.absent) {
+      queueMicrotask(() => this.port.send([[from, newFrame(FrameKind.absent, key, 0)]]));
+    }
+  }
+}
+
+/** A frame whose last `bodyBytes` the caller has to write. */
+export function newFrame(kind: number, key: string, bodyBytes: number): Buffer {
+  const frame = Buffer.allocUnsafe(KEY_AT + key.length + bodyBytes);
+  frame[0] = serverLinkMessageType;
+  frame[1] = kind;
+  frame[2] = key.length;
+  frame.write(key, KEY_AT, "latin1");
+  return frame;
+}
+
+export const socketIoFeature: Feature<FrameService | undefined, FramePort | undefined> = {
+  name: "socket-io",
+  extensions: ({ isExtended }) => (isExtended ? [(scope) => new Frames(scope)] : []),
+  open: (host) => (host.settings.isExtended ? new FrameService(host) : undefined),
+  mirror: () => import("./mirror.ts"),
+  api(host, port): ApiPart {
+    if (!port) return { members: {} };
+    const switchboard = new Switchboard(host.node, port);
+    return {
+      members: { [switchboardMethod]: () => switchboard },
+      onMemberChange() {
+        for (const listener of switchboard.listeners.values()) listener.onMemberChange();
+      },
+      end() {
+        for (const listener of switchboard.listeners.values()) listener.onNodeEnd();
+      },
+    };
+  },
+};

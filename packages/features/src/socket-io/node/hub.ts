@@ -1,0 +1,215 @@
+/** The parts that the namespaces of one Socket.IO server share: the exchange with other servers, and the sessions. */
+
+import type { Member } from "@hearsay/node/api/api";
+import { NodeError } from "@hearsay/node/api/errors";
+import { awaitsJoin } from "@hearsay/node/join-wait";
+import { warnOnce } from "@hearsay/node/log/process-warning";
+import type { TimerHandle } from "@hearsay/node/time/scheduler";
+import type { Adapter, Session as Persisted } from "socket.io-adapter";
+import { Exchange, type ExchangeHost, REVIEW_MS } from "./exchange.ts";
+import type { Switchboard } from "./feature.ts";
+import { type Call, CallType, type Delivery, type Report, type Request } from "./messages.ts";
+import { OldServers, type ServerNode } from "./old-servers.ts";
+import type { Peer } from "./peers.ts";
+import type { Asking } from "./questions.ts";
+import { SessionMoves } from "./session-moves.ts";
+import { type LoggedEvent, Sessions } from "./sessions.ts";
+
+/** Longest time for which `init` waits for a silent member: ms. */
+const READY_MS = 3000;
+/** Longest time for which `close` waits for messages and questions: ms. PM2 kills a process after 1.6 s. */
+const CLOSE_MS = 500;
+/** Longest time for which `close` hands over sessions before that: ms. */
+const HAND_OVER_MS = 5000;
+/** A volatile event that is older than this is dropped: ms. */
+const VOLATILE_MS = 1000;
+/** Engine.IO's defaults: ms. */
+const PING = { pingInterval: 25_000, pingTimeout: 20_000 };
+
+/** The parts of Socket.IO's `Server` that the adapter uses. */
+export interface SocketServer {
+  readonly _opts: { readonly connectionStateRecovery?: { readonly maxDisconnectionDuration: number } };
+  readonly engine?: { readonly opts?: Partial<typeof PING> };
+  of(name: string): { readonly adapter: Adapter };
+}
+
+/** The adapter of a namespace, as the hub sees it. */
+export interface Namespace {
+  /** Applies a call to the connected clients. */
+  carryOut(delivery: Delivery, event: LoggedEvent | undefined): void;
+}
+
+export class Hub implements ExchangeHost {
+  readonly ownName: string;
+  readonly namespaces = new Map<string, Namespace>();
+  readonly exchange: Exchange;
+  /** Undefined without `connectionStateRecovery`. */
+  readonly sessions: Sessions | undefined;
+  readonly #moves: SessionMoves | undefined;
+  readonly #oldServers: OldServers;
+  readonly #node: ServerNode;
+  readonly #switchboard: Switchboard;
+  readonly #server: SocketServer;
+  readonly #timer: TimerHandle;
+  #closing: Promise<void> | undefined;
+  #closedError: NodeError | undefined;
+
+  constructor(node: ServerNode, switchboard: Switchboard, server: SocketServer, key: string, routesByRooms: boolean) {
+    const recovery = server._opts.connectionStateRecovery;
+    this.ownName = node.name;
+    this.#node = node;
+    this.#switchboard = switchboard;
+    this.#server = server;
+    this.#oldServers = new OldServers(node, `hearsay:socket.io/${key}`, this);
+    this.exchange = new Exchange(switchboard, key, { routesByRooms, recovers: Boolean(recovery) }, this);
+    if (recovery) {
+      this.sessions = new Sessions({
+        routes: this.exchange.routes,
+        maxAwayMs: recovery.maxDisconnectionDuration,
+        now: () => this.now(),
+        pingMs() {
+          const { pingInterval, pingTimeout } = { ...PING, ...server.engine?.opts };
+          return pingInterval + pingTimeout;
+        },
+      });
+      this.#moves = new SessionMoves(this.exchange, this.sessions, this.report);
+    }
+    this.#timer = switchboard.node.scheduler.add((now) => {
+      this.#timer.set(now + REVIEW_MS, now + 2 * REVIEW_MS);
+      this.exchange.review();
+      this.sessions?.review();
+    });
+    this.#timer.set(this.now() + REVIEW_MS);
+    this.exchange.peers.open();
+  }
+
+  now(): number {
+    return this.#switchboard.node.scheduler.time.now();
+  }
+
+  awaitsJoin(): boolean {
+    return awaitsJoin(this.#node);
+  }
+
+  readonly report: Report = (what, cause) => {
+    const code = cause instanceof NodeError ? cause.code : "HANDLER_FAILED";
+    if (code === "MESSAGES_MISSED") this.sessions?.onMissed();
+    const error = new NodeError(code, `Socket.IO: ${what}: ${(cause as Error)?.message}`, { cause });
+    const main = this.#server.of("/").adapter;
+    if (main.listenerCount("error") > 0) queueMicrotask(() => main.emit("error", error));
+    else warnOnce("HEARSAY_SOCKET_IO", `Socket.IO messages fail with ${code}; see io.of("/").adapter.on("error")`);
+  };
+
+  async ready(): Promise<void> {
+    await Promise.all([this.#oldServers.subscription.ready, this.exchange.peers.greeted(READY_MS)]);
+  }
+
+  async serverCount(): Promise<number> {
+    const { peers } = this.exchange;
+    const [old] = await Promise.all([this.#oldServers.others(), peers.greeted(READY_MS)]);
+    const linked = [...peers.all.values()].filter(({ status, hello }) => status === "alive" && hello);
+    return old ? 1 + old.length + linked.length : 1;
+  }
+
+  /** Sends a call to the other servers unless it is local, and applies it to the clients of this one. */
+  call(call: Call, isLocal: boolean, namespace: Namespace): void {
+    const onError = (error: unknown) => this.report(`a message to ${call.nsp} may be lost`, error);
+    let source: Delivery["source"];
+    try {
+      if (!isLocal) {
+        this.#requireOpen();
+        source = this.exchange.send(call).source;
+        if (this.#oldServers.mayExist) this.#oldServers.publish(call).catch(onError);
+      }
+    } catch (error) {
+      onError(error);
+    }
+    if (call.type !== CallType.serverSide) this.#apply({ call, at: Number.POSITIVE_INFINITY, source }, namespace);
+  }
+
+  /** Asks the other servers. The question is sent during this call, so that it keeps its place among the broadcasts. */
+  async ask(call: Call, asking: Asking): Promise<void> {
+    this.#requireOpen();
+    const { answered } = this.exchange.send(call, asking);
+    await Promise.all([answered, this.#oldServers.mayExist && this.#oldServers.ask(call, asking)]);
+  }
+
+  deliver(delivery: Delivery): void {
+    const { call, at, question, isRepeated } = delivery;
+    const now = this.now();
+    const namespace = this.namespaces.get(call.nsp);
+    const isBeforeStart = at < this.exchange.startedAt;
+    if (question && (isRepeated || now > question.deadline)) return;
+    const isStale = call.data.opts.flags?.volatile && now > at + VOLATILE_MS;
+    // A session can be older than this server.
+    const isSkipped = isStale || (call.type === CallType.serverSide && (isBeforeStart || isRepeated));
+    if (isSkipped || !namespace) question?.reply([], 0);
+    if (!isSkipped) this.#apply(delivery, namespace);
+  }
+
+  async restoreSession(nsp: string, pid: string, offset: string): Promise<Persisted | null> {
+    const [sessions, moves] = [this.sessions!, this.#moves!];
+    // The calls of 0.3.0 have no positions, so a move could lose or double them.
+    const mayMove = async () => !this.#oldServers.mayExist || !(await this.#oldServers.others())?.length;
+    if (!sessions.byPid.has(pid) && !moves.isClosing && (await mayMove())) await moves.fetch(pid);
+    // Any result would use up the client's secret. The server is about to end the connection, and the client then tries another one.
+    if (moves.isClosing) return new Promise(() => {});
+    return sessions.restore(nsp, pid, offset);
+  }
+
+  onRequest(peer: Peer, request: Request): unknown {
+    return this.#moves?.onRequest(peer, request) ?? false;
+  }
+
+  onMembers(members: readonly Member[]): void {
+    this.#oldServers.onMembers(members);
+  }
+
+  onNodeEnd(): void {
+    try {
+      this.#requireOpen();
+    } catch (error) {
+      this.#end(error as NodeError);
+    }
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    if (this.#moves) {
+      this.#moves.isClosing = true;
+      await this.#moves.handOver(HAND_OVER_MS);
+    }
+    // The node's clock stands still in a test pool that is not advanced.
+    let timer: NodeJS.Timeout | undefined;
+    const limit = new Promise((resolve) => (timer = setTimeout(resolve, CLOSE_MS)));
+    await Promise.all([Promise.race([this.exchange.drain(CLOSE_MS), limit]), this.#oldServers.close(CLOSE_MS)]);
+    clearTimeout(timer);
+    this.#end(new NodeError("CLOSED", "the Socket.IO server is closed"));
+  }
+
+  #end(error: NodeError): void {
+    if (this.#closedError) return;
+    this.#closedError = error;
+    this.#timer.close();
+    this.exchange.close(error);
+  }
+
+  #requireOpen(): void {
+    if (this.#closedError) throw this.#closedError;
+    this.#switchboard.node.requireOpen();
+  }
+
+  #apply(delivery: Delivery, namespace: Namespace | undefined): void {
+    this.#moves?.record(delivery);
+    try {
+      const event = this.sessions?.apply(delivery);
+      namespace?.carryOut(delivery, event);
+    } finally {
+      if (delivery.source) this.sessions?.onApplied(delivery.source);
+    }
+  }
+}

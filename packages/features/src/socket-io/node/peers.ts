@@ -1,0 +1,309 @@
+/** The other Socket.IO servers of the pool: finds them among the members, keeps a link to each, and sends requests on the links. */
+
+import { randomBytes } from "node:crypto";
+import { revisionOf } from "@hearsay/mesh/capabilities";
+import type { Member } from "@hearsay/node/api/api";
+import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/time/scheduler";
+import { FrameKind, linkRevision, type Outgoing } from "../protocol/frames.ts";
+import type { FrameListener, Switchboard } from "./feature.ts";
+import { Link, type LinkHost, type LinkListener, MAX_QUEUE_BYTES } from "./link.ts";
+import {
+  type Control,
+  encode,
+  type Hello,
+  ItemKind,
+  malformed,
+  type Report,
+  type Request,
+  type RoomState,
+} from "./messages.ts";
+
+/** A server that does not answer within this time counts as silent: ms. A join waits less than a second. */
+export const SILENCE_MS = 900;
+/** Pause before the second attempt to open a link, and before each further one: ms. */
+const FIRST_RETRY_MS = 50;
+const RETRY_MS = 1000;
+
+export interface PeerEvents {
+  readonly ownName: string;
+  /** The member list has changed. It lacks this node. */
+  onMembers(members: readonly Member[]): void;
+  /** @param before the server that the member had on its previous link */
+  onUp(peer: Peer, before: Hello | undefined): void;
+  /** The member has failed or left, or has no server. */
+  onGone(peer: Peer): void;
+  /** A peer that may count as silent has answered. */
+  onHeard(peer: Peer): void;
+  onItem(peer: Peer, kind: number, text: string): void;
+  onNodeEnd(): void;
+}
+
+/** What a peer has asked of this server on the present link. */
+export class Subscription {
+  /** False until the peer has asked for calls, and has got the logged ones. */
+  isOpen = false;
+  /** The rooms that the peer has announced. Undefined: the peer gets all calls. */
+  rooms: Map<string, RoomState> | undefined;
+  /** Rooms that an own `socketsJoin` may create on the peer, with the number of such calls. */
+  readonly joining = new Map<string, number>();
+  /** The number of session moves for which the peer wants all calls. */
+  watches = 0;
+  /** The last position that the peer was told, with the log's `totalBytes` and the time. */
+  told = { seq: 0, bytes: 0, at: 0 };
+}
+
+/** A member that may have a server. */
+export class Peer implements LinkListener {
+  readonly name: string;
+  readonly link: Link;
+  /** The peer's server on the present or last link. */
+  hello: Hello | undefined;
+  /** "absent": the member is alive, and has no server. */
+  status: "alive" | "absent" | "failed" = "alive";
+  subscription = new Subscription();
+  /**
+   * Only the calls of a "live" peer are applied. "silent": the peer has not confirmed a route in time, so it may skip calls that this
+   * server needs. "resuming": this server has asked for a replay.
+   */
+  intake: "down" | "resuming" | "live" | "silent" = "down";
+  /** Counts the requests for a replay. */
+  resumeToken = 0;
+  /** From this time on, this server may need calls that the peer has routed to others only. */
+  unconfirmedSince = Number.NEGATIVE_INFINITY;
+  /** Since when the link is not up. */
+  downSince: number;
+  greetAt = 0;
+  /** The open requests to the peer, by id. */
+  readonly requests = new Map<number, (value?: unknown) => void>();
+  readonly #peers: Peers;
+
+  constructor(name: string, peers: Peers) {
+    this.name = name;
+    this.#peers = peers;
+    this.link = new Link(name, peers, this);
+    this.downSince = peers.now();
+  }
+
+  /** @throws NodeError BAD_VALUE, VALUE_TOO_LARGE */
+  tell(control: Control, maxBytes = MAX_QUEUE_BYTES / 2): void {
+    if (this.link.isUp) this.link.send(ItemKind.control, encode(control, maxBytes));
+  }
+
+  /** Stops applying the peer's calls until it has replayed them, with those that it has skipped from `since` on. */
+  distrust(since: number): void {
+    this.unconfirmedSince = Math.min(this.unconfirmedSince, since);
+    if (!this.link.isUp || this.intake === "silent") return;
+    this.intake = "silent";
+    // The reply follows the peer's backlog, so replays do not pile up.
+    void this.#peers.request(this, { op: "sync" }, MAX_DELAY_MS).then(() => this.#peers.events.onHeard(this));
+  }
+
+  onUp(hello: Hello): void {
+    const before = this.hello;
+    this.hello = hello;
+    this.status = "alive";
+    this.#peers.events.onUp(this, before);
+  }
+
+  onDown(): void {
+    this.intake = "down";
+    this.subscription = new Subscription();
+    this.downSince = this.#peers.now();
+    this.greetAt = this.downSince + FIRST_RETRY_MS;
+    for (const end of this.requests.values()) end();
+  }
+
+  onItem(kind: number, text: string): void {
+    this.#peers.events.onItem(this, kind, text);
+  }
+}
+
+export class Peers implements FrameListener, LinkHost {
+  readonly all = new Map<string, Peer>();
+  readonly key: string;
+  readonly hello: Hello;
+  readonly events: PeerEvents;
+  readonly time: TimeSource;
+  readonly #switchboard: Switchboard;
+  readonly #report: Report;
+  readonly #unflushed = new Set<Link>();
+  /** The checks of the open calls of `until`. */
+  readonly #waits = new Set<() => void>();
+  #membersVersion = -1;
+  #lastRequest = 0;
+  #isClosed = false;
+
+  constructor(switchboard: Switchboard, key: string, abilities: Omit<Hello, "id">, events: PeerEvents, report: Report) {
+    this.#switchboard = switchboard;
+    this.key = Buffer.from(key).toString("latin1");
+    this.hello = { id: randomBytes(9).toString("base64url"), ...abilities };
+    this.events = events;
+    this.time = switchboard.node.scheduler.time;
+    this.#report = report;
+  }
+
+  open(): void {
+    this.#switchboard.listeners.set(this.key, this);
+    this.readMembers();
+  }
+
+  close(): void {
+    this.#flush();
+    this.#isClosed = true;
+    this.#switchboard.listeners.delete(this.key);
+    for (const peer of this.all.values()) peer.link.reset();
+    this.all.clear();
+    this.#checkWaits();
+  }
+
+  now(): number {
+    return this.time.now();
+  }
+
+  /** The peers with an open link. */
+  linked(): Peer[] {
+    return [...this.all.values()].filter(({ link }) => link.isUp);
+  }
+
+  /** Calls `expire` after the time limit, and after the sockets were read. Returns a function that cancels this. */
+  limit(ms: number, expire: () => void, keepsProcess = true): () => void {
+    let isCancelled = false;
+    const wake = () => this.time.afterInput(() => isCancelled || expire());
+    const timer = this.time.setTimer(wake, Math.min(Math.max(1, Math.ceil(ms)), MAX_DELAY_MS), keepsProcess);
+    return () => {
+      isCancelled = true;
+      this.time.clearTimer(timer);
+    };
+  }
+
+  /** Resolves when the condition holds, or after `ms`. The condition is checked after each frame and each change of the members. */
+  until(condition: () => boolean, ms: number): Promise<void> {
+    if (this.#isClosed || condition()) return Promise.resolve();
+    return new Promise((resolve) => {
+      const end = () => {
+        cancel();
+        this.#waits.delete(check);
+        resolve();
+      };
+      const check = () => (this.#isClosed || condition()) && end();
+      const cancel = this.limit(ms, end);
+      this.#waits.add(check);
+    });
+  }
+
+  /** Resolves when each living member has a link, has no server, or has been unreachable for `ms`. */
+  greeted(ms: number): Promise<void> {
+    const isGreeting = ({ status, subscription }: Peer) => status === "alive" && !subscription.isOpen;
+    const peers = [...this.all.values()].filter(isGreeting);
+    const leftMs = peers.reduce((most, { downSince }) => Math.max(most, downSince + ms - this.now()), 0);
+    return this.until(() => leftMs === 0 || !peers.some(isGreeting), leftMs);
+  }
+
+  /** Resolves to the peer's reply, or to undefined if the link is lost or the time is over. */
+  request(peer: Peer, request: Request, timeoutMs: number): Promise<unknown> {
+    if (!peer.link.isUp) return Promise.resolve(undefined);
+    return new Promise((resolve) => {
+      const id = ++this.#lastRequest;
+      const end = (value?: unknown) => {
+        cancel();
+        peer.requests.delete(id);
+        resolve(value);
+      };
+      const cancel = this.limit(timeoutMs, end);
+      peer.requests.set(id, end);
+      peer.tell({ is: "request", id, request });
+    });
+  }
+
+  /** Opens the links that are down. Called at intervals. */
+  greetAgain(): void {
+    const now = this.now();
+    for (const peer of this.all.values()) {
+      if (peer.status !== "alive" || peer.link.isActive || now < peer.greetAt) continue;
+      peer.greetAt = now + RETRY_MS;
+      peer.link.greet();
+    }
+  }
+
+  /** Ends the link to a member that has failed or left, or that has no server. */
+  drop(peer: Peer, status: "absent" | "failed"): void {
+    peer.link.reset();
+    if (peer.status === status) return;
+    peer.status = status;
+    this.events.onGone(peer);
+  }
+
+  /** Updates the peers, if the member list has changed. */
+  readMembers(): void {
+    const { node } = this.#switchboard;
+    if (this.#isClosed || node.membersVersion === this.#membersVersion) return;
+    this.#membersVersion = node.membersVersion;
+    const members = node.members().filter(({ name }) => name !== this.events.ownName);
+    const missing = new Map(this.all);
+    for (const { name, status, reservedTags } of members) {
+      if (status === "left" || revisionOf(reservedTags) < linkRevision) continue;
+      missing.delete(name);
+      const peer = this.#peer(name);
+      if (status === "failed") this.drop(peer, "failed");
+      else if (peer.status === "failed") Object.assign(peer, { status: "alive", downSince: this.now(), greetAt: 0 });
+    }
+    for (const peer of missing.values()) {
+      this.all.delete(peer.name);
+      this.drop(peer, "absent");
+    }
+    this.greetAgain();
+    this.events.onMembers(members);
+    this.#checkWaits();
+  }
+
+  wantFlush(link: Link): void {
+    if (this.#unflushed.size === 0) void Promise.resolve().then(this.#flush);
+    this.#unflushed.add(link);
+  }
+
+  onFrame(from: string, kind: number, body: Buffer): void {
+    if (kind === FrameKind.hello) this.readMembers();
+    const peer = kind === FrameKind.hello ? this.#peer(from) : this.all.get(from);
+    if (!peer) return;
+    try {
+      if (kind === FrameKind.hello) peer.link.onHello(body);
+      else if (kind === FrameKind.absent) this.drop(peer, "absent");
+      else peer.link.onData(body, kind === FrameKind.probe);
+      // A server that has begun after its member's refusal is awaited from its first hello on.
+      if (kind === FrameKind.hello && peer.status === "absent") peer.status = "alive";
+    } catch (cause) {
+      peer.link.reset();
+      this.#report(`the link to ${from} is reset`, malformed(cause));
+    }
+    this.#checkWaits();
+  }
+
+  onLoss(member: string): void {
+    this.all.get(member)?.link.reset();
+    this.#checkWaits();
+  }
+
+  onMemberChange(): void {
+    if (this.#switchboard.node.membersVersion !== this.#membersVersion) queueMicrotask(() => this.readMembers());
+  }
+
+  onNodeEnd(): void {
+    this.events.onNodeEnd();
+  }
+
+  #peer(name: string): Peer {
+    if (!this.all.has(name)) this.all.set(name, new Peer(name, this));
+    return this.all.get(name)!;
+  }
+
+  #checkWaits(): void {
+    for (const check of this.#waits) check();
+  }
+
+  readonly #flush = (): void => {
+    const frames: Outgoing[] = [];
+    for (const link of this.#unflushed) link.takeFrames(frames);
+    this.#unflushed.clear();
+    if (frames.length > 0) this.#switchboard.port.send(frames);
+  };
+}

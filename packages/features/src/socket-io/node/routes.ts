@@ -1,0 +1,211 @@
+/** The routing by rooms: announces this server's rooms, keeps those of the other servers, and selects the servers for a call. */
+
+import { createHash } from "node:crypto";
+import { KEEP_MS } from "./call-log.ts";
+import { type Call, CallType, malformed, type RoomState } from "./messages.ts";
+import { type Peer, type Peers, SILENCE_MS } from "./peers.ts";
+
+/** Most rooms that are kept for one peer. A peer with more gets all calls. */
+const MAX_ROOMS = 1_000_000;
+/** Longer keys are replaced by their hash: characters. */
+const MAX_KEY_LENGTH = 100;
+const KEYS_PER_MESSAGE = 5000;
+
+/** A name that clients of this server have joined, or have as their id. */
+interface Room {
+  members: number;
+  ids: number;
+  /** Undefined: the name is not announced. */
+  state: RoomState | undefined;
+  /** Set until the peers have confirmed the announcement, or count as silent. */
+  confirmation: Promise<void> | undefined;
+}
+
+function keyOf(nsp: string, room: string): string {
+  const key = `${nsp},${room}`;
+  return key.length > MAX_KEY_LENGTH ? createHash("sha256").update(key).digest("base64") : key;
+}
+
+export class Routes {
+  readonly #peers: Peers;
+  readonly #rooms = new Map<string, Room>();
+  /** The rooms in the state "new" that no round is confirming. */
+  readonly #unconfirmed = new Set<string>();
+  /** The round that confirms the announcements of the present task. */
+  #round: Promise<void> | undefined;
+
+  constructor(peers: Peers) {
+    this.#peers = peers;
+  }
+
+  /** Counts a client in a room. The promise resolves when the calls of all servers for that room arrive. */
+  add(nsp: string, name: string, isOwnId: boolean): Promise<void> | undefined {
+    const key = keyOf(nsp, name);
+    const room = this.#rooms.get(key) ?? { members: 0, ids: 0, state: undefined, confirmation: undefined };
+    this.#rooms.set(key, room);
+    room[isOwnId ? "ids" : "members"]++;
+    const wasAnnounced = room.state !== undefined;
+    if (room.ids > 0) {
+      if (room.members > 0 || this.#statesOnPeers(key).length > 0) this.#announce(key, room, "id");
+    } else if (!wasAnnounced) {
+      this.#announce(key, room, "new");
+      this.#unconfirmed.add(key);
+    }
+    if (!wasAnnounced && room.state) {
+      const round = this.#nextRound();
+      room.confirmation = round;
+      void round.then(() => room.confirmation === round && (room.confirmation = undefined));
+    }
+    return room.confirmation;
+  }
+
+  /** For a client that joins a room again. */
+  confirmation(nsp: string, name: string): Promise<void> | undefined {
+    return this.#rooms.get(keyOf(nsp, name))?.confirmation;
+  }
+
+  remove(nsp: string, name: string, isOwnId: boolean): void {
+    const key = keyOf(nsp, name);
+    const room = this.#rooms.get(key);
+    if (!room) return;
+    room[isOwnId ? "ids" : "members"]--;
+    if (room.ids + room.members > 0) return;
+    this.#rooms.delete(key);
+    this.#unconfirmed.delete(key);
+    this.#announce(key, room, undefined);
+  }
+
+  /** The peers that need a call. Undefined: all. */
+  select({ nsp, data }: Call): Peer[] | undefined {
+    const keys = data.opts.rooms.map((room) => keyOf(nsp, room));
+    if (keys.length === 0 || !keys.every((key) => this.#isRouted(key))) return undefined;
+    const selected: Peer[] = [];
+    for (const peer of this.#peers.all.values()) {
+      const { rooms, isOpen, watches, joining } = peer.subscription;
+      const wantsAll = !rooms || !isOpen || watches > 0;
+      if (peer.status !== "absent" && (wantsAll || keys.some((key) => rooms.has(key) || joining.has(key))))
+        selected.push(peer);
+    }
+    return selected;
+  }
+
+  /** After a `socketsJoin`, the peer gets the calls for the joined rooms until its announcements must have arrived. */
+  onSent(peer: Peer, { type, nsp, data }: Call): void {
+    const { joining, rooms } = peer.subscription;
+    if (type !== CallType.join || !rooms) return;
+    const keys = data.rooms!.map((room) => keyOf(nsp, room));
+    for (const key of keys) joining.set(key, (joining.get(key) ?? 0) + 1);
+    void this.#peers.request(peer, { op: "sync" }, KEEP_MS).then(() => {
+      for (const key of keys) {
+        const count = joining.get(key)! - 1;
+        if (count > 0) joining.set(key, count);
+        else joining.delete(key);
+      }
+    });
+  }
+
+  /** Sends all announcements on a new link. */
+  onUp(peer: Peer): void {
+    if (!peer.hello?.routesByRooms) return;
+    peer.subscription.rooms = new Map();
+    const keys: Record<RoomState, string[]> = { new: [], firm: [], id: [] };
+    for (const [key, { state }] of this.#rooms) if (state) keys[state].push(key);
+    for (const state of ["new", "firm", "id"] as const) tellRooms(peer, keys[state], state);
+  }
+
+  onRooms({ subscription }: Peer, keys: readonly string[], state: RoomState | undefined): void {
+    const isValid = (key: unknown) => typeof key === "string" && key.length <= MAX_KEY_LENGTH;
+    if (!keys.every(isValid) || ![undefined, "new", "firm", "id"].includes(state)) throw malformed();
+    for (const key of keys) {
+      if (state) subscription.rooms?.set(key, state);
+      else subscription.rooms?.delete(key);
+      const room = this.#rooms.get(key);
+      if (state && room && room.ids > 0) this.#announce(key, room, "id");
+    }
+    if ((subscription.rooms?.size ?? 0) > MAX_ROOMS) subscription.rooms = undefined;
+  }
+
+  /** Confirms the rooms that a silent peer has left in the state "new". Called at intervals. */
+  review(): void {
+    if (this.#unconfirmed.size > 0 && this.#areAllLive()) void this.#nextRound();
+  }
+
+  #areAllLive(): boolean {
+    return this.#routingPeers().every(({ status, intake }) => status !== "alive" || intake === "live");
+  }
+
+  /** Whether the announcements name all servers that have clients for this name. */
+  #isRouted(key: string): boolean {
+    const own = this.#rooms.get(key);
+    if (own && own.ids > 0) return true;
+    let isFirm = own?.state === "firm";
+    for (const { subscription } of this.#peers.all.values()) {
+      const state = subscription.rooms?.get(key);
+      if (state === "id") return false;
+      isFirm ||= state === "firm";
+    }
+    return isFirm && own?.state !== "id";
+  }
+
+  #statesOnPeers(key: string): RoomState[] {
+    const states: RoomState[] = [];
+    for (const { subscription } of this.#peers.all.values()) {
+      const state = subscription.rooms?.get(key);
+      if (state) states.push(state);
+    }
+    return states;
+  }
+
+  #routingPeers(): Peer[] {
+    return [...this.#peers.all.values()].filter(
+      ({ status, link, hello }) => status !== "absent" && (!link.isUp || hello?.routesByRooms),
+    );
+  }
+
+  #announce(key: string, room: Room, state: RoomState | undefined): void {
+    if (room.state === state) return;
+    room.state = state;
+    for (const peer of this.#routingPeers()) tellRooms(peer, [key], state);
+  }
+
+  #nextRound(): Promise<void> {
+    this.#round ??= this.#confirm(this.#peers.now());
+    return this.#round;
+  }
+
+  /**
+   * A peer's reply shows that it has the announcements, and follows its objection if a name is the id of one of its clients. A peer
+   * without a reply has to replay its calls, so the join need not wait for it again.
+   */
+  async #confirm(since: number): Promise<void> {
+    await undefined;
+    this.#round = undefined;
+    const rooms = this.#areAllLive() ? [...this.#unconfirmed].map((key) => [key, this.#rooms.get(key)!] as const) : [];
+    if (rooms.length > 0) this.#unconfirmed.clear();
+    const haveReplied = await Promise.all(
+      this.#routingPeers().map(async (peer) => {
+        const isAsked = peer.intake === "live" || peer.intake === "resuming";
+        if (isAsked && (await this.#peers.request(peer, { op: "sync" }, SILENCE_MS))) return true;
+        peer.distrust(since);
+        return peer.status !== "alive";
+      }),
+    );
+    const isIncomplete = haveReplied.includes(false);
+    const firm: string[] = [];
+    for (const [key, room] of rooms) {
+      if (this.#rooms.get(key) !== room || room.state !== "new") continue;
+      if (isIncomplete) this.#unconfirmed.add(key);
+      else if (!this.#statesOnPeers(key).includes("id")) {
+        room.state = "firm";
+        firm.push(key);
+      }
+    }
+    for (const peer of this.#routingPeers()) tellRooms(peer, firm, "firm");
+  }
+}
+
+function tellRooms(peer: Peer, keys: readonly string[], state: RoomState | undefined): void {
+  for (let at = 0; at < keys.length; at += KEYS_PER_MESSAGE) {
+    peer.tell({ is: "rooms", keys: keys.slice(at, at + KEYS_PER_MESSAGE), state });
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * Carries the frames of Socket.IO servers between the connections of a node and its program. A frame begins with the message type, its
+ * kind, the length of the application's key (uint8), and the key. `node/link.ts` defines the rest.
+ */
+import { serverLinkMessageType } from "@hearsay/core";
+import type { CapablePeer } from "@hearsay/mesh/capable-peers";
+import type { Extension, ZoneScope } from "@hearsay/mesh/extension";
+
+/** The first revision of the protocol with these frames. */
+export const linkRevision = 4;
+/** "absent": the member has no server with this key. "probe": a data frame that asks for a frame in return. */
+export const FrameKind = { hello: 0, data: 1, probe: 2, absent: 3 } as const;
+export const KEY_AT = 3;
+/** Most bytes of the frames that the program has not taken yet. Senders stay below 1 MiB each. */
+const MAX_WAITING_BYTES = 64 * 1024 * 1024;
+/** Bytes that each waiting frame counts in addition to its length. */
+const FRAME_COST_BYTES = 256;
+
+export type Outgoing = readonly [to: string, frame: Uint8Array];
+/** A notice without a frame means that frames to or from the member may be lost. */
+export type Notice = readonly [member: string, frame?: Uint8Array];
+
+export class Frames implements Extension {
+  readonly frameTypes = [serverLinkMessageType];
+  readonly #scope: ZoneScope;
+  #notices: Notice[] = [];
+  /** The members with a notice of a loss among `#notices`, and no frame after it. */
+  readonly #lost = new Set<string>();
+  #waitingBytes = 0;
+  #isUsed = false;
+
+  constructor(scope: ZoneScope) {
+    this.#scope = scope;
+  }
+
+  get hasNotices(): boolean {
+    return this.#notices.length > 0;
+  }
+
+  /** The new notices. The event `server-frames` announces them. */
+  takeNotices(): Notice[] {
+    const notices = this.#notices;
+    this.#notices = [];
+    this.#waitingBytes = 0;
+    if (this.#lost.size > 0) this.#lost.clear();
+    return notices;
+  }
+
+  send(frames: readonly Outgoing[]): void {
+    const { connections, peers } = this.#scope;
+    this.#isUsed = true;
+    for (const [to, frame] of frames) {
+      const isQueued = (peers.find(to)?.revision ?? 0) >= linkRevision && connections.send(to, [frame]);
+      if (!isQueued) this.onDisconnect(to);
+    }
+  }
+
+  onFrame({ name }: CapablePeer, body: Uint8Array): boolean {
+    if (body.length < KEY_AT || body[1]! > FrameKind.absent || body.length < KEY_AT + body[2]!) return false;
+    if (this.#waitingBytes > MAX_WAITING_BYTES) {
+      this.#scope.drop("queue-full", undefined);
+      this.onDisconnect(name);
+      return true;
+    }
+    this.#waitingBytes += body.length + FRAME_COST_BYTES;
+    this.#lost.delete(name);
+    this.#notify([name, body]);
+    return true;
+  }
+
+  onDisconnect(name: string): void {
+    if (!this.#isUsed || this.#lost.has(name)) return;
+    this.#lost.add(name);
+    this.#notify([name]);
+  }
+
+  #notify(notice: Notice): void {
+    if (this.#notices.push(notice) === 1) this.#scope.emit({ type: "server-frames" });
+  }
+}
