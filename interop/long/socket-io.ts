@@ -2,7 +2,7 @@
 import { test } from "vitest";
 import { runFaults } from "../socket-io/socket-io-faults.ts";
 
-test("no broadcast is lost or doubled", async () => {
-  const { fetchMs, received } = await runFaults({ crashes: 6, pauseMs: 20_000 });
+test.each([undefined, "rooms"] as const)("no broadcast is lost or doubled, with routing %s", async (routing) => {
+  const { fetchMs, received } = await runFaults({ crashes: 6, pauseMs: 20_000, routing });
   console.log(`${received} broadcasts received; fetchSockets resolved ${fetchMs.join(", ")} ms after a crash`);
 });

@@ -1,7 +1,15 @@
 /** Socket.IO servers as processes of the built package. `long/socket-io.ts` has the long form. */
 import { test } from "vitest";
+import { released, thirdRelease } from "../../scripts/released.mjs";
 import { runFaults } from "./socket-io-faults.ts";
 
-test("no broadcast is lost or doubled in a crash, a rolling restart and a pause", async () => {
-  await runFaults({ crashes: 1, pauseMs: 1000 });
+test.each([undefined, "rooms"] as const)(
+  "no broadcast is lost or doubled in a crash, a rolling restart and a pause, with routing %s",
+  async (routing) => {
+    await runFaults({ crashes: 1, pauseMs: 1000, routing });
+  },
+);
+
+test("no broadcast is lost or doubled in an upgrade from 0.3.0", async () => {
+  await runFaults({ crashes: 0, pauseMs: 0, routing: "rooms", upgradeFrom: await released(thirdRelease) });
 });

@@ -10,16 +10,27 @@ import { launch, mendedMs, sleep } from "../harness.ts";
 const program = fileURLToPath(new URL("socket-io-server.mjs", import.meta.url));
 const poll = (read: () => unknown) => expect.poll(read, { timeout: mendedMs });
 
+const current = fileURLToPath(new URL("../..", import.meta.url));
+
+interface Faults {
+  readonly crashes: number;
+  readonly pauseMs: number;
+  readonly routing?: "rooms" | undefined;
+  /** The folder of a built release, which the servers run until their first restart. */
+  readonly upgradeFrom?: string;
+}
+
 /** Returns the time from each crash to the result of `fetchSockets`, in ms, and the number of broadcasts that clients have received. */
-export async function runFaults({ crashes, pauseMs }: { crashes: number; pauseMs: number }) {
+export async function runFaults({ crashes, pauseMs, routing, upgradeFrom }: Faults) {
   const addresses = [await closedAddress(), await closedAddress(), await closedAddress()];
   const problems: string[] = [];
   /** By process: its last tick that any client has received. */
   const latest = new Map<number, number>();
   let received = 0;
 
-  async function start(i: number) {
-    const child = launch([process.execPath, program, `s${i}`, addresses[i]!, ...addresses]);
+  async function start(i: number, checkout = current) {
+    const options = JSON.stringify(checkout === current ? { routing } : {});
+    const child = launch([process.execPath, program, checkout, options, `s${i}`, addresses[i]!, ...addresses]);
     createInterface(child.stderr!).on("line", (line) => problems.push(`s${i}: ${line}`));
     latest.set(child.pid!, 0);
     const lines = createInterface(child.stdout!)[Symbol.asyncIterator]();
@@ -41,7 +52,7 @@ export async function runFaults({ crashes, pauseMs }: { crashes: number; pauseMs
     return { child, pid: child.pid!, lines, last, fetch: () => client.emitWithAck("fetch") };
   }
 
-  const servers = [await start(0), await start(1), await start(2)];
+  const servers = [await start(0, upgradeFrom), await start(1, upgradeFrom), await start(2, upgradeFrom)];
   const untilAllHave = (pid: number, tick: number, receivers = servers) =>
     poll(() => Math.min(...receivers.map(({ last }) => last.get(pid) ?? 0))).toBeGreaterThanOrEqual(tick);
   const settle = async () => {

@@ -1,27 +1,39 @@
 // @ts-check
-/** A Socket.IO server for `socket-io-faults.ts`: broadcasts ten numbered ticks a second. Arguments: name, gossip address, seeds. */
+/**
+ * A Socket.IO server for `socket-io-faults.ts`: broadcasts ten numbered ticks a second to a room. Arguments: the folder of a built
+ * checkout, the adapter's options as JSON, name, gossip address, seeds.
+ */
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { createNode } from "hearsay";
-import { createAdapter } from "hearsay/socket.io";
+import { pathToFileURL } from "node:url";
 import { Server } from "socket.io";
 
-const [name = "", bind = "", ...seeds] = process.argv.slice(2);
+const [checkout, options = "", name = "", bind = "", ...seeds] = process.argv.slice(2);
+/** @type {[typeof import("hearsay"), typeof import("hearsay/socket.io")]} */
+const [{ createNode }, { createAdapter }] = [
+  await import(pathToFileURL(`${checkout}/dist/index.js`).href),
+  await import(pathToFileURL(`${checkout}/dist/socket.io.js`).href),
+];
 const node = await createNode({ name, bind, seeds });
 const http = createServer();
-const io = new Server(http, { adapter: createAdapter(node), pingTimeout: 300_000 });
+const io = new Server(http, { adapter: createAdapter(node, JSON.parse(options)), pingTimeout: 300_000 });
 let ticks = 0;
 /** @type {NodeJS.Timeout | undefined} */
 let timer;
 
 io.of("/").adapter.on("error", (error) => console.error(error.message));
+const tick = () => io.to("room").emit("tick", process.pid, ++ticks);
+io.use(async (socket, next) => {
+  await socket.join("room");
+  next();
+});
 io.on("connection", (socket) => {
-  timer ??= setInterval(() => io.emit("tick", process.pid, ++ticks), 100);
+  timer ??= setInterval(tick, 100);
   socket.on("fetch", async (done) => done(await io.fetchSockets().then(({ length }) => length, String)));
 });
 process.on("SIGTERM", async () => {
   clearInterval(timer);
-  io.emit("tick", process.pid, ++ticks);
+  tick();
   await io.close();
   await node.leave();
   console.log(ticks);

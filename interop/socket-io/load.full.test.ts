@@ -1,0 +1,34 @@
+/** Three Socket.IO servers as processes of the built package, with many rooms and short connections. */
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import { expect, onTestFinished, test } from "vitest";
+import { closedAddress } from "../../tests/loopback.ts";
+import { launch } from "../harness.ts";
+
+const program = fileURLToPath(new URL("churn-server.mjs", import.meta.url));
+/** The logs of calls and events are full after this many connections. */
+const FILLED = 50_000;
+
+test("100,000 rooms, and 1,000 connects and joins a second on each server, take level memory", async () => {
+  const addresses = [await closedAddress(), await closedAddress(), await closedAddress()];
+  const problems: string[] = [];
+  const runs = addresses.map(async (address, i) => {
+    const child = launch([process.execPath, "--expose-gc", program, `s${i}`, address, ...addresses]);
+    onTestFinished(() => void child.kill("SIGKILL"));
+    createInterface(child.stderr!).on("line", (line) => problems.push(line));
+    const samples: { seconds: number; joins: number; MiB: number }[] = [];
+    for await (const line of createInterface(child.stdout!)) {
+      if (samples.push(JSON.parse(line)) > 2 && samples.at(-1)!.joins > FILLED + 30_000) break;
+    }
+    child.stdout!.resume();
+    return samples.filter(({ joins }) => joins > FILLED);
+  });
+  for (const samples of await Promise.all(runs)) {
+    const [first, last] = [samples[0]!, samples.at(-1)!];
+    console.log(
+      `${Math.round(last.joins / last.seconds)} joins a second; MiB: ${samples.map(({ MiB }) => MiB.toFixed(0))}`,
+    );
+    expect(Math.min(...samples.slice(-2).map(({ MiB }) => MiB))).toBeLessThan(first.MiB + 8);
+  }
+  expect(problems).toEqual([]);
+});
