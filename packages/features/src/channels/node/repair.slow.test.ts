@@ -118,3 +118,14 @@ test("the first message after an idle time waits for one new connection, not for
   // A packet, and a connection with its first frame.
   expect(slowest("first", began)).toBeLessThanOrEqual((1 + 5) * 40 + 10);
 });
+
+test("a frozen subscriber that alone was asked to confirm a message delays its publish by a moment only", async () => {
+  const { pool } = await subscribed(4, 1);
+  const channel = pool.nodes[3]!.channel("x");
+  for (let i = 0; i < 5; i++) await pool.until(channel.publish(i));
+  pool.pause(0, "3s");
+  const began = pool.now();
+  await pool.until(channel.publish("last"));
+  expect(pool.now() - began).toBeGreaterThan(10);
+  expect(pool.now() - began).toBeLessThan(30);
+});

@@ -283,10 +283,23 @@ export function encodeRun(run: Data, datedBy?: number): Uint8Array[] {
     writer.array(aged);
     for (let i = 0; i < aged; i++) writer.uint(Math.floor(records[i]!.ageMs ?? 0));
   }
-  // The connection copies each part, which costs less than a further buffer.
-  const parts = [writer.finish()];
-  for (const { bytes } of records) parts.push(bytes);
-  return parts;
+  return [writer.finish(), ...blocksOf(records)];
+}
+
+/** The payloads of records. Those that follow each other in one buffer form one block, because a connection copies each block apart. */
+function blocksOf(records: readonly ChannelRecord[]): Uint8Array[] {
+  if (records.length === 1) return [records[0]!.bytes];
+  const blocks: Uint8Array[] = [];
+  for (let i = 0; i < records.length; ) {
+    const { bytes } = records[i++]!;
+    let end = bytes.byteOffset + bytes.length;
+    // The offset comes first: reading `buffer` makes V8 move a short array out of its heap.
+    for (; records[i]?.bytes.byteOffset === end && records[i]!.bytes.buffer === bytes.buffer; i++)
+      end += records[i]!.bytes.length;
+    const length = end - bytes.byteOffset;
+    blocks.push(length === bytes.length ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, length));
+  }
+  return blocks;
 }
 
 /** Divides a run of records into packets of this size. Only the last one asks for a reply. */

@@ -17,8 +17,10 @@ import type { SendWindow } from "./send-window.ts";
 
 /** A large group is asked for its positions this many times in each window, so that the window need not wait for the answers. */
 const pollsPerWindow = 4;
-/** Longest time since the last answers at which runs count as a rapid sequence: ms. */
-const rapidMs = 10;
+/** A subscriber that has confirmed a run within this time need not confirm the next one, if a near subscriber does: ms. */
+const recentMs = 200;
+/** A subscriber is near if it has confirmed its last run within this time: ms. */
+const nearMs = 10;
 
 interface PublisherParts {
   readonly senders: Senders;
@@ -85,6 +87,13 @@ export class Publisher {
     if (isSmall || this.#shareAfter(this.#polled) * pollsPerWindow < 1) return;
     this.#polled = own.last;
     this.poll(living);
+  }
+
+  /** The subscriber that should confirm the last run is slow, so the others are asked. */
+  pollQuiet(): void {
+    const { sendWindow, subscribers } = this.#parts;
+    sendWindow.quietUntil = Number.POSITIVE_INFINITY;
+    if (isDirect(subscribers.living)) this.poll(sendWindow.lagging(subscribers.living).slice(1));
   }
 
   /** Asks subscribers which of this node's messages they hold. */
@@ -161,12 +170,14 @@ export class Publisher {
     if (this.#streams(name) && this.#context.transport.reaches(name)) this.#stream([name], now);
   }
 
-  /** In a rapid sequence of short runs, a subscriber confirms only some. The first one confirms each run. */
+  /** In a sequence of short runs, the first subscriber confirms each run, and the others confirm only some. */
   #mayBeQuiet(name: string, first: string, now: number): boolean {
     const { sendWindow } = this.#parts;
     const { held, ackedAt } = sendWindow.receiver(name);
-    const isRapid = now - Math.min(ackedAt, sendWindow.receiver(first).ackedAt) < rapidMs;
-    return isRapid && !sendWindow.needsAll && this.#shareAfter(held) * pollsPerWindow < 1;
+    const leader = sendWindow.receiver(first);
+    const delayMs = leader.held < leader.sent ? now - leader.ackedAt : leader.ackedAt - leader.sentAt;
+    const isRecent = now - ackedAt < recentMs && delayMs < nearMs;
+    return isRecent && !sendWindow.needsAll && this.#shareAfter(held) * pollsPerWindow < 1;
   }
 
   /** The share of the window that the records after this index take. */
@@ -196,11 +207,20 @@ export class Publisher {
       }
       const run = targets.length > 0 ? packets.run(own, sent + 1, own.last, frameBytes, now) : undefined;
       if (!run) return;
-      const quiet = targets.slice(1).filter((name) => this.#mayBeQuiet(name, targets[0]!, now));
-
-      transport.sendRun(quiet.length > 0 ? targets.filter((name) => !quiet.includes(name)) : targets, run);
-      if (quiet.length > 0) transport.sendRun(quiet, { ...run, reply: false });
-      for (const name of targets) sendWindow.receiver(name).sent = run.index + run.records.length - 1;
+      const asked: string[] = [];
+      const quiet: string[] = [];
+      for (const name of targets)
+        (asked.length > 0 && this.#mayBeQuiet(name, asked[0]!, now) ? quiet : asked).push(name);
+      transport.sendRun(asked, run);
+      if (quiet.length > 0) {
+        transport.sendRun(quiet, { ...run, reply: false });
+        sendWindow.quietUntil = now + 2 * nearMs;
+      }
+      for (const name of targets) {
+        const receiver = sendWindow.receiver(name);
+        receiver.sent = run.index + run.records.length - 1;
+        receiver.sentAt = now;
+      }
     }
   }
 }

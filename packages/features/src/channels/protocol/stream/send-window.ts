@@ -36,8 +36,9 @@ class Receiver {
   /** Up to which index it holds the records, and up to which they were sent to it. */
   held = 0;
   sent = 0;
-  /** When it last confirmed a frame, and when frames were last sent again: ms. */
+  /** When it last confirmed a frame, when a frame was last sent to it, and when frames were last sent again: ms. */
   ackedAt = Number.NEGATIVE_INFINITY;
+  sentAt = Number.NEGATIVE_INFINITY;
   resentAt = Number.NEGATIVE_INFINITY;
   /** For how long it has held up the window, and since when that is counted: ms. */
   heldUpMs = 0;
@@ -45,6 +46,8 @@ class Receiver {
 }
 
 export class SendWindow {
+  /** Set while a message waits for the only subscriber that was asked to confirm it: when the others are asked. */
+  quietUntil = Number.POSITIVE_INFINITY;
   readonly #channel: string;
   readonly #log: SenderLog;
   readonly #context: ChannelContext;
@@ -251,6 +254,7 @@ export class SendWindow {
     const upTo = isAwaited ? this.#confirmed : this.#log.last;
     while (this.#pending.length > 0 && this.#pending.first!.index <= upTo)
       this.#context.onPublished(this.#pending.shift()!.id);
+    if (this.#pending.length === 0) this.quietUntil = Number.POSITIVE_INFINITY;
     this.#log.evict(now, this.#context.retention, this.keepFrom);
     if (this.#checkAt === Number.POSITIVE_INFINITY || this.#isFull(this.#refusedBytes)) return;
     this.#checkAt = Number.POSITIVE_INFINITY;
