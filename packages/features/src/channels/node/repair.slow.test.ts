@@ -129,3 +129,16 @@ test("a frozen subscriber that alone was asked to confirm a message delays its p
   expect(pool.now() - began).toBeGreaterThan(10);
   expect(pool.now() - began).toBeLessThan(30);
 });
+
+test("a subscriber that was cut off while its forwarder and both predecessors tried gets the last message soon after", async () => {
+  const { pool, slowest } = await subscribed(20, 1);
+  for (const victim of [7, 13, 18]) {
+    pool.partition([victim]);
+    await pool.until(pool.nodes[0]!.channel("x").publish(victim));
+    await pool.advance("20s");
+    pool.heal();
+    const healed = pool.now();
+    await pool.advance("8s");
+    expect(slowest(victim, healed), `node ${victim}`).toBeLessThan(7000);
+  }
+});

@@ -107,3 +107,22 @@ test.each([
   expect(readyMs).toBeGreaterThanOrEqual(earliest);
   expect(readyMs).toBeLessThan(latest);
 });
+
+test("a resumed subscription that has forgotten a sender counts none of the messages that it has read as missed", async () => {
+  const brief = { channels: { maxAgeMs: 2000 } };
+  await using pool = await createTestPool({ nodes: [brief, brief, brief] });
+  await listen(pool, pool.nodes[1]!);
+  const earlier = pool.nodes[2]!.channel("x").subscribe();
+  await pool.until(earlier.ready);
+  await pool.advance("2s");
+  await publish(pool, "read");
+  await pool.until(earlier.next());
+  const { position } = earlier;
+  pool.crash(0);
+  await pool.advance("3s");
+  const later = (await pool.restart(2)).channel("x").subscribe({ position });
+  await pool.advance("20s");
+  await pool.restart(0);
+  await publish(pool, "new");
+  expect((await pool.until(later.next())).value).toMatchObject({ value: "new", missed: 0 });
+});

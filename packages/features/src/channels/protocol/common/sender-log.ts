@@ -140,6 +140,12 @@ export class SenderLog {
     this.#doubtedAfter = { index: 0, seq: 0 };
   }
 
+  /** The start is confirmed. Returns false if the doubt has cost records already. */
+  trustStart(): boolean {
+    this.#doubtedAfter = undefined;
+    return this.#first === this.start.index + 1;
+  }
+
   /** The subscription began at this place, earlier than was known. The messages in between count as missed with the next one. */
   countBefore(place: LogPlace): void {
     if (place.seq >= this.start.seq) return;

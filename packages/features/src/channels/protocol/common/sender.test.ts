@@ -188,3 +188,16 @@ test("messages from before the subscription are kept for others, but not deliver
   add(log, 3, 3, 100);
   expect([delivered(sender, 100), sender.logAt(100)?.positionAt(100).last]).toEqual([["1.3"], 2]);
 });
+
+test("a start that the sender confirms loses no message, although an older member has named it first", () => {
+  const sender = new Sender("a");
+  const start = { index: 3, seq: 1 };
+  const second = { seq: 2, isEnd: true, bytes: Uint8Array.of(2) };
+  sender.log(1, 0);
+  const doubted = sender.propose(1, start, "estimated", 0)!;
+  doubted.doubtStart();
+  doubted.add(4, second, 0);
+  expect(delivered(sender, 0)).toEqual([]);
+  sender.propose(1, start, "exact", 0)!.add(4, second, 0);
+  expect(delivered(sender, 0)).toEqual(["1.2"]);
+});

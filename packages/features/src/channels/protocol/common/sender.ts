@@ -120,7 +120,7 @@ export class Sender {
       if (!isBetter) return undefined;
       log.certainty = certainty;
       if (!isUnread) log.countBefore(start);
-      if (!isUnread || start.index === log.start.index) return undefined;
+      if (!isUnread || (start.index === log.start.index && log.trustStart())) return undefined;
     } else if (certainty === "open" && start.index <= log.last) return undefined;
     return this.#replace(log, start, certainty, now);
   }

@@ -87,14 +87,15 @@ export class Subscribers {
     return [living[next % living.length]!, living[(next + stride - 1) % living.length]!];
   }
 
-  /** Forwards a run to the other members of its segment. */
-  forward(from: string, packet: Data, [segment, count]: Segment["segment"]): void {
+  /** Forwards a run to the other members of its segment. Returns those that get packets, although this node has connections. */
+  forward(from: string, packet: Data, [segment, count]: Segment["segment"]): string[] {
     const { name: own, zoneOf, transport } = this.#context;
     const all = [...this.living, own].filter((name) => name !== from).sort();
     const isZoned = segment >= count;
     const mates = isZoned ? all.filter((name) => zoneOf(name) === zoneOf(own)) : all;
     const others = segmentOf(mates, isZoned ? segment - count : segment, count).filter((name) => name !== own);
     transport.sendRun(others, { ...packet, segment: undefined, reply: false });
+    return transport.hasConnections ? others.filter((name) => !transport.reaches(name)) : [];
   }
 
   #segments(subscribers: readonly string[]): Segment[] {

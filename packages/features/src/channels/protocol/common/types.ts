@@ -73,6 +73,8 @@ export interface ChannelPeers {
   /** Names of the live members that support channels, without this node. */
   living(): readonly string[];
   isAlive(name: string): boolean;
+  /** Whether a name is in the member list, also as failed. Default: whether it is alive. */
+  isMember?(name: string): boolean;
   /** Whether a member announces its subscriptions to the directory. Default: none does. */
   isListed?(name: string): boolean;
   /** The revision of the protocol that a member speaks. Undefined: it is not known, as over several zones. */
@@ -118,6 +120,8 @@ export interface ChannelContext {
   peers(): readonly string[];
   /** Whether the subscriptions of a member are those of the directory, whatever its other messages say. */
   isListed(name: string): boolean;
+  /** Whether a name is in the member list, also as failed. */
+  isMember(name: string): boolean;
   /** Undefined: it is not known, as over several zones. */
   revisionOf(name: string): number | undefined;
   /** Whether this node is still looking for its pool. */
@@ -150,6 +154,8 @@ export interface ChannelContext {
 export interface RepairTriggers {
   /** Messages may have been lost. */
   onEvidence(now: number): void;
+  /** Frames to a subscriber may have been lost, or it has no connection. */
+  onUnreached(name: string, now: number): void;
   /** This node has sent messages of its own, which subscribers must confirm. */
   onSent(now: number): void;
   /** A stream has brought new records. */

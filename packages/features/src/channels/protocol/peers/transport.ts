@@ -140,8 +140,8 @@ export class Transport {
     const { to, message } = this.#packets.shift()!;
     this.#burstLeft--;
     const bytes = encode(message);
-    // A list that was made for a connection is sent again.
-    const isTooLong = bytes.length > this.packetBytes && (message.type === "list" || message.type === "listed");
+    // A list or a report that was made for a connection is repeated later.
+    const isTooLong = bytes.length > this.packetBytes && message.type !== "data";
     return isTooLong ? this.pollPacket(now) : { to, bytes };
   }
 

@@ -17,6 +17,10 @@ import { Notices } from "./notices.ts";
 
 /** Rounds stop after this time without evidence: ms. It is longer than a suspicion, after which members return. */
 const quietMs = 90_000;
+/** A subscriber that frames have not reached is part of the rounds until it has answered this often, because packets can be lost. */
+const suspectAnswers = 3;
+/** Most such subscribers in one round. */
+const suspectsPerRound = 4;
 
 interface RepairParts extends ConfirmationParts {
   readonly senders: Senders;
@@ -30,6 +34,8 @@ export class Repair implements RepairTriggers {
   readonly #parts: RepairParts;
   readonly #confirmations: Confirmations;
   readonly #notices: Notices;
+  /** By subscriber that frames have not reached: the answers that it still owes. */
+  #suspects: Map<string, number> | undefined;
   #roundAt = Number.POSITIVE_INFINITY;
   #intervalMs = firstIntervalMs;
   #evidenceAt = Number.NEGATIVE_INFINITY;
@@ -50,6 +56,12 @@ export class Repair implements RepairTriggers {
     this.#intervalMs = firstIntervalMs;
     if (this.#roundAt <= now + firstIntervalMs) return;
     this.#roundAt = Math.min(this.#roundAt, now + this.#context.rng.jitter(firstIntervalMs, 0.3));
+  }
+
+  onUnreached(name: string, now: number): void {
+    this.#suspects ??= new Map();
+    this.#suspects.set(name, suspectAnswers);
+    this.onEvidence(now);
   }
 
   onSent(now: number): void {
@@ -85,7 +97,8 @@ export class Repair implements RepairTriggers {
     const { senders, subscribers, subscription, reports, zones, publisher } = this.#parts;
     const { rng, zone } = this.#context;
     const { living } = subscribers;
-    const isActive = living.length > 0 && now - this.#evidenceAt < quietMs;
+    const hasSuspects = this.#askSuspects();
+    const isActive = living.length > 0 && (hasSuspects || now - this.#evidenceAt < quietMs);
     this.#roundAt = isActive ? now + rng.jitter(this.#intervalMs, 0.2) : Number.POSITIVE_INFINITY;
     this.#intervalMs = Math.min(lastIntervalMs, this.#intervalMs * 2);
     if (!isActive) return;
@@ -100,6 +113,24 @@ export class Repair implements RepairTriggers {
       const { bridges } = zones;
       if (bridges.length > 0 && !zones.isBridge && !bridges.includes(to)) reports.sendDigest(this.#pick(bridges));
     }
+  }
+
+  /** In a large group, random rounds can miss the one subscriber that lacks a message and does not know it. Returns false without one. */
+  #askSuspects(): boolean {
+    const { senders, subscribers, subscription, reports } = this.#parts;
+    const suspects = this.#suspects;
+    if (!suspects) return false;
+    for (const name of suspects.keys())
+      if (!subscribers.has(name) || !this.#context.isAlive(name)) suspects.delete(name);
+    for (const [name, owed] of [...suspects].slice(0, suspectsPerRound)) {
+      if (subscription.isActive) reports.sendDigest(name);
+      reports.send(name, senders.own.last > 0 ? [senders.own.position] : [], { reply: true });
+      // The others have their turn next.
+      suspects.delete(name);
+      suspects.set(name, owed);
+    }
+    if (suspects.size === 0) this.#suspects = undefined;
+    return suspects.size > 0;
   }
 
   /** A member has sent the checksum of its positions. */
@@ -126,6 +157,9 @@ export class Repair implements RepairTriggers {
       for (const position of positions) subscription.learn(from, position, now);
       return;
     }
+    const owed = this.#suspects?.get(from);
+    if (owed === 1) this.#suspects!.delete(from);
+    else if (owed && !reply) this.#suspects!.set(from, owed - 1);
     const isFar = isElsewhere(from, this.#context);
     const lacking: SenderLog[] = [];
     for (const position of positions) {

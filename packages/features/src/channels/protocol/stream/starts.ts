@@ -59,6 +59,8 @@ export class Starts {
   /** The subscription must get every message that is published from this time on: ms. */
   #owedFrom = Number.POSITIVE_INFINITY;
   #readyAt = 0;
+  /** This node has forgotten senders whose messages were published before this time: ms. */
+  #forgottenUntil = Number.NEGATIVE_INFINITY;
   /** Whether the subscription began before it was opened, and has to find out what it has missed. */
   #isContinued = false;
   /** Senders whose messages have arrived before this node could accept them. */
@@ -80,6 +82,7 @@ export class Starts {
     this.since = now - ageMs;
     this.isReady = false;
     this.#isContinued = ageMs > 0;
+    this.#forgottenUntil = Number.NEGATIVE_INFINITY;
     this.#owedFrom = ageMs > 0 ? this.since : Number.POSITIVE_INFINITY;
   }
 
@@ -106,11 +109,17 @@ export class Starts {
     return this.since === undefined ? 0 : now - this.since + this.marginMs;
   }
 
-  /** Adds a sender. One that is not alive is forgotten in time, unless it returns. */
+  /** Adds a sender. One that is no member is forgotten in time, unless it returns. */
   obtain(name: string, now: number): Sender {
     const sender = this.#parts.senders.obtain(name);
-    if (!this.#context.isAlive(name)) sender.goneAt ??= now;
+    if (!this.#context.isMember(name)) sender.goneAt ??= now;
     return sender;
+  }
+
+  /** Removes a sender that is long gone. Other members may still offer its messages, which must not count as missed then. */
+  forget({ name, goneAt = Number.NEGATIVE_INFINITY }: Sender): void {
+    this.#parts.senders.remove(name);
+    this.#forgottenUntil = Math.max(this.#forgottenUntil, goneAt);
   }
 
   // Answers of senders
@@ -149,6 +158,7 @@ export class Starts {
     else if (isFirst && (!this.#isContinued || this.#parts.zones.isBridge)) sender.onAsked(generation, now);
     // This node has not heard the sender for a while. Subscribers that it has not heard either may return in a moment.
     else if (isFirstAnswer) sender.holdUntil(knownAt + holdMs);
+    if (certainty === "exact") sender.waitsUntil = Number.NEGATIVE_INFINITY;
     sender.includeAfter(generation);
     if (isNew) this.#continue(sender);
     else if (log && !log.isComplete) this.#request(sender.name, log);
@@ -247,8 +257,17 @@ export class Starts {
     return sender.log(generation, now, past, from !== sender.name && generation > shown);
   }
 
+  /** A start that other members name must not be after this time: ms. */
+  get #countsFrom(): number {
+    return Math.max(this.#owedFrom, this.#forgottenUntil + lateMs);
+  }
+
   #query(to: string, sender: string, inquiry: Inquiry, now: number): void {
-    const ageMs = Math.round(now - Math.min(this.since!, this.#owedFrom - (inquiry.isSlow ? lateMs : earlyMs)));
+    const since = Math.min(
+      Math.max(this.since!, this.#forgottenUntil),
+      this.#countsFrom - (inquiry.isSlow ? lateMs : earlyMs),
+    );
+    const ageMs = Math.round(now - since);
     inquiry.firstAgeMs = Math.min(inquiry.firstAgeMs, ageMs);
     this.#context.send(to, { type: "query", channel: this.#channel, sender, ageMs });
   }
@@ -258,7 +277,7 @@ export class Starts {
     const inquiry = this.inquiries.get(name);
     const sender = this.#find(name, now);
     if (!inquiry || !sender || ageMs < inquiry.firstAgeMs) return false;
-    const isTimely = now - ageMs <= this.#owedFrom;
+    const isTimely = now - ageMs <= this.#countsFrom;
     inquiry.isSlow ||= !isTimely;
     for (const { position, start, known, isWitness } of logs) {
       const { generation, last } = position;

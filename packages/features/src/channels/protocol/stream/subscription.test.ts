@@ -23,6 +23,7 @@ function setUp() {
     rng: new Rng(1),
     retention: { maxMessages: 99, maxBytes: 1e6, maxAgeMs: 1e6 },
     isListed: () => false,
+    isMember: () => true,
     revisionOf: () => 2,
     send: () => {},
     transport: { isOpen: () => false },
@@ -37,6 +38,7 @@ function setUp() {
   const repair = {
     onEvidence: onLack,
     onBehind: (...call: unknown[]) => onLack(call[3] as number),
+    onUnreached() {},
     onSent() {},
     onStreamed() {},
     onRepaired() {},

@@ -157,7 +157,7 @@ export class Subscription {
       if (sender.isEmpty && now - (sender.goneAt ?? now) > forgetAges * retention.maxAgeMs) {
         // One of another zone may only have published nothing.
         if (sender.isFar) this.#senders.suspend(sender);
-        else this.#senders.remove(sender.name);
+        else this.starts.forget(sender);
         if (this.#isListening) onForgotten(this.#channel, sender.name);
       } else isKept ||= !sender.isEmpty || sender.goneAt !== undefined;
     }
@@ -184,7 +184,7 @@ export class Subscription {
     }
     // The segment relies on this node, also for records that a repair has brought earlier, or that this node cannot take yet.
     if (segment && (isNew || last > (log?.forwarded ?? 0))) {
-      subscribers.forward(from, { ...data, datedAt }, segment);
+      for (const name of subscribers.forward(from, { ...data, datedAt }, segment)) repair().onUnreached(name, now);
       if (log) log.forwarded = Math.max(log.forwarded, last);
     }
     if (!isTaken) return false;
