@@ -26,6 +26,7 @@ export const parts = {
   "channels-encrypted": "bench/channels.mjs --encrypt --runs 3 --ms 400",
   connections: "bench/connections.mjs",
   "socket-io": "bench/socket-io.mjs",
+  "socket-io-rooms": "bench/socket-io-rooms.mjs",
   "rate-limit": "bench/rate-limit.mjs",
   "rate-limit-memory": "--expose-gc bench/rate-limit.mjs --memory",
 
