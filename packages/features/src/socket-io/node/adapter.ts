@@ -163,6 +163,8 @@ class HearsayAdapter extends Adapter implements Namespace {
   carryOut(delivery: Delivery, event: LoggedEvent | undefined): void {
     const { call, question } = delivery;
     const { packet, rooms, close } = call.data;
+    // Socket.IO would encode a packet for no client. Without a source, the packet may be one whose encoding has to throw.
+    if (delivery.source && !question && this.#selectsNobody(call)) return;
     const selection = this.#selectionOf(delivery, event);
     switch (call.type) {
       case CallType.broadcast:
@@ -184,6 +186,16 @@ class HearsayAdapter extends Adapter implements Namespace {
       case CallType.serverSide:
         this.nsp._onServerSideEmit(question ? [...(packet as unknown[]), this.#openAnswer(question).add] : packet);
     }
+  }
+
+  /** Recognises rooms that are empty here, or that hold only the excepted sender, as in `socket.to(room)`. */
+  #selectsNobody({ data: { opts } }: Call): boolean {
+    const [sender] = opts.except;
+    const isEmpty = (room: Room) => {
+      const ids = this.rooms.get(room);
+      return !ids || (ids.size === 1 && ids.has(sender!) && this.rooms.get(sender!)?.has(sender!) === true);
+    };
+    return opts.rooms.length > 0 && opts.rooms.every(isEmpty);
   }
 
   #selectionOf(delivery: Delivery, event: LoggedEvent | undefined): Selection {

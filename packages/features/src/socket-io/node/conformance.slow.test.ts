@@ -43,7 +43,8 @@ const answerOf = (name: string) => ({ name, bytes: Buffer.from(name) });
 
 const setups = variants
   .filter(({ missing }) => !missing)
-  .flatMap((variant) => ([undefined, "rooms"] as const).map((routing) => ({ ...variant, routing })));
+  .flatMap((variant) => ([undefined, "rooms"] as const).map((routing) => ({ ...variant, routing })))
+  .filter(({ isolate, routing }) => process.env.FULL === "true" || !isolate || routing);
 
 describe.each(setups)("$where, routing $routing", ({ isolate, create, routing }) => {
   async function start() {

@@ -126,6 +126,9 @@ export class Exchange implements PeerEvents {
     this.questions.review();
     this.routes?.review();
     for (const { name } of this.origins.review(this.#longPause)) this.#onMissed(name, "that server has ended");
+    for (const origin of this.origins.all.values()) {
+      if (origin.isFinal && (origin.kept || origin.hasClosed)) this.#abandonBehind(origin);
+    }
     for (const peer of this.peers.all.values()) {
       const { seq, bytes, at } = peer.subscription.told;
       const isDue = this.#log.totalBytes - bytes > POSITION_BYTES || now - at > POSITION_MS;
@@ -263,8 +266,9 @@ export class Exchange implements PeerEvents {
         break;
       case "relay": {
         const [gone, call] = [this.origins.all.get(control.id), readCall(control.call)];
-        if (gone?.kept && call.seq === gone.seq + 1)
-          this.#apply(gone, call, control.call, peer.link.localTime(control.at), false);
+        if (!gone?.kept || call.seq !== gone.seq + 1) break;
+        this.#abandonBehind(gone);
+        this.#apply(gone, call, control.call, peer.link.localTime(control.at), false);
       }
     }
   }
@@ -325,6 +329,11 @@ export class Exchange implements PeerEvents {
       this.#onMissed(peer.name, `${origin.kept ? count : `up to ${count}`} were no longer kept`);
     }
     origin.seq = droppedSeq;
+  }
+
+  /** Only the origin itself could replay the calls that this server had before a session arrived without them. */
+  #abandonBehind({ id, seq, at }: Origin): void {
+    this.#host.sessions?.onDropped(id, seq, at);
   }
 
   #onMissed(name: string, reason: string): void {

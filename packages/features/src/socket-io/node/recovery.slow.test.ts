@@ -119,6 +119,22 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect(client).toMatchObject({ recovered: true, heard: range(3) });
   });
 
+  test("without routing, a session that lacks the calls of a crashed sender ends", async () => {
+    const { cluster, pool, client, say } = await start({ routing: undefined });
+    pool.partition([0]);
+    say(2, 0);
+    await pool.advance(100);
+    pool.partition([2]);
+    client.cut();
+    expect(await client.connect(1)).toMatchObject({ recovered: true, heard: [] });
+    cluster.crash(2);
+    pool.heal();
+    await cluster.restart(2);
+    await pool.advance("30s");
+    expect(client.isConnected).toBe(false);
+    expect((await client.connect(1)).recovered).toBe(false);
+  });
+
   test("a session whose data cannot be sent is reported, and does not hold back the others", async () => {
     const { cluster, pool, client } = await start();
     const other = await cluster.client(0);
@@ -130,7 +146,11 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
   });
 
   const seeds = range(Number(process.env.SEEDS ?? (isFull ? 20 : 1)));
-  test.each(seeds.flatMap((seed) => [false, true].map((hasFaults) => ({ seed, hasFaults }))))(
+  test.each(
+    seeds.flatMap((seed) =>
+      (isFull ? [false, true] : [routing === undefined]).map((hasFaults) => ({ seed, hasFaults })),
+    ),
+  )(
     "random moves and restarts lose, double and reorder nothing: seed $seed, faults $hasFaults",
     async ({ seed, hasFaults }) => {
       const rng = new Rng(seed);
