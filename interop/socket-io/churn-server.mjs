@@ -44,7 +44,7 @@ await new Promise((resolve) => setTimeout(resolve, 100));
 
 io.on("connection", async (socket) => {
   await socket.join(`room of ${socket.id}`);
-  io.to(`room of ${socket.id}`).emit("welcome", "x".repeat(1000));
+  io.to(`room of ${socket.id}`).emit("welcome", "x".repeat(4000));
   joins++;
 });
 const began = performance.now();

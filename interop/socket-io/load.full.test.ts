@@ -7,7 +7,7 @@ import { launch } from "../harness.ts";
 
 const program = fileURLToPath(new URL("churn-server.mjs", import.meta.url));
 /** The logs of calls and events are full after this many connections. */
-const FILLED = 50_000;
+const FILLED = 20_000;
 
 test("100,000 rooms, and 1,000 connects and joins a second on each server, take level memory", async () => {
   const addresses = [await closedAddress(), await closedAddress(), await closedAddress()];
@@ -18,7 +18,7 @@ test("100,000 rooms, and 1,000 connects and joins a second on each server, take 
     createInterface(child.stderr!).on("line", (line) => problems.push(line));
     const samples: { seconds: number; joins: number; MiB: number }[] = [];
     for await (const line of createInterface(child.stdout!)) {
-      if (samples.push(JSON.parse(line)) > 2 && samples.at(-1)!.joins > FILLED + 30_000) break;
+      if (samples.push(JSON.parse(line)) > 2 && samples.at(-1)!.joins > FILLED + 25_000) break;
     }
     child.stdout!.resume();
     return samples.filter(({ joins }) => joins > FILLED);
