@@ -101,7 +101,7 @@ export class Hub implements ExchangeHost {
   };
 
   async ready(): Promise<void> {
-    await Promise.all([this.#oldServers.subscription.ready, this.exchange.peers.greeted(READY_MS)]);
+    await Promise.all([this.#oldServers.ready(), this.exchange.peers.greeted(READY_MS)]);
   }
 
   async serverCount(): Promise<number> {

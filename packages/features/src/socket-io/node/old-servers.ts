@@ -89,7 +89,7 @@ interface Question {
 let lastId = Math.floor(Math.random() * 2 ** 47);
 
 export class OldServers {
-  readonly subscription;
+  readonly #subscription;
   readonly #host: OldServersHost;
   readonly #node: ServerNode;
   readonly #channel;
@@ -121,13 +121,18 @@ export class OldServers {
         "a Socket.IO server of this node has this key; give createAdapter another key",
       );
     }
-    this.subscription = this.#channel.subscribe({ self: false });
+    this.#subscription = this.#channel.subscribe({ self: false });
     this.#readMessages().catch((error) => host.report("messages of other servers no longer arrive", error));
   }
 
   /** Whether the pool has a member of 0.3.0, has lost one that may return, or is still unknown. */
   get mayExist(): boolean {
     return awaitsJoin(this.#node) || (this.#members.size > 0 && this.#host.now() < this.#usedUntil);
+  }
+
+  /** Resolves when the known members of 0.3.0 know of this server. The channel's own `ready` also waits for the node's join. */
+  async ready(): Promise<void> {
+    if (this.#members.size > 0) await this.#subscription.ready;
   }
 
   onMembers(members: readonly Member[]): void {
@@ -206,7 +211,7 @@ export class OldServers {
 
   /** Waits up to `ms` for messages and questions. */
   async close(ms: number): Promise<void> {
-    this.subscription.close();
+    this.#subscription.close();
     for (let waitedMs = 0; waitedMs < ms && this.#isBusy(); waitedMs += CLOSE_POLL_MS) {
       await sleep(CLOSE_POLL_MS);
     }
@@ -224,7 +229,7 @@ export class OldServers {
   }
 
   async #readMessages(): Promise<void> {
-    for await (const { from, value, missed } of this.subscription) {
+    for await (const { from, value, missed } of this.#subscription) {
       if (missed > 0 && this.#members.has(from)) {
         // A lost question must end in a timeout, and not count as one from before this server began.
         this.#firstIds.set(from, 0);
