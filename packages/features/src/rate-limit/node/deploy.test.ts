@@ -116,6 +116,17 @@ test("members without a store own no keys until they have one, and the others ke
   expect(each("keys")).toEqual(pool.nodes.map(({ name }) => owners.filter((owner) => owner === name).length));
 });
 
+test.each([false, true])("a busy new owner does not count a hit twice (with refunds: %s)", async (hasRefunds) => {
+  const { pool, stores, hit } = await setUp(3, 2);
+  stores.push(storeAt(pool.nodes[2]!));
+  await pool.advance(500);
+  pool.pause(2, 400);
+  if (hasRefunds) for (const key of keys) void stores[0]!.decrement(`other ${key}`);
+  expect(await hit(stores[0]!)).toEqual([1]);
+  await pool.advance(500);
+  expect(await hit(stores[0]!)).toEqual([2]);
+});
+
 test("refunds and resets reach a busy owner later, once", async () => {
   const { pool, stores, forAll, hit, sum } = await setUp(3);
   for (const server of [0, 1, 2, 0, 2]) await hit(stores[server]!);

@@ -108,7 +108,8 @@ export class NodeCounts {
     const { node, ended } = this.#host;
     const { time } = node.scheduler;
     while (!ended.aborted) {
-      for (const { owned, seen } of this.#rings.values()) for (const table of [owned, seen]) table.sweep(time.now());
+      for (const { owned, seen, unconfirmed } of this.#rings.values())
+        for (const table of [owned, seen, unconfirmed]) table.sweep(time.now());
       await pause(time, SWEEP_MS, ended);
     }
   }

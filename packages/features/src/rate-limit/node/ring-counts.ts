@@ -62,6 +62,8 @@ export class RingCounts {
   readonly #misses = new Map<string, Call[]>();
   /** Number of answered refunds that are still on their way, by key. They are not in `seen`, whose merge would repeat them. */
   readonly #owed = new Map<string, number>();
+  /** Number of hits in `seen` that their owner may still count, by key. */
+  readonly unconfirmed = new Windows(MAX_SEEN);
   #waiting = 0;
 
   constructor(ring: NodeRing, measures: Measures) {
@@ -98,8 +100,11 @@ export class RingCounts {
       : this.count(hit, source);
   }
 
+  /** The copy for an owner that asks. That owner may be about to count the unconfirmed hits, so the copy leaves them out. */
   read(key: string, now: number): Count {
-    const [owned, seen] = [this.owned.read(key, now), this.seen.read(key, now)];
+    const owned = this.owned.read(key, now);
+    const [hits, remainingMs, removed = 0] = this.seen.read(key, now);
+    const seen: Count = [Math.max(0, hits - this.unconfirmed.read(key, now)[0]), remainingMs, removed];
     return totalOf(owned) >= totalOf(seen) ? owned : seen;
   }
 
@@ -197,7 +202,11 @@ export class RingCounts {
     const answerAll = (now: number) => {
       for (const call of batch) this.#answerLocally(call, now);
     };
-    const timer = weight > 0 ? host.node.scheduler.add(answerAll) : undefined;
+    const onSilence = (now: number) => {
+      this.#noteUnconfirmed(batch, now);
+      answerAll(now);
+    };
+    const timer = weight > 0 ? host.node.scheduler.add(onSilence) : undefined;
     timer?.set(sentAt + timeoutMs);
     this.#waiting += weight;
     const hits = batch.map(({ hit }) => hit);
@@ -210,6 +219,7 @@ export class RingCounts {
     this.#waiting -= weight;
     const now = time.now();
     if (typeof reply !== "string") return this.#accept(owner, batch, reply, sentAt, now);
+    if (reply === "unknown") this.#noteUnconfirmed(batch, now);
     for (const call of batch) {
       const isWanted = !call.isAnswered || (isCorrection(call) && now < call.beganAt + CORRECTION_MS);
       const isRepeated = reply === "refused" ? ++call.refusals <= MAX_REFUSALS : reply === "unsent" && weight > 0;
@@ -219,6 +229,12 @@ export class RingCounts {
         this.#askHolders(call, "giveUp");
       else this.#giveUp(call, now);
     }
+  }
+
+  /** The penalty makes each hit start the window again. */
+  #noteUnconfirmed(batch: readonly Call[], now: number): void {
+    for (const { hit, isAnswered } of batch)
+      if (!isAnswered && hit[2] > 0) this.unconfirmed.count([hit[0], CORRECTION_MS, hit[2], 0, 1], now);
   }
 
   /** If the owner knows fewer hits than this node has seen, as after a crash, the count continues from here and is restored there. */
