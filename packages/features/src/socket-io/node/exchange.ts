@@ -68,7 +68,7 @@ export class Exchange implements PeerEvents {
   readonly #host: ExchangeHost;
   readonly #log = new CallLog(LOG_BYTES);
   #calledAt = 0;
-  #longPause: Pause = { start: 0, end: 0 };
+  #longPause: Pause = { start: Number.NEGATIVE_INFINITY, end: Number.NEGATIVE_INFINITY };
   #reviewedAt: number;
   #pausedAt = Number.NEGATIVE_INFINITY;
 
