@@ -89,6 +89,7 @@ export class Exchange implements PeerEvents {
    */
   send(call: Call, asking?: Asking) {
     this.peers.readMembers();
+    if (asking) this.peers.greetStarting();
     const at = this.peers.now();
     const seq = this.seq + 1;
     const text = writeCall(call, seq, at, asking?.timeoutMs);

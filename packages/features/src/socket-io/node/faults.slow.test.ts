@@ -113,6 +113,19 @@ describe.each([undefined, "rooms"] as const)("routing %s", (value) => {
     expect(await pool.until(a.io.of("/").adapter.serverCount())).toBe(4);
   });
 
+  test("a question waits for a server that began while it was cut off", async () => {
+    const [a] = await start({ profile: "wan" });
+    const node = await pool.add({ name: "d", profile: "wan" });
+    await pool.advance("5s");
+    expect(await pool.until(who(a), 100)).toEqual(["b", "c"]);
+    pool.partition([3]);
+    serve(node);
+    await expect(pool.until(who(a))).rejects.toThrow("d did not answer");
+    pool.heal();
+    await pool.advance("20s");
+    expect(await pool.until(who(a))).toEqual(["b", "c", "d"]);
+  });
+
   test("the last messages of a server arrive if it closes and leaves at once", async () => {
     const [a, b, c] = await start();
     const sent = Array.from({ length: 3000 }, (_, i) => i);

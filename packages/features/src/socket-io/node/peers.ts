@@ -23,6 +23,8 @@ export const SILENCE_MS = 900;
 /** Pause before the second attempt to open a link, and before each further one: ms. */
 const FIRST_RETRY_MS = 50;
 const RETRY_MS = 1000;
+/** For this long after its first refusal, a member may still be starting its server: ms. */
+const STARTING_MS = 60_000;
 
 export interface PeerEvents {
   readonly ownName: string;
@@ -73,6 +75,8 @@ export class Peer implements LinkListener {
   /** Since when the link is not up. */
   downSince: number;
   greetAt = 0;
+  /** When the member first answered that it has no server. */
+  refusedAt: number | undefined;
   /** The open requests to the peer, by id. */
   readonly requests = new Map<number, (value?: unknown) => void>();
   readonly #peers: Peers;
@@ -101,6 +105,7 @@ export class Peer implements LinkListener {
   onUp(hello: Hello): void {
     const before = this.hello;
     this.hello = hello;
+    this.refusedAt = undefined;
     this.status = "alive";
     this.#peers.events.onUp(this, before);
   }
@@ -225,11 +230,23 @@ export class Peers implements FrameListener, LinkHost {
     }
   }
 
+  /** Greets the members again that may have started a server since their refusal. That server's own hello may be held up. */
+  greetStarting(): void {
+    const now = this.now();
+    for (const peer of this.all.values()) {
+      if (peer.status !== "absent" || peer.refusedAt === undefined || now > peer.refusedAt + STARTING_MS) continue;
+      peer.status = "alive";
+      peer.downSince = now;
+      peer.link.greet();
+    }
+  }
+
   /** Ends the link to a member that has failed or left, or that has no server. */
   drop(peer: Peer, status: "absent" | "failed"): void {
     peer.link.reset();
     if (peer.status === status) return;
     peer.status = status;
+    if (status === "failed") peer.refusedAt = undefined;
     this.events.onGone(peer);
   }
 
@@ -265,6 +282,7 @@ export class Peers implements FrameListener, LinkHost {
     if (kind === FrameKind.hello) this.readMembers();
     const peer = kind === FrameKind.hello ? this.#peer(from) : this.all.get(from);
     if (!peer) return;
+    if (kind === FrameKind.absent && peer.status === "alive") peer.refusedAt ??= this.now();
     try {
       if (kind === FrameKind.hello) peer.link.onHello(body);
       else if (kind === FrameKind.absent) this.drop(peer, "absent");
