@@ -185,7 +185,13 @@ export class Hub implements ExchangeHost {
     }
     // The node's clock stands still in a test pool that is not advanced.
     let timer: NodeJS.Timeout | undefined;
-    const limit = new Promise((resolve) => (timer = setTimeout(resolve, CLOSE_MS)));
+    const limit = new Promise<void>((resolve) => {
+      const check = (before: number) => {
+        if (this.now() === before) resolve();
+        else timer = setTimeout(check, CLOSE_MS / 2, this.now());
+      };
+      timer = setTimeout(check, CLOSE_MS / 2, Number.NaN);
+    });
     await Promise.all([Promise.race([this.exchange.drain(CLOSE_MS), limit]), this.#oldServers.close(CLOSE_MS)]);
     clearTimeout(timer);
     this.#end(new NodeError("CLOSED", "the Socket.IO server is closed"));
