@@ -381,7 +381,7 @@ describe("a subscriber", () => {
     pool.split();
     pool.run(5000);
     a.machine.publish("x", value("3"), pool.now);
-    pool.run(500);
+    pool.run(4000);
     b.mute.clear();
     pool.run(10_000);
     a.machine.publish("x", value("4"), pool.now);

@@ -355,8 +355,14 @@ export class Sender {
   /** The first message of a process waits while messages of earlier processes are missing, or members have not said whether they are. */
   #holdEnd(i: number): number {
     const { generation, createdAt, pausedMs } = this.#logs[i]!;
-    const limit = createdAt + pausedMs + (this.isFar ? farTailMs : tailMs);
-    const lacksEarlier = this.#logs.some((log, k) => k < i && log.generation >= this.#oldest && !log.isComplete);
-    return lacksEarlier || this.needsInquiry(generation) ? limit : Math.min(limit, this.#asked.until + pausedMs);
+    const waitMs = this.isFar ? farTailMs : tailMs;
+    const lacking = this.#logs.filter((log, k) => k < i && log.generation >= this.#oldest && !log.isComplete);
+    if (lacking.length === 0) {
+      const limit = createdAt + pausedMs + waitMs;
+      return this.needsInquiry(generation) ? limit : Math.min(limit, this.#asked.until + pausedMs);
+    }
+    // The wait for the records of an earlier process begins when its start is decided, which can take as long.
+    const decidedAt = lacking.map((log) => (log.certainty === "open" ? Number.POSITIVE_INFINITY : log.createdAt));
+    return Math.min(Math.max(createdAt, ...decidedAt), createdAt + waitMs) + pausedMs + waitMs;
   }
 }

@@ -114,6 +114,12 @@ export class Directory {
     return this.#unknown.size === 0;
   }
 
+  /** Whether a living member has not said yet which subscriptions it has. */
+  lacksListOf(name: string): boolean {
+    const peer = this.#peers.get(name);
+    return peer !== undefined && this.#unknown.has(peer);
+  }
+
   /** Whether a member has failed, and may return. */
   get hasFailed(): boolean {
     return this.#peers.size > this.living.length;

@@ -16,7 +16,7 @@ const maxAsked = 16;
 export const holdMs = 500;
 /** Time in which the last packets of an ended process arrive: ms. */
 const flightMs = 100;
-/** Shortest wait for answers, and the wait for members that are not known to subscribe: ms. */
+/** Shortest wait for answers, and the wait for members that are known not to subscribe: ms. */
 const briefMs = 250;
 
 /** A start that a member has named without being a witness. */
@@ -138,14 +138,24 @@ export class Inquiries {
   }
 
   #endOf({ unanswered, holder, until, briefUntil }: Inquiry): number {
+    const maySubscribe = (name: string) =>
+      this.#host.subscribers.has(name) || this.#context.directory?.lacksListOf(name);
     // Any member can be the only witness of a start.
-    for (const name of unanswered) if (holder !== undefined || this.#host.subscribers.has(name)) return until;
+    for (const name of unanswered) if (holder !== undefined || maySubscribe(name)) return until;
     return unanswered.size > 0 ? briefUntil : Number.NEGATIVE_INFINITY;
   }
 
   /** A member has answered a hello. */
   onHandshake(from: string, now: number): void {
     if (!this.#takesQueries(from)) for (const sender of this.#open?.keys() ?? []) this.onAnswer(from, sender, now);
+  }
+
+  /** A subscriber is new, or alive again. It may hold what the open inquiries look for. */
+  onSubscriber(name: string, now: number): void {
+    for (const [sender, inquiry] of this.#open ?? []) {
+      const isAsked = name === sender || inquiry.unanswered.has(name) || inquiry.unanswered.size >= maxAsked;
+      if (!isAsked) this.#ask(inquiry, [name], inquiry.holder !== undefined, now);
+    }
   }
 
   onPeerGone(name: string, now: number): void {
