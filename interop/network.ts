@@ -56,6 +56,28 @@ export class Network implements AsyncDisposable {
     for (const each of this.hosts) nft(each, `add rule inet cut input numgen random mod ${packets} 0 drop`);
   }
 
+  /** A host answers each segment of an open TCP connection with a reset, until `heal`. */
+  resetConnections(of: Host): void {
+    nft(of, "add rule inet cut input tcp flags & (syn | rst) == 0 reject with tcp reset");
+  }
+
+  /** The present TCP connections of a host go silent for good, as behind a firewall that forgets them. New ones work. */
+  forgetConnections(of: Host): void {
+    const list = execFileSync(of.enter[0]!, [...of.enter.slice(1), "ss", "-tnH", "state", "established"], {
+      encoding: "utf8",
+    });
+    const drop = (from: string, fromPort: string, to: string, toPort: string) => {
+      const receiver = this.hosts.find(({ address }) => address === to);
+      if (!receiver) return;
+      nft(receiver, "add chain inet cut forgotten { type filter hook input priority 0; }");
+      nft(receiver, `add rule inet cut forgotten ip saddr ${from} tcp sport ${fromPort} tcp dport ${toPort} drop`);
+    };
+    for (const [, near, nearPort, far, farPort] of list.matchAll(/([\d.]+):(\d+)\s+([\d.]+):(\d+)/g)) {
+      drop(near!, nearPort!, far!, farPort!);
+      drop(far!, farPort!, near!, nearPort!);
+    }
+  }
+
   /** Removes the address and the link of every host, which leaves only its loopback. */
   unplug(): void {
     for (const each of this.hosts) {

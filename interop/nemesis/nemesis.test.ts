@@ -1,0 +1,40 @@
+/** The short form of the fault test. Each checker then has to notice a fault that is planted into the recorded history. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import { root } from "../../scripts/bootstrap.mjs";
+import { canNetns } from "../harness.ts";
+import { History, type Violation } from "./history.ts";
+import { plants } from "./plants.ts";
+import { runNemesis } from "./run.ts";
+import { describeViolations, violationsOf } from "./verdict.ts";
+
+describe.skipIf(!canNetns)("five processes through a deploy and a storm of faults", () => {
+  let history: History;
+  /** The history without its stalls, which excuse some violations, and the violations in it. */
+  let unexcused: History;
+  let unplanted: readonly Violation[];
+
+  beforeAll(async () => {
+    const folder = mkdtempSync(join(tmpdir(), "hearsay-nemesis-"));
+    try {
+      history = await runNemesis({ seed: 1, seconds: 15, variant: "encrypted" }, { folder, root });
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+    unexcused = new History(history.events.filter(({ type }) => type !== "stall"));
+    unplanted = violationsOf(unexcused);
+  }, 600_000);
+
+  test("keep all promises that do not depend on speed", () => {
+    const violations = violationsOf(history).filter(({ holds }) => holds !== "in time");
+    expect(describeViolations(violations, history)).toEqual([]);
+  });
+
+  test.each(Object.entries(plants))("the checkers notice %s", (kind, plant) => {
+    const count = (violations: readonly Violation[]) => violations.filter((one) => one.kind === kind).length;
+    const planted = new History(plant(unexcused).toSorted((a, b) => a.at - b.at));
+    expect(count(violationsOf(planted))).toBeGreaterThan(count(unplanted));
+  });
+});
