@@ -1,5 +1,6 @@
 /** Shrunk histories of faults that the swarm has found. `npm run swarm -- SEED` prints such a test. */
 import { expect, test } from "vitest";
+import { drawHistory } from "./draw.ts";
 import type { History } from "./history.ts";
 import { runHistory } from "./run.ts";
 
@@ -146,3 +147,8 @@ test("a subscriber that was cut off receives a message that only another zone ha
       { do: "start", on: "n0" },
     ],
   }));
+
+test.each([71, 231, 439, 483, 591])(
+  "subscriptions that begin in a partition keep the contract of channels: seed %i",
+  (seed) => expectNoViolation(drawHistory(seed)),
+);

@@ -65,6 +65,11 @@ export class Sender {
     return this.#logs.every(({ isEmpty }) => isEmpty);
   }
 
+  /** Whether the start is not decided for any process. */
+  get isUndecided(): boolean {
+    return this.#logs.every(({ certainty }) => certainty === "open");
+  }
+
   get logs(): readonly SenderLog[] {
     return this.#logs;
   }

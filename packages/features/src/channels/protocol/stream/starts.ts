@@ -145,7 +145,7 @@ export class Starts {
 
   #onOwnStart(sender: Sender, answer: Answer, start: LogPlace, certainty: Certainty, now: number): void {
     const { generation, knownAt, isFirst } = answer;
-    const isNew = sender.logs.length === 0;
+    const { isUndecided } = sender;
     const isFirstAnswer = sender.named === undefined;
     const named = sender.named?.log;
     // After a pause, a member answers several copies of the announcement, and the last one tells it the true age.
@@ -160,8 +160,8 @@ export class Starts {
     else if (isFirstAnswer) sender.holdUntil(knownAt + holdMs);
     if (certainty === "exact") sender.waitsUntil = Number.NEGATIVE_INFINITY;
     sender.includeAfter(generation);
-    if (isNew) this.#continue(sender);
-    else if (log && !log.isComplete) this.#request(sender.name, log);
+    if (isUndecided) this.#continue(sender);
+    if (log && !log.isComplete) this.#request(sender.name, log);
   }
 
   /** Asks the senders for the messages that had arrived too early. */
@@ -307,10 +307,10 @@ export class Starts {
   #onInquiryEnd(name: string, inquiry: Inquiry, now: number): void {
     const sender = this.#find(name, now);
     if (!sender) return;
-    const isUndecided = sender.logs.every(({ certainty }) => certainty === "open");
+    const { isUndecided } = sender;
     for (const log of [...sender.logs]) if (log.certainty !== "exact") this.#applyEstimate(sender, log, inquiry, now);
     sender.onAsked(inquiry.generation, sender.isFar ? now + farHoldMs : inquiry.holdUntil);
-    if (isUndecided && sender.logs.some(({ certainty }) => certainty !== "open")) this.#continue(sender);
+    if (isUndecided && !sender.isUndecided) this.#continue(sender);
     this.#parts.deliver(name, now);
   }
 
@@ -367,7 +367,7 @@ export class Starts {
     }
     if (!this.isReady || (!known && senders.isFull)) return undefined;
     const isFar = isElsewhere(name, this.#context) || isElsewhere(from, this.#context);
-    if (isFar && !known?.logs.some(({ certainty }) => certainty !== "open")) return this.#beginFar(from, offer, now);
+    if (isFar && (known?.isUndecided ?? true)) return this.#beginFar(from, offer, now);
     const sender = known ?? this.obtain(name, now);
     // The log of a past process counts as held, so that comparisons end. A bridge keeps its messages for other zones.
     const past = zones.isBridge ? beginning : last > 0 ? { index: last, seq } : undefined;
