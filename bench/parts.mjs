@@ -22,7 +22,7 @@ export const parts = {
 
   channels: "bench/channels.mjs",
   "channels-nats": "bench/channels.mjs --with nats --runs 3 --ms 400",
-  "channels-ten": "bench/channels.mjs --subscribers 10 --runs 3 --ms 400",
+  "channels-ten": "bench/channels.mjs --subscribers 10 --ms 400",
   "channels-encrypted": "bench/channels.mjs --encrypt --runs 3 --ms 400",
   connections: "bench/connections.mjs",
   "socket-io": "bench/socket-io.mjs",
