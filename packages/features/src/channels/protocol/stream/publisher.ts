@@ -90,10 +90,15 @@ export class Publisher {
   }
 
   /** The subscriber that should confirm the last run is slow, so the others are asked. */
-  pollQuiet(): void {
+  pollQuiet(now: number): void {
     const { sendWindow, subscribers } = this.#parts;
     sendWindow.quietUntil = Number.POSITIVE_INFINITY;
-    if (isDirect(subscribers.living)) this.poll(sendWindow.lagging(subscribers.living).slice(1));
+    const last = this.#parts.packets.run(this.#own, this.#own.last, this.#own.last, frameBytes, now);
+    if (!last || !isDirect(subscribers.living)) return;
+    // The last record is repeated, because a report of positions that crosses later runs would have these sent again.
+    const quiet = sendWindow.lagging(subscribers.living).slice(1);
+    const reached = quiet.filter((name) => sendWindow.receiver(name).sent === last.index);
+    this.#context.transport.sendRun(reached, last);
   }
 
   /** Asks subscribers which of this node's messages they hold. */
