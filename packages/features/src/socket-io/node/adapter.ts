@@ -38,6 +38,7 @@ class HearsayAdapter extends Adapter implements Namespace {
   #latestSince = Number.NEGATIVE_INFINITY;
   readonly #openAnswers = new Set<Acknowledgements>();
   #countsAsOne = false;
+  #isClosed = false;
 
   constructor(nsp: unknown, hub: Hub) {
     super(nsp);
@@ -55,6 +56,7 @@ class HearsayAdapter extends Adapter implements Namespace {
 
   override async close(): Promise<void> {
     const { namespaces } = this.#hub;
+    this.#isClosed = true;
     for (const answer of this.#openAnswers) answer.end();
     if (namespaces.get(this.nsp.name) === this) namespaces.delete(this.nsp.name);
     if (namespaces.size === 0) await this.#hub.close();
@@ -87,6 +89,9 @@ class HearsayAdapter extends Adapter implements Namespace {
       if (sessions) this.#since.set(socket, sessions.onConnect(name, socket));
       // Socket.IO may have closed an empty dynamic namespace while this client was connecting.
       if (!namespaces.has(name) && namespaces.size > 0) namespaces.set(name, this);
+      // A closed adapter misses calls: its server is closing, or Socket.IO may replace its namespace.
+      const session = this.#isClosed ? sessions?.of(socket) : undefined;
+      if (session) session.isComplete = false;
     }
     if (confirmations.length > 0) return Promise.all(confirmations).then(() => {});
   }
@@ -109,7 +114,13 @@ class HearsayAdapter extends Adapter implements Namespace {
   }
 
   override restoreSession(pid: string, offset: string): Promise<Persisted> {
-    return this.#hub.restoreSession(this.nsp.name, pid, offset) as Promise<Persisted>;
+    // This call may end the client's old socket. With `cleanupEmptyChildNamespaces`, the namespace's own `_remove` would then close
+    // the namespace that the client is entering.
+    const { _remove } = this.nsp;
+    this.nsp._remove = Object.getPrototypeOf(this.nsp)._remove;
+    const restoring = this.#hub.restoreSession(this.nsp.name, pid, offset);
+    this.nsp._remove = _remove;
+    return restoring as Promise<Persisted>;
   }
 
   /** With recovery, `socket.emit` comes here, too. If it has a callback, its packet has an id that only this server knows. */
@@ -206,6 +217,8 @@ class HearsayAdapter extends Adapter implements Namespace {
     selection.except!.add(Symbol() as never);
     selection.accepts = (socket) => {
       const session = sessions?.of(socket);
+      // While a socket enters or leaves its rooms, its session is stored, and has had the call.
+      if (session && (session.socket !== socket || session.deferred)) return false;
       if (!concerns(delivery, this.#since.get(socket) ?? Number.NEGATIVE_INFINITY, session)) return false;
       if (session && event) sessions!.log(session, event);
       return true;

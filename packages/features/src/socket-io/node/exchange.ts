@@ -36,6 +36,8 @@ const POSITION_BYTES = MiB;
 const POSITION_MS = 60_000;
 /** Interval of `review`: ms. */
 export const REVIEW_MS = 250;
+/** Without routing: interval at which the links that have carried calls are checked: ms. */
+const CHECK_MS = 1000;
 /** In a pause of this length, other members may declare this one failed: ms. */
 const LONG_PAUSE_MS = 3000;
 /** A closing server does not wait for calls of this age: ms. */
@@ -68,6 +70,8 @@ export class Exchange implements PeerEvents {
   readonly #host: ExchangeHost;
   readonly #log = new CallLog(LOG_BYTES);
   #calledAt = 0;
+  #checkedAt = 0;
+  #checks = 0;
   #longPause: Pause = { start: Number.NEGATIVE_INFINITY, end: Number.NEGATIVE_INFINITY };
   #reviewedAt: number;
   #pausedAt = Number.NEGATIVE_INFINITY;
@@ -128,12 +132,35 @@ export class Exchange implements PeerEvents {
     this.routes?.review();
     for (const { name } of this.origins.review(this.#longPause)) this.#onMissed(name, "that server has ended");
     for (const origin of this.origins.all.values()) {
-      if (origin.isFinal && (origin.kept || origin.hasClosed)) this.#abandonBehind(origin);
+      if (origin.goneAt !== undefined && (origin.kept || origin.hasClosed)) this.#abandonBehind(origin);
     }
     for (const peer of this.peers.all.values()) {
       const { seq, bytes, at } = peer.subscription.told;
       const isDue = this.#log.totalBytes - bytes > POSITION_BYTES || now - at > POSITION_MS;
       if (seq < this.seq && isDue) this.tellPosition(peer);
+    }
+    if (this.routes || now < this.#checkedAt + CHECK_MS) return;
+    this.#checkedAt = now;
+    void this.#checkLinks();
+  }
+
+  /** Asks a peer that answers to pass this server's calls on to the peers that do not. */
+  async #checkLinks(): Promise<void> {
+    const { peers, seq } = this;
+    const turn = this.#checks++;
+    const living = [...peers.all.values()].filter(({ status, hello }) => status === "alive" && hello);
+    if (living.length < 2) return;
+    const isReached = ({ subscription }: Peer) => subscription.reachedSeq >= seq;
+    const check = async (peer: Peer) => {
+      if (await peers.request(peer, { op: "sync" }, SILENCE_MS)) peer.subscription.reachedSeq = seq;
+    };
+    await Promise.all(living.filter((peer) => !isReached(peer)).map(check));
+    const helpers = living.filter(isReached);
+    for (const peer of living) {
+      // A link that was just lost is probably back soon, and then also carries the answers to questions.
+      if (isReached(peer) || peers.now() < peer.downSince + SILENCE_MS) continue;
+      // The link between one helper and the peer may be cut, too.
+      helpers[turn % helpers.length]?.tell({ is: "unreached", name: peer.name });
     }
   }
 
@@ -144,17 +171,23 @@ export class Exchange implements PeerEvents {
     // With routing, a peer that lacks the last position would take the calls for other servers as missed.
     const isQuiet = this.seq === 0 || (!this.routes && peers.now() > this.#calledAt + QUIET_MS);
     if (isQuiet && this.questions.open.size === 0) return;
+    let isConfirmed = this.seq === 0 || peers.now() > this.#calledAt + QUIET_MS;
     const confirm = async (peer: Peer) => {
       await peers.until(() => peer.status !== "alive" || peer.subscription.isOpen, end - peers.now());
       // A peer that distrusts this server's routes answers the position with a request for a replay.
       for (let confirmed = 0, seq = this.seq; confirmed < 2 && peers.now() < end; seq = this.seq) {
         this.tellPosition(peer);
         if (!(await peers.request(peer, { op: "sync" }, end - peers.now()))) return;
+        isConfirmed = true;
         confirmed = seq === this.seq ? confirmed + 1 : 0;
       }
     };
     await peers.until(() => this.questions.open.size === 0, ms / 2);
     await Promise.all([...peers.all.values()].map(confirm));
+    if (!isConfirmed && [...peers.all.values()].some(({ status }) => status === "alive")) {
+      const cause = new NodeError("CLOSED", `no other server has confirmed them within ${ms} ms of the close`);
+      this.#host.report("the last messages may be lost", cause);
+    }
     await peers.until(() => this.questions.open.size === 0, end - peers.now());
   }
 
@@ -212,7 +245,8 @@ export class Exchange implements PeerEvents {
     if (seq > origin.seq) {
       origin.seq = seq;
       origin.at = at;
-      origin.kept?.add({ seq, at, text });
+      // The text is a slice, which would keep all items that arrived with it.
+      origin.kept?.add({ seq, at, text: Buffer.from(text, "latin1").toString("latin1") });
     }
     const question = timeoutMs > 0 ? { deadline: at + timeoutMs, reply: this.#replyTo(origin, seq) } : undefined;
     this.#host.deliver({ call, at, source: { id: origin.id, seq, text }, isRepeated, question });
@@ -265,11 +299,14 @@ export class Exchange implements PeerEvents {
       case "ended":
         this.origins.onEnded(peer, control);
         break;
+      case "unreached":
+        void this.origins.onUnreached(origin, control.name);
+        break;
       case "relay": {
-        const [gone, call] = [this.origins.all.get(control.id), readCall(control.call)];
-        if (!gone?.kept || call.seq !== gone.seq + 1) break;
-        this.#abandonBehind(gone);
-        this.#apply(gone, call, control.call, peer.link.localTime(control.at), false);
+        const [sender, call] = [this.origins.all.get(control.id), readCall(control.call)];
+        if (!sender?.kept || call.seq !== sender.seq + 1) break;
+        this.#abandonBehind(sender);
+        this.#apply(sender, call, control.call, peer.link.localTime(control.at), false);
       }
     }
   }
@@ -279,6 +316,7 @@ export class Exchange implements PeerEvents {
     // The ids of a restarted peer begin anew, so a reply belongs to the link of its request.
     const reply = (value: unknown) => subscription === peer.subscription && peer.tell({ is: "reply", id, value });
     if (request.op === "sync") reply(true);
+    else if (request.op === "position") reply(this.origins.all.get(request.id)?.seq);
     else if (request.op === "watch") {
       subscription.watches++;
       this.tellPosition(this.peers.all.get(request.holder));

@@ -299,6 +299,7 @@ test("malformed frames and items do not stop a server", async () => {
     { is: "sync" },
     { is: "request", id: 1 },
     { is: "request", id: 1, request: { op: "release", pids: 5 } },
+    { is: "request", id: 1, request: { op: "release", pids: [], until: [["x", 1], null], deadline: 0 } },
     { is: "rooms", keys: [{}], state: "firm" },
     { is: "resume", token: 1, after: "x" },
     { is: "relay", id: "x", at: 0, call: "{" },

@@ -149,15 +149,19 @@ export class Hub implements ExchangeHost {
 
   async restoreSession(nsp: string, pid: string, offset: string): Promise<Persisted | null> {
     const [sessions, moves] = [this.sessions!, this.#moves!];
-    // The calls of 0.3.0 have no positions, so a move could lose or double them.
-    const mayMove = async () => !this.#oldServers.mayExist || !(await this.#oldServers.others())?.length;
-    if (!sessions.byPid.has(pid) && !moves.isClosing && (await mayMove())) await moves.fetch(pid);
+    if (!sessions.byPid.has(pid) && !moves.isClosing && (await this.#mayMove())) await moves.fetch(pid);
     // Any result would use up the client's secret. The server is about to end the connection, and the client then tries another one.
     if (moves.isClosing) return new Promise(() => {});
     return sessions.restore(nsp, pid, offset);
   }
 
-  onRequest(peer: Peer, request: Request): unknown {
+  /** The calls of 0.3.0 have no positions, so a move could lose or double them. */
+  async #mayMove(): Promise<boolean> {
+    return !this.#oldServers.mayExist || !(await this.#oldServers.others())?.length;
+  }
+
+  async onRequest(peer: Peer, request: Request): Promise<unknown> {
+    if (request.op === "adopt" && !(await this.#mayMove())) return false;
     return this.#moves?.onRequest(peer, request) ?? false;
   }
 

@@ -78,6 +78,8 @@ export type Positions = [id: string, seq: number][];
 /** The requests between two servers. Each gets a `reply`. */
 export type Request =
   | { op: "sync" }
+  /** Asks for the receiver's position in the calls of the server `id`. */
+  | { op: "position"; id: string }
   | { op: "find"; pid: string }
   | { op: "watch"; holder: string }
   | { op: "release"; pids: string[]; until: Positions; deadline: number }
@@ -100,6 +102,8 @@ export type Control =
   | { is: "goodbye" }
   /** The server `id` is gone, and the sender has its calls up to `seq`, which was made at `at`. */
   | { is: "ended"; id: string; seq: number; at: number; hasClosed: boolean }
+  /** The member `name` does not answer the sender, so the receiver passes the sender's calls on. */
+  | { is: "unreached"; name: string }
   | { is: "relay"; id: string; at: number; call: string };
 
 /** The fields of a message, with their `typeof`. */
@@ -116,11 +120,13 @@ const controlShapes: Record<Control["is"], Shape> = {
   unwatch: {},
   goodbye: {},
   ended: { id: "string", seq: "number", at: "number" },
+  unreached: { name: "string" },
   relay: { id: "string", at: "number", call: "string" },
 };
 
 const requestShapes: Record<Request["op"], Shape> = {
   sync: {},
+  position: { id: "string" },
   find: { pid: "string" },
   watch: { holder: "string" },
   release: { pids: "array", until: "array", deadline: "number" },
@@ -208,7 +214,10 @@ export function readCall(text: string): NumberedCall {
 export function readControl(text: string): Control {
   const control = decode(text) as Control;
   checkShape(control, controlShapes, control?.is);
-  if (control.is === "request") checkShape(control.request, requestShapes, control.request?.op);
+  if (control.is !== "request") return control;
+  const { request } = control;
+  checkShape(request, requestShapes, request?.op);
+  if (request.op === "release" && !request.until.every(Array.isArray)) throw malformed();
   return control;
 }
 

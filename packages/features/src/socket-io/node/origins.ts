@@ -1,11 +1,11 @@
 /**
  * How far this server has got in the calls of each other server. When a server is gone, the others compare their positions, and pass
- * on the calls that it sent to only some of them.
+ * on the calls that it sent to only some of them. They also pass on the calls of a living server to a peer that it cannot reach.
  */
 
 import { CallLog, KEEP_MS } from "./call-log.ts";
 import { type Control, type Hello, MiB } from "./messages.ts";
-import type { Peer, Peers } from "./peers.ts";
+import { type Peer, type Peers, SILENCE_MS } from "./peers.ts";
 
 /** Most bytes of the calls that are kept for one origin, and for all. */
 const ORIGIN_BYTES = 4 * MiB;
@@ -88,12 +88,20 @@ export class Origins {
     const origin = this.all.get(id);
     if (!origin) return;
     origin.hasClosed ||= hasClosed === true;
-    for (const call of origin.kept?.after(seq) ?? []) peer.tell({ is: "relay", id, at: call.at, call: call.text });
+    relay(peer, origin, seq);
     if (seq < origin.seq || seq > Math.max(origin.seq, origin.knownSeq)) tellEnded(peer, origin);
     if (seq <= origin.knownSeq) return;
     origin.knownSeq = seq;
     origin.knownAt = peer.link.localTime(at);
     if (origin.knownAt < this.#startedAt) origin.seq = Math.max(origin.seq, seq);
+  }
+
+  /** Passes the origin's calls on to a member that does not answer the origin. */
+  async onUnreached(origin: Origin, name: string): Promise<void> {
+    const peer = this.#peers.all.get(name);
+    if (!peer) return;
+    const seq = await this.#peers.request(peer, { op: "position", id: origin.id }, SILENCE_MS);
+    if (typeof seq === "number") relay(peer, origin, seq);
   }
 
   /**
@@ -120,6 +128,12 @@ export class Origins {
     }
     return missed;
   }
+}
+
+/** Sends the kept calls after `seq`. The peer accepts no call after a gap. */
+function relay(peer: Peer, { id, kept }: Origin, seq: number): void {
+  const calls = kept?.after(seq) ?? [];
+  if (calls[0]?.seq === seq + 1) for (const { at, text } of calls) peer.tell({ is: "relay", id, at, call: text });
 }
 
 function tellEnded(peer: Peer, { id, seq, at, hasClosed }: Origin): void {

@@ -52,6 +52,8 @@ export class Subscription {
   watches = 0;
   /** The last position that the peer was told, with the log's `totalBytes` and the time. */
   told = { seq: 0, bytes: 0, at: 0 };
+  /** Without routing: the last call after which the peer has answered a check of the link. */
+  reachedSeq = 0;
 }
 
 /** A member that may have a server. */

@@ -1,6 +1,7 @@
 /** Connection state recovery on a pool in memory. */
 import { Rng } from "@hearsay/core";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { OldServers } from "./old-servers.ts";
 import { type Client, type ClusterOptions, range, startCluster } from "./testing/cluster.ts";
 
 const isFull = process.env.FULL === "true";
@@ -82,6 +83,39 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect(await client.connect(1)).toMatchObject({ recovered: true, heard: [0] });
   });
 
+  test("the only client of a dynamic namespace recovers on a server that still takes it for connected", async () => {
+    const setUp: ClusterOptions["setUp"] = (io) => io.of(/^\/team-/);
+    const { pool, client, say } = await start({ setUp, server: { cleanupEmptyChildNamespaces: true } }, "/team-1");
+    client.cut();
+    await client.connect(0);
+    say(0, 0);
+    say(1, 1);
+    await pool.advance(100);
+    expect(client).toMatchObject({ recovered: true, heard: range(2) });
+  });
+
+  test("a client that has connected to a closing server does not recover, because it lacks messages", async () => {
+    const { cluster, pool, servers, say } = await start();
+    say(0, "keeps the server from closing at once");
+    pool.pause(2, "400ms");
+    const closing = cluster.stop(0);
+    const late = await cluster.client(0);
+    late.socket.emit("said", "first");
+    servers[1]!.emit("said", "missed");
+    await pool.advance(10);
+    late.cut();
+    await late.connect(1);
+    await pool.until(closing);
+    expect(late).toMatchObject({ recovered: false, heard: ["first"] });
+  });
+
+  test("an event that a listener emits while the client leaves its rooms is recovered once", async () => {
+    const { servers, client } = await start();
+    servers[0]!.of("/").adapter.on("leave-room", (room) => room === "room" && servers[0]!.emit("said", "left"));
+    client.close();
+    expect(await client.connect(1)).toMatchObject({ recovered: true, heard: ["left"] });
+  });
+
   test("calls apply to a recovered client that waits in a middleware", async () => {
     let proceed = () => {};
     const { pool, servers, client, say } = await start({
@@ -102,6 +136,25 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect(client).toMatchObject({ recovered: true, heard: range(3) });
   });
 
+  test.each(range(4))(
+    "a moved session gets a delayed call from the moment of its connection: seed %i",
+    async (seed) => {
+      const cluster = await startCluster({ routing, seed, server: { connectionStateRecovery: {} } });
+      const { pool, servers } = cluster;
+      pool.partition([2]);
+      servers[0]!.on("connection", (socket) => {
+        socket.emit("said", "first");
+        servers[2]!.emit("said", "delayed");
+      });
+      const client = await cluster.client(0);
+      client.cut();
+      await client.connect(1);
+      pool.heal();
+      await pool.advance("20s");
+      expect(client).toMatchObject({ recovered: true, heard: ["first", "delayed"] });
+    },
+  );
+
   test("a client recovers while a sender is cut off, and gets that sender's messages later", async () => {
     const { pool, client, say } = await start({ size: 4 });
     say(2, 0);
@@ -119,21 +172,24 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect(client).toMatchObject({ recovered: true, heard: range(3) });
   });
 
-  test("without routing, a session that lacks the calls of a crashed sender ends", async () => {
-    const { cluster, pool, client, say } = await start({ routing: undefined });
-    pool.partition([0]);
-    say(2, 0);
-    await pool.advance(100);
-    pool.partition([2]);
-    client.cut();
-    expect(await client.connect(1)).toMatchObject({ recovered: true, heard: [] });
-    cluster.crash(2);
-    pool.heal();
-    await cluster.restart(2);
-    await pool.advance("30s");
-    expect(client.isConnected).toBe(false);
-    expect((await client.connect(1)).recovered).toBe(false);
-  });
+  test.each(["restarts", "stays down"])(
+    "without routing, a session ends if it lacks calls whose sender %s",
+    async (fate) => {
+      const { cluster, pool, client, say } = await start({ routing: undefined });
+      pool.partition([0]);
+      say(2, 0);
+      await pool.advance(100);
+      pool.partition([2]);
+      client.cut();
+      expect(await client.connect(1)).toMatchObject({ recovered: true, heard: [] });
+      cluster.crash(2);
+      pool.heal();
+      if (fate === "restarts") await cluster.restart(2);
+      await pool.advance("30s");
+      expect(client.isConnected).toBe(false);
+      expect((await client.connect(1)).recovered).toBe(false);
+    },
+  );
 
   test("a session whose data cannot be sent is reported, and does not hold back the others", async () => {
     const { cluster, pool, client } = await start();
@@ -143,6 +199,17 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     await pool.until(cluster.stop(0));
     expect([(await client.connect(1)).recovered, (await other.connect(1)).recovered]).toEqual([false, true]);
     expect(cluster.errors).toMatchObject([{ code: "BAD_VALUE", message: expect.stringContaining("cannot move") }]);
+  });
+
+  test("a closing server hands over no session while a server of 0.3.0 runs", async () => {
+    const { cluster, pool, client } = await start();
+    const mocks = [
+      vi.spyOn(OldServers.prototype, "mayExist", "get").mockReturnValue(true),
+      vi.spyOn(OldServers.prototype, "others").mockResolvedValue(["old"]),
+    ];
+    const restore = () => mocks.forEach((mock) => void mock.mockRestore());
+    await pool.until(cluster.stop(0)).finally(restore);
+    expect((await client.connect(1)).recovered).toBe(false);
   });
 
   const seeds = range(Number(process.env.SEEDS ?? (isFull ? 20 : 1)));

@@ -155,6 +155,14 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect(outcome).toEqual(routing ? [[], ["MESSAGES_MISSED"]] : [[1], []]);
   });
 
+  test("a server that closes while it is cut off reports that its last calls may be lost", async () => {
+    const cluster = await startCluster({ routing });
+    cluster.pool.partition([0]);
+    cluster.servers[0]!.emit("said", 1);
+    await cluster.pool.until(cluster.servers[0]!.close());
+    expect(cluster.errors).toMatchObject([{ code: "CLOSED" }]);
+  });
+
   test("a worker's calls arrive if it closes right after its start", async () => {
     const cluster = await startCluster({ routing });
     const client = await cluster.client(1, ["room"]);
@@ -177,6 +185,23 @@ test("without routing, a broadcast that has reached one server reaches all after
   cluster.pool.heal();
   await cluster.pool.advance("2m");
   expect([clients.map(({ heard }) => heard), cluster.errors]).toEqual([Array(3).fill(range(50)), []]);
+});
+
+test("without routing, calls reach a server whose link to the sender is cut, once and in order", async () => {
+  const cluster = await startCluster({ size: 4 });
+  const { pool, servers } = cluster;
+  const client = await cluster.client(1);
+  cluster.cutLink(0, 1);
+  // The connection is first only silent, and later lost.
+  for (const i of range(10)) {
+    servers[0]!.emit("said", i);
+    await pool.advance("5s");
+    expect(client.heard).toEqual(range(i + 1));
+  }
+  servers[0]!.emit("said", 10);
+  pool.heal();
+  await pool.advance("30s");
+  expect([client.heard, cluster.errors]).toEqual([range(11), []]);
 });
 
 test("with routing, a crash reports missed messages only on a server that had lost its link before", async () => {

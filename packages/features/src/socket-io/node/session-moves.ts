@@ -173,6 +173,9 @@ export class SessionMoves {
         | Release
         | undefined;
       if (!release) return;
+      // The holder's times convert too late by the transit time. A late `since` would exclude calls made just after the connection.
+      const tripMs = marks.find(({ peer }) => peer === holder)?.tripMs ?? HOLDER_MS;
+      for (const moved of release.sessions) moved.since -= tripMs;
       const current = marks.filter(({ peer, token }) => peer.intake === "live" && peer.resumeToken === token);
       const sessions = this.#install(holder, release, required, new Map(current.map(({ id, seq }) => [id, seq])));
       for (const delivery of recording) {
@@ -194,8 +197,10 @@ export class SessionMoves {
   async #watch(peer: Peer, holder: Peer) {
     const { peers } = this.#exchange;
     const timeoutMs = peer === holder ? HOLDER_MS : SILENCE_MS;
+    const askedAt = peers.now();
     const seq = await peers.request(peer, { op: "watch", holder: holder.name }, timeoutMs);
-    if (typeof seq === "number") return [{ peer, id: peer.hello!.id, seq, token: peer.resumeToken }];
+    const tripMs = peers.now() - askedAt;
+    if (typeof seq === "number") return [{ peer, id: peer.hello!.id, seq, token: peer.resumeToken, tripMs }];
     peer.distrust(peers.now());
     return [];
   }

@@ -164,6 +164,15 @@ export class Cluster {
     this.serve(i);
   }
 
+  /** Cuts the network between two nodes. Both still reach all others. */
+  cutLink(a: number, b: number): void {
+    const { world } = this.pool as unknown as {
+      world: { nodes: object[]; network: { cut(from: unknown, to: unknown): void } };
+    };
+    world.network.cut(world.nodes[a], world.nodes[b]);
+    world.network.cut(world.nodes[b], world.nodes[a]);
+  }
+
   /** The bytes that all nodes have sent on connections and streams. */
   streamBytes(): number {
     const { world } = this.pool as unknown as { world: { nodes: { traffic: { streamBytesSent: number } }[] } };
