@@ -1,4 +1,4 @@
-/** Rate limits (docs/rate-limit.md): a count never exceeds the hits, is exact in a healthy pool, and survives a deploy. */
+/** Rate limits (docs/rate-limit.md): a count has each hit once, or twice if the hit has timed out. It is exact in a healthy pool, and survives a deploy. */
 import { LIMIT, NAMES } from "../events.ts";
 import { always, type Call, type Checker, groupBy, type History, inTime, type Violation } from "../history.ts";
 
@@ -13,8 +13,7 @@ export const checkRateLimit: Checker = function* (history) {
     const ended = hits.filter(({ end }) => end);
     for (const hit of ended) {
       if (hit.end!.code) yield always("rate limit: rejects", hit.at, hit);
-      else if (countOf(hit) > hits.filter(({ at }) => at <= hit.end!.at).length)
-        yield always("rate limit: too high", hit.at, hit);
+      else if (countOf(hit) > highestAt(hit.end!.at, hits)) yield always("rate limit: too high", hit.at, hit);
     }
     if (hits[0]!.op === "blocked-hit") {
       yield* checkBlocked(ended, history);
@@ -30,6 +29,11 @@ export const checkRateLimit: Checker = function* (history) {
       yield inTime("rate limit: inexact", from, `${key}: ${counts}`);
   }
 };
+
+function highestAt(time: number, hits: readonly Hit[]): number {
+  const made = hits.filter(({ at }) => at <= time);
+  return made.length + made.filter((hit) => !isAnswered(hit)).length;
+}
 
 function* checkBlocked(hits: readonly Hit[], history: History): Iterable<Violation> {
   // A member of 0.3.0 takes over no counts.

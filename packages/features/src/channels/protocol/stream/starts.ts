@@ -150,7 +150,9 @@ export class Starts {
     const named = sender.named?.log;
     // After a pause, a member answers several copies of the announcement, and the last one tells it the true age.
     const isCorrected = named?.generation === generation && start.index < named.start.index;
-    if (isCorrected && now < sender.named!.at + lateWaitMs) named.certainty = "estimated";
+    // A start that is a moment late costs nothing if the subscription was not ready in that moment.
+    const mayHaveCost = this.#owedFrom < this.since! + lateMs;
+    if (isCorrected && mayHaveCost && now < sender.named!.at + lateWaitMs) named.certainty = "estimated";
     sender.log(generation, now);
     const log = sender.propose(generation, start, certainty, now);
     sender.named = { log: log ?? named, at: sender.named?.at ?? now };
