@@ -390,3 +390,25 @@ describe("a subscriber", () => {
     expect(missed(c)).toBe(isLate ? 2 : 0);
   });
 });
+
+it.each([1, 100_000])(
+  "a subscriber that hears only a later one waits for what its sender retains: %i bytes follow",
+  (bytes) => {
+    const pool = new Pool(4, { maxMessages: 64 });
+    const [a, b, c, keeper] = pool.nodes as [Node, Node, Node, Node];
+    for (const { machine } of [b, keeper]) machine.subscribe("x", pool.now);
+    pool.run(500);
+    a.machine.publish("x", value("1"), pool.now);
+    pool.run(500);
+    for (const { mute } of [a, keeper]) mute.add(b);
+    a.machine.publish("x", value("2"), pool.now);
+    pool.run(100);
+    c.machine.subscribe("x", pool.now);
+    pool.run(100);
+    a.machine.publish("x", value("3".padEnd(bytes)), pool.now);
+    pool.run(9000);
+    a.mute.clear();
+    pool.run(6000);
+    expect(texts(b).map((text) => text.trim())).toEqual(["1", "2", "3"]);
+  },
+);

@@ -234,12 +234,15 @@ export class Subscription {
 
   /** A member holds later records, but not the next one that this node needs. The subscription waits while another member may keep it. */
   #onGap(from: string, log: SenderLog, { first, last, seq }: Offer, now: number): void {
-    const { maxMessages, maxAgeMs } = this.#context.retention;
+    const { maxMessages, maxBytes, maxAgeMs } = this.#context.retention;
     const sender = this.#senders.get(log.sender)!;
     // A restarted sender reports the end of its earlier processes, but holds none of their messages.
     const isItsProcess = from === log.sender && last >= first;
+    // A large message has many records, each of at most a packet's size.
+    const fitsRetention =
+      seq - log.position.seq <= maxMessages && (last - log.last) * this.#context.maxBytes <= maxBytes;
     // Otherwise the retention explains the gap, and the other members have dropped the records too.
-    const mayBeKept = last - first + 1 < maxMessages;
+    const mayBeKept = last - first + 1 < maxMessages || fitsRetention;
     const hasOthers = () => this.#parts.subscribers.living.some((name) => name !== log.sender);
     const mayReturn = !sender.isFar && sender.goneAt === undefined && log === sender.latest;
     const patientMs = mayBeKept && mayReturn && log.sender !== this.#context.name ? Math.max(gapMs, maxAgeMs) : gapMs;
