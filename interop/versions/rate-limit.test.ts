@@ -11,8 +11,6 @@ import { waitFor } from "../harness.ts";
 type Library = typeof present & typeof presentStores;
 
 const keys = Array.from({ length: 60 }, (_, i) => `client-${i}`);
-const ownedBy = (node: present.HearsayNode) =>
-  node.metrics().find(({ name }) => name === "hearsay_rate_limit_keys")!.samples[0]!.value;
 
 test("both versions share each count, and a member of 0.3.0 owns keys only with a store", async () => {
   const load = createRequire(join(await released(thirdRelease), "package.json"));
@@ -39,6 +37,15 @@ test("both versions share each count, and a member of 0.3.0 owns keys only with 
   const oldStore = (await start(old, "old")).openStore();
   expect(await hit(oldStore)).toEqual([1]);
   const [a, b] = [(await start(current, "a")).openStore(), (await start(current, "b")).openStore()];
+  let round = 0;
+  /** Hits new keys through each store in turn. A store learns of another one a moment after it has opened. */
+  const countInTurn = async (stores: readonly presentStores.ExpressStore[]) => {
+    const group = `round ${++round} `;
+    const counts = [];
+    for (const store of stores) counts.push(await hit(store, group));
+    return counts.join(" ");
+  };
+  await waitFor(async () => (await countInTurn([a, b, oldStore])) === "1 2 3");
   await Promise.all(keys.map(a.resetKey));
   expect([await hit(a), await hit(oldStore), await hit(b)]).toEqual([[1], [2], [3]]);
   await Promise.all(keys.map(oldStore.resetKey));
@@ -47,10 +54,6 @@ test("both versions share each count, and a member of 0.3.0 owns keys only with 
   const late = await start(old, "late");
   expect([await hit(a), await hit(b)]).toEqual([[4], [5]]);
   const lateStore = late.openStore();
-  let round = 0;
-  for (const store of [a, b]) {
-    const before = ownedBy(late.node);
-    await waitFor(() => hit(store, `probe ${++round} `).then(() => ownedBy(late.node) > before));
-  }
-  expect([await hit(a, "new "), await hit(lateStore, "new "), await hit(b, "new ")]).toEqual([[1], [2], [3]]);
+  await waitFor(async () => (await countInTurn([a, lateStore, b])) === "1 2 3");
+  expect(await countInTurn([b, lateStore, a])).toBe("1 2 3");
 });

@@ -157,7 +157,11 @@ export class Scene {
   /** The first member as it was at the moment. */
   member(): ExtendedSerf {
     const machine = this.#pool.first!();
-    for (const [method, args] of this.#calls) (machine[method] as (...args: readonly unknown[]) => unknown)(...args);
+    for (const [method, args] of this.#calls) {
+      // The command of `run` is a closure over the recorded machine, and must not change that one again.
+      const replayed = method === "run" ? [args[0], () => {}] : args;
+      (machine[method] as (...args: readonly unknown[]) => unknown)(...replayed);
+    }
     return machine;
   }
 

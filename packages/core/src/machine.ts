@@ -82,7 +82,7 @@ export interface ConnectionMachine {
   /** Returns whether the machine may have kept `bytes`. */
   handleBytes(id: number, bytes: Uint8Array, now: number): boolean;
   /** Whether the driver must stop reading this socket until `ConnectionOutput.resume`. Only `handleBytes` makes it true. */
-  isPaused(id: number): boolean;
+  isPaused?(id: number): boolean;
   handleDrain(id: number): void;
   handleClose(id: number, now: number): void;
 }
