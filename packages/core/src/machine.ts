@@ -71,7 +71,7 @@ export interface ConnectionOutput {
   /** Writes the first bytes of that buffer. False: the socket takes no more until `handleDrain`. */
   write(id: number, length: number): boolean;
   /** Reads a socket again: see `ConnectionMachine.isPaused`. */
-  resume(id: number): void;
+  resume?(id: number): void;
 }
 
 /** The part of a machine that has long-lived connections. The driver polls the machine after each call. */

@@ -254,7 +254,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       const writers = this.#writers;
       this.#writers = [];
       for (const pair of writers) this.#write(pair, out, now);
-      while (this.#budget.resumed.length > 0) out.resume(this.#budget.resumed.shift()!);
+      while (this.#budget.resumed.length > 0) out.resume?.(this.#budget.resumed.shift()!);
     });
   }
 

@@ -312,7 +312,8 @@ describe.each(variants)("$where", (variant) => {
     await until(() => refused() > 0 && Math.round(one!.read()?.count ?? 0) === 2, "two of three");
     expect(one!.read()!.mean).toBeCloseTo(0.3, 1);
     values.b = 1.5;
-    await until(() => Math.round(one!.read()!.count) === 1, "one of three");
+    // On a busy machine, an epoch from before the change can end with the value of `b` alone.
+    await until(() => Math.round(one!.read()!.count) === 1 && one!.read()!.max !== 0.4, "one of three");
     expect([one!.read()!.mean, one!.read()!.max]).toEqual([0.2, 0.2]);
   });
 
