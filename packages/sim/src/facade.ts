@@ -5,8 +5,8 @@
 import type { Endpoint } from "@hearsay/core";
 import type { AggregateSettings } from "@hearsay/features/aggregates/protocol/aggregate-config";
 import { AggregatesExtension } from "@hearsay/features/aggregates/protocol/extension";
-import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
 import type { ChannelPosition } from "@hearsay/features/channels/protocol/common/types";
+import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
 import { Counters } from "@hearsay/features/counters/protocol/extension";
 import { CrashExtension } from "@hearsay/features/detectors/protocol/crash/extension";
 import { DampingExtension } from "@hearsay/features/detectors/protocol/extension";

@@ -1,9 +1,9 @@
 /** Members of all versions compare these hashes. If one of them changes, they exchange their whole data again and again. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { firstFor } from "../../channels/protocol/zones/remote-bridges.ts";
 import { Senders } from "../../channels/protocol/common/senders.ts";
 import type { ChannelContext } from "../../channels/protocol/common/types.ts";
+import { firstFor } from "../../channels/protocol/zones/remote-bridges.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
 import { leafOf } from "./codec/hash-tree.ts";
 import { generationHash } from "./process-generations.ts";
