@@ -37,9 +37,13 @@ afterAll(() => rmSync(work, { recursive: true, force: true }));
 
 describe.each([
   ["tarball", () => tarball],
-  // npm builds the whole project for this one.
-  ...(process.env.FULL === "true" ? [["git address", () => `git+file://${encodeURI(clone)}`] as const] : []),
-  ["folder", () => clone],
+  // npm builds the whole project for each of these.
+  ...(process.env.FULL === "true"
+    ? ([
+        ["git address", () => `git+file://${encodeURI(clone)}`],
+        ["folder", () => clone],
+      ] as const)
+    : []),
 ] as const)("installed from a %s", (kind, source) => {
   const folder = join(work, `from a ${kind}`);
 

@@ -282,19 +282,22 @@ it("an answer from before a silence does not refute it", () => {
 });
 
 describe("the cost", () => {
-  it.each([3, 40])("at rest is what the planner adds, and at most 12 packets a second: %i members", (size) => {
-    const rates = (settings: object) => {
-      const { world, nodes } = pool(size, { extensions: () => settings });
-      const before = nodes.map(({ traffic }) => traffic.packetsSent);
-      world.run(20_000);
-      return nodes.map(({ traffic }, i) => (traffic.packetsSent - before[i]!) / 20);
-    };
-    const [withIt, without] = [rates(on), rates({})];
-    expect(Math.max(...withIt)).toBeLessThanOrEqual(12);
-    const added = withIt.reduce((sum, rate, i) => sum + rate - without[i]!, 0) / size;
-    const planned = (settings: object) => plan(planInputs(size, settings)).bandwidth.packetsPerSecond;
-    expect(Math.abs(added - (planned(on) - planned({})))).toBeLessThan(0.5);
-  });
+  it.each(process.env.FULL === "true" ? [3, 40] : [3, 12])(
+    "at rest is what the planner adds, and at most 12 packets a second: %i members",
+    (size) => {
+      const rates = (settings: object) => {
+        const { world, nodes } = pool(size, { extensions: () => settings });
+        const before = nodes.map(({ traffic }) => traffic.packetsSent);
+        world.run(20_000);
+        return nodes.map(({ traffic }, i) => (traffic.packetsSent - before[i]!) / 20);
+      };
+      const [withIt, without] = [rates(on), rates({})];
+      expect(Math.max(...withIt)).toBeLessThanOrEqual(12);
+      const added = withIt.reduce((sum, rate, i) => sum + rate - without[i]!, 0) / size;
+      const planned = (settings: object) => plan(planInputs(size, settings)).bandwidth.packetsPerSecond;
+      expect(Math.abs(added - (planned(on) - planned({})))).toBeLessThan(0.5);
+    },
+  );
 
   it("of a long pause is a few connections in the listen queue", () => {
     const { world, nodes } = pool(6, { config: { streamPings: false, suspicionMult: 100, pushPullIntervalMs: 0 } });

@@ -58,7 +58,8 @@ test("one seed gives one history, another seed another one", async () => {
   };
   const first = await run(1);
   expect(first.history.length).toBeGreaterThan(5);
-  for (let i = 1; i < 100; i++) expect(await run(1)).toEqual(first);
+  const repetitions = process.env.FULL === "true" ? 100 : 10;
+  for (let i = 1; i < repetitions; i++) expect(await run(1)).toEqual(first);
   expect(await run(2)).not.toEqual(first);
 });
 
