@@ -159,7 +159,7 @@ export class Scene {
     const machine = this.#pool.first!();
     for (const [method, args] of this.#calls) {
       // The command of `run` is a closure over the recorded machine, and must not change that one again.
-      const replayed = method === "run" ? [args[0], () => {}] : args;
+      const replayed = (method as string) === "run" ? [args[0], () => {}] : args;
       (machine[method] as (...args: readonly unknown[]) => unknown)(...replayed);
     }
     return machine;
