@@ -10,7 +10,7 @@ const REQUEST = { op: "request", to: "n1", ...JOB } as const;
 const HIT = { op: "hit", key: "planted", limitMs: 250 } as const;
 const HANDLED = { type: "handled", id: "planted", from: "n0" } as const;
 
-/** Adds events of the process that is never ended, a millisecond apart, at the begin of a phase. */
+/** Adds events of the process that is never ended, a millisecond apart, at the start of a phase. */
 const add =
   (phase: Phase, ...facts: (Fact & { process?: string; afterMs?: number })[]): Plant =>
   (history) => [

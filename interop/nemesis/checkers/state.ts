@@ -36,7 +36,7 @@ export const checkState: Checker = function* (history) {
   yield* checkCounter(views, history);
 };
 
-/** A member's keys are those of its latest process. */
+/** A member has only the keys that its latest process has set. */
 function* checkOwnKeys(views: readonly View[], history: History): Iterable<Violation> {
   for (const { process } of views) {
     const last = history.callsOf("own").findLast((call) => call.process === process);

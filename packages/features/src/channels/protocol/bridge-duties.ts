@@ -19,7 +19,7 @@ interface ChannelTable {
   onFull(): void;
 }
 
-/** A name may also contain that of a region. */
+/** A channel's name may also contain a region's name. */
 export const maxWideNameBytes = 2 * maxChannelNameBytes;
 
 export class BridgeDuties {

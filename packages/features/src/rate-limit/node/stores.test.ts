@@ -78,7 +78,7 @@ test("ended windows are freed without a further hit", async () => {
   expect(held()).toBe(0);
 });
 
-test("Fastify's keys are those of 0.3.0, but for limiters and routes that they would not keep apart", async () => {
+test("Fastify's keys equal the keys of 0.3.0, except for limiters and routes that they would not keep apart", async () => {
   const { pool, first } = await setUp();
   const Store = fastifyStore(first, { prefix: "p" });
   const root = new Store({ timeWindow: 60_000 });

@@ -15,7 +15,7 @@ export const BLOCKED = 2 ** 30;
 /**
  * `amount` 0 only reads, and a negative one refunds. With `penalty`, each hit beyond `max` starts the window again: 1 with the same
  * length, 2 with twice the last length. With `blockMs`, the first hit beyond `max` blocks the key for this time, and the first hit after
- * the block counts from zero. The remaining time of a blocked key is that of its block plus `windowMs`, which outlasts the
+ * the block counts from zero. The remaining time of a blocked key is the rest of its block plus `windowMs`, which outlasts the
  * copies from before the block.
  */
 export type Hit = readonly [

@@ -53,7 +53,7 @@ export function sendSockets(reply: Reply, sockets: readonly Socket[], report: Re
   send(reply, details, details.length, substitutes, report);
 }
 
-/** Collects the acknowledgements for one question, and sends those of each turn of the event loop together. */
+/** Collects the acknowledgements for one question, and sends them in one batch for each turn of the event loop. */
 export class Acknowledgements {
   readonly #reply: Reply;
   readonly #peers: Peers;

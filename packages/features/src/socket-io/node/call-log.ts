@@ -7,7 +7,7 @@ const ENTRY_COST_BYTES = 192;
 
 export interface LoggedCall {
   readonly seq: number;
-  /** When the call was made, by the own clock: ms. */
+  /** When the call was made, by this server's clock: ms. */
   readonly at: number;
   readonly text: string;
   /** The names of the servers that the call was routed to. Undefined: all. */

@@ -86,7 +86,7 @@ export class Link {
     return this.#stream.isUp;
   }
 
-  /** A time of the other server by the own clock. The result is too late by the transit time, and not too early. */
+  /** A time of the other server by this server's clock. The result is too late by the transit time, and not too early. */
   localTime(peerTime: number): number {
     return peerTime + this.#offsetMs;
   }
@@ -193,7 +193,7 @@ export class Link {
   }
 
   /**
-   * The fastest frame gives the offset. A frame cannot be older than the own time that it echoes. If it seems so, the other clock has
+   * The fastest frame gives the offset. A frame cannot be older than the local time that it echoes. If it seems so, the other clock has
    * stood still, as in a suspended machine, and the estimate begins anew. Returns how late the frame seems, in ms.
    */
   #sampleClock(peerTime: number, echo: number): number {

@@ -42,7 +42,7 @@ export interface NumberedCall extends Call {
 /** A call, on its way to the clients of this server. */
 export interface Delivery {
   readonly call: Call;
-  /** When the call was made, by the own clock: ms. */
+  /** When the call was made, by this server's clock: ms. */
   readonly at: number;
   /** Missing in a local call, and in a call of 0.3.0. */
   readonly source?: { readonly id: string; readonly seq: number; readonly text: string } | undefined;

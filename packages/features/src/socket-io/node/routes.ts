@@ -1,4 +1,4 @@
-/** The routing by rooms: announces this server's rooms, keeps those of the other servers, and selects the servers for a call. */
+/** The routing by rooms: announces this server's rooms, keeps the other servers' rooms, and selects the servers for a call. */
 
 import { createHash } from "node:crypto";
 import { KEEP_MS } from "./call-log.ts";

@@ -157,7 +157,7 @@ export class SessionMoves {
     const { peers, origins } = this.#exchange;
     const recording: Delivery[] = [];
     this.#recordings.add(recording);
-    // The recording has the calls after these positions. No server can replay those of a server that is gone.
+    // The recording has the calls after these positions. No server can replay the calls of a server that is gone.
     const required: Positions = [[peers.hello.id, this.#exchange.seq]];
     for (const { id, seq, kept, goneAt, hasClosed } of origins.all.values()) {
       if (hasClosed || (kept && goneAt !== undefined)) required.push([id, seq]);

@@ -20,7 +20,7 @@ function delivered(sender: Sender, now: number): string[] {
   );
 }
 
-/** A subscription since the begin of process 1, of which it has two messages. */
+/** A subscription since the start of process 1, of which it has two messages. */
 function subscribed(isFar = false): Sender {
   const sender = new Sender("a");
   sender.isFar = isFar;
@@ -37,7 +37,7 @@ function know(sender: Sender, generation: number, seq: number): void {
 test.each([
   { when: "a new process", isFar: false, tailMs: 3000 },
   { when: "a new process in another zone", isFar: true, tailMs: 8000 },
-])("the messages of $when wait only while those of the earlier one can be missing", (is) => {
+])("the messages of $when wait only while messages of the earlier process can be missing", (is) => {
   const heldFor = (change: (sender: Sender, log: SenderLog) => void) => {
     const sender = subscribed(is.isFar);
     const log = sender.log(2, 1000)!;

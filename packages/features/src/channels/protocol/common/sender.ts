@@ -1,12 +1,12 @@
 /**
  * The messages of one sender, as one subscriber receives them: a log for each of its processes. The messages of a process are
- * delivered before those of the next one.
+ * delivered before the messages of the next process.
  */
 import { isSameProcess, maxLogs } from "../peers/messages.ts";
 import { type Certainty, type LogPlace, type Retention, SenderLog } from "./sender-log.ts";
 import type { ReceivedMessage } from "./types.ts";
 
-/** Longest time for which the messages of a new process wait for those of earlier ones: ms. */
+/** Longest time for which the messages of a new process wait for the messages of earlier processes: ms. */
 const tailMs = 3000;
 /** The same for a sender of another zone, whose messages come over two bridges: ms. */
 const farTailMs = 8000;
@@ -26,7 +26,7 @@ export class Sender {
   readonly name: string;
   /** Time since which no member of that name is expected to return: ms. */
   goneAt: number | undefined;
-  /** Until then its messages wait for its own answer, which may have an earlier start than that of another member: ms. */
+  /** Until then its messages wait for its own answer, which may name an earlier start than another member has: ms. */
   waitsUntil = Number.NEGATIVE_INFINITY;
   /** Set once it has named the start of the subscription: when, and the log that begins there. */
   named: { readonly at: number; readonly log: SenderLog | undefined } | undefined;
@@ -87,7 +87,7 @@ export class Sender {
   /** The process of a log has taken a higher generation. Its delivery continues. */
   #raise(log: SenderLog, generation: number): SenderLog | undefined {
     this.#logs = this.#logs.filter((other) => other !== log);
-    // Its messages were taken for those of a process that is over.
+    // The subscription has mistaken this process for an ended one.
     const isUndelivered = log.counted === 0 || log.generation < this.#floor;
     if (log.generation < this.#oldest && isUndelivered) return undefined;
     if (this.#oldest === log.generation) this.#oldest = generation;
@@ -153,7 +153,7 @@ export class Sender {
       if (log.generation < generation && log.certainty === "open") this.#replace(log, log.known, "exact", now);
   }
 
-  /** Whether members must be asked for the messages of earlier processes before those of this one are delivered. */
+  /** Whether members must be asked for the messages of earlier processes before this process's messages are delivered. */
   needsInquiry(generation: number): boolean {
     return generation > Math.max(this.#floor, this.#asked.generation);
   }
@@ -165,7 +165,7 @@ export class Sender {
     this.holdUntil(until);
   }
 
-  /** The first message of a process waits at least until this time for those of earlier processes: ms. */
+  /** The first message of a process waits at least until this time for the messages of earlier processes: ms. */
   holdUntil(until: number): void {
     this.#asked.until = Math.max(this.#asked.until, until);
   }
