@@ -77,6 +77,11 @@ export class TimerHandle {
     if (this.row >= 0) this.#scheduler.move(this.row, deadline, latest, alone);
   }
 
+  /** The latest time of the wake-up: monotonic ms. Infinity if none is set. */
+  get latest(): number {
+    return this.row >= 0 ? this.#scheduler.latestOf(this.row) : Infinity;
+  }
+
   /**
    * Whether the deadline has passed but the wake-up is deferred to be shared. A caller that is running anyway can then do the
    * work now. Returns false after the latest time, because a stall has then delayed the timer and the sockets must be read
@@ -131,6 +136,16 @@ export class Scheduler {
     return this.#timers.length;
   }
 
+  /** Whether there are enough timers to share wake-ups. */
+  get isSharing(): boolean {
+    return this.#timers.length >= SHARING_FROM;
+  }
+
+  /** See `TimerHandle.latest`. */
+  latestOf(row: number): number {
+    return this.#latest[row]!;
+  }
+
   /** See `TimerHandle.isPutOff`. */
   isPutOff(row: number, now: number): boolean {
     return this.#at[row]! <= now && now <= this.#latest[row]!;
@@ -152,7 +167,7 @@ export class Scheduler {
   /** See `TimerHandle.set`. */
   move(row: number, deadline: number, latest: number, alone: number): void {
     const before = this.#latest[row]!;
-    const after = Math.max(deadline, this.#timers.length < SHARING_FROM ? alone : latest);
+    const after = Math.max(deadline, this.isSharing ? latest : alone);
     this.#at[row] = deadline;
     this.#latest[row] = after;
     if (this.#busy) return;
