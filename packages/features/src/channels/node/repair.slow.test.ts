@@ -142,3 +142,24 @@ test("a subscriber that was cut off while its forwarder and both predecessors tr
     expect(slowest(victim, healed), `node ${victim}`).toBeLessThan(7000);
   }
 });
+
+test("a stream that is slow, but loses nothing, starts no lasting retransmissions", async () => {
+  const { pool, world } = await subscribed(6, 5);
+  const { network, nodes } = world;
+  const delay = network.streamDelay.bind(network);
+  network.streamDelay = (from, to, ...rest) => (from === nodes[0] && to === nodes[1] ? 800 : delay(from, to, ...rest));
+  const publish = async (count: number) => {
+    for (let i = 0; i < count; i++) {
+      void pool.nodes[0]!.channel("x").publish(i);
+      await pool.advance(50);
+    }
+  };
+  await publish(200);
+  const [send, sendRun] = [vi.spyOn(Transport.prototype, "send"), vi.spyOn(Transport.prototype, "sendRun")];
+  onTestFinished(() => void vi.restoreAllMocks());
+  await publish(200);
+  const streamed = sendRun.mock.calls.reduce((sum, [targets, run]) => sum + targets.length * run.records.length, 0);
+  expect(streamed).toBe(5 * 200);
+  // Each of the rounds, which have backed off, finds the slow subscriber at most once.
+  expect(send.mock.calls.filter(([, { type }]) => type === "data").length).toBeLessThan(10);
+});

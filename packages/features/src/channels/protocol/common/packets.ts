@@ -42,7 +42,8 @@ export class DataPackets {
       if (!one) break;
       left -= one.bytes.length + recordOverhead;
       if (left < 0 && records.length > 0) break;
-      records.push(isWide || now - one.at >= newMs ? { ...one, ageMs: ageOf(one.at, now) } : one);
+      const isAged = isWide || now - one.at >= newMs;
+      records.push(isAged ? { seq: one.seq, isEnd: one.isEnd, bytes: one.bytes, ageMs: ageOf(one.at, now) } : one);
     }
     if (records.length === 0) return undefined;
     // The receiver of a frame has to copy a message that continues in the next one.

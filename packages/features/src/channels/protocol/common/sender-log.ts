@@ -93,6 +93,8 @@ export class SenderLog {
   certainty: Certainty = "exact";
   /** When records last arrived in a stream of frames: ms. */
   streamedAt = Number.NEGATIVE_INFINITY;
+  /** When a frame of the sender itself last arrived, with or without new records: ms. */
+  directAt = Number.NEGATIVE_INFINITY;
   /** Highest index of a record that this node has forwarded to its segment. */
   forwarded = 0;
   /** This node has had all records that were published since this time: ms. */
@@ -203,6 +205,11 @@ export class SenderLog {
     return this.#last >= this.known.index;
   }
 
+  /** Whether the log holds records beyond a missing one. */
+  get hasGap(): boolean {
+    return this.#size > this.#last - this.#first + 1;
+  }
+
   /** Number of the last message, if the log holds no record of it. */
   get #droppedSeq(): number {
     return Math.max(0, this.#read.seq, this.#partialSeq);
@@ -212,9 +219,7 @@ export class SenderLog {
     const { sender, generation } = this;
     const seq = this.record(this.#last)?.seq ?? this.#droppedSeq;
     let next = 0;
-    if (this.#size > this.#last - this.#first + 1) {
-      for (next = this.#last + 1; !this.record(next); ) next++;
-    }
+    if (this.hasGap) for (next = this.#last + 1; !this.record(next); ) next++;
     return { sender, generation, first: this.#first, last: this.#last, seq, next };
   }
 

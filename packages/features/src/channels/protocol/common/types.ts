@@ -160,8 +160,11 @@ export interface RepairTriggers {
   onSent(now: number): void;
   /** A stream has brought new records. */
   onStreamed(log: SenderLog, now: number): void;
-  /** New records have come another way: by retransmission, or in packets, of which others may be lost. */
-  onRepaired(log: SenderLog, now: number): void;
+  /**
+   * New records have come another way: by retransmission, or in packets, of which others may be lost.
+   * @param isSurplus they have only overtaken a slow stream, which is no evidence of a loss
+   */
+  onRepaired(log: SenderLog, isSurplus: boolean, now: number): void;
   /** A member holds a log up to this index, and this node does not. */
   onBehind(from: string, log: SenderLog, last: number, now: number): void;
 }

@@ -467,8 +467,8 @@ function decodeBlock(
     const isEnd = (size & 1) === 1;
     const bytes = sizes.length === 1 ? block : block.subarray(at, at + (size >> 1));
     at += size >> 1;
-    const record = { seq: isEnd ? seq++ : seq, isEnd, bytes };
-    return i < ages.length ? { ...record, ageMs: ages[i]! } : record;
+    const own = isEnd ? seq++ : seq;
+    return i < ages.length ? { seq: own, isEnd, bytes, ageMs: ages[i]! } : { seq: own, isEnd, bytes };
   });
   return at === block.length ? records : undefined;
 }

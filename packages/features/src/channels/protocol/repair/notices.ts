@@ -79,6 +79,8 @@ export class Notices {
     this.#checkAt = Number.POSITIVE_INFINITY;
     for (const [log, expected] of this.#expected!) {
       if (log.last > expected.held) [expected.held, expected.at] = [log.last, now];
+      // A retransmission may have overtaken the stream, which then brings known records for a while.
+      if (!log.hasGap) expected.at = Math.max(expected.at, log.directAt);
       const isMissing = log.last < expected.last;
       if (isMissing && now < expected.at + transitMs) {
         this.#checkAt = Math.min(this.#checkAt, expected.at + transitMs);

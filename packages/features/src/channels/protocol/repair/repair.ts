@@ -75,8 +75,8 @@ export class Repair implements RepairTriggers {
     this.#notices.onGrowth(log, now);
   }
 
-  onRepaired(log: SenderLog, now: number): void {
-    this.onEvidence(now);
+  onRepaired(log: SenderLog, isSurplus: boolean, now: number): void {
+    if (!isSurplus) this.onEvidence(now);
     if (this.#context.transport.hasConnections) this.#notices.onGrowth(log, now);
   }
 
@@ -169,7 +169,7 @@ export class Repair implements RepairTriggers {
       const log = subscription.learn(from, position, now);
       if (!log) continue;
       if (log.last > last) {
-        if (subscribed && log === senders.own) publisher.resend(from, position, range !== undefined, now);
+        if (subscribed && log === senders.own) publisher.resend(from, position, now);
         else if (subscribed) retransmitter.send(from, log, last + 1, position.next, now);
       } else if (log.last < last) lacking.push(log);
     }

@@ -5,7 +5,7 @@
 
 import type { DataPackets } from "../common/packets.ts";
 import type { Reports } from "../common/reports.ts";
-import { type Retransmitter, resendMs } from "../common/retransmitter.ts";
+import { type Retransmitter, resendMs, transitMs } from "../common/retransmitter.ts";
 import type { SenderLog } from "../common/sender-log.ts";
 import type { Senders } from "../common/senders.ts";
 import { isDirect, type Subscribers } from "../common/subscribers.ts";
@@ -151,11 +151,8 @@ export class Publisher {
     else this.#parts.retransmitter.send(name, this.#own, receiver.held + 1, 0, now);
   }
 
-  /**
-   * A subscriber reports that it lacks records.
-   * @param isEarly the report may have crossed records on their way
-   */
-  resend(name: string, { last, next }: Position, isEarly: boolean, now: number): void {
+  /** A subscriber reports that it lacks records. */
+  resend(name: string, { last, next }: Position, now: number): void {
     const { sendWindow, retransmitter } = this.#parts;
     const own = this.#own;
     if (!this.#streams(name) || !this.#context.transport.isOpen(name)) {
@@ -163,7 +160,9 @@ export class Publisher {
       return;
     }
     const receiver = sendWindow.receiver(name);
-    if (now - receiver.resentAt >= resendMs && !(isEarly && now - receiver.ackedAt < resendMs)) {
+    // While a subscriber confirms runs and has no gap, the records that it lacks are on their way.
+    const isUnderWay = next === 0 && now - receiver.ackedAt < transitMs;
+    if (now - receiver.resentAt >= resendMs && !isUnderWay) {
       receiver.resentAt = now;
       receiver.sent = last;
     }

@@ -4,6 +4,7 @@
  */
 import type { Announcements } from "../common/announcements.ts";
 import type { Reports } from "../common/reports.ts";
+import { transitMs } from "../common/retransmitter.ts";
 import { type LogPlace, type SenderLog, unknownSeq } from "../common/sender-log.ts";
 import type { Senders } from "../common/senders.ts";
 import type { Subscribers } from "../common/subscribers.ts";
@@ -177,6 +178,7 @@ export class Subscription {
     const log = this.#logFor(from, offer, now);
     const datedAt = this.#datedAt(from, data, now);
     const isTaken = log !== undefined && log.certainty !== "open";
+    const hadGap = isTaken && log.hasGap;
     let isNew = false;
     if (isTaken) {
       if (from === sender && first > log.last + 1) this.#onGap(from, log, offer, now);
@@ -188,16 +190,19 @@ export class Subscription {
       if (log) log.forwarded = Math.max(log.forwarded, last);
     }
     if (!isTaken) return false;
+    if (data.isRun && from === sender) log.directAt = now;
+    // Another member has only overtaken a slow stream. Further retransmissions would slow the stream down more.
+    const isSurplus = from !== sender && !hadGap && now - log.directAt < transitMs;
     if (isNew) {
       this.deliver(sender, now);
       if (isElsewhere(from, this.#context)) subscribers.send([data]);
       else zones.send(data, now);
       if (isElsewhere(sender, this.#context)) this.#senders.get(sender)!.goneAt &&= now;
       if (isStreamed(from, data)) repair().onStreamed(log, now);
-      else repair().onRepaired(log, now);
+      else repair().onRepaired(log, isSurplus, now);
       if (log.last < last) repair().onBehind(from, log, last, now);
     }
-    if (!data.reply) return isNew;
+    if (!data.reply || (isSurplus && !segment)) return isNew;
     if (data.isRun && from === sender && log.last >= last)
       this.#context.send(from, { type: "ack", channel: this.#channel, generation: log.generation, last: log.last });
     else reports.send(from, [log.position], { reply: false });
