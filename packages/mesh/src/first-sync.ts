@@ -93,20 +93,26 @@ export class FirstSync implements Extension {
   /** Ends the wait if it is over, and sends the requests that are due. */
   review(now: number): void {
     const progress = this.#scope.isRunning ? this.#progress?.() : undefined;
-    if (progress === undefined || (progress === "unjoined" && this.#since === undefined)) return;
+    if (progress === undefined) return;
+    // A member that is asked for a proof has replicated state, also if its proof never arrives. The wait for the proof can end before
+    // the join does.
+    this.#hadPeers ||= this.#hasUnproven;
+    if (progress === "unjoined" && this.#since === undefined) return;
     const isComplete = this.#advance(progress, now);
     if (isComplete !== undefined) this.#end(isComplete);
+  }
+
+  get #hasUnproven(): boolean {
+    return this.#scope.extensions.some(({ holdsBackMembers }) => holdsBackMembers);
   }
 
   /** Returns whether this node has the data of its pool, or undefined while the wait continues. */
   #advance(progress: JoinProgress, now: number): boolean | undefined {
     if (this.#since === undefined) this.#askAt = now;
     this.#since ??= now;
-    const { peers, extensions, list } = this.#scope;
-    const hasUnproven = extensions.some(({ holdsBackMembers }) => holdsBackMembers);
+    const { peers, list } = this.#scope;
     const living = list.holders(peers);
-    // A member that is asked for a proof has replicated state, also if its proof never arrives.
-    this.#hadPeers ||= living.length > 0 || hasUnproven;
+    this.#hadPeers ||= living.length > 0;
     const source = this.#source;
     const isFetched = source && this.#isFetched();
     if (source && isFetched) {
@@ -118,7 +124,7 @@ export class FirstSync implements Extension {
       this.#dropSource();
       this.#askAt = now + retryMs;
     }
-    const isSettled = progress === "settled" && !hasUnproven;
+    const isSettled = progress === "settled" && !this.#hasUnproven;
     if (isSettled && !this.#hadPeers) return true;
     if (now < this.#askAt) return undefined;
     const others = living.filter((name) => !this.#fetched.has(name));

@@ -1,0 +1,41 @@
+/** When a node without living members ends its wait for the data. Whole nodes are in `hearsay/src/test-pool/ready.slow.test.ts`. */
+import { Rng } from "@hearsay/core";
+import { expect, test } from "vitest";
+import type { Extensions } from "./extensions.ts";
+import { FirstSync, firstSyncLimitMs, type JoinProgress } from "./first-sync.ts";
+
+/** Runs a node whose join ends after 8 s. Returns when and how its wait ends. */
+function endOfWait(before: JoinProgress, awaitsProof: (now: number) => boolean) {
+  const ends: { at: number; isComplete: boolean }[] = [];
+  const identity = { holdsBackMembers: false };
+  let now = 0;
+  const sync = new FirstSync({
+    isRunning: true,
+    rng: new Rng(1),
+    extensions: [identity],
+    list: { data: [], holders: () => [] },
+    emit: ({ isComplete }: { isComplete: boolean }) => ends.push({ at: now, isComplete }),
+  } as unknown as Extensions);
+  sync.begin(() => (now < 8000 ? before : "settled"), now);
+  for (; now < 30_000; now += 100) {
+    identity.holdsBackMembers = awaitsProof(now);
+    sync.review(now);
+  }
+  return ends;
+}
+
+test.each(["unjoined", "searching"] as const)("a node that was %s and has met no member is ready alone", (before) => {
+  expect(endOfWait(before, () => false)).toEqual([{ at: 8000, isComplete: true }]);
+});
+
+test.each([
+  { before: "unjoined", proofUntil: 5000, limitFrom: 8000 },
+  { before: "unjoined", proofUntil: 9000, limitFrom: 8000 },
+  { before: "searching", proofUntil: 5000, limitFrom: 0 },
+] as const)(
+  "a node that was $before and has waited for a proof until $proofUntil ms knows that it lacks the data",
+  ({ before, proofUntil, limitFrom }) => {
+    const ends = endOfWait(before, (now) => now < proofUntil);
+    expect(ends).toEqual([{ at: limitFrom + firstSyncLimitMs, isComplete: false }]);
+  },
+);
