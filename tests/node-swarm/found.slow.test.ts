@@ -148,6 +148,70 @@ test("a subscriber that was cut off receives a message that only another zone ha
     ],
   }));
 
+test("a restarted bridge offers other zones the messages that it fetches from its own zone", () =>
+  expectNoViolation({
+    seed: 968,
+    nodes: [
+      { name: "n0", zone: "eu", subscribes: true },
+      { name: "n1", zone: "us", subscribes: true },
+      { name: "n2", zone: "eu", subscribes: true },
+      { name: "n3", zone: "us", subscribes: true },
+    ],
+    devices: [],
+    steps: [
+      { do: "wait", ms: 300 },
+      { do: "fetch", on: "n3", file: "f0" },
+      { do: "publish-file", on: "n1", file: "f1", scope: "all", bytes: 3000 },
+      { do: "stop", on: "n0", by: "crash" },
+      { do: "wait", ms: 1000 },
+      { do: "partition", side: ["n3"] },
+      { do: "wait", ms: 9000 },
+      { do: "publish", on: "n1", scope: "all", count: 1, bytes: 10000 },
+      { do: "wait", ms: 30 },
+      { do: "wait", ms: 30 },
+      { do: "stop", on: "n1", by: "crash" },
+    ],
+  }));
+
+test("a node that has asked its seeds for proofs in vain is not ready alone when its join ends", () =>
+  expectNoViolation({
+    seed: 1061,
+    signedClaims: "enforce",
+    nodes: [
+      { name: "n0", isGateway: true, subscribes: true },
+      { name: "n1", subscribes: true },
+      { name: "n2", hasStateFile: true, isGateway: true, subscribes: true },
+      { name: "n3", subscribes: true },
+    ],
+    devices: [{ name: "d0", power: "mains" }],
+    steps: [
+      { do: "request", on: "n0", to: "n1", count: 1, bytes: 0, ms: 0 },
+      { do: "wait", ms: 30 },
+      { do: "set", on: "n2", key: "a", scope: "zone", bytes: 2000 },
+      { do: "publish-file", on: "n2", file: "f0", scope: "zone", bytes: 1 },
+      { do: "wait", ms: 1000 },
+      { do: "stop", on: "n1", by: "crash" },
+      { do: "wait", ms: 3000 },
+      { do: "stop", on: "n0", by: "power-cut" },
+      { do: "stop", on: "n2", by: "power-cut" },
+      { do: "stop", on: "n3", by: "power-cut" },
+      { do: "stop", on: "d0", by: "power-cut" },
+      { do: "start", on: "n0" },
+      { do: "start", on: "n1" },
+      { do: "wait", ms: 30 },
+      { do: "start", on: "n2" },
+      { do: "start", on: "n3" },
+      { do: "start", on: "d0" },
+      { do: "publish", on: "n1", scope: "zone", count: 1, bytes: 1200 },
+      { do: "wait", ms: 1 },
+      { do: "publish", on: "n0", scope: "zone", count: 1, bytes: 0 },
+      { do: "wait", ms: 1 },
+      { do: "wait", ms: 1 },
+      { do: "partition", side: ["n0", "n1", "n3"] },
+      { do: "wait", ms: 9000 },
+    ],
+  }));
+
 test.each([71, 231, 439, 483, 591])(
   "subscriptions that begin in a partition keep the contract of channels: seed %i",
   (seed) => expectNoViolation(drawHistory(seed)),

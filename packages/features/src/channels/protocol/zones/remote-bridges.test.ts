@@ -18,6 +18,7 @@ function setUp(bridges: string[] = [], isNew = false) {
     compare: note("compare"),
     report: (to: string, logs: readonly SenderLog[]) => note(`report ${logs.length} to`)(to),
     logs: () => [log],
+    hasMessages: () => log.last > 0,
   };
   const remote = new RemoteBridges(context, bridges, isNew, 0);
   const run = (end: number) => {
@@ -111,6 +112,15 @@ test("zones that lack messages get reports at growing intervals, and each change
   // Nothing has changed for 90 seconds.
   expect(compared.at(-1)![0]).toBeLessThan(97_000);
   expect(remote.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
+});
+
+test("a bridge that gets messages just after the first comparison repeats it while subscribers wait for them", () => {
+  const { remote, log, run } = setUp();
+  for (const name of ["b.us", "c.asia"]) remote.onAnswer(name, true, 0);
+  run(5);
+  log.add(1, { seq: 1, isEnd: true, bytes: new Uint8Array(1) }, 5);
+  const compared = run(1200).flatMap(([, what]) => (what.startsWith("compare") ? what : []));
+  expect(compared).toEqual(["compare b.us", "compare c.asia", "compare b.us", "compare c.asia"]);
 });
 
 test("a sender's messages go to one bridge of each zone, always the same, and those of many senders to all bridges", () => {

@@ -5,6 +5,7 @@
  */
 import type { Rng } from "@hearsay/core";
 import { finish, hashText } from "@hearsay/mesh/hash";
+import { farHoldMs } from "../common/sender.ts";
 import type { SenderLog } from "../common/sender-log.ts";
 import type { Position } from "../peers/messages.ts";
 
@@ -38,6 +39,8 @@ interface BridgeContext {
   report(to: string, logs: readonly SenderLog[]): void;
   /** The logs that this bridge sends to other zones. */
   logs(): readonly SenderLog[];
+  /** Whether this bridge holds messages of any sender. */
+  hasMessages(): boolean;
 }
 
 export class RemoteBridges {
@@ -46,6 +49,8 @@ export class RemoteBridges {
   readonly #greeting: Set<string>;
   /** By zone and bridge. Only bridges that hold the channel's messages. */
   readonly #zones = new Map<string, Map<string, Held>>();
+  /** When bridges have first answered, for `farHoldMs`: ms. */
+  readonly #newcomers = new Map<string, number>();
   readonly #settledAt: number;
   #greetAt: number;
   #reportAt = Number.POSITIVE_INFINITY;
@@ -94,6 +99,7 @@ export class RemoteBridges {
       if (!bridges) this.#reportAt = now;
       // Only this bridge may hold the last messages of a sender that has just restarted.
       this.#context.compare(name);
+      this.#newcomers.set(name, now);
     }
   }
 
@@ -148,6 +154,7 @@ export class RemoteBridges {
     const { rng } = this.#context;
     const logs = this.#context.logs();
     let isBehind = false;
+    this.#compareAgain(now);
     for (const bridges of this.#zones.values()) {
       const lacking = logs.filter((log) => heldBy(bridges, log) < log.last);
       if (lacking.length === 0) continue;
@@ -162,7 +169,19 @@ export class RemoteBridges {
     this.#context.compare(pick([...pick([...this.#zones.values()], rng).keys()], rng));
   }
 
+  /**
+   * The first comparison with a bridge can be lost, or precede the messages that this bridge fetches from its own zone. It is repeated
+   * while the subscribers of the other zone still wait for the messages of earlier processes.
+   */
+  #compareAgain(now: number): void {
+    for (const [name, at] of this.#newcomers) {
+      if (now >= at + farHoldMs) this.#newcomers.delete(name);
+      else if (now > at && this.#context.hasMessages()) this.#context.compare(name);
+    }
+  }
+
   #remove(name: string): void {
+    this.#newcomers.delete(name);
     const zone = this.#context.zoneOf(name);
     const bridges = this.#zones.get(zone);
     if (bridges?.delete(name) && bridges.size === 0) this.#zones.delete(zone);

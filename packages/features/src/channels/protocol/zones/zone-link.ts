@@ -102,6 +102,7 @@ export class ZoneLink implements Zones {
       compare: (to: string) => this.#reports.sendDigest(to),
       report: (to: string, logs: readonly SenderLog[]) => this.#reports.sendLogs(to, logs, { reply: true }),
       logs: () => this.#senders.logs().filter(({ sender }) => this.#passesOn(sender)),
+      hasMessages: () => this.#senders.hasMessages,
     };
     this.#remote = new RemoteBridges(context, others?.bridges() ?? [], isNew, now);
   }
