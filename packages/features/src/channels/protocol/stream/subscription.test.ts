@@ -202,6 +202,25 @@ test("messages of a sender wait ten seconds for its own answer, unless it has fa
   expect(answered.received).toEqual(["c3 -0"]);
 });
 
+test.each([
+  { readyAt: 110, missed: 3 },
+  { readyAt: 1100, missed: 0 },
+])("a sender's corrected start counts $missed as missed if ready came at $readyAt ms", ({ readyAt, missed }) => {
+  const { subscription, received } = setUp();
+  subscription.unsubscribe();
+  subscription.subscribe(new Map(), 0, 100);
+  subscription.starts.onReady(readyAt);
+  const answerWith = (last: number) => {
+    const start = { channel: "x", generation: 1, last, seq: last, holdsMore: false };
+    subscription.starts.onStart("b", start, { generation: 1, knownAt: 0, isFirst: true }, 1200);
+  };
+  answerWith(5);
+  subscription.onData("b", data("b", 6), 1200);
+  answerWith(2);
+  subscription.onData("b", data("b", 7), 1200);
+  expect(received).toEqual(["b6 -0", `b7 -${missed}`]);
+});
+
 test("a program that has unsubscribed gets nothing more, and the messages of others are dropped", () => {
   const { subscription, senders, received } = setUp();
   subscription.onData("a", data("a", 1), 0);
