@@ -201,3 +201,14 @@ test("a start that the sender confirms loses no message, although an older membe
   sender.propose(1, start, "exact", 0)!.add(4, second, 0);
   expect(delivered(sender, 0)).toEqual(["1.2"]);
 });
+
+test.each([
+  { publishedAt: 0, expected: "2.1 !" },
+  { publishedAt: 200, expected: "2.1 -1 !" },
+])("the front part of a message of $publishedAt ms counts only after the subscription", ({ publishedAt, expected }) => {
+  const sender = new Sender("a");
+  sender.since = 100;
+  sender.startAt(1, { index: 0, seq: 0 }, 0).add(1, { seq: 1, isEnd: false, bytes: Uint8Array.of(1) }, publishedAt);
+  add(sender.log(2, 300), 1, 1, 300);
+  expect(delivered(sender, 20_000)).toEqual([expected]);
+});

@@ -340,7 +340,9 @@ export class Sender {
     for (let earlier = 0; earlier < i; earlier++) {
       const log = this.#logs[earlier]!;
       if (!this.#isIncluded(log) || log.known.seq <= log.counted) continue;
-      missed += log.known.seq - log.counted;
+      // A process can have ended before the subscription began, in the middle of a message.
+      const isOld = this.#ordinal === 0 && !log.isEmpty && log.latestAt < this.since;
+      missed += Math.max(0, log.known.seq - (isOld ? Math.max(log.counted, log.position.seq) : log.counted));
       log.counted = log.known.seq;
     }
     return missed;
