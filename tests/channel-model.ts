@@ -88,15 +88,21 @@ export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Bre
     const isSameProcess = last?.message.process === message.process;
     if (last && restarted === isSameProcess) yield breach("restarted", `restarted is ${restarted}`);
 
-    // `missed` counts each owed message that was passed over, unless all its holders have ended. It counts no old message.
+    // `missed` counts each owed message that was passed over, if a member knows that it exists and follows the subscription's start.
+    // Sequence numbers show both for the messages between two known ones. `missed` counts no old message.
     const passed = publications.slice(next, place);
     const lost = passed.filter(isOwed);
-    const isCountable = (one: Publication) => (last && one.process === message.process) || hasHolder(one, delivery);
+    const held = lost.filter((one) => hasHolder(one, delivery));
+    const firstHeld = held[0] ? lost.indexOf(held[0]) : lost.length;
+    const lastHeld = new Map(held.map((one) => [one.process, one.calledAt]));
+    const exists = (one: Publication) =>
+      one.process === message.process || one.calledAt <= (lastHeld.get(one.process) ?? Number.NEGATIVE_INFINITY);
+    const known = lost.slice(last ? 0 : firstHeld).filter(exists);
     const gap = isSameProcess ? seq - last!.seq - 1 : undefined;
-    const least = Math.max(gap ?? 0, isSameProcess || !stream.spansZones ? lost.filter(isCountable).length : 0);
+    const least = Math.max(gap ?? 0, isSameProcess || !stream.spansZones ? known.length : 0);
     const allowed = passed.filter(isAllowed);
-    // The first count between zones can include older messages that had not reached the subscriber's zone.
-    const countable = stream.spansZones && !last ? passed.length : allowed.length;
+    // Between zones, a first count cannot tell where the subscription began among the dropped messages. It needs one real loss.
+    const countable = stream.spansZones && !last && allowed.length > 0 ? passed.length : allowed.length;
     const most = Math.min(gap ?? countable, countable) + unreported;
     if (missed < least) yield breach("uncounted", `at least ${least} are lost`);
     if (missed > most) yield breach("false missed", `at most ${most} are lost`);
@@ -105,7 +111,7 @@ export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Bre
     unreported = Math.max(0, Math.min(unreported + earlier, most - missed));
 
     // An owed message is only passed over if no holder retains it.
-    const available = lost.find((one) => isRetained(one, at) && hasHolder(one, delivery));
+    const available = held.find((one) => isRetained(one, at));
     if (available) yield breach("skipped", `a running member retains ${available.name}`);
 
     received.add(message);
