@@ -103,3 +103,40 @@ test.each([2, 3, 4, 16, 18, 26, 37, 200])("each of %i subscribers gets the notic
   }
   for (const [name, all] of predecessors) expect(all.size, name).toBeGreaterThanOrEqual(Math.min(2, count - 1));
 });
+
+/** Each member's successors, by its name. */
+function successorsOf(count: number, zoneOf: ZoneOf): Map<string, readonly string[]> {
+  const names = Array.from({ length: count + 1 }, (_, i) => `m${i}`);
+  const successors = names.map((name) => {
+    const subscribers = new Subscribers({ name, zoneOf, isAlive: () => true } as unknown as ChannelContext);
+    for (const other of names) if (other !== name) subscribers.add(other);
+    return [name, subscribers.successors] as const;
+  });
+  return new Map(successors);
+}
+
+test.each(Object.entries(zones))("two notices in a row reach each subscriber behind a lost hop: %s", (_, zoneOf) => {
+  for (const count of [17, 24, 40, 101]) {
+    const hops = spread(count, zoneOf, true);
+    const successors = successorsOf(count, zoneOf);
+    for (const lost of hops) {
+      const lacking = new Set([lost.to, ...hops.flatMap(({ from, to }) => (from === lost.to ? to : []))]);
+      for (const isDead of [true, false]) {
+        const isOpen = (from: string, to: string) => to !== lost.to || (!isDead && from !== lost.from);
+        const notify = (holders: string[]) => [
+          ...holders,
+          ...holders.flatMap((from) => successors.get(from)!.filter((to) => isOpen(from, to))),
+        ];
+        const reached = new Set(notify(notify([...successors.keys()].filter((name) => !lacking.has(name)))));
+        const unreached = [...lacking].filter((name) => !reached.has(name));
+        expect(unreached, `${count} subscribers, ${lost.from} to ${lost.to}`).toEqual(isDead ? [lost.to] : []);
+      }
+    }
+  }
+});
+
+test("notices stay within large zones", () => {
+  const zoneOf = zones["four zones"]!;
+  for (const [name, successors] of successorsOf(100, zoneOf))
+    expect(successors.map(zoneOf)).toEqual([zoneOf(name), zoneOf(name)]);
+});

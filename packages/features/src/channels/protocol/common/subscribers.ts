@@ -82,9 +82,23 @@ export class Subscribers {
   get successors(): readonly string[] {
     const { living } = this;
     if (living.length <= 2) return living;
-    const next = living.filter((name) => name < this.#context.name).length;
     const stride = Math.max(2, Math.ceil(Math.sqrt(living.length)));
-    return [living[next % living.length]!, living[(next + stride - 1) % living.length]!];
+    const ring = this.#ring(stride);
+    const place = ring.indexOf(this.#context.name);
+    return [ring[(place + 1) % ring.length]!, ring[(place + stride) % ring.length]!];
+  }
+
+  /**
+   * The subscribers among which this node's notices stay, this node included. A zone with room for two segments has a ring of its own.
+   * All subscribers of a smaller zone can depend on one forwarder, so the smaller zones join the ring of the first large one.
+   */
+  #ring(stride: number): readonly string[] {
+    const { name: own } = this.#context;
+    const all = [...this.living, own].sort();
+    const zones = this.#zones(all);
+    if (zones.length < 2 || zones.length > stride) return all;
+    const apart = zones.filter((members) => members.length >= 2 * stride).slice(1);
+    return apart.find((members) => members.includes(own)) ?? zones.filter((members) => !apart.includes(members)).flat();
   }
 
   /** Forwards a run to the other members of its segment. Returns those that get packets, although this node has connections. */
