@@ -13,6 +13,13 @@ export class Fifo<T> {
     return this.#head === this.#tail ? undefined : this.#items[this.#head];
   }
 
+  /** The items after the last one that passes the test. */
+  after(test: (item: T) => boolean): T[] {
+    let start = this.#tail;
+    while (start > this.#head && !test(this.#items[start - 1]!)) start--;
+    return this.#items.slice(start, this.#tail) as T[];
+  }
+
   push(item: T): void {
     if (this.#tail < this.#items.length) this.#items[this.#tail] = item;
     else this.#items.push(item);

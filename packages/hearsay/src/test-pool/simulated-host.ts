@@ -80,6 +80,10 @@ export class SimulatedHost implements TimeSource {
   afterInput(turn: () => void): void {
     this.setTimer(turn, 0);
   }
+
+  requestTurn(): void {
+    this.#time.requestTurn();
+  }
 }
 
 function silentAfter(signal: AbortSignal, logger: Logger): Logger {

@@ -26,6 +26,8 @@ export interface TimeSource {
   clearTimer(timer: unknown): void;
   /** Calls `turn` after the event loop has polled its sockets. */
   afterInput(turn: () => void): void;
+  /** Lets the program's promises settle before a virtual clock advances. An event of a machine has this effect, too. */
+  requestTurn?(): void;
 }
 
 export const systemTime: TimeSource = {

@@ -8,10 +8,10 @@ import { Adapter, type BroadcastOptions, type Session as Persisted, type Room } 
 import { Acknowledgements, sendSockets } from "./answers.ts";
 import { type Switchboard, switchboardMethod } from "./feature.ts";
 import { Hub, type Namespace, type SocketServer } from "./hub.ts";
-import { type Call, CallType, type Delivery } from "./messages.ts";
+import { type Call, CallType, type Delivery, type Packet } from "./messages.ts";
 import type { ServerNode } from "./old-servers.ts";
-import { TIMEOUT_MS } from "./questions.ts";
-import { concerns, optionsOf } from "./selection.ts";
+import { TIMEOUT_MS } from "./question.ts";
+import { concerns, optionsOf, type Selecting, select } from "./selection.ts";
 import type { LoggedEvent, Socket } from "./sessions.ts";
 
 /** Options of `createAdapter`. */
@@ -25,11 +25,8 @@ export interface AdapterOptions {
   readonly routing?: "rooms" | undefined;
 }
 
-type Packet = { type: number; data: unknown[]; id?: number };
 /** `accepts` is called for each socket that the rooms select. */
 type Selection = BroadcastOptions & { accepts?: (socket: Socket) => boolean };
-/** Socket.IO's adapter selects sockets with this method, which its declarations make private. */
-type Selecting = { apply(selection: Selection, callback: (socket: Socket) => void): void };
 
 class HearsayAdapter extends Adapter implements Namespace {
   readonly #hub: Hub;
@@ -44,9 +41,9 @@ class HearsayAdapter extends Adapter implements Namespace {
     super(nsp);
     this.#hub = hub;
     hub.namespaces.set(this.nsp.name, this);
-    const selecting = this as unknown as Selecting;
+    const selecting = this as unknown as Selecting<Socket>;
     const selectByRooms = selecting.apply.bind(this);
-    selecting.apply = (selection, callback) => {
+    selecting.apply = (selection: Selection, callback) => {
       const { accepts } = selection;
       selectByRooms(selection, accepts ? (socket) => accepts(socket) && callback(socket) : callback);
     };
@@ -125,19 +122,19 @@ class HearsayAdapter extends Adapter implements Namespace {
 
   /** With recovery, `socket.emit` comes here, too. If it has a callback, its packet has an id that only this server knows. */
   override broadcast(packet: Packet, options: BroadcastOptions): Promise<void> {
-    return this.#call(CallType.broadcast, { packet }, options, packet.id !== undefined);
+    return this.#call(CallType.broadcast, packet, options, packet.id !== undefined);
   }
 
   override addSockets(options: BroadcastOptions, rooms: Room[]): Promise<void> {
-    return this.#call(CallType.join, { rooms }, options);
+    return this.#call(CallType.join, rooms, options);
   }
 
   override delSockets(options: BroadcastOptions, rooms: Room[]): Promise<void> {
-    return this.#call(CallType.leave, { rooms }, options);
+    return this.#call(CallType.leave, rooms, options);
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): Promise<void> {
-    return this.#call(CallType.disconnect, { close }, options);
+    return this.#call(CallType.disconnect, close, options);
   }
 
   /** Socket.IO calls `serverCount` next, and waits for that many counts. A server can fail meanwhile, so all servers count as one. */
@@ -150,7 +147,7 @@ class HearsayAdapter extends Adapter implements Namespace {
     // Socket.IO reports the timeout itself.
     const onError = (error: NodeError) =>
       error.code === "TIMED_OUT" || this.#hub.report(`a message to ${this.nsp.name} may be lost`, error);
-    this.#ask(CallType.broadcast, { packet }, options, onItem).then(() => onCount(clients), onError);
+    this.#ask(CallType.broadcast, packet, options, onItem).then(() => onCount(clients), onError);
     const deadline = this.#hub.now() + (options.flags?.timeout || TIMEOUT_MS);
     clients += this.#askClients(packet, options, { deadline, reply() {} }, ack);
     this.#countsAsOne = true;
@@ -158,55 +155,55 @@ class HearsayAdapter extends Adapter implements Namespace {
 
   override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
     const remote: unknown[] = [];
-    const asking = this.#ask(CallType.fetch, {}, options, (socket) => remote.push(socket));
-    const local: unknown[] = this.#select(options);
+    const asking = this.#ask(CallType.fetch, undefined, options, (socket) => remote.push(socket));
+    const local = select(this, options);
     await asking;
     return local.concat(remote);
   }
 
   override async serverSideEmit(packet: unknown[]): Promise<void> {
     const [type, ack, responses] = [CallType.serverSide, packet.at(-1), [] as unknown[]];
-    if (typeof ack !== "function") return this.#call(type, { packet });
-    const asking = this.#ask(type, { packet: packet.slice(0, -1) }, undefined, (response) => responses.push(response));
+    if (typeof ack !== "function") return this.#call(type, packet);
+    const asking = this.#ask(type, packet.slice(0, -1), undefined, (response) => responses.push(response));
     ack((await asking.catch((error) => error)) ?? null, responses);
   }
 
   carryOut(delivery: Delivery, event: LoggedEvent | undefined): void {
     const { call, question } = delivery;
-    const { packet, rooms, close } = call.data;
+    const { argument } = call;
     // Socket.IO would encode a packet for no client. Without a source, the packet may be one whose encoding has to throw.
     if (delivery.source && !question && this.#selectsNobody(call)) return;
     const selection = this.#selectionOf(delivery, event);
     switch (call.type) {
       case CallType.broadcast:
-        if (question) this.#askClients(packet as Packet, selection, question);
-        else super.broadcast(event ? withOffset(packet as Packet, event) : packet, selection);
+        if (question) this.#askClients(argument as Packet, selection, question);
+        else super.broadcast(event ? withOffset(argument as Packet, event) : argument, selection);
         break;
       case CallType.join:
-        super.addSockets(selection, rooms!);
+        super.addSockets(selection, argument as Room[]);
         break;
       case CallType.leave:
-        super.delSockets(selection, rooms!);
+        super.delSockets(selection, argument as Room[]);
         break;
       case CallType.disconnect:
-        super.disconnectSockets(selection, close!);
+        super.disconnectSockets(selection, argument === true);
         break;
       case CallType.fetch:
-        if (question) sendSockets(question.reply, this.#select(selection), this.#hub.report);
+        if (question) sendSockets(question.reply, select(this, selection), this.#hub.report);
         break;
       case CallType.serverSide:
-        this.nsp._onServerSideEmit(question ? [...(packet as unknown[]), this.#openAnswer(question).add] : packet);
+        this.nsp._onServerSideEmit(question ? [...(argument as unknown[]), this.#openAnswer(question).add] : argument);
     }
   }
 
   /** Recognises rooms that are empty here, or that hold only the excepted sender, as in `socket.to(room)`. */
-  #selectsNobody({ data: { opts } }: Call): boolean {
-    const [sender] = opts.except;
+  #selectsNobody({ rooms, except }: Call): boolean {
+    const [sender] = except;
     const isEmpty = (room: Room) => {
       const ids = this.rooms.get(room);
       return !ids || (ids.size === 1 && ids.has(sender!) && this.rooms.get(sender!)?.has(sender!) === true);
     };
-    return opts.rooms.length > 0 && opts.rooms.every(isEmpty);
+    return rooms.length > 0 && rooms.every(isEmpty);
   }
 
   #selectionOf(delivery: Delivery, event: LoggedEvent | undefined): Selection {
@@ -226,15 +223,9 @@ class HearsayAdapter extends Adapter implements Namespace {
     return selection;
   }
 
-  #select(selection: Selection): Socket[] {
-    const sockets: Socket[] = [];
-    (this as unknown as Selecting).apply(selection, (socket) => sockets.push(socket));
-    return sockets;
-  }
-
   /** Broadcasts with acknowledgements, and forgets their callbacks at the deadline. Returns the number of clients. */
   #askClients(packet: Packet, selection: Selection, question: Question, onAck?: (value: unknown) => void): number {
-    const sockets = this.#select(selection);
+    const sockets = select<Socket>(this, selection);
     const answer = this.#openAnswer(question, () => {
       for (const { acks } of sockets) acks.delete(packet.id!);
     });
@@ -256,25 +247,23 @@ class HearsayAdapter extends Adapter implements Namespace {
     return answer;
   }
 
-  #call(type: number, data: Arguments, options?: BroadcastOptions, isLocal = false): Promise<void> {
-    this.#hub.call(this.#callOf(type, data, options), isLocal || options?.flags?.local === true, this);
+  #call(type: number, argument: unknown, options?: BroadcastOptions, isLocal = false): Promise<void> {
+    this.#hub.call(this.#callOf(type, argument, options), isLocal || options?.flags?.local === true, this);
     return Promise.resolve();
   }
 
-  #ask(type: number, data: Arguments, options: BroadcastOptions | undefined, onItem: (item: unknown) => void) {
+  #ask(type: number, argument: unknown, options: BroadcastOptions | undefined, onItem: (item: unknown) => void) {
     if (options?.flags?.local) return Promise.resolve();
     const timeoutMs = Math.min(Math.max(1, options?.flags?.timeout || TIMEOUT_MS), MAX_DELAY_MS);
-    return this.#hub.ask(this.#callOf(type, data, options), { timeoutMs, onItem });
+    return this.#hub.ask(this.#callOf(type, argument, options), { timeoutMs, onItem });
   }
 
-  #callOf(type: number, data: Arguments, options: BroadcastOptions | undefined): Call {
-    const { rooms = [], except = [], flags } = options ?? {};
-    const opts = { rooms: [...rooms], except: [...except], flags };
-    return { type, nsp: this.nsp.name, data: Object.assign(data, { opts }) };
+  #callOf(type: number, argument: unknown, options: BroadcastOptions | undefined): Call {
+    const { rooms = [], except = [], flags = {} } = options ?? {};
+    return { type, nsp: this.nsp.name, rooms: [...rooms], except: [...except], flags, argument };
   }
 }
 
-type Arguments = Omit<Call["data"], "opts">;
 type Question = NonNullable<Delivery["question"]>;
 
 /** A client takes the last argument of an event as its offset. */

@@ -1,5 +1,7 @@
 /** The latest calls of one server, for the servers that have missed them. */
 
+import { Fifo } from "@hearsay/core";
+
 /** Longest time for which a call is kept: ms. */
 export const KEEP_MS = 600_000;
 /** Bytes that each call counts in addition to its text. */
@@ -21,8 +23,7 @@ export class CallLog {
   /** The last call that was dropped. */
   droppedSeq = 0;
   droppedAt = 0;
-  #calls: (LoggedCall | undefined)[] = [];
-  #first = 0;
+  readonly #calls = new Fifo<LoggedCall>();
   #bytes = 0;
 
   constructor(maxBytes: number) {
@@ -37,20 +38,16 @@ export class CallLog {
   }
 
   after(seq: number): LoggedCall[] {
-    const start = this.#calls.findLastIndex((call) => call === undefined || call.seq <= seq) + 1;
-    return this.#calls.slice(start) as LoggedCall[];
+    return this.#calls.after((call) => call.seq <= seq);
   }
 
   trim(now: number): void {
-    for (let call = this.#calls[this.#first]; call; call = this.#calls[this.#first]) {
+    for (let call = this.#calls.first; call; call = this.#calls.first) {
       if (this.#bytes <= this.maxBytes && call.at > now - KEEP_MS) break;
       this.#bytes -= call.text.length + ENTRY_COST_BYTES;
       this.droppedSeq = call.seq;
       this.droppedAt = call.at;
-      this.#calls[this.#first++] = undefined;
+      this.#calls.shift();
     }
-    if (this.#first * 2 <= this.#calls.length) return;
-    this.#calls = this.#calls.slice(this.#first);
-    this.#first = 0;
   }
 }

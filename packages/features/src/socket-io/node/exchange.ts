@@ -3,12 +3,12 @@
  * may have missed calls, after a lost link or an unconfirmed route, asks for a replay from its position.
  */
 
-import type { Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
-import { CallLog } from "./call-log.ts";
+import { CallLog, KEEP_MS } from "./call-log.ts";
 import type { Switchboard } from "./feature.ts";
 import {
   type Call,
+  CallType,
   type Control,
   type Delivery,
   type Hello,
@@ -17,15 +17,14 @@ import {
   MiB,
   type NumberedCall,
   type Reply,
-  type Report,
   type Request,
   readCall,
   readControl,
   writeCall,
 } from "./messages.ts";
-import { type Origin, Origins, type Pause } from "./origins.ts";
-import { type Peer, type PeerEvents, Peers, SILENCE_MS } from "./peers.ts";
-import { type Asking, Questions } from "./questions.ts";
+import { type Origin, Origins, type Pause, tellProgress } from "./origins.ts";
+import { type Peer, type PeerEvents, type PeerHost, Peers, SILENCE_MS } from "./peers.ts";
+import { type Asking, Question } from "./question.ts";
 import { Routes } from "./routes.ts";
 import type { Sessions } from "./sessions.ts";
 
@@ -45,26 +44,21 @@ const QUIET_MS = 5000;
 /** A replay begins this much earlier than asked, because the offset between the clocks is an estimate: ms. */
 const CLOCK_MARGIN_MS = 1000;
 
-export interface ExchangeHost {
-  readonly ownName: string;
-  readonly report: Report;
+export interface ExchangeHost extends PeerHost {
   readonly sessions: Sessions | undefined;
   awaitsJoin(): boolean;
   deliver(delivery: Delivery): void;
   /** Handles a request about sessions. */
   onRequest(peer: Peer, request: Request): unknown;
-  onMembers(members: readonly Member[]): void;
-  onNodeEnd(): void;
 }
 
 export class Exchange implements PeerEvents {
-  readonly ownName: string;
   readonly peers: Peers;
   readonly origins: Origins;
-  readonly questions: Questions;
+  /** The open questions of this server, by the number of the call. */
+  readonly questions = new Map<number, Question>();
   /** Undefined without the routing by rooms. */
   readonly routes: Routes | undefined;
-  readonly startedAt: number;
   /** The number of this server's latest call. */
   seq = 0;
   readonly #host: ExchangeHost;
@@ -77,40 +71,69 @@ export class Exchange implements PeerEvents {
   #pausedAt = Number.NEGATIVE_INFINITY;
 
   constructor(switchboard: Switchboard, key: string, abilities: Omit<Hello, "id">, host: ExchangeHost) {
-    this.ownName = host.ownName;
     this.#host = host;
-    this.peers = new Peers(switchboard, key, abilities, this, host.report);
+    this.peers = new Peers(switchboard, key, abilities, this, host);
     this.origins = new Origins(this.peers);
-    this.questions = new Questions(this.peers, () => host.awaitsJoin());
     this.routes = abilities.routesByRooms ? new Routes(this.peers) : undefined;
-    this.startedAt = this.peers.now();
-    this.#reviewedAt = this.startedAt;
+    this.#reviewedAt = this.peers.startedAt;
   }
 
   /**
-   * Sends a call. With `asking` it is a question, and `answered` settles with the answers.
+   * Sends a call. Returns the peers that need it, and its source for the local sessions.
+   * @param timeoutMs set in a question
    * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE
    */
-  send(call: Call, asking?: Asking) {
+  send(call: Call, timeoutMs?: number) {
     this.peers.readMembers();
-    if (asking) this.peers.greetStarting();
     const at = this.peers.now();
     const seq = this.seq + 1;
-    const text = writeCall(call, seq, at, asking?.timeoutMs);
+    const text = writeCall(call, seq, at, timeoutMs);
     this.seq = seq;
     this.#calledAt = at;
     // After a pause, announcements may still wait in the sockets.
     const wasPaused = at - this.#reviewedAt > SILENCE_MS || at - this.#pausedAt < SILENCE_MS;
     const selected = wasPaused ? undefined : this.routes?.select(call);
     this.#log.add({ seq, at, text, to: selected?.map(({ name }) => name) });
-    for (const peer of selected ?? this.peers.all.values()) {
+    const receivers = selected ?? [...this.peers.all.values()];
+    for (const peer of receivers) {
       if (!peer.subscription.isOpen) continue;
       peer.link.send(ItemKind.call, text);
       this.#noteTold(peer, at);
-      this.routes?.onSent(peer, call);
+      if (call.type === CallType.join) this.#awaitRooms(peer);
     }
-    const answered = asking && this.questions.wait(seq, call.nsp, selected ?? this.peers.all.values(), asking);
-    return { source: { id: this.peers.hello.id, seq, text }, answered };
+    return { receivers, source: { id: this.peers.hello.id, seq, text } };
+  }
+
+  /**
+   * Sends a question, and resolves when all answers have arrived.
+   * @param onSent may add the servers of 0.3.0 to the question
+   */
+  ask(call: Call, asking: Asking, onSent: (seq: number, question: Question) => void): Promise<void> {
+    const { peers, questions } = this;
+    return new Promise((resolve, reject) => {
+      peers.greetStarting();
+      const { receivers, source } = this.send(call, asking.timeoutMs);
+      const cancel = peers.limit(asking.timeoutMs, () => question.timeOut());
+      const question = new Question(call.nsp, asking, (error) => {
+        cancel();
+        questions.delete(source.seq);
+        peers.checkWaits();
+        if (error) reject(error);
+        else resolve();
+      });
+      questions.set(source.seq, question);
+      question.awaitsJoin = this.#host.awaitsJoin();
+      onSent(source.seq, question);
+      question.awaitPeers(receivers);
+    });
+  }
+
+  /** A `socketsJoin` may create rooms, so the peer gets all calls until its announcements must have arrived. */
+  #awaitRooms(peer: Peer): void {
+    const { subscription } = peer;
+    if (!subscription.rooms) return;
+    subscription.watches++;
+    void this.peers.request(peer, { is: "sync" }, KEEP_MS).then(() => subscription.watches--);
   }
 
   /** Tells a peer that it has been sent all calls so far that it needs. */
@@ -128,7 +151,11 @@ export class Exchange implements PeerEvents {
     this.peers.readMembers();
     this.peers.greetAgain();
     this.#log.trim(now);
-    this.questions.review();
+    for (const question of this.questions.values()) {
+      if (!question.awaitsJoin || this.#host.awaitsJoin()) continue;
+      question.awaitsJoin = false;
+      question.awaitPeers(this.peers.all.values());
+    }
     this.routes?.review();
     for (const { name } of this.origins.review(this.#longPause)) this.#onMissed(name, "that server has ended");
     for (const origin of this.origins.all.values()) {
@@ -152,7 +179,7 @@ export class Exchange implements PeerEvents {
     if (living.length < 2) return;
     const isReached = ({ subscription }: Peer) => subscription.reachedSeq >= seq;
     const check = async (peer: Peer) => {
-      if (await peers.request(peer, { op: "sync" }, SILENCE_MS)) peer.subscription.reachedSeq = seq;
+      if (await peers.request(peer, { is: "sync" }, SILENCE_MS)) peer.subscription.reachedSeq = seq;
     };
     await Promise.all(living.filter((peer) => !isReached(peer)).map(check));
     const helpers = living.filter(isReached);
@@ -170,25 +197,25 @@ export class Exchange implements PeerEvents {
     const end = peers.now() + ms;
     // With routing, a peer that lacks the last position would take the calls for other servers as missed.
     const isQuiet = this.seq === 0 || (!this.routes && peers.now() > this.#calledAt + QUIET_MS);
-    if (isQuiet && this.questions.open.size === 0) return;
+    if (isQuiet && this.questions.size === 0) return;
     let isConfirmed = this.seq === 0 || peers.now() > this.#calledAt + QUIET_MS;
     const confirm = async (peer: Peer) => {
       await peers.until(() => peer.status !== "alive" || peer.subscription.isOpen, end - peers.now());
       // A peer that distrusts this server's routes answers the position with a request for a replay.
       for (let confirmed = 0, seq = this.seq; confirmed < 2 && peers.now() < end; seq = this.seq) {
         this.tellPosition(peer);
-        if (!(await peers.request(peer, { op: "sync" }, end - peers.now()))) return;
+        if (!(await peers.request(peer, { is: "sync" }, end - peers.now()))) return;
         isConfirmed = true;
         confirmed = seq === this.seq ? confirmed + 1 : 0;
       }
     };
-    await peers.until(() => this.questions.open.size === 0, ms / 2);
+    await peers.until(() => this.questions.size === 0, ms / 2);
     await Promise.all([...peers.all.values()].map(confirm));
     if (!isConfirmed && [...peers.all.values()].some(({ status }) => status === "alive")) {
       const cause = new NodeError("CLOSED", `no other server has confirmed them within ${ms} ms of the close`);
       this.#host.report("the last messages may be lost", cause);
     }
-    await peers.until(() => this.questions.open.size === 0, end - peers.now());
+    await peers.until(() => this.questions.size === 0, end - peers.now());
   }
 
   close(error: NodeError): void {
@@ -197,15 +224,7 @@ export class Exchange implements PeerEvents {
       peer.tell({ is: "goodbye" });
     }
     this.peers.close();
-    this.questions.close(error);
-  }
-
-  onMembers(members: readonly Member[]): void {
-    this.#host.onMembers(members);
-  }
-
-  onNodeEnd(): void {
-    this.#host.onNodeEnd();
+    for (const question of this.questions.values()) question.end(error);
   }
 
   onUp(peer: Peer, before: Hello | undefined): void {
@@ -216,7 +235,7 @@ export class Exchange implements PeerEvents {
   }
 
   onGone(peer: Peer): void {
-    this.questions.onGone(peer);
+    for (const question of this.questions.values()) question.stopAwaiting(peer.name);
     this.origins.onGone(this.origins.of(peer), peer.downSince, peer.status === "absent");
   }
 
@@ -245,8 +264,7 @@ export class Exchange implements PeerEvents {
     if (seq > origin.seq) {
       origin.seq = seq;
       origin.at = at;
-      // The text is a slice, which would keep all items that arrived with it.
-      origin.kept?.add({ seq, at, text: Buffer.from(text, "latin1").toString("latin1") });
+      origin.kept?.add({ seq, at, text });
     }
     const question = timeoutMs > 0 ? { deadline: at + timeoutMs, reply: this.#replyTo(origin, seq) } : undefined;
     this.#host.deliver({ call, at, source: { id: origin.id, seq, text }, isRepeated, question });
@@ -262,8 +280,13 @@ export class Exchange implements PeerEvents {
   #onControl(peer: Peer, control: Control): void {
     const origin = this.origins.of(peer)!;
     switch (control.is) {
-      case "request":
-        this.#onRequest(peer, control.id, control.request);
+      case "sync":
+        peer.tell({ is: "reply", id: control.id, value: true });
+        break;
+      case "watch":
+        peer.subscription.watches++;
+        this.tellPosition(this.peers.all.get(control.holder));
+        peer.tell({ is: "reply", id: control.id, value: this.seq });
         break;
       case "reply":
         peer.requests.get(control.id)?.(control.value);
@@ -284,7 +307,7 @@ export class Exchange implements PeerEvents {
         this.#host.sessions?.onReplayed(origin.id);
         break;
       case "answer":
-        this.questions.onAnswer(peer, control);
+        this.questions.get(control.seq)?.onAnswer(peer.name, control.items, control.total);
         break;
       case "rooms":
         this.routes?.onRooms(peer, control.keys, control.state);
@@ -296,41 +319,34 @@ export class Exchange implements PeerEvents {
         origin.hasClosed = true;
         this.peers.drop(peer, "absent");
         break;
-      case "ended":
-        this.origins.onEnded(peer, control);
+      case "progress":
+        this.origins.onProgress(peer, control);
         break;
       case "unreached":
-        void this.origins.onUnreached(origin, control.name);
+        tellProgress(this.peers.all.get(control.name), origin);
         break;
       case "relay": {
         const [sender, call] = [this.origins.all.get(control.id), readCall(control.call)];
         if (!sender?.kept || call.seq !== sender.seq + 1) break;
         this.#abandonBehind(sender);
         this.#apply(sender, call, control.call, peer.link.localTime(control.at), false);
+        break;
       }
+      default:
+        this.#serve(peer, control).catch((error) => this.#host.report(`a request of ${peer.name} failed`, error));
     }
   }
 
-  #onRequest(peer: Peer, id: number, request: Request): void {
+  async #serve(peer: Peer, request: Request & { id: number }): Promise<void> {
     const { subscription } = peer;
+    const value = await this.#host.onRequest(peer, request);
     // The ids of a restarted peer begin anew, so a reply belongs to the link of its request.
-    const reply = (value: unknown) => subscription === peer.subscription && peer.tell({ is: "reply", id, value });
-    if (request.op === "sync") reply(true);
-    else if (request.op === "position") reply(this.origins.all.get(request.id)?.seq);
-    else if (request.op === "watch") {
-      subscription.watches++;
-      this.tellPosition(this.peers.all.get(request.holder));
-      reply(this.seq);
-    } else {
-      Promise.resolve(this.#host.onRequest(peer, request))
-        .then(reply)
-        .catch((error) => this.#host.report(`a request of ${peer.name} failed`, error));
-    }
+    if (subscription === peer.subscription) peer.tell({ is: "reply", id: request.id, value });
   }
 
   #resume(peer: Peer): void {
     const origin = this.origins.of(peer)!;
-    let [after, since] = [origin.seq, this.startedAt];
+    let [after, since] = [origin.seq, this.peers.startedAt];
     for (const session of this.#host.sessions?.behind(origin.id) ?? []) {
       after = Math.min(after, session.positions.get(origin.id) ?? 0);
       since = Math.min(since, session.since);
@@ -347,14 +363,11 @@ export class Exchange implements PeerEvents {
     for (const { seq, at, text, to } of this.#log.after(after)) {
       const kind = !to || to.includes(name) ? ItemKind.call : ItemKind.skipped;
       // A restarted server answers the open questions from before its start, with no items.
-      if (at >= earliest || this.questions.open.has(seq)) link.send(kind, text);
+      if (at >= earliest || this.questions.has(seq)) link.send(kind, text);
     }
     subscription.isOpen = true;
     this.tellPosition(peer);
-    if (!subscription.rooms) return;
-    // A replayed `socketsJoin` may create rooms.
-    subscription.watches++;
-    void this.peers.request(peer, { op: "sync" }, POSITION_MS).then(() => subscription.watches--);
+    this.#awaitRooms(peer);
   }
 
   #onResumed(peer: Peer, origin: Origin, { token, droppedSeq, droppedAt }: Control & { is: "resumed" }): void {
@@ -363,7 +376,7 @@ export class Exchange implements PeerEvents {
     const at = peer.link.localTime(droppedAt);
     this.#host.sessions?.onDropped(origin.id, droppedSeq, at);
     if (droppedSeq <= origin.seq) return;
-    if (at >= this.startedAt) {
+    if (at >= this.peers.startedAt) {
       const count = droppedSeq - origin.seq;
       this.#onMissed(peer.name, `${origin.kept ? count : `up to ${count}`} were no longer kept`);
     }

@@ -279,16 +279,10 @@ test("malformed frames and items do not stop a server", async () => {
   const other = await pool.add({ name: "other" });
   const switchboard = (other as unknown as Record<symbol, () => Switchboard>)[switchboardMethod]!();
   const nothing = () => {};
-  const events = {
-    onMembers: nothing,
-    onUp: nothing,
-    onGone: nothing,
-    onHeard: nothing,
-    onItem: nothing,
-    onNodeEnd: nothing,
-  };
+  const events = { onUp: nothing, onGone: nothing, onHeard: nothing, onItem: nothing };
+  const host = { ownName: "other", report: nothing, onMembers: nothing, onNodeEnd: nothing };
   const abilities = { routesByRooms: true, recovers: true };
-  const peers = new Peers(switchboard, "default", abilities, { ownName: "other", ...events }, nothing);
+  const peers = new Peers(switchboard, "default", abilities, events, host);
   await pool.advance("1s");
   peers.open();
   await pool.advance("1s");
@@ -297,14 +291,14 @@ test("malformed frames and items do not stop a server", async () => {
     null,
     { is: "constructor" },
     { is: "sync" },
-    { is: "request", id: 1 },
-    { is: "request", id: 1, request: { op: "release", pids: 5 } },
-    { is: "request", id: 1, request: { op: "release", pids: [], until: [["x", 1], null], deadline: 0 } },
+    { is: "find", id: 1 },
+    { is: "release", id: 1, pids: 5 },
+    { is: "release", id: 1, pids: [], until: [["x", 1], null], deadline: 0 },
     { is: "rooms", keys: [{}], state: "firm" },
     { is: "resume", token: 1, after: "x" },
     { is: "relay", id: "x", at: 0, call: "{" },
   ];
-  const calls = [{}, [1, 0, 6, "/", null, null, 0, 1, 0, true]];
+  const calls = [{}, [1, 0, 0, 6, "/", null, null, {}, true]];
   for (const control of controls) link.send(ItemKind.control, encode(control));
   link.send(ItemKind.control, encode({ is: "resumed", token: 1, droppedSeq: 0, droppedAt: 0 }));
   for (const call of calls) link.send(ItemKind.call, encode(call));

@@ -1,6 +1,5 @@
 /** Passes the frames of Socket.IO servers to the machine, and its notices back. */
 
-import type { ExtensionEvent } from "@hearsay/mesh/extension";
 import type { Host, Service } from "@hearsay/node/feature";
 import { Frames, type Notice, type Outgoing } from "../protocol/frames.ts";
 
@@ -22,8 +21,11 @@ export class FrameService implements Service {
     if (!this.#isStopped) this.#host.scope.run(Frames, (machine) => machine.send(frames));
   }
 
-  onEvent({ type }: ExtensionEvent): void {
-    if (type === "server-frames") this.onNotices?.(this.machine.takeNotices());
+  /** An event for each frame would pass through all services of the node. */
+  drained(): void {
+    if (!this.machine.hasNotices) return;
+    this.#host.platform.scheduler.time.requestTurn?.();
+    this.onNotices?.(this.machine.takeNotices());
   }
 
   stop(): void {

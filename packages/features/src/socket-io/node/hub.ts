@@ -11,7 +11,7 @@ import type { Switchboard } from "./feature.ts";
 import { type Call, CallType, type Delivery, type Report, type Request } from "./messages.ts";
 import { OldServers, type ServerNode } from "./old-servers.ts";
 import type { Peer } from "./peers.ts";
-import type { Asking } from "./questions.ts";
+import type { Asking } from "./question.ts";
 import { SessionMoves } from "./session-moves.ts";
 import { type LoggedEvent, Sessions } from "./sessions.ts";
 
@@ -77,6 +77,7 @@ export class Hub implements ExchangeHost {
     this.#timer = switchboard.node.scheduler.add((now) => {
       this.#timer.set(now + REVIEW_MS, now + 2 * REVIEW_MS);
       this.exchange.review();
+      this.#oldServers.review();
       this.sessions?.review();
     });
     this.#timer.set(this.now() + REVIEW_MS);
@@ -119,7 +120,7 @@ export class Hub implements ExchangeHost {
       if (!isLocal) {
         this.#requireOpen();
         source = this.exchange.send(call).source;
-        if (this.#oldServers.mayExist) this.#oldServers.publish(call).catch(onError);
+        if (this.#oldServers.mayExist) this.#oldServers.send(call).catch(onError);
       }
     } catch (error) {
       onError(error);
@@ -130,17 +131,18 @@ export class Hub implements ExchangeHost {
   /** Asks the other servers. The question is sent during this call, so that it keeps its place among the broadcasts. */
   async ask(call: Call, asking: Asking): Promise<void> {
     this.#requireOpen();
-    const { answered } = this.exchange.send(call, asking);
-    await Promise.all([answered, this.#oldServers.mayExist && this.#oldServers.ask(call, asking)]);
+    await this.exchange.ask(call, asking, (seq, question) => {
+      if (this.#oldServers.mayExist) this.#oldServers.ask(call, seq, question);
+    });
   }
 
   deliver(delivery: Delivery): void {
     const { call, at, question, isRepeated } = delivery;
     const now = this.now();
     const namespace = this.namespaces.get(call.nsp);
-    const isBeforeStart = at < this.exchange.startedAt;
+    const isBeforeStart = at < this.exchange.peers.startedAt;
     if (question && (isRepeated || now > question.deadline)) return;
-    const isStale = call.data.opts.flags?.volatile && now > at + VOLATILE_MS;
+    const isStale = call.flags.volatile && now > at + VOLATILE_MS;
     // A session can be older than this server.
     const isSkipped = isStale || (call.type === CallType.serverSide && (isBeforeStart || isRepeated));
     if (isSkipped || !namespace) question?.reply([], 0);
@@ -161,7 +163,7 @@ export class Hub implements ExchangeHost {
   }
 
   async onRequest(peer: Peer, request: Request): Promise<unknown> {
-    if (request.op === "adopt" && !(await this.#mayMove())) return false;
+    if (request.is === "adopt" && !(await this.#mayMove())) return false;
     return this.#moves?.onRequest(peer, request) ?? false;
   }
 
@@ -196,7 +198,7 @@ export class Hub implements ExchangeHost {
       };
       timer = setTimeout(check, CLOSE_MS / 2, Number.NaN);
     });
-    await Promise.all([Promise.race([this.exchange.drain(CLOSE_MS), limit]), this.#oldServers.close(CLOSE_MS)]);
+    await Promise.race([Promise.all([this.exchange.drain(CLOSE_MS), this.#oldServers.drain(CLOSE_MS)]), limit]);
     clearTimeout(timer);
     this.#end(new NodeError("CLOSED", "the Socket.IO server is closed"));
   }
@@ -205,6 +207,7 @@ export class Hub implements ExchangeHost {
     if (this.#closedError) return;
     this.#closedError = error;
     this.#timer.close();
+    this.#oldServers.close();
     this.exchange.close(error);
   }
 

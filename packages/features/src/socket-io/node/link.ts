@@ -4,10 +4,11 @@
  *
  *     hello         JSON: `Hello`, both tokens, the sender's time
  *     data, probe   the receiver's token (uint32); as doubles: offset in the stream, bytes read of the other direction, the sender's
- *                   time, the last time that it has read of the receiver; a part of the stream
- *     item          length of the text (uint32), kind (uint8), text
+ *                   time, the last time that it has read of the receiver; pieces
+ *     piece         kind of the item, or `CONTINUED` (uint8); length (uint16); the item's text, or a part of it
  */
 
+import { Fifo } from "@hearsay/core";
 import { smallFrameBytes } from "@hearsay/mesh/connections/contract";
 import { FrameKind, type Outgoing } from "../protocol/frames.ts";
 import { newFrame } from "./feature.ts";
@@ -17,12 +18,14 @@ import { type Hello, MiB, malformed } from "./messages.ts";
 const WINDOW_BYTES = MiB;
 /** Most bytes that wait for the window, and the largest item. */
 export const MAX_QUEUE_BYTES = 64 * MiB;
-/** Bytes that each waiting item counts in addition to its text. */
-const ITEM_COST_BYTES = 64;
-const ITEM_HEAD_BYTES = 5;
+/** Bytes that each waiting piece counts in addition to its text. */
+const PIECE_COST_BYTES = 128;
+const PIECE_HEAD_BYTES = 3;
 const DATA_HEAD_BYTES = 36;
-/** Only small frames keep their order on a connection. */
-const PART_BYTES = smallFrameBytes - 512;
+/** Most bytes of the pieces in a frame. Only small frames keep their order on a connection. */
+const PIECES_BYTES = smallFrameBytes - 512;
+/** The kind of a piece that is not the last one of its item. */
+const CONTINUED = 255;
 /** The largest difference between the rates of two clocks. */
 const DRIFT = 0.0005;
 /** A frame that seems later than this causes a probe, at most one in this time: ms. */
@@ -42,22 +45,24 @@ export interface LinkListener {
   onItem(kind: number, text: string): void;
 }
 
+interface Piece {
+  readonly kind: number;
+  readonly text: string;
+}
+
 /** The state of a link between two losses. */
 class Stream {
   readonly token = Math.floor(Math.random() * 2 ** 32);
   peerToken: number | undefined;
   isUp = false;
-  /** The heads and texts of the items. Those before `next` are sent. */
-  queue: string[] = [];
-  next = 0;
+  readonly queue = new Fifo<Piece>();
   queuedBytes = 0;
   sentBytes = 0;
   confirmedBytes = 0;
   readBytes = 0;
   reportedBytes = 0;
-  /** The beginning of an item, and the length from which it can be read further. */
+  /** The pieces so far of an item that is continued. */
   partial = "";
-  neededBytes = ITEM_HEAD_BYTES;
   /** The kind of a frame that is due even without items. */
   dueKind: number | undefined;
   isHelloDue = false;
@@ -109,12 +114,12 @@ export class Link {
   send(kind: number, text: string): void {
     const stream = this.#stream;
     if (!stream.isUp) return;
-    const { length } = text;
-    stream.queue.push(
-      String.fromCharCode(length >>> 24, (length >>> 16) & 255, (length >>> 8) & 255, length & 255, kind),
-    );
-    stream.queue.push(text);
-    stream.queuedBytes += ITEM_HEAD_BYTES + length + 2 * ITEM_COST_BYTES;
+    const most = PIECES_BYTES - PIECE_HEAD_BYTES;
+    for (let at = 0; at < text.length; at += most) {
+      stream.queue.push({ kind: at + most < text.length ? CONTINUED : kind, text: text.slice(at, at + most) });
+      stream.queuedBytes += PIECE_COST_BYTES;
+    }
+    stream.queuedBytes += text.length;
     if (stream.queuedBytes > MAX_QUEUE_BYTES) this.reset();
     else this.#host.wantFlush(this);
   }
@@ -124,14 +129,10 @@ export class Link {
     const stream = this.#stream;
     if (stream.isHelloDue) frames.push([this.#name, this.#helloFrame()]);
     stream.isHelloDue = false;
-    const mayContinue = () =>
-      stream.next < stream.queue.length && stream.sentBytes - stream.confirmedBytes < WINDOW_BYTES;
-    while (stream.dueKind !== undefined || mayContinue()) {
-      frames.push([this.#name, this.#dataFrame(mayContinue() ? this.#takePart() : "")]);
+    while (stream.queue.length > 0 && stream.sentBytes - stream.confirmedBytes < WINDOW_BYTES) {
+      frames.push([this.#name, this.#dataFrame(PIECES_BYTES)]);
     }
-    if (stream.next * 2 < stream.queue.length) return;
-    stream.queue = stream.queue.slice(stream.next);
-    stream.next = 0;
+    if (stream.dueKind !== undefined) frames.push([this.#name, this.#dataFrame(0)]);
   }
 
   /** @throws if the frame is malformed */
@@ -169,27 +170,15 @@ export class Link {
     }
     if (isProbe || stream.readBytes - stream.reportedBytes >= WINDOW_BYTES / 4) stream.dueKind ??= FrameKind.data;
     if (stream.dueKind !== undefined || stream.queue.length > 0) this.#host.wantFlush(this);
-    stream.partial += body.toString("latin1", DATA_HEAD_BYTES);
-    if (stream.partial.length >= stream.neededBytes) this.#readItems(stream);
-  }
-
-  #readItems(stream: Stream): void {
-    const text = stream.partial;
-    let at = 0;
-    stream.neededBytes = ITEM_HEAD_BYTES;
-    while (text.length - at >= ITEM_HEAD_BYTES && stream === this.#stream) {
-      let length = 0;
-      for (let i = 0; i < 4; i++) length = length * 256 + text.charCodeAt(at + i);
-      if (length > MAX_QUEUE_BYTES) throw malformed();
-      const end = at + ITEM_HEAD_BYTES + length;
-      if (end > text.length) {
-        stream.neededBytes = end - at;
-        break;
-      }
-      this.#listener.onItem(text.charCodeAt(at + 4), text.slice(at + ITEM_HEAD_BYTES, end));
+    for (let at = DATA_HEAD_BYTES; at < body.length && stream === this.#stream; ) {
+      const kind = body[at]!;
+      const end = at + PIECE_HEAD_BYTES + body.readUInt16BE(at + 1);
+      const text = stream.partial + body.toString("latin1", at + PIECE_HEAD_BYTES, end);
+      if (end > body.length || text.length > MAX_QUEUE_BYTES) throw malformed();
       at = end;
+      stream.partial = kind === CONTINUED ? text : "";
+      if (kind !== CONTINUED) this.#listener.onItem(kind, text);
     }
-    stream.partial = text.slice(at);
   }
 
   /**
@@ -206,22 +195,6 @@ export class Link {
     return sample - this.#offsetMs;
   }
 
-  #takePart(): string {
-    const stream = this.#stream;
-    let part = "";
-    while (stream.next < stream.queue.length && part.length < PART_BYTES) {
-      const text = stream.queue[stream.next]!;
-      const room = PART_BYTES - part.length;
-      part += text.slice(0, room);
-      stream.queue[stream.next] = text.slice(room);
-      if (text.length > room) break;
-      stream.next++;
-      stream.queuedBytes -= ITEM_COST_BYTES;
-    }
-    stream.queuedBytes -= part.length;
-    return part;
-  }
-
   #helloFrame(): Buffer {
     const { token, peerToken } = this.#stream;
     const text = JSON.stringify({ hello: this.#host.hello, token, peerToken, time: this.#host.now() });
@@ -230,16 +203,29 @@ export class Link {
     return frame;
   }
 
-  #dataFrame(part: string): Buffer {
+  /** A frame with the waiting pieces that fit into `maxBytes`. */
+  #dataFrame(maxBytes: number): Buffer {
     const stream = this.#stream;
-    const frame = newFrame(stream.dueKind ?? FrameKind.data, this.#host.key, DATA_HEAD_BYTES + part.length);
-    let at = frame.writeUInt32BE(stream.peerToken!, frame.length - part.length - DATA_HEAD_BYTES);
+    const { queue } = stream;
+    const pieces: Piece[] = [];
+    let bytes = 0;
+    while (queue.first && bytes + PIECE_HEAD_BYTES + queue.first.text.length <= maxBytes) {
+      bytes += PIECE_HEAD_BYTES + queue.first.text.length;
+      pieces.push(queue.shift()!);
+    }
+    const frame = newFrame(stream.dueKind ?? FrameKind.data, this.#host.key, DATA_HEAD_BYTES + bytes);
+    let at = frame.writeUInt32BE(stream.peerToken!, frame.length - bytes - DATA_HEAD_BYTES);
     at = frame.writeDoubleBE(stream.sentBytes, at);
     at = frame.writeDoubleBE(stream.readBytes, at);
     at = frame.writeDoubleBE(this.#host.now(), at);
     at = frame.writeDoubleBE(this.#peerTime, at);
-    frame.write(part, at, "latin1");
-    stream.sentBytes += part.length;
+    for (const { kind, text } of pieces) {
+      frame[at] = kind;
+      at = frame.writeUInt16BE(text.length, at + 1);
+      at += frame.write(text, at, "latin1");
+      stream.queuedBytes -= text.length + PIECE_COST_BYTES;
+    }
+    stream.sentBytes += bytes;
     stream.reportedBytes = stream.readBytes;
     stream.dueKind = undefined;
     return frame;

@@ -10,25 +10,20 @@ export const MAX_VALUE_BYTES = 4 * MiB;
 /** The numbers of `MessageType` in `socket.io-adapter`, which servers of 0.3.0 use. */
 export const CallType = { broadcast: 3, join: 4, leave: 5, disconnect: 6, fetch: 7, serverSide: 9 } as const;
 
-interface Flags {
-  volatile?: boolean;
-  compress?: boolean | undefined;
-  timeout?: number;
-}
-
 /** A call of a program, such as `emit` or `socketsJoin`. */
 export interface Call {
   type: number;
   /** The name of the namespace. */
   nsp: string;
-  data: {
-    opts: { rooms: string[]; except: string[]; flags?: Flags | undefined };
-    /** A Socket.IO packet, or the arguments of `serverSideEmit`. */
-    packet?: { type: number; data: unknown[]; id?: number } | unknown[];
-    rooms?: string[];
-    close?: boolean;
-  };
+  /** The rooms that select the clients, and those that exclude clients. */
+  rooms: string[];
+  except: string[];
+  flags: { volatile?: boolean; timeout?: number };
+  /** By type: a Socket.IO packet, the rooms to join or leave, whether to close the connections, or the arguments of `serverSideEmit`. */
+  argument: unknown;
 }
+
+export type Packet = { type: number; data: unknown[]; id?: number };
 
 export interface NumberedCall extends Call {
   /** Each server counts its calls from 1. */
@@ -77,17 +72,15 @@ export type Positions = [id: string, seq: number][];
 
 /** The requests between two servers. Each gets a `reply`. */
 export type Request =
-  | { op: "sync" }
-  /** Asks for the receiver's position in the calls of the server `id`. */
-  | { op: "position"; id: string }
-  | { op: "find"; pid: string }
-  | { op: "watch"; holder: string }
-  | { op: "release"; pids: string[]; until: Positions; deadline: number }
-  | { op: "adopt"; pids: string[] };
+  | { is: "sync" }
+  | { is: "find"; pid: string }
+  | { is: "watch"; holder: string }
+  | { is: "release"; pids: string[]; until: Positions; deadline: number }
+  | { is: "adopt"; pids: string[] };
 
 /** Times are by the clock of the message's sender. */
 export type Control =
-  | { is: "request"; id: number; request: Request }
+  | (Request & { id: number })
   | { is: "reply"; id: number; value: unknown }
   /** Asks for the logged calls after `after` that were made from `since` on, and for all later ones. */
   | { is: "resume"; token: number; after: number; since: number }
@@ -100,17 +93,19 @@ export type Control =
   | { is: "rooms"; keys: string[]; state?: RoomState | undefined }
   | { is: "unwatch" }
   | { is: "goodbye" }
-  /** The server `id` is gone, and the sender has its calls up to `seq`, which was made at `at`. */
-  | { is: "ended"; id: string; seq: number; at: number; hasClosed: boolean }
+  /** The sender has the calls of the server `id` up to `seq`, which was made at `at`. The receiver answers with its own progress. */
+  | { is: "progress"; id: string; seq: number; at: number; hasClosed: boolean; isAnswer: boolean }
   /** The member `name` does not answer the sender, so the receiver passes the sender's calls on. */
   | { is: "unreached"; name: string }
   | { is: "relay"; id: string; at: number; call: string };
 
-/** The fields of a message, with their `typeof`. */
-type Shape = Record<string, string>;
-
-const controlShapes: Record<Control["is"], Shape> = {
-  request: { id: "number" },
+/** The fields of each control message, with their `typeof`. */
+const shapes: Record<Control["is"], Record<string, string>> = {
+  sync: { id: "number" },
+  find: { id: "number", pid: "string" },
+  watch: { id: "number", holder: "string" },
+  release: { id: "number", pids: "array", until: "array", deadline: "number" },
+  adopt: { id: "number", pids: "array" },
   reply: { id: "number" },
   resume: { token: "number", after: "number", since: "number" },
   resumed: { token: "number", droppedSeq: "number", droppedAt: "number" },
@@ -119,18 +114,9 @@ const controlShapes: Record<Control["is"], Shape> = {
   rooms: { keys: "array" },
   unwatch: {},
   goodbye: {},
-  ended: { id: "string", seq: "number", at: "number" },
+  progress: { id: "string", seq: "number", at: "number" },
   unreached: { name: "string" },
   relay: { id: "string", at: "number", call: "string" },
-};
-
-const requestShapes: Record<Request["op"], Shape> = {
-  sync: {},
-  position: { id: "string" },
-  find: { pid: "string" },
-  watch: { holder: "string" },
-  release: { pids: "array", until: "array", deadline: "number" },
-  adopt: { pids: "array" },
 };
 
 /**
@@ -154,77 +140,43 @@ export function malformed(cause?: unknown): NodeError {
 }
 
 /** Without its lists, a call would select all clients. */
-export function checkCall({ type, data }: Call): void {
-  const { opts, packet, rooms = [] } = data;
-  const lists: unknown[] = [opts?.rooms, opts?.except, rooms];
-  if (type === CallType.broadcast) lists.push((packet as { data?: unknown } | undefined)?.data);
-  if (type === CallType.serverSide) lists.push(packet);
-  if (!lists.every(Array.isArray)) throw malformed();
-}
-
-/** A call on a link. A list is shorter than nested objects, and faster to parse. */
-type CallFields = [
-  seq: number,
-  microseconds: number,
-  type: number,
-  nsp: string,
-  selected: string[],
-  except: string[],
-  isVolatile: 0 | 1,
-  compress: 0 | 1,
-  timeoutMs: number,
-  argument: unknown,
-];
-
-/** @throws NodeError BAD_VALUE, VALUE_TOO_LARGE */
-export function writeCall({ type, nsp, data }: Call, seq: number, at: number, timeoutMs = 0): string {
-  const { rooms, except, flags } = data.opts;
-  const [isVolatile, compress] = [flags?.volatile ? 1 : 0, flags?.compress === false ? 0 : 1] as const;
-  const argument = data.packet ?? data.rooms ?? data.close;
-  const microseconds = Math.ceil(at * 1000);
-  return encode([
-    seq,
-    microseconds,
-    type,
-    nsp,
-    rooms,
-    except,
-    isVolatile,
-    compress,
-    timeoutMs,
-    argument,
-  ] satisfies CallFields);
-}
-
-export function readCall(text: string): NumberedCall {
-  const fields = decode(text) as CallFields;
-  if (!Array.isArray(fields)) throw malformed();
-  const [seq, microseconds, type, nsp, rooms, except, isVolatile, compress, timeoutMs, argument] = fields;
-  if (![seq, microseconds, timeoutMs].every(Number.isFinite)) throw malformed();
-  const flags = { volatile: isVolatile === 1, compress: compress === 0 ? false : undefined };
-  const data: Call["data"] = { opts: { rooms, except, flags } };
-  if (type === CallType.join || type === CallType.leave) data.rooms = argument as string[];
-  else if (type === CallType.disconnect) data.close = argument === true;
-  else data.packet = argument as unknown[];
-  const call = { type, nsp, data, seq, at: microseconds / 1000, timeoutMs };
-  checkCall(call);
+export function checkCall<T extends Call>(call: T): T {
+  const { type, rooms, except, flags, argument } = call;
+  const list = type === CallType.broadcast ? (argument as Packet | undefined)?.data : argument;
+  const needsList =
+    type === CallType.broadcast || type === CallType.join || type === CallType.leave || type === CallType.serverSide;
+  if (!Array.isArray(rooms) || !Array.isArray(except) || !flags || (needsList && !Array.isArray(list)))
+    throw malformed();
   return call;
 }
 
-export function readControl(text: string): Control {
-  const control = decode(text) as Control;
-  checkShape(control, controlShapes, control?.is);
-  if (control.is !== "request") return control;
-  const { request } = control;
-  checkShape(request, requestShapes, request?.op);
-  if (request.op === "release" && !request.until.every(Array.isArray)) throw malformed();
-  return control;
+/**
+ * A call travels as a list, which is shorter than an object, and faster to parse.
+ * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE
+ */
+export function writeCall(
+  { type, nsp, rooms, except, flags, argument }: Call,
+  seq: number,
+  at: number,
+  timeoutMs = 0,
+): string {
+  return encode([seq, Math.ceil(at * 1000), timeoutMs, type, nsp, rooms, except, flags, argument]);
 }
 
-function checkShape(message: object, shapes: Record<string, Shape>, name: string): void {
-  if (!Object.hasOwn(shapes, name)) throw malformed();
-  for (const [field, type] of Object.entries(shapes[name]!)) {
-    const value = (message as Record<string, unknown>)[field];
-    if ((Array.isArray(value) ? "array" : typeof value) !== type) throw malformed();
+export function readCall(text: string): NumberedCall {
+  const fields = decode(text);
+  if (!Array.isArray(fields)) throw malformed();
+  const [seq, microseconds, timeoutMs, type, nsp, rooms, except, flags, argument] = fields;
+  if (!Number.isFinite(seq) || !Number.isFinite(microseconds) || !Number.isFinite(timeoutMs)) throw malformed();
+  return checkCall({ type, nsp, rooms, except, flags, argument, seq, at: microseconds / 1000, timeoutMs });
+}
+
+export function readControl(text: string): Control {
+  const control = decode(text) as Control & Record<string, unknown>;
+  if (!Object.hasOwn(shapes, control?.is)) throw malformed();
+  for (const [field, type] of Object.entries(shapes[control.is])) {
+    if ((Array.isArray(control[field]) ? "array" : typeof control[field]) !== type) throw malformed();
   }
+  if (control.is === "release" && !control.until.every(Array.isArray)) throw malformed();
+  return control;
 }

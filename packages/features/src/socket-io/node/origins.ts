@@ -5,7 +5,7 @@
 
 import { CallLog, KEEP_MS } from "./call-log.ts";
 import { type Control, type Hello, MiB } from "./messages.ts";
-import { type Peer, type Peers, SILENCE_MS } from "./peers.ts";
+import type { Peer, Peers } from "./peers.ts";
 
 /** Most bytes of the calls that are kept for one origin, and for all. */
 const ORIGIN_BYTES = 4 * MiB;
@@ -54,11 +54,9 @@ export class Origin {
 export class Origins {
   readonly all = new Map<string, Origin>();
   readonly #peers: Peers;
-  readonly #startedAt: number;
 
   constructor(peers: Peers) {
     this.#peers = peers;
-    this.#startedAt = peers.now();
   }
 
   /** The origin on the peer's present or last link. */
@@ -72,7 +70,7 @@ export class Origins {
     origin.goneAt = undefined;
     origin.isFinal = false;
     this.all.set(hello.id, origin);
-    for (const other of this.all.values()) if (other.goneAt !== undefined) tellEnded(peer, other);
+    for (const other of this.all.values()) if (other.goneAt !== undefined) tellProgress(peer, other);
     if (before && before.id !== hello.id) this.onGone(this.all.get(before.id), peer.downSince, true);
   }
 
@@ -81,27 +79,21 @@ export class Origins {
     if (origin.goneAt === undefined) origin.lostAt = lostAt;
     origin.isFinal = isFinal;
     origin.goneAt = this.#peers.now();
-    for (const peer of this.#peers.linked()) tellEnded(peer, origin);
+    for (const peer of this.#peers.linked()) tellProgress(peer, origin);
   }
 
-  onEnded(peer: Peer, { id, seq, at, hasClosed }: Control & { is: "ended" }): void {
+  onProgress(peer: Peer, { id, seq, at, hasClosed, isAnswer }: Control & { is: "progress" }): void {
     const origin = this.all.get(id);
     if (!origin) return;
     origin.hasClosed ||= hasClosed === true;
-    relay(peer, origin, seq);
-    if (seq < origin.seq || seq > Math.max(origin.seq, origin.knownSeq)) tellEnded(peer, origin);
+    // The peer accepts no call after a gap.
+    const calls = origin.kept?.after(seq) ?? [];
+    if (calls[0]?.seq === seq + 1) for (const { at, text } of calls) peer.tell({ is: "relay", id, at, call: text });
+    if (!isAnswer) tellProgress(peer, origin, true);
     if (seq <= origin.knownSeq) return;
     origin.knownSeq = seq;
     origin.knownAt = peer.link.localTime(at);
-    if (origin.knownAt < this.#startedAt) origin.seq = Math.max(origin.seq, seq);
-  }
-
-  /** Passes the origin's calls on to a member that does not answer the origin. */
-  async onUnreached(origin: Origin, name: string): Promise<void> {
-    const peer = this.#peers.all.get(name);
-    if (!peer) return;
-    const seq = await this.#peers.request(peer, { op: "position", id: origin.id }, SILENCE_MS);
-    if (typeof seq === "number") relay(peer, origin, seq);
+    if (origin.knownAt < this.#peers.startedAt) origin.seq = Math.max(origin.seq, seq);
   }
 
   /**
@@ -130,12 +122,7 @@ export class Origins {
   }
 }
 
-/** Sends the kept calls after `seq`. The peer accepts no call after a gap. */
-function relay(peer: Peer, { id, kept }: Origin, seq: number): void {
-  const calls = kept?.after(seq) ?? [];
-  if (calls[0]?.seq === seq + 1) for (const { at, text } of calls) peer.tell({ is: "relay", id, at, call: text });
-}
-
-function tellEnded(peer: Peer, { id, seq, at, hasClosed }: Origin): void {
-  peer.tell({ is: "ended", id, seq, at, hasClosed });
+/** Begins or answers a comparison, in which the server that is ahead passes its calls on. */
+export function tellProgress(peer: Peer | undefined, { id, seq, at, hasClosed }: Origin, isAnswer = false): void {
+  peer?.tell({ is: "progress", id, seq, at, hasClosed, isAnswer });
 }

@@ -26,10 +26,15 @@ const RETRY_MS = 1000;
 /** For this long after its first refusal, a member may still be starting its server: ms. */
 const STARTING_MS = 60_000;
 
-export interface PeerEvents {
+export interface PeerHost {
   readonly ownName: string;
+  readonly report: Report;
   /** The member list has changed. It lacks this node. */
   onMembers(members: readonly Member[]): void;
+  onNodeEnd(): void;
+}
+
+export interface PeerEvents {
   /** @param before the server that the member had on its previous link */
   onUp(peer: Peer, before: Hello | undefined): void;
   /** The member has failed or left, or has no server. */
@@ -37,7 +42,6 @@ export interface PeerEvents {
   /** A peer that may count as silent has answered. */
   onHeard(peer: Peer): void;
   onItem(peer: Peer, kind: number, text: string): void;
-  onNodeEnd(): void;
 }
 
 /** What a peer has asked of this server on the present link. */
@@ -46,9 +50,7 @@ export class Subscription {
   isOpen = false;
   /** The rooms that the peer has announced. Undefined: the peer gets all calls. */
   rooms: Map<string, RoomState> | undefined;
-  /** Rooms that an own `socketsJoin` may create on the peer, with the number of such calls. */
-  readonly joining = new Map<string, number>();
-  /** The number of session moves for which the peer wants all calls. */
+  /** The number of session moves and of unconfirmed `socketsJoin` calls, during which the peer gets all calls. */
   watches = 0;
   /** The last position that the peer was told, with the log's `totalBytes` and the time. */
   told = { seq: 0, bytes: 0, at: 0 };
@@ -101,7 +103,7 @@ export class Peer implements LinkListener {
     if (!this.link.isUp || this.intake === "silent") return;
     this.intake = "silent";
     // The reply follows the peer's backlog, so replays do not pile up.
-    void this.#peers.request(this, { op: "sync" }, MAX_DELAY_MS).then(() => this.#peers.events.onHeard(this));
+    void this.#peers.request(this, { is: "sync" }, MAX_DELAY_MS).then(() => this.#peers.events.onHeard(this));
   }
 
   onUp(hello: Hello): void {
@@ -131,8 +133,9 @@ export class Peers implements FrameListener, LinkHost {
   readonly hello: Hello;
   readonly events: PeerEvents;
   readonly time: TimeSource;
+  readonly startedAt: number;
   readonly #switchboard: Switchboard;
-  readonly #report: Report;
+  readonly #host: PeerHost;
   readonly #unflushed = new Set<Link>();
   /** The checks of the open calls of `until`. */
   readonly #waits = new Set<() => void>();
@@ -140,13 +143,14 @@ export class Peers implements FrameListener, LinkHost {
   #lastRequest = 0;
   #isClosed = false;
 
-  constructor(switchboard: Switchboard, key: string, abilities: Omit<Hello, "id">, events: PeerEvents, report: Report) {
+  constructor(switchboard: Switchboard, key: string, abilities: Omit<Hello, "id">, events: PeerEvents, host: PeerHost) {
     this.#switchboard = switchboard;
     this.key = Buffer.from(key).toString("latin1");
     this.hello = { id: randomBytes(9).toString("base64url"), ...abilities };
     this.events = events;
     this.time = switchboard.node.scheduler.time;
-    this.#report = report;
+    this.startedAt = this.now();
+    this.#host = host;
   }
 
   open(): void {
@@ -160,7 +164,7 @@ export class Peers implements FrameListener, LinkHost {
     this.#switchboard.listeners.delete(this.key);
     for (const peer of this.all.values()) peer.link.reset();
     this.all.clear();
-    this.#checkWaits();
+    this.checkWaits();
   }
 
   now(): number {
@@ -183,7 +187,7 @@ export class Peers implements FrameListener, LinkHost {
     };
   }
 
-  /** Resolves when the condition holds, or after `ms`. The condition is checked after each frame and each change of the members. */
+  /** Resolves when the condition holds, or after `ms`. The condition is checked after each frame, each change of the members, and in `checkWaits`. */
   until(condition: () => boolean, ms: number): Promise<void> {
     if (this.#isClosed || condition()) return Promise.resolve();
     return new Promise((resolve) => {
@@ -196,6 +200,10 @@ export class Peers implements FrameListener, LinkHost {
       const cancel = this.limit(ms, end);
       this.#waits.add(check);
     });
+  }
+
+  checkWaits(): void {
+    for (const check of this.#waits) check();
   }
 
   /** Resolves when each living member has a link, has no server, or has been unreachable for `ms`. */
@@ -218,7 +226,7 @@ export class Peers implements FrameListener, LinkHost {
       };
       const cancel = this.limit(timeoutMs, end);
       peer.requests.set(id, end);
-      peer.tell({ is: "request", id, request });
+      peer.tell({ ...request, id });
     });
   }
 
@@ -257,7 +265,7 @@ export class Peers implements FrameListener, LinkHost {
     const { node } = this.#switchboard;
     if (this.#isClosed || node.membersVersion === this.#membersVersion) return;
     this.#membersVersion = node.membersVersion;
-    const members = node.members().filter(({ name }) => name !== this.events.ownName);
+    const members = node.members().filter(({ name }) => name !== this.#host.ownName);
     const missing = new Map(this.all);
     for (const { name, status, reservedTags } of members) {
       if (status === "left" || revisionOf(reservedTags) < linkRevision) continue;
@@ -271,8 +279,8 @@ export class Peers implements FrameListener, LinkHost {
       this.drop(peer, "absent");
     }
     this.greetAgain();
-    this.events.onMembers(members);
-    this.#checkWaits();
+    this.#host.onMembers(members);
+    this.checkWaits();
   }
 
   wantFlush(link: Link): void {
@@ -293,14 +301,14 @@ export class Peers implements FrameListener, LinkHost {
       if (kind === FrameKind.hello && peer.status === "absent") peer.status = "alive";
     } catch (cause) {
       peer.link.reset();
-      this.#report(`the link to ${from} is reset`, malformed(cause));
+      this.#host.report(`the link to ${from} is reset`, malformed(cause));
     }
-    this.#checkWaits();
+    this.checkWaits();
   }
 
   onLoss(member: string): void {
     this.all.get(member)?.link.reset();
-    this.#checkWaits();
+    this.checkWaits();
   }
 
   onMemberChange(): void {
@@ -308,16 +316,12 @@ export class Peers implements FrameListener, LinkHost {
   }
 
   onNodeEnd(): void {
-    this.events.onNodeEnd();
+    this.#host.onNodeEnd();
   }
 
   #peer(name: string): Peer {
     if (!this.all.has(name)) this.all.set(name, new Peer(name, this));
     return this.all.get(name)!;
-  }
-
-  #checkWaits(): void {
-    for (const check of this.#waits) check();
   }
 
   readonly #flush = (): void => {

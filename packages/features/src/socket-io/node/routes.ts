@@ -1,8 +1,7 @@
 /** The routing by rooms: announces this server's rooms, keeps the other servers' rooms, and selects the servers for a call. */
 
 import { createHash } from "node:crypto";
-import { KEEP_MS } from "./call-log.ts";
-import { type Call, CallType, malformed, type RoomState } from "./messages.ts";
+import { type Call, malformed, type RoomState } from "./messages.ts";
 import { type Peer, type Peers, SILENCE_MS } from "./peers.ts";
 
 /** Most rooms that are kept for one peer. A peer with more gets all calls. */
@@ -76,32 +75,16 @@ export class Routes {
   }
 
   /** The peers that need a call. Undefined: all. */
-  select({ nsp, data }: Call): Peer[] | undefined {
-    const keys = data.opts.rooms.map((room) => keyOf(nsp, room));
+  select(call: Call): Peer[] | undefined {
+    const keys = call.rooms.map((room) => keyOf(call.nsp, room));
     if (keys.length === 0 || !keys.every((key) => this.#isRouted(key))) return undefined;
     const selected: Peer[] = [];
     for (const peer of this.#peers.all.values()) {
-      const { rooms, isOpen, watches, joining } = peer.subscription;
+      const { rooms, isOpen, watches } = peer.subscription;
       const wantsAll = !rooms || !isOpen || watches > 0;
-      if (peer.status !== "absent" && (wantsAll || keys.some((key) => rooms.has(key) || joining.has(key))))
-        selected.push(peer);
+      if (peer.status !== "absent" && (wantsAll || keys.some((key) => rooms.has(key)))) selected.push(peer);
     }
     return selected;
-  }
-
-  /** After a `socketsJoin`, the peer gets the calls for the joined rooms until its announcements must have arrived. */
-  onSent(peer: Peer, { type, nsp, data }: Call): void {
-    const { joining, rooms } = peer.subscription;
-    if (type !== CallType.join || !rooms) return;
-    const keys = data.rooms!.map((room) => keyOf(nsp, room));
-    for (const key of keys) joining.set(key, (joining.get(key) ?? 0) + 1);
-    void this.#peers.request(peer, { op: "sync" }, KEEP_MS).then(() => {
-      for (const key of keys) {
-        const count = joining.get(key)! - 1;
-        if (count > 0) joining.set(key, count);
-        else joining.delete(key);
-      }
-    });
   }
 
   /** Sends all announcements on a new link. */
@@ -185,7 +168,7 @@ export class Routes {
     const haveReplied = await Promise.all(
       this.#routingPeers().map(async (peer) => {
         const isAsked = peer.intake === "live" || peer.intake === "resuming";
-        if (isAsked && (await this.#peers.request(peer, { op: "sync" }, SILENCE_MS))) return true;
+        if (isAsked && (await this.#peers.request(peer, { is: "sync" }, SILENCE_MS))) return true;
         peer.distrust(since);
         return peer.status !== "alive";
       }),

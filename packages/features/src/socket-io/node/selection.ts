@@ -1,6 +1,6 @@
 /** Selects the clients that a call concerns. */
 
-import type { BroadcastOptions } from "socket.io-adapter";
+import type { Adapter, BroadcastOptions } from "socket.io-adapter";
 import type { Call, Delivery } from "./messages.ts";
 
 /** What a session has had before its move: see `Session`. */
@@ -9,9 +9,17 @@ interface Moved {
   readonly behind: ReadonlySet<string>;
 }
 
-export function optionsOf({ data: { opts } }: Call): BroadcastOptions {
-  const { flags = {} } = opts;
-  return { rooms: new Set(opts.rooms), except: new Set(opts.except), flags } as BroadcastOptions;
+/** Socket.IO's adapter selects clients with this method, which its declarations make private. */
+export type Selecting<T> = { apply(options: BroadcastOptions, callback: (client: T) => void): void };
+
+export function select<T>(adapter: Adapter, options: BroadcastOptions): T[] {
+  const selected: T[] = [];
+  (adapter as unknown as Selecting<T>).apply(options, (client) => selected.push(client));
+  return selected;
+}
+
+export function optionsOf({ rooms, except, flags }: Call): BroadcastOptions {
+  return { rooms: new Set(rooms), except: new Set(except), flags };
 }
 
 /**

@@ -98,18 +98,18 @@ export class SessionMoves {
     while (stored.size > 0 && peers.now() < end) {
       // The first server that answers is not frozen, and probably the least busy one.
       const candidates = peers.linked().filter((peer) => peer.hello?.recovers && !refusers.has(peer));
-      const heir = await firstToAgree(candidates, (peer) => peers.request(peer, { op: "sync" }, end - peers.now()));
+      const heir = await firstToAgree(candidates, (peer) => peers.request(peer, { is: "sync" }, end - peers.now()));
       if (!heir) return;
       const batch = [...stored].slice(0, BATCH_SESSIONS);
-      await peers.request(heir, { op: "adopt", pids: batch.map(({ pid }) => pid) }, end - peers.now());
+      await peers.request(heir, { is: "adopt", pids: batch.map(({ pid }) => pid) }, end - peers.now());
       if (batch.every((session) => stored.has(session))) refusers.add(heir);
     }
   }
 
   async onRequest(peer: Peer, request: Request): Promise<unknown> {
-    if (request.op === "find") return this.#sessions.byPid.has(request.pid) || this.#incoming.has(request.pid);
-    if (request.op === "release") return this.#release(peer, request);
-    if (request.op !== "adopt" || this.isClosing) return false;
+    if (request.is === "find") return this.#sessions.byPid.has(request.pid) || this.#incoming.has(request.pid);
+    if (request.is === "release") return this.#release(peer, request);
+    if (request.is !== "adopt" || this.isClosing) return false;
     await this.#take(peer, request.pids.slice(0, BATCH_SESSIONS));
     return true;
   }
@@ -131,7 +131,7 @@ export class SessionMoves {
     const { peers } = this.#exchange;
     const candidates = peers.linked().filter(({ hello, intake }) => hello?.recovers && intake !== "silent");
     return firstToAgree(candidates, async (peer) => {
-      const has = await peers.request(peer, { op: "find", pid }, HOLDER_MS);
+      const has = await peers.request(peer, { is: "find", pid }, HOLDER_MS);
       if (has === undefined) peer.distrust(peers.now());
       return has;
     });
@@ -169,7 +169,7 @@ export class SessionMoves {
       this.#exchange.tellPosition(holder);
       const until = [...required, ...marks.map(({ id, seq }): Positions[number] => [id, seq])];
       const deadline = peers.now() + HOLDER_MS;
-      const release = (await peers.request(holder, { op: "release", pids, until, deadline }, HOLDER_MS + SILENCE_MS)) as
+      const release = (await peers.request(holder, { is: "release", pids, until, deadline }, HOLDER_MS + SILENCE_MS)) as
         | Release
         | undefined;
       if (!release) return;
@@ -198,7 +198,7 @@ export class SessionMoves {
     const { peers } = this.#exchange;
     const timeoutMs = peer === holder ? HOLDER_MS : SILENCE_MS;
     const askedAt = peers.now();
-    const seq = await peers.request(peer, { op: "watch", holder: holder.name }, timeoutMs);
+    const seq = await peers.request(peer, { is: "watch", holder: holder.name }, timeoutMs);
     const tripMs = peers.now() - askedAt;
     if (typeof seq === "number") return [{ peer, id: peer.hello!.id, seq, token: peer.resumeToken, tripMs }];
     peer.distrust(peers.now());
@@ -242,7 +242,7 @@ export class SessionMoves {
     return installed;
   }
 
-  async #release(taker: Peer, { pids, until, deadline }: Request & { op: "release" }): Promise<Release | undefined> {
+  async #release(taker: Peer, { pids, until, deadline }: Request & { is: "release" }): Promise<Release | undefined> {
     const { peers, origins } = this.#exchange;
     const { subscription } = taker;
     const end = taker.link.localTime(deadline);

@@ -4,10 +4,11 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { Adapter, type BroadcastOptions, type Session as Persisted } from "socket.io-adapter";
-import { type Call, CallType, type Delivery, decode, encode, MiB } from "./messages.ts";
+import { Fifo } from "@hearsay/core";
+import { Adapter, type Session as Persisted } from "socket.io-adapter";
+import { type Call, CallType, type Delivery, decode, encode, MiB, type Packet } from "./messages.ts";
 import type { Routes } from "./routes.ts";
-import { concerns, optionsOf } from "./selection.ts";
+import { concerns, optionsOf, select } from "./selection.ts";
 
 /** Most bytes of all logged events. */
 const MAX_LOG_BYTES = 64 * MiB;
@@ -92,13 +93,6 @@ class Store extends Adapter {
   get sessions(): Map<string, Session> {
     return this.nsp.sockets;
   }
-
-  select(options: BroadcastOptions): Session[] {
-    const selected: Session[] = [];
-    // biome-ignore lint/complexity/useLiteralKeys: the method is private in the declarations
-    this["apply"](options, (session: Session) => selected.push(session));
-    return selected;
-  }
 }
 
 export interface SessionHost {
@@ -117,9 +111,8 @@ export class Sessions {
   readonly #host: SessionHost;
   readonly #stores = new Map<string, Store>();
   readonly #behind = new Map<string, Set<Session>>();
-  /** The events of all sessions, oldest first. Those before `#firstEvent` are dropped. */
-  #events: LoggedEvent[] = [];
-  #firstEvent = 0;
+  /** The events of all sessions, oldest first. */
+  readonly #events = new Fifo<LoggedEvent>();
   #bytes = 0;
   #unsweptBytes = 0;
   #sweptAt = 0;
@@ -139,8 +132,9 @@ export class Sessions {
    * @param only restricts the call to these sessions
    */
   apply(delivery: Delivery, only?: ReadonlySet<Session>): LoggedEvent | undefined {
-    const { type, nsp, data } = delivery.call;
-    const selected = (this.#stores.get(nsp)?.select(optionsOf(delivery.call)) ?? []).filter(
+    const { type, nsp, argument } = delivery.call;
+    const store = this.#stores.get(nsp);
+    const selected = (store ? select<Session>(store, optionsOf(delivery.call)) : []).filter(
       (session) => only?.has(session) !== false && concerns(delivery, session.since, session),
     );
     if (type === CallType.broadcast) {
@@ -149,8 +143,8 @@ export class Sessions {
       return event;
     }
     for (const session of selected) {
-      if (type === CallType.join) this.#join(session, data.rooms!);
-      else if (type === CallType.leave) for (const room of data.rooms!) this.#leave(session, room);
+      if (type === CallType.join) this.#join(session, argument as string[]);
+      else if (type === CallType.leave) for (const room of argument as string[]) this.#leave(session, room);
       else if (type === CallType.disconnect) this.remove(session);
     }
     return undefined;
@@ -306,9 +300,9 @@ export class Sessions {
   }
 
   /** Socket.IO recovers neither volatile events nor those with an acknowledgement. */
-  #eventOf({ data }: Call): LoggedEvent | undefined {
-    const packet = data.packet as { type: number; id?: number; data: unknown[] };
-    if (packet.type !== EVENT || packet.id !== undefined || data.opts.flags?.volatile) return undefined;
+  #eventOf({ argument, flags }: Call): LoggedEvent | undefined {
+    const packet = argument as Packet;
+    if (packet.type !== EVENT || packet.id !== undefined || flags.volatile) return undefined;
     const offset = this.#offsetPrefix + (++this.#lastOffset).toString(36);
     const event: LoggedEvent = { offset, text: undefined, at: this.#host.now(), bytes: 0 };
     try {
@@ -350,8 +344,9 @@ export class Sessions {
 
   /** Drops the events from before this time, and the oldest ones beyond the limit. */
   #dropEvents(before: number): void {
-    for (let event = this.#events[this.#firstEvent]; event; event = this.#events[++this.#firstEvent]) {
+    for (let event = this.#events.first; event; event = this.#events.first) {
       if (this.#bytes <= MAX_LOG_BYTES && event.at >= before) break;
+      this.#events.shift();
       event.text = undefined;
       this.#bytes -= event.bytes;
       this.#unsweptBytes += event.bytes;
@@ -361,8 +356,6 @@ export class Sessions {
 
   /** Removes the dropped events from the logs. A client that has not received the last of them cannot recover. */
   #sweep(): void {
-    this.#events = this.#events.slice(this.#firstEvent);
-    this.#firstEvent = 0;
     this.#unsweptBytes = 0;
     for (const session of this.byPid.values()) {
       let count = 0;

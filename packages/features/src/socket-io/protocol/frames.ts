@@ -37,7 +37,6 @@ export class Frames implements Extension {
     return this.#notices.length > 0;
   }
 
-  /** The new notices. The event `server-frames` announces them. */
   takeNotices(): Notice[] {
     const notices = this.#notices;
     this.#notices = [];
@@ -64,17 +63,13 @@ export class Frames implements Extension {
     }
     this.#waitingBytes += body.length + FRAME_COST_BYTES;
     this.#lost.delete(name);
-    this.#notify([name, body]);
+    this.#notices.push([name, body]);
     return true;
   }
 
   onDisconnect(name: string): void {
     if (!this.#isUsed || this.#lost.has(name)) return;
     this.#lost.add(name);
-    this.#notify([name]);
-  }
-
-  #notify(notice: Notice): void {
-    if (this.#notices.push(notice) === 1) this.#scope.emit({ type: "server-frames" });
+    this.#notices.push([name]);
   }
 }
