@@ -101,7 +101,7 @@ test("clients miss nothing in rolling restarts and cut connections, and none rec
     return { child, pid: child.pid!, port, read, tell: (line: string) => child.stdin!.write(`${line}\n`) };
   }
 
-  const servers = [await start(0), await start(1), await start(2)];
+  const servers = await Promise.all([0, 1, 2].map(start));
   const clients = Array.from({ length: CLIENTS }, (_, i) => startClient(balancer.url, i % ROOMS, problems));
   const allConnected = () => poll(() => clients.every(({ isWelcome }) => isWelcome)).toBe(true);
   const allHave = (pid: number, sent: number) =>

@@ -36,6 +36,8 @@ class HearsayAdapter extends Adapter implements Namespace {
   readonly #openAnswers = new Set<Acknowledgements>();
   #countsAsOne = false;
   #isClosed = false;
+  /** The number of open calls of `restoreSession`. Undefined before the first one. */
+  #restoring: number | undefined;
 
   constructor(nsp: unknown, hub: Hub) {
     super(nsp);
@@ -110,14 +112,24 @@ class HearsayAdapter extends Adapter implements Namespace {
     this.#hub.sessions?.persist(session);
   }
 
-  override restoreSession(pid: string, offset: string): Promise<Persisted> {
-    // This call may end the client's old socket. With `cleanupEmptyChildNamespaces`, the namespace's own `_remove` would then close
-    // the namespace that the client is entering.
-    const { _remove } = this.nsp;
-    this.nsp._remove = Object.getPrototypeOf(this.nsp)._remove;
-    const restoring = this.#hub.restoreSession(this.nsp.name, pid, offset);
-    this.nsp._remove = _remove;
-    return restoring as Promise<Persisted>;
+  override async restoreSession(pid: string, offset: string): Promise<Persisted> {
+    if (this.#restoring === undefined) this.#stayOpenForEntrants();
+    this.#restoring = (this.#restoring ?? 0) + 1;
+    try {
+      return (await this.#hub.restoreSession(this.nsp.name, pid, offset)) as Persisted;
+    } finally {
+      this.#restoring--;
+    }
+  }
+
+  /** With `cleanupEmptyChildNamespaces`, a namespace's own `_remove` closes it with its last socket, even if a client is entering. */
+  #stayOpenForEntrants(): void {
+    const { nsp } = this;
+    const removeAndClose = nsp._remove;
+    nsp._remove = (socket: Socket) => {
+      Object.getPrototypeOf(nsp)._remove.call(nsp, socket);
+      if (!this.#restoring && !nsp._preConnectSockets?.size) removeAndClose.call(nsp, socket);
+    };
   }
 
   /** With recovery, `socket.emit` comes here, too. If it has a callback, its packet has an id that only this server knows. */

@@ -25,7 +25,8 @@ async function serve(options: NodeOptions, create = createNode, routing?: "rooms
   io.of("/").adapter.on("error", (error) => errors.push(error));
   io.of(/^\/team-/);
   cleanUps.push(() => io.close().then(() => node.close()));
-  await Promise.all([once(http.listen(0, loopback), "listening"), io.of("/").adapter.init()]);
+  const isJoining = node.health().reasons.some(({ code }) => code === "joining");
+  await Promise.all([once(http.listen(0, loopback), "listening"), isJoining || io.of("/").adapter.init()]);
   const url = `http://${loopback}:${(http.address() as AddressInfo).port}`;
   const open = async (nsp = "/") => {
     const client: Client = connect(url + nsp, { transports: ["websocket"], forceNew: true, reconnection: false });

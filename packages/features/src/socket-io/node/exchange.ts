@@ -73,7 +73,7 @@ export class Exchange implements PeerEvents {
   constructor(switchboard: Switchboard, key: string, abilities: Omit<Hello, "id">, host: ExchangeHost) {
     this.#host = host;
     this.peers = new Peers(switchboard, key, abilities, this, host);
-    this.origins = new Origins(this.peers);
+    this.origins = new Origins(this.peers, (origin) => host.sessions?.onCrash(origin));
     this.routes = abilities.routesByRooms ? new Routes(this.peers) : undefined;
     this.#reviewedAt = this.peers.startedAt;
   }
@@ -150,6 +150,7 @@ export class Exchange implements PeerEvents {
     this.#reviewedAt = now;
     this.peers.readMembers();
     this.peers.greetAgain();
+    this.peers.checkWaits();
     this.#log.trim(now);
     for (const question of this.questions.values()) {
       if (!question.awaitsJoin || this.#host.awaitsJoin()) continue;
@@ -209,7 +210,7 @@ export class Exchange implements PeerEvents {
         confirmed = seq === this.seq ? confirmed + 1 : 0;
       }
     };
-    await peers.until(() => this.questions.size === 0, ms / 2);
+    await peers.until(() => this.questions.size === 0 && !this.#host.awaitsJoin(), ms / 2);
     await Promise.all([...peers.all.values()].map(confirm));
     if (!isConfirmed && [...peers.all.values()].some(({ status }) => status === "alive")) {
       const cause = new NodeError("CLOSED", `no other server has confirmed them within ${ms} ms of the close`);
@@ -236,7 +237,7 @@ export class Exchange implements PeerEvents {
 
   onGone(peer: Peer): void {
     for (const question of this.questions.values()) question.stopAwaiting(peer.name);
-    this.origins.onGone(this.origins.of(peer), peer.downSince, peer.status === "absent");
+    this.origins.onGone(this.origins.of(peer), peer, peer.status === "absent");
   }
 
   onHeard(peer: Peer): void {

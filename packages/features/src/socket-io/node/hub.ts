@@ -2,7 +2,7 @@
 
 import type { Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
-import { awaitsJoin } from "@hearsay/node/join-wait";
+import { awaitsJoin, JOIN_WAIT_MS } from "@hearsay/node/join-wait";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import type { TimerHandle } from "@hearsay/node/time/scheduler";
 import type { Adapter, Session as Persisted } from "socket.io-adapter";
@@ -10,7 +10,7 @@ import { Exchange, type ExchangeHost, REVIEW_MS } from "./exchange.ts";
 import type { Switchboard } from "./feature.ts";
 import { type Call, CallType, type Delivery, type Report, type Request } from "./messages.ts";
 import { OldServers, type ServerNode } from "./old-servers.ts";
-import type { Peer } from "./peers.ts";
+import { type Peer, SILENCE_MS } from "./peers.ts";
 import type { Asking } from "./question.ts";
 import { SessionMoves } from "./session-moves.ts";
 import { type LoggedEvent, Sessions } from "./sessions.ts";
@@ -67,6 +67,7 @@ export class Hub implements ExchangeHost {
         routes: this.exchange.routes,
         maxAwayMs: recovery.maxDisconnectionDuration,
         now: () => this.now(),
+        doubtfulUntil: () => this.exchange.origins.doubtfulUntil,
         pingMs() {
           const { pingInterval, pingTimeout } = { ...PING, ...server.engine?.opts };
           return pingInterval + pingTimeout;
@@ -102,7 +103,9 @@ export class Hub implements ExchangeHost {
   };
 
   async ready(): Promise<void> {
-    await Promise.all([this.#oldServers.ready(), this.exchange.peers.greeted(READY_MS)]);
+    const { peers } = this.exchange;
+    await peers.until(() => !this.awaitsJoin(), JOIN_WAIT_MS);
+    await Promise.all([this.#oldServers.ready(), peers.greeted(READY_MS)]);
   }
 
   async serverCount(): Promise<number> {
@@ -152,6 +155,8 @@ export class Hub implements ExchangeHost {
   async restoreSession(nsp: string, pid: string, offset: string): Promise<Persisted | null> {
     const [sessions, moves] = [this.sessions!, this.#moves!];
     if (!sessions.byPid.has(pid) && !moves.isClosing && (await this.#mayMove())) await moves.fetch(pid);
+    // A lost link prevents the recovery, but may be back soon.
+    await this.exchange.peers.greeted(SILENCE_MS);
     // Any result would use up the client's secret. The server is about to end the connection, and the client then tries another one.
     if (moves.isClosing) return new Promise(() => {});
     return sessions.restore(nsp, pid, offset);

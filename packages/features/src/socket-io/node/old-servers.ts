@@ -105,7 +105,7 @@ export class OldServers {
     return awaitsJoin(this.#node) || (this.#members.size > 0 && this.#host.now() < this.#usedUntil);
   }
 
-  /** Resolves when the known members of 0.3.0 know of this server. The channel's own `ready` also waits for the node's join. */
+  /** Resolves when the known members of 0.3.0 know of this server. */
   async ready(): Promise<void> {
     if (this.#members.size > 0) await this.#subscription.ready;
   }

@@ -41,8 +41,9 @@ export class Origin {
   goneAt: number | undefined;
   /** Whether the origin cannot return, as a failed one may. */
   isFinal = false;
-  /** Whether the origin has closed in an orderly way. */
+  /** Whether the origin has closed in an orderly way, or its member has left. A server that is gone otherwise counts as crashed. */
   hasClosed = false;
+  hasLeft = false;
 
   constructor(name: string, { id, routesByRooms }: Hello) {
     this.id = id;
@@ -54,9 +55,18 @@ export class Origin {
 export class Origins {
   readonly all = new Map<string, Origin>();
   readonly #peers: Peers;
+  readonly #onCrash: (origin: Origin) => void;
+  /** `doubtfulUntil` for the origins that are forgotten. */
+  #forgottenUntil = Number.NEGATIVE_INFINITY;
 
-  constructor(peers: Peers) {
+  constructor(peers: Peers, onCrash: (origin: Origin) => void) {
     this.#peers = peers;
+    this.#onCrash = onCrash;
+  }
+
+  /** A client that connected before this time may lack the last calls of a server that has crashed, or whose link is lost. */
+  get doubtfulUntil(): number {
+    return Math.max(this.#forgottenUntil, ...Array.from(this.all.values(), (origin) => this.#doubtOf(origin)));
   }
 
   /** The origin on the peer's present or last link. */
@@ -71,12 +81,16 @@ export class Origins {
     origin.isFinal = false;
     this.all.set(hello.id, origin);
     for (const other of this.all.values()) if (other.goneAt !== undefined) tellProgress(peer, other);
-    if (before && before.id !== hello.id) this.onGone(this.all.get(before.id), peer.downSince, true);
+    if (before && before.id !== hello.id) this.onGone(this.all.get(before.id), peer, true);
   }
 
-  onGone(origin: Origin | undefined, lostAt: number, isFinal: boolean): void {
+  onGone(origin: Origin | undefined, { downSince, hasLeft }: Peer, isFinal: boolean): void {
     if (!origin || origin.isFinal) return;
-    if (origin.goneAt === undefined) origin.lostAt = lostAt;
+    if (origin.goneAt === undefined) {
+      origin.lostAt = downSince;
+      origin.hasLeft = hasLeft;
+      if (!origin.hasClosed && !hasLeft) this.#onCrash(origin);
+    }
     origin.isFinal = isFinal;
     origin.goneAt = this.#peers.now();
     for (const peer of this.#peers.linked()) tellProgress(peer, origin);
@@ -108,17 +122,29 @@ export class Origins {
       if (kept) kept.maxBytes = Math.min(ORIGIN_BYTES, ALL_BYTES / this.all.size);
       kept?.trim(now);
       if (goneAt === undefined || now < Math.max(goneAt, pause.end) + RELAY_MS) continue;
-      const isForgotten = now > goneAt + KEEP_MS || this.all.size > MAX_ORIGINS;
-      if (isForgotten) this.all.delete(origin.id);
+      // A failed origin may return after any time, and then continues at its position.
+      const isForgotten = (origin.isFinal && now > goneAt + KEEP_MS) || this.all.size > MAX_ORIGINS;
+      if (isForgotten) {
+        this.all.delete(origin.id);
+        this.#forgottenUntil = Math.max(this.#forgottenUntil, this.#doubtOf(origin));
+      }
       if (origin.lostAt > pause.start && origin.lostAt < pause.end + RELAY_MS) origin.lostAt = pause.start;
       // If a routing server crashes with its link intact, the positions differ by the calls that were for other servers.
       const isComparable = kept !== undefined || origin.hasClosed || origin.knownAt > origin.lostAt + TRANSIT_MS;
-      const isOver = origin.isFinal || origin.hasClosed || isForgotten;
+      const isOver = origin.isFinal || origin.hasClosed || isForgotten || now > origin.knownAt + KEEP_MS;
       if (!isOver || !isComparable || origin.knownSeq <= origin.seq) continue;
       origin.seq = origin.knownSeq;
       missed.push(origin);
     }
     return missed;
+  }
+
+  #doubtOf({ name, seq, knownSeq, lostAt, goneAt, hasClosed, hasLeft }: Origin): number {
+    if (hasClosed ? knownSeq <= seq : hasLeft) return Number.NEGATIVE_INFINITY;
+    // The reaping of a failed member, a day later, is no new loss.
+    if (goneAt !== undefined) return Math.min(goneAt, lostAt + KEEP_MS);
+    const peer = this.#peers.all.get(name);
+    return peer && !peer.link.isUp ? peer.downSince : Number.NEGATIVE_INFINITY;
   }
 }
 

@@ -66,6 +66,8 @@ export class Peer implements LinkListener {
   hello: Hello | undefined;
   /** "absent": the member is alive, and has no server. */
   status: "alive" | "absent" | "failed" = "alive";
+  /** Whether the member has left while its link was up. */
+  hasLeft = false;
   subscription = new Subscription();
   /**
    * Only the calls of a "live" peer are applied. "silent": the peer has not confirmed a route in time, so it may skip calls that this
@@ -276,6 +278,7 @@ export class Peers implements FrameListener, LinkHost {
     }
     for (const peer of missing.values()) {
       this.all.delete(peer.name);
+      peer.hasLeft = peer.link.isUp;
       this.drop(peer, "absent");
     }
     this.greetAgain();

@@ -156,7 +156,8 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
   );
 
   test("a client recovers while a sender is cut off, and gets that sender's messages later", async () => {
-    const { pool, client, say } = await start({ size: 4 });
+    // In this profile, the partition ends before the sender is declared failed.
+    const { pool, client, say } = await start({ size: 4, node: { profile: "wan" } });
     say(2, 0);
     await pool.advance(100);
     pool.partition([2]);
@@ -166,7 +167,7 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
       await client.connect(to);
     }
     say(2, 2);
-    await pool.advance("20s");
+    await pool.advance("15s");
     pool.heal();
     await pool.until(() => client.heard.includes(2), "2m");
     expect(client).toMatchObject({ recovered: true, heard: range(3) });

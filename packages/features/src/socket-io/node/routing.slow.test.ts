@@ -222,3 +222,22 @@ test("with routing, a crash reports missed messages only on a server that had lo
   await cluster.pool.advance("1m");
   expect(cluster.errors).toMatchObject([{ code: "MESSAGES_MISSED" }]);
 });
+
+test("a partition of over ten minutes loses no call that is still kept, and reports none", async () => {
+  const cluster = await startCluster({ routing: "rooms" });
+  const { pool, servers } = cluster;
+  const client = await cluster.client(1, ["room"]);
+  servers[0]!.emit("said", "before");
+  await pool.advance(100);
+  pool.partition([1]);
+  await pool.advance("11m");
+  servers[0]!.emit("said", "during");
+  // The other server's position arrives first.
+  pool.heal();
+  cluster.cutLink(0, 1);
+  await pool.until(() => pool.nodes[1]!.member("s2")?.status === "alive", "5m");
+  await pool.advance("5s");
+  pool.heal();
+  await pool.advance("1m");
+  expect([client.heard, cluster.errors]).toEqual([["before", "during"], []]);
+});

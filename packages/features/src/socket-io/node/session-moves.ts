@@ -90,7 +90,7 @@ export class SessionMoves {
 
   /** Hands the stored sessions to other servers, for at most `ms`. */
   async handOver(ms: number): Promise<void> {
-    const { peers } = this.#exchange;
+    const { peers, origins } = this.#exchange;
     const end = peers.now() + ms;
     await Promise.all(this.#incoming.values());
     const refusers = new Set<Peer>();
@@ -100,7 +100,8 @@ export class SessionMoves {
       const candidates = peers.linked().filter((peer) => peer.hello?.recovers && !refusers.has(peer));
       const heir = await firstToAgree(candidates, (peer) => peers.request(peer, { is: "sync" }, end - peers.now()));
       if (!heir) return;
-      const batch = [...stored].slice(0, BATCH_SESSIONS);
+      const { doubtfulUntil } = origins;
+      const batch = [...stored].filter(({ since }) => since > doubtfulUntil).slice(0, BATCH_SESSIONS);
       await peers.request(heir, { is: "adopt", pids: batch.map(({ pid }) => pid) }, end - peers.now());
       if (batch.every((session) => stored.has(session))) refusers.add(heir);
     }
@@ -252,7 +253,7 @@ export class SessionMoves {
       if (!origin || origin.seq >= seq) return false;
       return origin.goneAt !== undefined || peers.all.get(origin.name)?.intake !== "silent";
     };
-    await peers.until(() => !until.some(isAwaited), SILENCE_MS);
+    await Promise.all([peers.until(() => !until.some(isAwaited), SILENCE_MS), peers.greeted(SILENCE_MS)]);
     // The taker no longer waits, and the client may be back on this server.
     if (peers.now() > end || subscription !== taker.subscription) return undefined;
 

@@ -7,6 +7,7 @@ import { randomBytes } from "node:crypto";
 import { Fifo } from "@hearsay/core";
 import { Adapter, type Session as Persisted } from "socket.io-adapter";
 import { type Call, CallType, type Delivery, decode, encode, MiB, type Packet } from "./messages.ts";
+import type { Origin } from "./origins.ts";
 import type { Routes } from "./routes.ts";
 import { concerns, optionsOf, select } from "./selection.ts";
 
@@ -19,6 +20,8 @@ const REFERENCE_BYTES = 12;
 const MAX_STORED = 100_000;
 /** Interval at which dropped events and expired sessions are removed: ms. */
 const SWEEP_MS = 1000;
+/** Longest time for which the crash of a server goes unnoticed: ms. */
+const UNNOTICED_MS = 60_000;
 /** The type of an event in Socket.IO's protocol. */
 const EVENT = 2;
 
@@ -69,6 +72,7 @@ export class Session {
   socket: Socket | undefined;
   data: unknown;
   storedAt = 0;
+  restoredAt = Number.NEGATIVE_INFINITY;
   /** Set while a recovered client passes the middlewares: what to do when it is connected. */
   deferred: ((socket: Socket) => void)[] | undefined;
 
@@ -101,6 +105,8 @@ export interface SessionHost {
   readonly maxAwayMs: number;
   /** Longest time for which a lost connection goes unnoticed: ms. */
   pingMs(): number;
+  /** A session from before this time may lack a call. */
+  doubtfulUntil(): number;
   now(): number;
 }
 
@@ -222,7 +228,7 @@ export class Sessions {
     socket?.conn.close(true);
     const session = this.byPid.get(pid);
     const isUsable = session && !session.socket && !session.deferred && !this.#isExpired(session);
-    return isUsable ? session : undefined;
+    return isUsable && session.since > this.#host.doubtfulUntil() ? session : undefined;
   }
 
   /** The session with the events after `offset`, or null if one of them is missing. */
@@ -235,7 +241,7 @@ export class Sessions {
       this.remove(session);
       return null;
     }
-    Object.assign(session, { events: missed, floor: offset, deferred: [] });
+    Object.assign(session, { events: missed, floor: offset, deferred: [], restoredAt: this.#host.now() });
     const missedPackets = missed.map(({ text, offset }) => argumentsOf(text!, offset));
     return { sid: session.sid, pid, rooms: this.roomsOf(session), data: session.data, missedPackets };
   }
@@ -268,6 +274,14 @@ export class Sessions {
   onDropped(id: string, seq: number, at: number): void {
     for (const session of this.behind(id)) {
       if (seq > (session.positions.get(id) ?? 0) && at >= session.since) this.#abandon(session);
+    }
+  }
+
+  /** Ends the sessions that have recovered since the last news of a crashed server, because its last calls will not follow. */
+  onCrash({ id, at, lostAt }: Origin): void {
+    const aliveAt = Math.max(at, lostAt - UNNOTICED_MS);
+    for (const session of this.byPid.values()) {
+      if (session.since < lostAt && (session.restoredAt > aliveAt || session.behind.has(id))) this.#abandon(session);
     }
   }
 

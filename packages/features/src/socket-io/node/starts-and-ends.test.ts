@@ -1,0 +1,96 @@
+/** Servers and namespaces that start, end or return at an awkward moment, on a pool in memory. */
+import { expect, test } from "vitest";
+import { type Cluster, type ClusterOptions, startCluster } from "./testing/cluster.ts";
+
+/** A client of server 0 that can recover. */
+async function start(options: ClusterOptions, nsp = "/") {
+  const cluster = await startCluster({ ...options, server: { connectionStateRecovery: {}, ...options.server } });
+  const client = await cluster.client(0, ["room"], nsp);
+  client.socket.emit("said", "first");
+  return { cluster, pool: cluster.pool, servers: cluster.servers, client };
+}
+
+test.each<[string, number, ClusterOptions["routing"], (cluster: Cluster) => unknown]>([
+  ["at once", 0, undefined, () => {}],
+  ["at once", 1, "rooms", () => {}],
+  [
+    "after the failure is declared",
+    1,
+    undefined,
+    ({ pool }) => pool.until(() => pool.nodes[1]!.member("s2")?.status === "failed"),
+  ],
+  ["after the restart", 0, "rooms", (cluster) => cluster.restart(2).then(() => cluster.pool.advance("3s"))],
+])(
+  "a crashed server's last call is lost, so a client that returns %s to server %i does not recover",
+  async (_, to, routing, wait) => {
+    const { cluster, pool, servers, client } = await start({ routing });
+    client.close();
+    servers[2]!.to("room").emit("said", "lost");
+    pool.crash(2, { powerCut: true });
+    await wait(cluster);
+    await client.connect(to);
+    // Until the crash is noticed, the server counts as slow, and its calls as late.
+    await pool.until(() => !client.recovered || !client.isOpen, "20s");
+    if (!client.isOpen) await client.connect(to);
+    expect(client).toMatchObject({ recovered: false, heard: ["first"] });
+
+    await pool.advance("5s");
+    const later = await cluster.client(0);
+    later.socket.emit("said", "first");
+    later.cut();
+    expect((await later.connect(1)).recovered).toBe(true);
+  },
+);
+
+test("a client recovers after a third server's node has left without closing that server", async () => {
+  const { pool, client } = await start({ routing: "rooms" });
+  await pool.until(pool.nodes[2]!.leave());
+  await pool.advance("5s");
+  client.cut();
+  expect((await client.connect(1)).recovered).toBe(true);
+});
+
+test.each(["its session moves", "a middleware runs"])(
+  "a dynamic namespace that empties while %s stays open for the client",
+  async (moment) => {
+    let middleware = (next: () => void) => next();
+    const { cluster, pool, servers, client } = await start(
+      {
+        server: { cleanupEmptyChildNamespaces: true, connectionStateRecovery: { skipMiddlewares: false } },
+        setUp: (io) => io.of(/^\/team-/).use((_, next) => middleware(next)),
+      },
+      "/team-1",
+    );
+    const last = await cluster.client(1, [], "/team-1");
+    middleware = (next) => {
+      last.close();
+      next();
+    };
+    client.cut();
+    const connecting = client.connect(1);
+    if (moment === "its session moves") last.close();
+    await connecting;
+    await cluster.client(1, [], "/team-1");
+    servers[1]!.of("/team-1").to("room").emit("said", "second");
+    await pool.advance(100);
+    expect(client).toMatchObject({ recovered: true, heard: ["first", "second"] });
+  },
+);
+
+test("init waits for the node's join, and for at most 10 s", async () => {
+  const cluster = await startCluster({ size: 2 });
+  const { pool } = cluster;
+  async function startCutOff() {
+    cluster.crash(1);
+    await pool.advance("10s");
+    pool.partition([0]);
+    await cluster.restart(1);
+    return cluster.servers[1]!.of("/").adapter;
+  }
+  const adapter = await startCutOff();
+  const count = Promise.resolve(adapter.init()).then(() => adapter.serverCount());
+  await pool.advance("1s");
+  pool.heal();
+  expect(await pool.until(count)).toBe(2);
+  await pool.until(Promise.resolve((await startCutOff()).init()), "11s");
+});
