@@ -33,12 +33,12 @@ node.handle("work", async (id) => {
 const hitAll = (/** @type {string} */ group, /** @type {number} */ length) =>
   Promise.all(Array.from({ length }, async (_, i) => (await store.increment(`${group}-${i}`)).totalHits));
 
-/** The errors of this worker's requests by their code, for the report of a failed test. */
+/** This worker's open requests, and their errors by code, for the report of a failed test. */
 const problems = () =>
   node
     .metrics()
-    .filter(({ name }) => /request_errors|rate_limit_fallbacks/.test(name))
-    .flatMap(({ samples }) => samples.map(({ labels, value }) => `${labels.code ?? "fallbacks"}=${value}`));
+    .filter(({ name }) => /request_errors|requests_open|rate_limit_fallbacks/.test(name))
+    .flatMap(({ name, samples }) => samples.map(({ labels, value }) => `${labels.code ?? name}=${value}`));
 
 let isStopping = false;
 
@@ -67,10 +67,19 @@ await node.ready();
 const serving = serve();
 process.on("SIGINT", async () => {
   isStopping = true;
-  await serving;
   const began = performance.now();
+  const elapsed = () => `${Math.round(performance.now() - began)} ms`;
+  let step = "serving";
+  const report = () => {
+    const members = node.members().map(({ name, status }) => `${name}:${status}`);
+    log("stopping", process.pid, node.name, elapsed(), step, ...problems(), ...members);
+  };
+  report();
+  setInterval(report, 250);
+  await serving;
+  step = "leave";
   await node.leave();
-  log("left", Math.round(performance.now() - began));
+  log("left", process.pid, elapsed());
   process.exit();
 });
 node.on("member-failed", ({ name }) => log("member-failed", name));

@@ -73,6 +73,18 @@ async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
   await untilComplete();
   return {
     logged,
+    /** The steps of each stopped worker that has not left, the times of all others, and PM2's output. */
+    describeStops() {
+      const stopped = logged("ready").slice(0, -WORKERS);
+      const stepsOf = (pid: string) => logged(`stopping ${pid}`).join("\n  ") || "has got no signal";
+      const missing = stopped.filter((pid) => logged(`left ${pid}`).length === 0);
+      const times = stopped.flatMap((pid) => logged(`left ${pid}`)).map(Number.parseFloat);
+      return [
+        ...missing.map((pid) => `worker ${pid} has not left:\n  ${stepsOf(pid)}`),
+        `ms from the signal to the end of the leave: ${times.sort((a, b) => a - b).join(" ")}`,
+        `PM2's output:\n${output}`,
+      ].join("\n");
+    },
     async reload(build: string) {
       write("build", build);
       const reloads = hosts.map((host) => [...host.enter, ...command(host), "reload", "app"]);
@@ -98,11 +110,11 @@ describe.skipIf(!canNetns || pm2 === undefined)("a deploy under PM2", () => {
   test("ten reloads fail no ring request, run no handler twice, and free no blocked client", async () => {
     await using network = new Network(2);
     await using pool = new Pool("deploy");
-    const { logged, reload, block, repeatedHandlers } = await deploy(pool, network, present);
+    const { logged, describeStops, reload, block, repeatedHandlers } = await deploy(pool, network, present);
     expect(await block()).toBe("1");
     for (let i = 0; i < 10; i++) await reload(present);
     const ends = [logged("ready").length, logged("left").length];
-    expect(ends, "PM2 has killed or restarted a worker").toEqual([11 * WORKERS, 10 * WORKERS]);
+    expect(ends, `PM2 has killed or restarted a worker\n${describeStops()}`).toEqual([11 * WORKERS, 10 * WORKERS]);
     expect(await block()).toBe("2");
     expect([logged("failed"), logged("member-failed"), repeatedHandlers()]).toEqual([[], [], []]);
     expect(logged("passed")).toEqual([]);

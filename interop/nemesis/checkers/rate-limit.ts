@@ -48,9 +48,7 @@ function* checkBlocked(hits: readonly Hit[], history: History): Iterable<Violati
   const until = Math.min(history.beginOf("storm"), stalledLeave?.at ?? Number.POSITIVE_INFINITY);
   for (const hit of hits) {
     const isExcused = hit.end!.at > until || history.hasStall(hit.at, hit.end!.at);
-    // A new server that times out has seen no count to continue from. That depends on the machine's speed.
-    const violation = isAnswered(hit) ? always : inTime;
     if (hit.at > deployAt && countOf(hit) <= LIMIT && !isExcused)
-      yield violation("rate limit: unblocked by a deploy", hit.at, hit);
+      yield always("rate limit: unblocked by a deploy", hit.at, hit);
   }
 }

@@ -2,6 +2,7 @@
  * The connections of a node (`connections/contract.ts`): dials, accepts, writes, and closes them.
  *
  * - If both members dial at once, the connection of the smaller name stays. No frame is written before that is settled.
+ * - An acceptor that does not list the dialler as alive refuses it. Both then send their side of that directly, ahead of the gossip.
  * - An idle connection ends with a `bye` and its ack in each direction, so that no frame is lost. Any other end is a loss.
  * - The connection of a member that has left is read to its end, because gossip overtakes the member's last frames.
  * - A connection belongs to the process and the identity key of its handshake, and ends with either.
@@ -189,6 +190,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     const isBusy = known?.link?.isClosing || (known?.dial?.isWritten && scope.name < from.name);
     // The news of a member that has just joined, or of its key, may still be on its way.
     const isAcceptable = !isBusy && this.supports(from.name) && handshake.accepts(Step.hello, hello);
+    scope.serf.swim.sendDead(from.name);
     if (!isAcceptable) return { bytes: scope.streams.reply(source, later) };
     if (!this.#makeRoom()) return { bytes: scope.streams.reply(source, crowded) };
     const pair = this.#pair(from.name);
@@ -337,6 +339,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
           this.#giveUp(pair, now);
           return;
         }
+        if (!pair.isCrowded) scope.serf.swim.sendAlive(peer.endpoint);
         // Exponential backoff: the pause grows with the time since the first attempt.
         const elapsedMs = now - pair.giveUpAt + connectionLimits.openMs;
         pair.dialAt = this.#wake(now + retryMs + elapsedMs / 2);

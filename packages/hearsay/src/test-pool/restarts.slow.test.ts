@@ -139,9 +139,9 @@ test("a member whose keys are held returns also if it cannot answer", async () =
 });
 
 test.each<[string, TestNodeOptions, (pool: TestPool) => void]>([
-  ["is silent", plain, (pool) => pool.pause(2, "5s")],
-  ["cannot confirm it", { state: false }, () => {}],
-])("a leave takes Serf's time if a member %s", async (_, options, fault) => {
+  ["no member answers", plain, (pool) => pool.partition([0], [1, 2])],
+  ["a member cannot confirm it", { state: false }, () => {}],
+])("a leave takes Serf's time if %s", async (_, options, fault) => {
   await using pool = await createTestPool({ nodes: [plain, plain, options] });
   fault(pool);
   const from = pool.now();

@@ -2,7 +2,8 @@
  * Checks that no member sends a broadcast more often than the retransmit limit allows (`transmitLimit` in `Gossip`),
  * counted on the wire. The count restarts when the member has a reason to make the claim again, for example to suspect a
  * member that it had forgotten and has met again. The buddy system's suspect message, which follows the ping to the
- * suspect, does not count as a broadcast, nor does the leave in an ack to a member that seems to have left. In small pools, copies in pings and acks need not count.
+ * suspect, does not count as a broadcast, nor does the leave in an ack to a member that seems to have left, nor do the direct messages after a
+ * refused connection. In small pools, copies in pings and acks need not count.
  */
 import {
   type Endpoint,
@@ -65,7 +66,7 @@ export class Transmissions implements Checker {
     const isSmall = from.swim.aliveCount - 1 <= 2 * config.gossipNodes;
     const [first] = messages;
     if (isSmall && config.gossipIntervalMs > 0 && first !== undefined && subjectOf(first) === undefined) return;
-    if (isIntentToRefute(messages, from, to)) return;
+    if (isIntentToRefute(messages, from, to) || isIntroduction(messages, from, to)) return;
     for (const [i, message] of messages.entries()) {
       if (i === 1 && (isBuddy(messages, from.name) || isLeaveToRefute(messages, from, to))) continue;
       const subject = subjectOf(message);
@@ -164,6 +165,14 @@ function isLeaveToRefute([ack, leave]: readonly PacketMessage[], { swim }: Watch
 function isIntentToRefute([intent, other]: readonly PacketMessage[], { swim }: Watched, to: Endpoint): boolean {
   if (other || intent?.type !== MessageType.user || intent.payload[0] !== SerfType.leave) return false;
   const subject = swim.member(readLeave(new Reader(intent.payload, 1)).node)?.endpoint;
+  return subject?.address === to.address && subject.port === to.port;
+}
+
+/** Whether a packet holds only what `Swim.sendAlive` or `Swim.sendDead` sends: its sender is alive, or its receiver is dead. */
+function isIntroduction([claim, other]: readonly PacketMessage[], { name, swim }: Watched, to: Endpoint): boolean {
+  if (other) return false;
+  if (claim?.type === MessageType.alive) return claim.node === name;
+  const subject = claim?.type === MessageType.dead ? swim.member(claim.node)?.endpoint : undefined;
   return subject?.address === to.address && subject.port === to.port;
 }
 

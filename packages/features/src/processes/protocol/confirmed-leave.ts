@@ -1,6 +1,7 @@
 /**
  * Shortens the leave of this node. In each phase of Serf's leave, the node sends its message directly to every living member, until
- * the member confirms its new status. The gossip continues, so a silent member only restores Serf's timing.
+ * the member confirms its new status. The leave does not wait for a silent member, to which the others gossip the messages. If no member
+ * confirms, this node may be cut off, and keeps Serf's timing.
  */
 import type { CapablePeer } from "@hearsay/mesh/capable-peers";
 import type { ZoneScope } from "@hearsay/mesh/extension";
@@ -10,12 +11,18 @@ import { encode, Kind, processRevision } from "./messages.ts";
 const intervalMs = 50;
 /** Most members asked in a round, so that their answers fit the receive buffer. */
 const perRound = 200;
+/** A member counts as silent from this number of unanswered questions on. Not a time, because this process may be the busy one. */
+const silentQuestions = 6;
 
 export class ConfirmedLeave {
   readonly #scope: ZoneScope;
   #wanted: Kind | undefined;
   /** The members that have not confirmed this phase, in the order of their next question. */
   #open = new Set<string>();
+  /** Number of questions to each member since its last confirmation. */
+  readonly #unanswered = new Map<string, number>();
+  #hasConfirmation = false;
+  #isPhaseConfirmed = false;
   #isFirstRound = true;
   #askAt = Number.POSITIVE_INFINITY;
 
@@ -30,7 +37,10 @@ export class ConfirmedLeave {
   onMessage({ name, endpoint }: CapablePeer, kind: Kind): void {
     const { serf, attestor } = this.#scope;
     if (kind !== Kind.leaveQuestion) {
-      if (this.#wanted !== undefined && kind >= this.#wanted) this.#open.delete(name);
+      if (this.#wanted === undefined || kind < this.#wanted) return;
+      this.#open.delete(name);
+      this.#unanswered.delete(name);
+      this.#hasConfirmation = true;
       return;
     }
     this.#scope.handoff?.avoid(name);
@@ -50,14 +60,23 @@ export class ConfirmedLeave {
       const canAll = others.every(({ name }) => (peers.find(name)?.revision ?? 0) >= processRevision);
       this.#wanted = wanted;
       this.#open = new Set(others.map(({ name }) => name));
+      this.#isPhaseConfirmed = false;
       this.#isFirstRound = true;
       this.#askAt = canAll ? now : Number.POSITIVE_INFINITY;
     }
     if (now >= this.#askAt) this.#ask(now);
-    if (this.#open.size > 0 || this.#askAt === Number.POSITIVE_INFINITY) return;
-    this.#askAt = Number.POSITIVE_INFINITY;
+    if (this.#askAt === Number.POSITIVE_INFINITY) return;
+    if (this.#open.size === 0) this.#askAt = Number.POSITIVE_INFINITY;
+    if (this.#isPhaseConfirmed || this.#awaitsMember()) return;
+    this.#isPhaseConfirmed = true;
     serf.onLeaveConfirmed(now);
     this.review(now);
+  }
+
+  #awaitsMember(): boolean {
+    for (const name of this.#open)
+      if (!this.#hasConfirmation || (this.#unanswered.get(name) ?? 0) < silentQuestions) return true;
+    return false;
   }
 
   #ask(now: number): void {
@@ -70,6 +89,7 @@ export class ConfirmedLeave {
       if (!peer?.alive) continue;
       // A member that leaves, too, closes without an answer if it is the last one.
       if (this.#wanted === Kind.leaving || serf.member(name)?.status !== "leaving") this.#open.add(name);
+      this.#unanswered.set(name, (this.#unanswered.get(name) ?? 0) + 1);
       if (!waitsForProof) serf.sendLeave(peer.endpoint, now);
       this.#scope.send(peer.endpoint, encode({ kind: Kind.leaveQuestion }));
     }

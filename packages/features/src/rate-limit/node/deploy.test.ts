@@ -65,13 +65,17 @@ test("hits are exact while two members at a time leave and return", async () => 
   }
 });
 
-test("a new member that cannot reach an owner continues from the counts that the others saw", async () => {
-  const { pool, stores, hit } = await setUp(4, 3);
-  await hit(stores[0]!);
-  pool.crash(1);
-  expect(await hit(storeAt(pool.nodes[3]!))).toEqual([2]);
-  expect(metric(pool.nodes[3]!, "rate_limit_fallbacks_total")).toBeGreaterThan(0);
-});
+test.each(["crashed", "paused"])(
+  "a new member continues from the counts that others saw of a %s owner",
+  async (end) => {
+    const { pool, stores, hit } = await setUp(4, 3);
+    await hit(stores[0]!);
+    if (end === "crashed") pool.crash(1);
+    else pool.pause(1, "3s");
+    expect(await hit(storeAt(pool.nodes[3]!))).toEqual([2]);
+    expect(metric(pool.nodes[3]!, "rate_limit_fallbacks_total")).toBeGreaterThan(0);
+  },
+);
 
 test("a drain moves the counts", async () => {
   const { pool, stores, hit, each } = await setUp(3);

@@ -14,7 +14,7 @@ import type { Count } from "./windows.ts";
 
 /** Time after a change of owners, or after the last moved count, in which counts may still be on their way: ms. */
 const SETTLE_MS = 3000;
-/** Time limit for the first answer of a new member, which accepts no connection until gossip has announced this node: ms. */
+/** Time limit for the first answer of a new member, which accepts no connection until it lists this node as alive: ms. */
 const FIRST_ANSWER_MS = 1000;
 /** First and longest pause between two probes of a member: ms. */
 const FIRST_PAUSE_MS = 100;

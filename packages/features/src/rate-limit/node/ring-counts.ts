@@ -223,10 +223,10 @@ export class RingCounts {
     for (const call of batch) {
       const isWanted = !call.isAnswered || (isCorrection(call) && now < call.beganAt + CORRECTION_MS);
       const isRepeated = reply === "refused" ? ++call.refusals <= MAX_REFUSALS : reply === "unsent" && weight > 0;
+      // A member that has just joined has seen no counts. It asks the others even if the time is over, or it would count from zero.
+      const mayAsk = !call.isAnswered && (now < sentAt + timeoutMs / 2 || !this.seen.has(call.hit[0], now));
       if (isWanted && isRepeated) this.#route(call, now);
-      // A member that has just joined has seen no counts, and learns late of an owner that left at the same time.
-      else if (!call.isAnswered && now < sentAt + timeoutMs / 2 && this.#isMiss(call, now))
-        this.#askHolders(call, "giveUp");
+      else if (mayAsk && this.#isMiss(call, now)) this.#askHolders(call, "giveUp");
       else this.#giveUp(call, now);
     }
   }

@@ -40,6 +40,7 @@ export const requestsFeature: Feature<RequestService | undefined, RequestPort | 
         request: (member, name, value, options) => requests.request(member, name, value, options) as never,
       },
       metrics: () => (requests.isUsed ? readMetrics(requestMetricSpecs, requests.numbers()) : []),
+      handOver: () => void port?.submit([["leave"]]),
       end: () => requests.end(),
     };
   },

@@ -48,8 +48,13 @@ export class RequestService implements Service {
     if (signal.aborted) return;
     this.#host.scope.run(Requests, () => machine.beginLeaving());
     const began = time.now();
-    const isWithin = (ms: number) => time.now() < began + ms && !signal.aborted;
-    while ((isWithin(LEAVE_WAIT_MS) && machine.isBusy) || (isWithin(LEAVE_WRITE_MS) && machine.isReplying))
+    const isWithin = (ms: number, since = began) => time.now() < since + ms && !signal.aborted;
+    // Calls have been under way during the other hand-overs, so a silent member does not delay both steps.
+    while (
+      (isWithin(LEAVE_WAIT_MS, Math.min(began, machine.leaveCalledAt)) && machine.isCalling) ||
+      (isWithin(LEAVE_WAIT_MS) && machine.isBusy) ||
+      (isWithin(LEAVE_WRITE_MS) && machine.isReplying)
+    )
       await pause(time, LEAVE_POLL_MS, signal);
   }
 
