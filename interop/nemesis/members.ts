@@ -38,7 +38,9 @@ export class Member {
     const of = this.#process;
     const line = [...this.#host.enter, process.execPath, "--expose-gc", this.#program, JSON.stringify(this.#jobOf(of))];
     this.#record({ type: "start", of });
-    const child = spawn(line[0]!, line.slice(1), { stdio: ["ignore", "inherit", "inherit", "ipc"] });
+    // Node.js would parse these certificates at each start, which takes longer than starting a node.
+    const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined };
+    const child = spawn(line[0]!, line.slice(1), { env, stdio: ["ignore", "inherit", "inherit", "ipc"] });
     this.#child = child;
     child.on("message", (message: { isUp: true } | { tag: number; isDone: boolean }) => {
       if ("isUp" in message) this.#isUp = true;

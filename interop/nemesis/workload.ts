@@ -83,13 +83,13 @@ export class Workload {
       [1, () => this.#publish("few")],
       [3, () => this.#request(random.pick(NAMES))],
       [2, () => this.#request(undefined)],
-      // Each of these keys is in use for two seconds.
-      [3, () => this.#hit("hit", `${Math.floor(now() / 2000)}-${random.below(2)}`)],
+      // Each of these keys is in use for four seconds.
+      [2, () => this.#hit("hit", `${Math.floor(now() / 4000)}-${random.below(2)}`)],
       [5, () => this.isDeploying && this.#hit("blocked-hit", random.pick(BLOCKED_KEYS))],
       [0.5, () => this.#add()],
       [0.3, () => this.call({ op: "own" }, (id) => this.#node.state.set("last", id))],
       [0.3, () => this.#writeShared()],
-      [0.5, () => this.#ask()],
+      [0.3, () => this.#ask()],
     ];
     this.#timer = setInterval(() => {
       for (const [perSecond, call] of work) if (random.fraction() < (perSecond * TICK_MS) / 1000) call();
