@@ -134,6 +134,11 @@ describe("versions of Node.js", () => {
     }
   });
 
+  test.each(supported)("%s runs handlers in no asynchronous context", async (version) => {
+    const output = await run(join(folder, version), binary(version), "--no-warnings", "context.cjs");
+    expect(output).toBe("handler: none, caller: alice\n");
+  });
+
   test.each(tooOld)("%s gets one line that names the versions needed", async (version) => {
     const line = `Hearsay needs Node.js 20.19 or 22.12 or newer; this is ${version}`;
     const command = join("node_modules/hearsay/dist/bin.js");

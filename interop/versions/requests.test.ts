@@ -75,3 +75,10 @@ it("a new member that leaves sends an old one only messages that it knows", asyn
   expect(outcomes.filter((one) => !one.startsWith("REPLY_LOST"))).toEqual(["MEMBER_GONE, not run", "replied, run"]);
   expect(connectionDrops(caller)).toEqual([]);
 });
+
+it("a member of 0.3.0 gets a request without its headers", async () => {
+  const old = await start("old");
+  const present = await start("new", old);
+  expect(await present.request("old", "echo", 1, { headers: { traceparent: "00" } })).toBe(1);
+  expect(connectionDrops(old)).toEqual([]);
+});

@@ -71,7 +71,22 @@ test.each([
 test("the bytes of a request are fixed, and a shortened or unknown frame is malformed", () => {
   const head = requestHead(2 ** 40 + 2, "é", 258);
   expect(Buffer.from(head).toString("hex")).toBe("e6000100000000020000010202c3a9");
-  expect(readMessage(head)).toEqual({ kind: "request", id: 2 ** 40 + 2, name: "é", timeoutMs: 258, value: none });
+  expect(readMessage(head)).toEqual({
+    kind: "request",
+    id: 2 ** 40 + 2,
+    name: "é",
+    headers: "",
+    timeoutMs: 258,
+    value: none,
+  });
   const wrong = [...head.keys()].map((length) => head.subarray(0, length));
-  expect([...wrong, head.with(1, 9), head.with(14, 0)].filter(readMessage)).toEqual([]);
+  expect([...wrong, head.with(1, 10), head.with(14, 0)].filter(readMessage)).toEqual([]);
+});
+
+test("the bytes of a request with headers are fixed, and shortened, long or broken headers are malformed", () => {
+  const head = requestHead(2, "x", 258, "{}");
+  expect(Buffer.from(head).toString("hex")).toBe("e60900000000000200000102017800027b7d");
+  expect(readMessage(head)).toEqual({ kind: "request", id: 2, name: "x", headers: "{}", timeoutMs: 258, value: none });
+  const wrong = [...head.keys()].map((length) => head.subarray(0, length));
+  expect([...wrong, head.with(17, 255), requestHead(2, "x", 258, " ".repeat(1025))].filter(readMessage)).toEqual([]);
 });

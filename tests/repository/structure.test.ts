@@ -107,6 +107,7 @@ describe("names of features", () => {
       "a role in every scope over several zones",
     ],
     [/^features\/channels\//, /^publisher/, "the sending end of publish/subscribe"],
+    [/^features\/requests\/node\/tracing\.ts/, /^channel/, "the channels of node:diagnostics_channel"],
     [/^(mesh|node|agent)\//, /^damp/, "the public field `Member.damped`, and the events that set it"],
     [
       /^(core\/(evidence|swim)|serf\/serf|node\/(explain|local-port)|agent\/rpc\/evidence-text)\.ts/,

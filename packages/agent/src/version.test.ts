@@ -24,7 +24,7 @@ test("scripts/version.mjs sets the version in all files, including dependencies 
     "package-lock.json",
     "README.md",
     "docs/commands.md",
-    "packages/agent/src/version.ts",
+    "packages/node/src/version.ts",
   ];
   const scripts = ["version", "bootstrap", "manifest"].map((name) => `scripts/${name}.mjs`);
   const copy = mkdtempSync(join(tmpdir(), "hearsay-version-"));

@@ -137,6 +137,17 @@ export class NodeError extends Error {
     this.code = code;
     this.option = details.option;
   }
+
+  // `instanceof` also accepts the errors of another copy of the library, as bundlers make them.
+  static {
+    const brand = Symbol.for("hearsay.NodeError");
+    Object.defineProperty(NodeError.prototype, brand, { value: true });
+    Object.defineProperty(NodeError, Symbol.hasInstance, {
+      value(this: { readonly prototype: object }, value: object) {
+        return this === NodeError ? brand in Object(value) : Object.prototype.isPrototypeOf.call(this.prototype, value);
+      },
+    });
+  }
 }
 
 /**

@@ -7,6 +7,7 @@
  * Otherwise the node would suspect peers whose answers wait in the socket.
  */
 
+import { withoutContext } from "../api/async-context.ts";
 import { Histogram, histogramLimits } from "./histogram.ts";
 
 /** Source of time: two clocks and a single-shot timer. Tests replace it. */
@@ -34,7 +35,7 @@ export const systemTime: TimeSource = {
   now: () => performance.now(),
   wallNow: () => Date.now(),
   setTimer(wake, delayMs, keepsProcess = false) {
-    const timer = setTimeout(wake, delayMs);
+    const timer = withoutContext(() => setTimeout(wake, delayMs));
     return keepsProcess ? timer : timer.unref();
   },
   clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),

@@ -4,11 +4,14 @@
  * the log when all subscriptions have read it, unless the program uses positions: a further subscription may then resume before it.
  */
 
+import { tracingChannel } from "node:diagnostics_channel";
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
 import { decodeValue } from "../../state/node/value-codec.ts";
 import { isSameProcess } from "../protocol/peers/messages.ts";
 import { BEGIN, type ChannelMessage, type ChannelSubscription, type SavedPosition } from "./channel-api.ts";
 import type { LogEntry } from "./channel-port.ts";
+
+const deliveries = tracingChannel("hearsay:delivery");
 
 /** Messages and bytes that are kept for readers. */
 const MAX_MESSAGES = 16_384;
@@ -38,6 +41,8 @@ interface ReaderStart {
   readonly saved: SavedPosition | undefined;
   /** A sender whose messages are not read. */
   readonly ignored?: string | undefined;
+  /** The names under which deliveries appear on the tracing channel. */
+  readonly traced?: { readonly node: string; readonly channel: string };
 }
 
 export class ChannelLog {
@@ -140,6 +145,7 @@ class LogReader implements ChannelSubscription {
   readonly ignored: string | undefined;
   readonly ready: Promise<void>;
   readonly #log: ChannelLog;
+  readonly #traced: ReaderStart["traced"];
   readonly #stopAbortListener: StopListening;
   readonly #onEnd: () => void;
   readonly #position: Map<string, readonly [generation: number, index: number, seq: number]>;
@@ -154,13 +160,14 @@ class LogReader implements ChannelSubscription {
   constructor(
     log: ChannelLog,
     ready: Promise<void>,
-    { begin, saved, ignored }: ReaderStart,
+    { begin, saved, ignored, traced }: ReaderStart,
     signal: AbortSignal | undefined,
     onEnd: () => void,
   ) {
     this.#log = log;
     this.ready = ready;
     this.ignored = ignored;
+    this.#traced = traced;
     this.#position = new Map(Object.entries({ [BEGIN]: [begin, 0, 0], ...saved }));
     this.#place = saved ? log.start : log.end;
     this.#waitedAt = this.#place;
@@ -257,7 +264,9 @@ class LogReader implements ChannelSubscription {
       const missed = isSame && last.ordinal === undefined ? seq - last.seq - 1 : ordinal - before - 1;
       const restarted = last === undefined ? message.restarted : !isSame;
       moveTo(this.#places, from, last, message);
-      return { from, seq, value: decodeValue(value), missed, restarted };
+      const delivered = { from, seq, value: decodeValue(value), missed, restarted };
+      if (deliveries.hasSubscribers) deliveries.traceSync(() => delivered, { ...this.#traced, from, seq, missed });
+      return delivered;
     }
     return undefined;
   }

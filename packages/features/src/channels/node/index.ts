@@ -1,5 +1,6 @@
 /** Implements the public API of the channels of one scope: checks arguments, encodes and decodes values, and keeps one log for each channel. */
 
+import { tracingChannel } from "node:diagnostics_channel";
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { callOptions } from "@hearsay/node/options/call-options";
@@ -14,6 +15,7 @@ import {
 import { bytesOf, ChannelLog } from "./channel-log.ts";
 import type { ChannelPort, LogEntry } from "./channel-port.ts";
 
+const publishes = tracingChannel("hearsay:publish");
 const publishOptions = ["signal", "minReceivers"];
 
 /** After this many messages to one channel, as many share a buffer of at most this size. */
@@ -57,10 +59,16 @@ export class ChannelsImplementation {
 
   /** @param text the channel's name in the protocol machine */
   channel(name: string, text: string = name): Channel {
-    const subscribe = (options?: SubscribeOptions) => this.#subscribe(text, options);
+    const subscribe = (options?: SubscribeOptions) => this.#subscribe(text, name, options);
     return {
       name,
-      publish: (value, options) => this.#publish(text, value, options),
+      publish: (value, options) =>
+        publishes.hasSubscribers
+          ? publishes.tracePromise(() => this.#publish(text, value, options), {
+              node: this.#settings.name,
+              channel: name,
+            })
+          : this.#publish(text, value, options),
       subscribers: async (options) => {
         const { signal } = callOptions("channel.subscribers", options);
         this.#requireZone("subscribers()");
@@ -116,13 +124,15 @@ export class ChannelsImplementation {
       );
   }
 
-  #subscribe(name: string, options?: SubscribeOptions) {
+  /** @param channel the name that the program uses */
+  #subscribe(name: string, channel: string, options?: SubscribeOptions) {
     const { position, self = true, signal } = callOptions("channel.subscribe", options, ["position", "self", "signal"]);
     if (typeof self !== "boolean") throw optionError("self", self, "is no boolean; want true or false");
     const saved = position === undefined ? undefined : checkPosition(position);
     const { log, ready } = this.#subscribed.get(name) ?? this.#begin(name, saved ?? {});
     const ignored = self ? undefined : this.#settings.name;
-    return log.open(ready, { begin: this.#settings.date().getTime(), saved, ignored }, signal);
+    const traced = { node: this.#settings.name, channel };
+    return log.open(ready, { begin: this.#settings.date().getTime(), saved, ignored, traced }, signal);
   }
 
   #begin(name: string, start: SavedPosition): Subscribed {

@@ -1,5 +1,6 @@
 /** Starts a device. The code of devices is loaded with the first one. */
 
+import { withoutContext } from "@hearsay/node/api/async-context";
 import { throwIfAborted } from "@hearsay/node/api/errors";
 import { debugLogger } from "@hearsay/node/log/debug-logger";
 import { quietLogger } from "@hearsay/node/log/quiet-logger";
@@ -26,5 +27,6 @@ export async function startDevice(
   const { RunningDevice } = await import("./running-device.ts");
   const logger = quietLogger(options.logger ?? debugLogger("device"));
   const codec = codecFor(settings, keyringOf(settings.keys));
-  return RunningDevice.start(settings, { platform, codec, logger, signal: options.signal, openDuty });
+  const parts = { platform, codec, logger, signal: options.signal, openDuty };
+  return withoutContext(() => RunningDevice.start(settings, parts));
 }

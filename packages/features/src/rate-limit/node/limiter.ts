@@ -14,7 +14,8 @@ import type { Count, Hit } from "./windows.ts";
 
 const DEFAULT_TIMEOUT_MS = 250;
 
-const byHost = new WeakMap<RingHost, NodeCounts>();
+/** The counts are kept at the node, so that the stores of two copies of the library share them. */
+type CountingHost = RingHost & { rateLimitCounts?: NodeCounts };
 
 const finite = (value: number | undefined) => (Number.isFinite(value) ? value! : Number.MAX_SAFE_INTEGER);
 
@@ -27,7 +28,7 @@ function sendable([name, windowMs, amount, max, penalty, blockMs]: Hit): Hit {
 
 export class Limiter {
   readonly prefix: string;
-  readonly host: RingHost;
+  readonly host: CountingHost;
   readonly #all: NodeCounts;
   readonly #counts: RingCounts;
   readonly #timeoutMs: number;
@@ -39,8 +40,8 @@ export class Limiter {
     this.prefix = options.prefix ?? "";
     const ring = node.ring(options.tags) as NodeRing;
     this.host = NodeRing.hostOf(ring);
-    this.#all = byHost.get(this.host) ?? new NodeCounts(this.host);
-    byHost.set(this.host, this.#all);
+    this.host.rateLimitCounts ??= new NodeCounts(this.host);
+    this.#all = this.host.rateLimitCounts;
     this.#counts = this.#all.of(ring);
     this.#counts.timeoutMs = Math.max(this.#counts.timeoutMs, this.#timeoutMs);
   }

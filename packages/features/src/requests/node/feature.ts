@@ -6,6 +6,7 @@ import { Requests } from "../protocol/requests.ts";
 import { NodeRequests } from "./node-requests.ts";
 import type { RequestApi } from "./request-api.ts";
 import { type RequestPort, RequestService } from "./request-service.ts";
+import { traceHandler, traceRequest, tracesRequests } from "./tracing.ts";
 
 export const requestMetricSpecs: readonly MetricSpec<ReturnType<NodeRequests["numbers"]>>[] = [
   counter("hearsay_request_replies_total", "replies", "Requests sent by this node that got a reply."),
@@ -34,10 +35,16 @@ export const requestsFeature: Feature<RequestService | undefined, RequestPort | 
   api(host, port): ApiPart<RequestApi> {
     const requests = new NodeRequests(host.node, port);
     byHost.set(host, requests);
+    const node = host.settings.name;
     return {
       members: {
-        handle: (name, handler) => requests.handle(name, handler as never),
-        request: (member, name, value, options) => requests.request(member, name, value, options) as never,
+        handle: (name, handler) =>
+          requests.handle(name, typeof handler === "function" ? traceHandler(node, name, handler as never) : handler),
+        request(member, name, value, options) {
+          if (!tracesRequests()) return requests.request(member, name, value, options) as never;
+          const send = (traced: typeof options) => requests.request(member, name, value, traced);
+          return traceRequest({ node, member, name }, options, send) as never;
+        },
       },
       metrics: () => (requests.isUsed ? readMetrics(requestMetricSpecs, requests.numbers()) : []),
       handOver: () => void port?.submit([["leave"]]),

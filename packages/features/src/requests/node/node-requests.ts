@@ -1,6 +1,7 @@
 /** Requests in the main thread: the promises of calls, and the handlers. The commands of one task go to the machine together. */
 
 import { emptyBytes } from "@hearsay/core";
+import { withoutContext } from "@hearsay/node/api/async-context";
 import { abortedError, NodeError, optionError, show, throwIfAborted } from "@hearsay/node/api/errors";
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
 import type { NodePort } from "@hearsay/node/node-port";
@@ -8,12 +9,14 @@ import { callOptions } from "@hearsay/node/options/call-options";
 import { checkSetting } from "@hearsay/node/options/option-checks";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import type { Command, Notice } from "../protocol/requests.ts";
+import { decodeHeaders, encodeHeaders, type Headers } from "./headers.ts";
 import type { HandlerRegistration, RequestContext, RequestHandler, RequestOptions } from "./request-api.ts";
 import { checkHandlerName, describeThrown, encodeLimited, failureOf } from "./request-errors.ts";
 import type { RequestPort } from "./request-service.ts";
 import { decodeValue } from "./value-codec.ts";
 
 const DEFAULT_TIMEOUT_MS = 10_000;
+const optionNames = ["timeoutMs", "signal", "headers"];
 const stopCodes = { aborted: "ABORTED", "timed-out": "TIMED_OUT", lost: "REPLY_LOST" } as const;
 
 interface Call {
@@ -27,11 +30,13 @@ interface Call {
 /** Most handlers never read `signal`, and creating one takes longer than a request. */
 class Job implements RequestContext {
   readonly from: string;
+  readonly headers: Headers;
   #controller: AbortController | undefined;
   #reason: unknown;
 
-  constructor(from: string) {
+  constructor(from: string, headers: string) {
     this.from = from;
+    this.headers = decodeHeaders(headers);
   }
 
   get signal(): AbortSignal {
@@ -50,8 +55,9 @@ class Job implements RequestContext {
 
 /** @throws NodeError BAD_OPTION */
 export function requestOptions(method: string, options: RequestOptions | undefined) {
-  const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = callOptions(method, options, ["timeoutMs", "signal"]);
-  return { timeoutMs: Math.ceil(Number(checkSetting("timeoutMs", timeoutMs, [1, MAX_DELAY_MS]))), signal };
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, signal, headers } = callOptions(method, options, optionNames);
+  const wholeMs = Math.ceil(Number(checkSetting("timeoutMs", timeoutMs, [1, MAX_DELAY_MS])));
+  return { timeoutMs: wholeMs, signal, headers: encodeHeaders(headers) };
 }
 
 export class NodeRequests {
@@ -103,7 +109,7 @@ export class NodeRequests {
 
   request(to: string, name: string, value: unknown, options?: RequestOptions): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const { timeoutMs, signal } = requestOptions("request", options);
+      const { timeoutMs, signal, headers } = requestOptions("request", options);
       if (typeof to !== "string") throw optionError("member", to, "is no member's name");
       checkHandlerName(name);
       const bytes = encodeLimited(value);
@@ -112,7 +118,7 @@ export class NodeRequests {
       const number = ++this.#lastCall;
       this.#calls.set(number, { to, name, signal, resolve, reject });
       if (signal) this.#callsOf(signal).add(number);
-      this.#submit(["call", number, bytes, to, name, timeoutMs]);
+      this.#submit(["call", number, bytes, to, name, timeoutMs, headers]);
     });
   }
 
@@ -169,11 +175,11 @@ export class NodeRequests {
   #onNotices(notices: readonly Notice[]): void {
     for (const notice of notices) {
       if (notice[0] === "end") this.#settle(notice);
-      else if (notice[0] === "run") this.#jobs.set(notice[1], new Job(notice[3]));
+      else if (notice[0] === "run") this.#jobs.set(notice[1], new Job(notice[3], notice[5]));
       else Job.stop(this.#jobs.get(notice[1]), new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
     }
     // A request that arrives together with its cancellation, as after a pause, runs no handler.
-    for (const notice of notices) if (notice[0] === "run") this.#run(notice);
+    for (const notice of notices) if (notice[0] === "run") withoutContext(() => this.#run(notice));
   }
 
   #settle([, number, value, outcome]: Notice & { 0: "end" }): void {

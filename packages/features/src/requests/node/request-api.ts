@@ -6,12 +6,16 @@ import type { CallOptions } from "@hearsay/node/api/api";
 export interface RequestOptions extends CallOptions {
   /** Time limit for the reply: ms. Default 10,000. */
   readonly timeoutMs?: number;
+  /** Short texts for the handler, such as `traceparent`: at most 1,024 bytes of JSON. Members of version 0.3.0 get none. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
 /** The second argument of a request handler. */
 export interface RequestContext {
   /** Name of the calling member. */
   readonly from: string;
+  /** The caller's headers. A node always sets this member. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** Fires when the caller aborts or is lost, when its time limit has passed, and when this node closes. */
   readonly signal: AbortSignal;
 }

@@ -2,6 +2,7 @@
  * The frames of requests. Each begins with the message type, its kind, and the request's id (uint48). The rest is:
  *
  *     request   time limit in ms (uint32), length of the handler's name (uint8), the name, the value
+ *     headed    a request with headers: the same, with their length (uint16) and their JSON after the name
  *     cancel    padding
  *     outcome   the value of the reply or of the handler's error, or nothing
  *     closed    nothing. The sender leaves, and runs no request after the one with this id; 0 if it has accepted none
@@ -11,21 +12,27 @@ import { readUtf8, utf8Length, writeUtf8 } from "@hearsay/wire";
 
 /** The first revision of the protocol with the message `closed`. */
 export const closedRevision = 4;
+/** The first revision with the message `headed`. */
+export const headersRevision = 4;
+export const maxHeaderBytes = 1024;
 
 /** The outcomes that a callee reports. */
 const remoteOutcomes = ["replied", "threw", "no-handler", "overloaded", "leaving", "reply-dropped"] as const;
 export type RemoteOutcome = (typeof remoteOutcomes)[number];
 /** By their number on the wire. */
-const kinds = ["request", "cancel", ...remoteOutcomes, "closed"] as const;
+const kinds = ["request", "cancel", ...remoteOutcomes, "closed", "headed"] as const;
+
+type Kind = (typeof kinds)[number];
 
 const ID_END = 8;
 const NAME_AT = ID_END + 5;
 
 export interface Message {
-  readonly kind: (typeof kinds)[number];
+  readonly kind: Exclude<Kind, "headed">;
   readonly id: number;
-  /** Only a request has a name and a time limit. */
+  /** Only a request has a name, headers and a time limit. */
   readonly name: string;
+  readonly headers: string;
   readonly timeoutMs: number;
   readonly value: Uint8Array;
 }
@@ -36,7 +43,7 @@ export function isLater(id: number, other: number): boolean {
 }
 
 /** The bytes of a frame before its value. */
-export function headOf(kind: Message["kind"], id: number, length = ID_END): Uint8Array {
+export function headOf(kind: Kind, id: number, length = ID_END): Uint8Array {
   const head = new Uint8Array(length);
   head[0] = requestMessageType;
   head[1] = kinds.indexOf(kind);
@@ -44,24 +51,39 @@ export function headOf(kind: Message["kind"], id: number, length = ID_END): Uint
   return head;
 }
 
-export function requestHead(id: number, name: string, timeoutMs: number): Uint8Array {
-  const head = headOf("request", id, NAME_AT + utf8Length(name));
+export function requestHead(id: number, name: string, timeoutMs: number, headers = ""): Uint8Array {
+  const nameEnd = NAME_AT + utf8Length(name);
+  const head = headers ? headOf("headed", id, nameEnd + 2 + utf8Length(headers)) : headOf("request", id, nameEnd);
   writeUint(head, ID_END, NAME_AT - 1, timeoutMs);
-  head[NAME_AT - 1] = head.length - NAME_AT;
+  head[NAME_AT - 1] = nameEnd - NAME_AT;
   writeUtf8(name, head, NAME_AT);
+  if (headers) {
+    writeUint(head, nameEnd, nameEnd + 2, head.length - nameEnd - 2);
+    writeUtf8(headers, head, nameEnd + 2);
+  }
   return head;
 }
 
 /** Undefined: the frame is malformed. */
 export function readMessage(body: Uint8Array): Message | undefined {
   const kind = kinds[body[1]!];
-  const isRequest = kind === "request";
-  const end = isRequest ? NAME_AT + (body[NAME_AT - 1] ?? 0) : ID_END;
-  if (kind === undefined || body.length < end) return undefined;
-  const name = isRequest ? readUtf8(body, NAME_AT, end) : "";
-  if (name === undefined) return undefined;
-  const timeoutMs = isRequest ? readUint(body, ID_END, NAME_AT - 1) : 0;
-  return { kind, id: readUint(body, 2, ID_END), name, timeoutMs, value: body.subarray(end) };
+  if (kind === undefined || body.length < ID_END) return undefined;
+  const id = readUint(body, 2, ID_END);
+  if (kind === "request" || kind === "headed") return readRequest(body, id, kind === "headed");
+  return { kind, id, name: "", headers: "", timeoutMs: 0, value: body.subarray(ID_END) };
+}
+
+function readRequest(body: Uint8Array, id: number, hasHeaders: boolean): Message | undefined {
+  const nameEnd = NAME_AT + (body[NAME_AT - 1] ?? 0);
+  const headersAt = hasHeaders ? nameEnd + 2 : nameEnd;
+  if (body.length < headersAt) return undefined;
+  const end = headersAt + readUint(body, nameEnd, headersAt);
+  if (body.length < end || end - headersAt > maxHeaderBytes) return undefined;
+  const name = readUtf8(body, NAME_AT, nameEnd);
+  const headers = hasHeaders ? readUtf8(body, headersAt, end) : "";
+  if (name === undefined || headers === undefined) return undefined;
+  const timeoutMs = readUint(body, ID_END, NAME_AT - 1);
+  return { kind: "request", id, name, headers, timeoutMs, value: body.subarray(end) };
 }
 
 function writeUint(bytes: Uint8Array, start: number, end: number, value: number): void {

@@ -8,6 +8,7 @@ import { type Disconnection, type Frame, smallFrameBytes } from "@hearsay/mesh/c
 import type { Extension, ZoneScope } from "@hearsay/mesh/extension";
 import {
   closedRevision,
+  headersRevision,
   headOf,
   isLater,
   type Message,
@@ -33,7 +34,7 @@ export type Outcome = RemoteOutcome | Disconnection | "unknown" | "old" | "unsen
 
 /** From the program. A call is a request of this node, and a job is one that it has received. */
 export type Command =
-  | readonly ["call", call: number, value: Uint8Array, to: string, name: string, timeoutMs: number]
+  | readonly ["call", call: number, value: Uint8Array, to: string, name: string, timeoutMs: number, headers?: string]
   | readonly ["abort", call: number]
   | readonly ["leave"]
   | readonly ["answer", job: string, value: Uint8Array, outcome: RemoteOutcome];
@@ -41,7 +42,7 @@ export type Command =
 /** To the program. Each `run` needs an `answer`, also after `stop`. */
 export type Notice =
   | readonly ["end", call: number, value: Uint8Array, outcome: Outcome]
-  | readonly ["run", job: string, value: Uint8Array, from: string, name: string]
+  | readonly ["run", job: string, value: Uint8Array, from: string, name: string, headers: string]
   | readonly ["stop", job: string, value: Uint8Array, cause: "aborted" | "timed-out" | "lost"];
 
 interface Call {
@@ -195,9 +196,14 @@ export class Requests implements Extension {
     this.#deadline = Math.max(next, now + SWEEP_MS);
   }
 
-  #call([, number, value, to, name, timeoutMs]: Command & { 0: "call" }, now: number): void {
+  #call([, number, value, to, name, timeoutMs, headers]: Command & { 0: "call" }, now: number): void {
     const refusal = this.#refusal(to);
-    const head = requestHead(this.#firstId + number, name, timeoutMs);
+    const head = requestHead(
+      this.#firstId + number,
+      name,
+      timeoutMs,
+      headers && this.#revisionWith(to) >= headersRevision ? headers : "",
+    );
     const frame = refusal ? undefined : this.#send(to, [head, value]);
     if (frame) {
       const deadline = now + timeoutMs;
@@ -257,9 +263,14 @@ export class Requests implements Extension {
   }
 
   #sendClosed(to: string): void {
-    const { peers, connections, revision } = this.#scope;
-    if (Math.min(revision, peers.find(to)?.revision ?? 0) >= closedRevision)
-      connections.send(to, [headOf("closed", this.#callers.get(to)?.acceptedId ?? 0)]);
+    if (this.#revisionWith(to) >= closedRevision)
+      this.#scope.connections.send(to, [headOf("closed", this.#callers.get(to)?.acceptedId ?? 0)]);
+  }
+
+  /** The latest revision that both this node and a member speak. */
+  #revisionWith(member: string): number {
+    const { name, peers, revision } = this.#scope;
+    return member === name ? revision : Math.min(revision, peers.find(member)?.revision ?? 0);
   }
 
   #onClosed(from: string, acceptedId: number): void {
@@ -272,7 +283,7 @@ export class Requests implements Extension {
     }
   }
 
-  #accept(from: string, { id, name, timeoutMs, value }: Message, now: number): void {
+  #accept(from: string, { id, name, headers, timeoutMs, value }: Message, now: number): void {
     const key = `${id} ${from}`;
     if (this.#jobs.has(key)) return;
     const isRefused = this.#isLeaving || this.#jobs.size >= MAX_OPEN || this.#heldBytes + value.length > MAX_HELD_BYTES;
@@ -284,7 +295,7 @@ export class Requests implements Extension {
     this.#heldBytes += job.bytes;
     this.#deadline = Math.min(this.#deadline, job.deadline);
     if (isRefused) this.#answer(job, this.#isLeaving ? "leaving" : "overloaded", emptyBytes);
-    else this.#notify(["run", job.key, value, from, name]);
+    else this.#notify(["run", job.key, value, from, name, headers]);
     // The connection may have been opened during the leave.
     if (this.#isLeaving) this.#sendClosed(from);
     else if (isLater(id, caller.acceptedId)) caller.acceptedId = id;

@@ -11,11 +11,15 @@ import { checkOwnedKey, checkOwnerCount } from "@hearsay/node/options/call-check
 import { Candidates } from "@hearsay/node/rendezvous";
 import { SafeEmitter } from "@hearsay/node/safe-emitter";
 import { pause } from "@hearsay/node/time/pause";
+import { keyOfCopies, VERSION } from "@hearsay/node/version";
 import { type NodeRequests, requestOptions } from "../../requests/node/node-requests.ts";
 import type { RequestOptions } from "../../requests/node/request-api.ts";
 import { checkHandlerName, encodeLimited, failureOf } from "../../requests/node/request-errors.ts";
+import { traceRequest, tracesRequests } from "../../requests/node/tracing.ts";
 import { hasDrained } from "../protocol/drain-tag.ts";
 import type { Ring, RingEventMap } from "./ring-api.ts";
+
+const hostKey = keyOfCopies("ring host");
 
 export const ownerHandler = "hearsay:ring";
 export const drainedHandler = "hearsay:drained";
@@ -59,12 +63,21 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
   constructor(host: RingHost, id: string, tags: Tags) {
     super();
     this.#host = host;
+    Object.defineProperty(this, hostKey, { value: host });
     this.#id = id;
     this.#tags = tags;
     this.refresh();
   }
 
-  static hostOf = (ring: Ring): RingHost => (ring as NodeRing).#host;
+  /**
+   * The ring may belong to another copy of the library.
+   * @throws NodeError UNSUPPORTED
+   */
+  static hostOf(ring: Ring): RingHost {
+    const host = (ring as unknown as Record<symbol, RingHost | undefined>)[hostKey];
+    if (!host) throw new NodeError("UNSUPPORTED", `the node is not of hearsay ${VERSION}; install only one version`);
+    return host;
+  }
 
   /** Follows the member list, and emits `change`. Every read calls it, so no read is ahead of the event. */
   refresh(): void {
@@ -110,7 +123,13 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
     return names.map((name) => ({ ...this.#members.get(name)! }));
   }
 
-  async request<R>(key: string, name: string, value?: unknown, options?: RequestOptions): Promise<R> {
+  request<R>(key: string, name: string, value?: unknown, options?: RequestOptions): Promise<R> {
+    if (!tracesRequests()) return this.#request(key, name, value, options);
+    const send = (traced: RequestOptions | undefined) => this.#request<R>(key, name, value, traced);
+    return traceRequest({ node: this.#host.name, key, name }, options, send);
+  }
+
+  async #request<R>(key: string, name: string, value: unknown, options: RequestOptions | undefined): Promise<R> {
     const attempts = this.#attempts("ring.request", options);
     checkHandlerName(name);
     const request: OwnerRequest = [this.#tags, checkOwnedKey(key), name, encodeLimited(value)];
@@ -170,7 +189,11 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
       /** Resolves to the reply, or to the error. */
       ask: <R>(to: string, name: string, value: unknown) =>
         requests
-          .request(to, name, value, { timeoutMs: Math.max(1, end - time.now()), ...(signal && { signal }) })
+          .request(to, name, value, {
+            timeoutMs: Math.max(1, end - time.now()),
+            headers: options?.headers,
+            ...(signal && { signal }),
+          })
           .catch((error) => error) as Promise<R | NodeError>,
       async awaitJoin(joined: AbortSignal) {
         await pause(time, timeoutMs, signal ? AbortSignal.any([signal, joined]) : joined);

@@ -4,6 +4,7 @@ import { NodeError, optionError } from "@hearsay/node/api/errors";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import { callOptions } from "@hearsay/node/options/call-options";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
+import { VERSION } from "@hearsay/node/version";
 import { Adapter, type BroadcastOptions, type Session as Persisted, type Room } from "socket.io-adapter";
 import { Acknowledgements, sendSockets } from "./answers.ts";
 import { type Switchboard, switchboardMethod } from "./feature.ts";
@@ -317,8 +318,12 @@ export function createAdapter(node: ServerNode, options?: AdapterOptions): (nsp:
     const { server } = nsp as { server: SocketServer };
     if (!hubs.has(server)) {
       checkVersion(server);
-      const switchboard = (node as { [switchboardMethod]?: () => Switchboard })[switchboardMethod]?.();
-      if (!switchboard) throw new NodeError("UNSUPPORTED", "hearsay/socket.io needs a node with the option state");
+      const switchboard = (node as unknown as Record<symbol, (() => Switchboard) | undefined>)[switchboardMethod]?.();
+      if (!switchboard)
+        throw new NodeError(
+          "UNSUPPORTED",
+          `hearsay/socket.io needs a node with the option state, of version ${VERSION}`,
+        );
       hubs.set(server, new Hub(node, switchboard, server, key, routing === "rooms"));
     }
     return new HearsayAdapter(nsp, hubs.get(server)!);

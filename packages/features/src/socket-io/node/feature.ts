@@ -3,11 +3,12 @@
 import { serverLinkMessageType } from "@hearsay/core";
 import type { ApiPart, Feature } from "@hearsay/node/feature";
 import type { NodePort } from "@hearsay/node/node-port";
+import { keyOfCopies } from "@hearsay/node/version";
 import { FrameKind, Frames, KEY_AT } from "../protocol/frames.ts";
 import { type FramePort, FrameService } from "./frame-service.ts";
 
 /** The method of a node that returns its `Switchboard`. Not part of the public API. */
-export const switchboardMethod = Symbol.for("hearsay.socket.io");
+export const switchboardMethod = keyOfCopies("socket.io");
 
 /** A Socket.IO server, as its node sees it. */
 export interface FrameListener {

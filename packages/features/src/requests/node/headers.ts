@@ -1,0 +1,36 @@
+/** The headers of a request: a few short texts by name, such as `traceparent`. They travel as JSON. */
+
+import { optionError } from "@hearsay/node/api/errors";
+import { maxHeaderBytes } from "../protocol/messages.ts";
+
+export type Headers = Readonly<Record<string, string>>;
+
+export const noHeaders: Headers = Object.freeze({});
+
+const isHeaders = (value: unknown): value is Headers =>
+  Object.prototype.toString.call(value) === "[object Object]" &&
+  Object.values(value as object).every((text) => typeof text === "string");
+
+/**
+ * "" if there are no headers.
+ * @throws NodeError BAD_OPTION
+ */
+export function encodeHeaders(headers: unknown): string {
+  if (headers === undefined) return "";
+  if (!isHeaders(headers)) throw optionError("headers", headers, "is no object of strings");
+  const text = JSON.stringify(headers);
+  if (Buffer.byteLength(text) > maxHeaderBytes)
+    throw optionError("headers", headers, `is too long; want at most ${maxHeaderBytes} bytes of JSON`);
+  return text === "{}" ? "" : text;
+}
+
+/** Malformed headers count as none. */
+export function decodeHeaders(text: string): Headers {
+  if (text === "") return noHeaders;
+  try {
+    const headers: unknown = JSON.parse(text);
+    return isHeaders(headers) ? headers : noHeaders;
+  } catch {
+    return noHeaders;
+  }
+}
