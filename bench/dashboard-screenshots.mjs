@@ -1,12 +1,13 @@
 // @ts-check
 /**
- * Makes the screenshots of the dashboard for the docs: `node bench/dashboard-screenshots.mjs [FOLDER]`. Needs Chromium, see
- * `scripts/peers.mjs`.
+ * Makes the screenshots of the dashboard for the docs: `node bench/dashboard-screenshots.mjs [FOLDER]`. Needs pngquant, and
+ * Chromium: see `scripts/peers.mjs`.
  */
 import { join } from "node:path";
 import { chromium } from "playwright-core";
 import { root, runMain, SetupError } from "../scripts/bootstrap.mjs";
 import { findPeers } from "../scripts/peers.mjs";
+import { saveScreenshot } from "../scripts/screenshot.mjs";
 import { startSimulatedAgent } from "./simulated-agent.mjs";
 
 const wide = { viewport: { width: 1280, height: 830 } };
@@ -37,7 +38,7 @@ await runMain(async () => {
       for (const [menu, choice] of Object.entries(choices))
         await page.getByRole("combobox", { name: menu }).selectOption(choice);
       await page.waitForTimeout(1000);
-      await page.screenshot({ path: join(folder, `${name}.png`) });
+      await saveScreenshot(page, join(folder, `${name}.png`));
       await context.close();
       agent.close();
     }

@@ -17,9 +17,9 @@ const ofNode = ["createNode", "HearsayNode", "NodeOptions", "NodeEventMap"];
 
 /** The text of each generated page, by its name in `docs/api`. */
 export function referencePages() {
-  /** @type {{ exports: Record<string, { import?: { types: string } }> }} */
+  /** @type {{ exports: Record<string, { require?: { types: string } }> }} */
   const { exports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-  const points = Object.entries(exports).flatMap(([path, { import: files }]) =>
+  const points = Object.entries(exports).flatMap(([path, { require: files }]) =>
     files ? [{ name: `hearsay${path.slice(1)}`, file: join(root, files.types) }] : [],
   );
   const options = { lib: ["lib.es5.d.ts"], types: [], noResolve: true };

@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * Makes the screenshots of the lab for the docs: `node scripts/lab-screenshots.mjs [FOLDER]`. Needs Chromium, see
- * `scripts/peers.mjs`.
+ * Makes the screenshots of the lab for the docs: `node scripts/lab-screenshots.mjs [FOLDER]`. Needs pngquant, and
+ * Chromium: see `scripts/peers.mjs`.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,6 +10,7 @@ import { chromium } from "playwright-core";
 import { root, runMain, SetupError } from "./bootstrap.mjs";
 import { build } from "./build.mjs";
 import { findPeers } from "./peers.mjs";
+import { saveScreenshot } from "./screenshot.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -44,7 +45,7 @@ await runMain(async () => {
       await (isTour ? threeFaults(page) : halfInformed(page));
       await page.evaluate(() => scrollTo(0, 0));
       await page.mouse.move(0, 0);
-      await page.screenshot({ path: join(folder, `${name}.png`) });
+      await saveScreenshot(page, join(folder, `${name}.png`));
       await context.close();
     }
   } finally {

@@ -99,6 +99,8 @@ export function missing(peers) {
   if (!findPm2()) lines.push("workers under PM2: CI=true npm test installs it, if npm reaches its registry");
   if (!findLimiters())
     lines.push("versions of rate limiters: CI=true npm test installs them, if npm reaches its registry");
+  if (!findFramework("nestjs") || !findFramework("jest-29"))
+    lines.push("Jest and NestJS: CI=true npm test installs them, if npm reaches its registry");
   return [...lines, ...missingHttpPeers(), ...missingShells()];
 }
 
@@ -170,13 +172,34 @@ export function findLimiters() {
   return findCached(limitersEntry);
 }
 
-/** Installs PM2 and the rate limiters. */
+/** The packages of the NestJS example include Jest 30 and ts-jest. */
+const frameworks = { nestjs: packagesOfExample("nestjs"), "jest-29": ["jest@29.7.0"] };
+/** @param {keyof typeof frameworks} name */
+const frameworkEntry = (name) => `${name}-${shortHash(frameworks[name].join())}`;
+
+/** The folder whose `node_modules` has a framework. @param {keyof typeof frameworks} name */
+export function findFramework(name) {
+  return findCached(frameworkEntry(name));
+}
+
+/** @param {string} name of a folder in `examples` */
+function packagesOfExample(name) {
+  const manifest = JSON.parse(readFileSync(join(root, "examples", name, "package.json"), "utf8"));
+  return Object.entries({ ...manifest.dependencies, ...manifest.devDependencies }).map((entry) => entry.join("@"));
+}
+
+/** Installs PM2, the rate limiters and the frameworks. */
 export async function bringNpmPeers() {
   const install = (/** @type {string} */ entry, /** @type {string[]} */ args) =>
     bring(entry, (folder) =>
       step("npm", ["install", "--prefix", folder, "--ignore-scripts", "--no-audit", "--no-fund", ...args]),
     );
-  await Promise.all([install(pm2, [pm2]), install(limitersEntry, ["--legacy-peer-deps", ...limiters])]);
+  await Promise.all([
+    install(pm2, [pm2]),
+    install(limitersEntry, ["--legacy-peer-deps", ...limiters]),
+    install(frameworkEntry("nestjs"), frameworks.nestjs),
+    install(frameworkEntry("jest-29"), frameworks["jest-29"]),
+  ]);
 }
 
 function missingHttpPeers() {

@@ -12,7 +12,7 @@ test.each([
   ["0.3.0", thirdRelease, ["index", "client", "sim", "testing", "rate-limit", "socket.io"]],
 ])("the entry points keep the types of %s", async (_version, commit, entries) => {
   const checkout = await released(commit);
-  const files = entries.map((entry) => `dist/${entry}.d.ts`);
+  const files = entries.map((entry) => `dist/${entry}.d.cts`);
   const breaks = breaksBetween(files.map((file) => [join(checkout, file), join(root, file)]));
   expect(breaks.flatMap((lines, i) => lines.map((line) => `${files[i]}: ${line}`))).toEqual([]);
 });

@@ -20,7 +20,7 @@ test("the pages equal the declarations", () => {
 });
 
 test.each(entryPoints)("each export of %s has an entry with a description, or is listed as deprecated", (entry) => {
-  const names = /^export \{(.*)\}/m.exec(read(`dist/${entry}.d.ts`))![1]!.match(/\w+(?=,| $)/g)!;
+  const names = /^export \{(.*)\}/m.exec(read(`dist/${entry}.d.cts`))![1]!.match(/\w+(?=,| $)/g)!;
   const [page = "", deprecated = ""] = pageOf(entry).split("## Deprecated");
   const isDescribed = (name: string) =>
     new RegExp(
@@ -38,7 +38,7 @@ test("each method of a node has a description", () => {
 });
 
 test("hearsay/sim marks its classes of pools as deprecated, but not the planner", () => {
-  const declarations = read("dist/sim.d.ts");
+  const declarations = read("dist/sim.d.cts");
   expect(declarations).toMatch(/@deprecated.*\*\/\ndeclare class ExtendedPool /);
   expect(declarations).not.toMatch(/@deprecated.*\*\/\ndeclare function plan\(/);
 });

@@ -20,8 +20,8 @@ test("links in the tarball, including those in the comments of its declarations"
     encoding: "utf8",
   });
   const files: string[] = JSON.parse(json)[0].files.map(({ path }: { path: string }) => path);
-  const pages = files.filter((path) => /\.(md|d\.ts)$/.test(path));
-  expect(pages).toEqual(expect.arrayContaining(["docs/agent.md", "dist/index.d.ts"]));
+  const pages = files.filter((path) => /\.(md|d\.cts)$/.test(path));
+  expect(pages).toEqual(expect.arrayContaining(["docs/agent.md", "dist/index.d.cts"]));
   const isPacked = (path: string) => files.some((file) => file === path || file.startsWith(join(path, "/")));
   const broken = pages.flatMap((page) => brokenLinks(page, isPacked));
   expect(broken, "add the target to `files` in package.json, or name it without a link").toEqual([]);

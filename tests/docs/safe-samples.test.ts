@@ -11,7 +11,7 @@ const filesIn = (folder: string, ending: RegExp) =>
     .map((name) => `${folder}/${name}`);
 
 const pages = ["README.md", ...filesIn("docs", /^(?!api).*\.md$/)];
-const programs = [...filesIn("examples", /\.[cm]js$/), ...filesIn("deploy", /\.[cm]js$/)];
+const programs = [...filesIn("examples", /^(?!.*node_modules).*\.([cm]?js|ts)$/), ...filesIn("deploy", /\.[cm]js$/)];
 
 const startsNode = /await create(Node|Memberlist|Device)\(/;
 const startsCommand = /^(?:\S+=\S+ |npx )?hearsay (agent|device) /;
@@ -28,7 +28,7 @@ function samplesOf(page: string): string[] {
 
 const isOnLoopback = (sample: string) => /bind(: "|=)127\./.test(sample);
 /** Both forms fail if the variable is missing or empty. */
-const hasKey = (sample: string) => /\[process\.env\.HEARSAY_ENCRYPT_KEY\]|\$\{HEARSAY_ENCRYPT_KEY:\?\}/.test(sample);
+const hasKey = (sample: string) => /\[process\.env\.HEARSAY_ENCRYPT_KEY!?\]|\$\{HEARSAY_ENCRYPT_KEY:\?\}/.test(sample);
 /** The samples for running pools, which have their keys in files. */
 const hasKeyInFile = (sample: string) => /-keyring-file=|-config-dir=\/etc\/serf/.test(sample);
 

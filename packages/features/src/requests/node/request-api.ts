@@ -7,7 +7,7 @@ export interface RequestOptions extends CallOptions {
   /** Time limit for the reply: ms. Default 10,000. */
   readonly timeoutMs?: number;
   /** Short texts for the handler, such as `traceparent`: at most 1,024 bytes of JSON. Members of version 0.3.0 get none. */
-  readonly headers?: Readonly<Record<string, string>> | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** The second argument of a request handler. */

@@ -191,7 +191,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
         requests
           .request(to, name, value, {
             timeoutMs: Math.max(1, end - time.now()),
-            headers: options?.headers,
+            ...(options?.headers !== undefined && { headers: options.headers }),
             ...(signal && { signal }),
           })
           .catch((error) => error) as Promise<R | NodeError>,

@@ -1,0 +1,85 @@
+/** The tarball in the projects of users: in Jest, in the NestJS example, and under `exactOptionalPropertyTypes`. */
+import { cpSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { io } from "socket.io-client";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { root } from "../../scripts/bootstrap.mjs";
+import { hasFrameworks, jestRuns, Projects, run, runJest, serve } from "./projects.ts";
+
+const projects = new Projects();
+const node = process.execPath;
+
+test("the tarball has at most 3.8 MB", () => {
+  expect(statSync(projects.tarball).size).toBeLessThanOrEqual(3_800_000);
+});
+
+test("options accept undefined, in their types and when the program runs", async () => {
+  const folder = await projects.with();
+  cpSync(join(root, "interop/package/options"), folder, { recursive: true });
+  symlinkSync(join(root, "node_modules/@types"), join(folder, "node_modules/@types"));
+  const flags = ["--noEmit", "--strict", "--exactOptionalPropertyTypes", "--skipLibCheck", "--types", "node"];
+  expect(await run(folder, node, join(root, "node_modules/typescript/bin/tsc"), ...flags, "types.mts")).toBe("");
+  expect(await run(folder, node, "program.mjs")).toBe("");
+});
+
+describe.skipIf(!hasFrameworks)("frameworks", () => {
+  test("in Node.js, import and require give one copy of each entry point", async () => {
+    const program = `
+      const entries = Object.keys(require("hearsay/package.json").exports).filter((path) => path !== "./package.json");
+      Promise.all(entries.map(async (path) => {
+        const name = "hearsay" + path.slice(1);
+        const imported = Object.entries(await import(name));
+        return imported.length > 0 && imported.every(([key, value]) => require(name)[key] === value);
+      })).then((results) => console.log(results.join()));`;
+    expect(await run(await projects.with("nestjs"), node, "--no-warnings", "-e", program)).toMatch(
+      /^true(,true){5,}\n$/,
+    );
+  });
+
+  test.each(jestRuns)("Jest %i runs tests that are %s", async (version, form) => {
+    expect(await projects.jest(version, form)).toMatch(/^Tests: +9 passed, 9 total$/m);
+  });
+
+  async function nestExample(): Promise<string> {
+    const folder = await projects.with("nestjs");
+    cpSync(join(root, "examples/nestjs"), folder, { recursive: true });
+    return folder;
+  }
+
+  test("the NestJS example passes its own tests", async () => {
+    expect(await runJest(await nestExample(), node)).toMatch(/^Tests: +2 passed, 2 total$/m);
+  });
+
+  test("three processes of the NestJS example share the gateway and the limit, and one leaves", async () => {
+    const folder = await nestExample();
+    await run(folder, node, join(root, "node_modules/typescript/bin/tsc"));
+    // A busy machine must not cause local counts.
+    const module = join(folder, "dist/app.module.js");
+    const patient = readFileSync(module, "utf8").replace(
+      "nestStorage)(node)",
+      "nestStorage)(node, { timeoutMs: 30000 })",
+    );
+    writeFileSync(module, patient.replace("ttl: 60_000", "ttl: 600_000"));
+    const servers = [];
+    for (let i = 0; i < 3; i++) servers.push(await serve(folder, ["dist/main.js"]));
+    for (const server of servers)
+      await expect.poll(() => server.statuses("/members")).toEqual(["alive", "alive", "alive"]);
+
+    const clients = servers.map(({ url }) => io(url, { transports: ["websocket"] }));
+    onTestFinished(() => {
+      for (const client of clients) client.close();
+    });
+    const heard = new Set<number>();
+    for (const [i, client] of clients.entries()) client.on("said", () => heard.add(i));
+    await expect.poll(() => clients[0]!.emit("say", "hello") && heard.size, { interval: 200 }).toBe(3);
+
+    const answers = [];
+    for (const { url } of [...servers, ...servers]) answers.push((await fetch(`${url}/hello`)).status);
+    expect(answers).toEqual([200, 200, 200, 200, 200, 429]);
+
+    const [leaving, ...others] = servers;
+    leaving!.process.kill("SIGTERM");
+    for (const server of others)
+      await expect.poll(() => server.statuses("/members")).toEqual(["alive", "alive", "left"]);
+  });
+});
