@@ -169,8 +169,8 @@ const bundlerScripts = {
     const [, , input, out, format] = process.argv;
     const esm = format === "esm" ? { experiments: { outputModule: true } } : {};
     const output = { path: out, filename: "worker.js", ...(format === "esm" ? { module: true, chunkFormat: "module" } : {}) };
-    // Its minifier takes most of the time. esbuild minifies the other format.
-    const optimization = { minimize: format === "esm" };
+    // Its minifier takes 45 s, so it runs only with FULL=true. esbuild always minifies the other format.
+    const optimization = { minimize: format === "esm" && process.env.FULL === "true" };
     webpack({ entry: input, target: "node20", mode: "production", optimization, output, ...esm }, (error, stats) => {
       if (error || stats.hasErrors()) throw error ?? new Error(stats.toString("errors-only"));
     });`,
