@@ -41,6 +41,8 @@ async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
   const settings = ["PM2_DISCRETE_MODE=true", "PM2_DISABLE_VERSION_CHECK=true"];
   const command = (host: Host) => [
     "env",
+    // Node.js would parse these certificates at each start.
+    "--unset=NODE_EXTRA_CA_CERTS",
     `PM2_HOME=${join(folder, host.address)}`,
     ...settings,
     process.execPath,
@@ -87,8 +89,11 @@ async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
     },
     async reload(build: string) {
       write("build", build);
-      const reloads = hosts.map((host) => [...host.enter, ...command(host), "reload", "app"]);
-      await Promise.all(reloads.map(([program, ...args]) => promisify(execFile)(program!, args)));
+      // The hosts share this machine's cores, so the starts on one host would use up the time for the leaves on the other.
+      for (const host of hosts) {
+        const [program, ...args] = [...host.enter, ...command(host), "reload", "app"];
+        await promisify(execFile)(program!, args);
+      }
     },
     /** Blocks the steady clients, and hits each quiet client once. Returns the distinct counts of the quiet ones. */
     async block() {
