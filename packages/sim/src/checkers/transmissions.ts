@@ -169,8 +169,10 @@ function isIntentToRefute([intent, other]: readonly PacketMessage[], { swim }: W
 }
 
 /** Whether a packet holds only what `Swim.sendAlive` or `Swim.sendDead` sends: its sender is alive, or its receiver is dead. */
-function isIntroduction([claim, other]: readonly PacketMessage[], { name, swim }: Watched, to: Endpoint): boolean {
-  if (other) return false;
+function isIntroduction([claim, other]: readonly PacketMessage[], sender: Watched, to: Endpoint): boolean {
+  const { name, swim, statuses } = sender;
+  // A detector without a layer above it has no connections.
+  if (other || statuses === undefined) return false;
   if (claim?.type === MessageType.alive) return claim.node === name;
   const subject = claim?.type === MessageType.dead ? swim.member(claim.node)?.endpoint : undefined;
   return subject?.address === to.address && subject.port === to.port;
