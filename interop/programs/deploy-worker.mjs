@@ -5,6 +5,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { appendFileSync, existsSync, openSync, readFileSync } from "node:fs";
+import { setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -20,6 +21,8 @@ const { createNode } = await import(join(build, "index.js"));
 /** @type {typeof import("hearsay/rate-limit")} */
 const { expressStore } = await import(join(build, "rate-limit.js"));
 
+// Two hosts share this machine's cores. The members go ahead of PM2, of workers that still load, and of Node.js's compiler threads.
+setPriority(-20);
 const node = await createNode({ bind: "0.0.0.0:7946-7961", seeds: SEEDS.split(","), keys: [Buffer.alloc(32, 1)] });
 // A busy machine must not cause local counts.
 const store = expressStore(node, { timeoutMs: 10_000 });
@@ -37,7 +40,7 @@ const hitAll = (/** @type {string} */ group, /** @type {number} */ length) =>
 const problems = () =>
   node
     .metrics()
-    .filter(({ name }) => /request_errors|requests_open|rate_limit_fallbacks/.test(name))
+    .filter(({ name }) => /request_errors|requests_open|rate_limit_(fallbacks|keys_left)/.test(name))
     .flatMap(({ name, samples }) => samples.map(({ labels, value }) => `${labels.code ?? name}=${value}`));
 
 let isStopping = false;
@@ -79,7 +82,7 @@ process.on("SIGINT", async () => {
   await serving;
   step = "leave";
   await node.leave();
-  log("left", process.pid, elapsed());
+  log("left", process.pid, elapsed(), ...problems());
   process.exit();
 });
 node.on("member-failed", ({ name }) => log("member-failed", name));

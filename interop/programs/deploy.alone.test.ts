@@ -51,7 +51,7 @@ async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
   let output = "";
   for (const [i, host] of hosts.entries()) {
     // Other tests must not use up the time that PM2 gives a worker for its leave.
-    const named = ["nice", "-n", "-15", "unshare", "--uts", "sh", "-c", `hostname host-${i} && exec "$@"`, "sh"];
+    const named = ["nice", "-n", "-8", "unshare", "--uts", "sh", "-c", `hostname host-${i} && exec "$@"`, "sh"];
     const child = pool.run([
       ...host.enter,
       ...named,
@@ -120,7 +120,7 @@ describe.skipIf(!canNetns || pm2 === undefined)("a deploy under PM2", () => {
     for (let i = 0; i < 10; i++) await reload(present);
     const ends = [logged("ready").length, logged("left").length];
     expect(ends, `PM2 has killed or restarted a worker\n${describeStops()}`).toEqual([11 * WORKERS, 10 * WORKERS]);
-    expect(await block()).toBe("2");
+    expect(await block(), `counts are lost; the leaves:\n${logged("left").join("\n")}`).toBe("2");
     expect([logged("failed"), logged("member-failed"), repeatedHandlers()]).toEqual([[], [], []]);
     expect(logged("passed")).toEqual([]);
     expect(Math.min(logged("ran").length, logged("hits").length)).toBeGreaterThan(10 * WORKERS);
