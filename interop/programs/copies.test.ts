@@ -15,7 +15,7 @@ beforeAll(() => {
   for (const copy of ["one", "two", "newer"]) cpSync(join(root, "dist"), join(folder, copy), { recursive: true });
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
-  const file = join(folder, "newer/chunks/node-version.js");
+  const file = join(folder, "newer/chunks/settings.js");
   writeFileSync(file, readFileSync(file, "utf8").replace(/(VERSION = ")[^"]+/, "$199.0.0"));
 });
 afterAll(() => rmSync(folder, { recursive: true }));
