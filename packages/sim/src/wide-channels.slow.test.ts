@@ -65,8 +65,9 @@ test("messages reach the subscribers of all zones", () => {
   for (const member of subscribers) expect(run.received.get(member)).toEqual(expected);
 });
 
-test("messages cross a zone in which most members cannot take part", () => {
-  const run = new Run({ zones: 2, isSerf: (_, index) => index > 3 });
+// The message is published in the very moment of the subscription, so its age must not be rounded up on its way.
+test.each([1, 3, 8])("messages cross a zone in which most members cannot take part, seed %i", (seed) => {
+  const run = new Run({ seed, zones: 2, isSerf: (_, index) => index > 3 });
   const [sender, receiver] = [run.at(0, 2), run.at(1, 3)];
   run.subscribe(receiver);
   run.publish(sender, "1");

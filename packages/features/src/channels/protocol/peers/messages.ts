@@ -252,7 +252,8 @@ export function encodeChannelMessage(message: ChannelMessage): Uint8Array {
           .uint(seq)
           .bool(isEnd)
           .bytes(bytes);
-        if (ageMs !== undefined) writer.uint(Math.round(ageMs));
+        // Rounding up would date a record before its publication.
+        if (ageMs !== undefined) writer.uint(Math.floor(ageMs));
       }
       if (droppedMs !== undefined) writer.uint(Math.round(droppedMs));
     }
