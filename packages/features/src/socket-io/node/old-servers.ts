@@ -6,6 +6,7 @@
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import { connectionRevision } from "@hearsay/mesh/connections/contract";
 import type { BaseNode, Member } from "@hearsay/node/api/api";
+import { withoutContext } from "@hearsay/node/api/async-context";
 import { NodeError } from "@hearsay/node/api/errors";
 import { awaitsJoin } from "@hearsay/node/join-wait";
 import type { ChannelApi } from "../../channels/node/channel-api.ts";
@@ -97,7 +98,8 @@ export class OldServers {
       );
     }
     this.#subscription = this.#channel.subscribe({ self: false });
-    this.#readMessages().catch((error) => host.report("messages of other servers no longer arrive", error));
+    const reading = withoutContext(() => this.#readMessages());
+    reading.catch((error) => host.report("messages of other servers no longer arrive", error));
   }
 
   /** Whether the pool has a member of 0.3.0, has lost one that may return, or is still unknown. */
