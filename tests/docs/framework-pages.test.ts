@@ -1,4 +1,4 @@
-/** The code on the pages of frameworks is that of their examples, which the tests in `interop` run. */
+/** The pages for frameworks quote their examples, which the tests in `interop` run. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";

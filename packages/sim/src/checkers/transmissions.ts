@@ -168,7 +168,7 @@ function isIntentToRefute([intent, other]: readonly PacketMessage[], { swim }: W
   return subject?.address === to.address && subject.port === to.port;
 }
 
-/** Whether a packet holds only what `Swim.sendAlive` or `Swim.sendDead` sends: its sender is alive, or its receiver is dead. */
+/** Whether a packet holds only the message of `Swim.sendAlive` or `Swim.sendDead`: its sender is alive, or its receiver is dead. */
 function isIntroduction([claim, other]: readonly PacketMessage[], sender: Watched, to: Endpoint): boolean {
   const { name, swim, statuses } = sender;
   // A detector without a layer above it has no connections.
