@@ -160,7 +160,15 @@ export async function until(condition: () => boolean, what = "condition"): Promi
   }
 }
 
-/** Lets sockets deliver what has been written to them in this process. */
+const isDiskBusy = () => process.getActiveResourcesInfo().some((name) => /^(FSReq|CloseReq)/.test(name));
+
+/**
+ * Lets sockets deliver what has been written to them in this process, and lets file operations end. Otherwise a test in virtual
+ * time would depend on the speed of the disk.
+ */
 export async function turns(): Promise<void> {
-  for (let i = 0; i < 5; i++) await new Promise((resolve) => setImmediate(resolve));
+  for (let i = 0; i < 5; i++) {
+    await new Promise((resolve) => setImmediate(resolve));
+    if (isDiskBusy()) await until(() => !isDiskBusy(), "the disk");
+  }
 }
