@@ -212,7 +212,53 @@ test("a node that has asked its seeds for proofs in vain is not ready alone when
     ],
   }));
 
-test.each([71, 231, 439, 483, 591])(
+test("a subscriber with an empty log does not hide the records that another one holds", () =>
+  expectNoViolation({
+    seed: 1191,
+    keptMessages: 4,
+    nodes: [
+      { name: "n0", subscribes: true },
+      { name: "n1", subscribes: true },
+      { name: "n2", subscribes: true },
+      { name: "n3" },
+      { name: "n4" },
+    ],
+    devices: [],
+    steps: [
+      { do: "wait", ms: 4000 },
+      { do: "wait", ms: 300 },
+      { do: "partition", side: ["n0"] },
+      { do: "wait", ms: 4000 },
+      { do: "wait", ms: 1000 },
+      { do: "wait", ms: 9000 },
+      { do: "stop", on: "n0", by: "leave" },
+      { do: "start", on: "n0" },
+      { do: "wait", ms: 300 },
+      { do: "heal" },
+      { do: "wait", ms: 300 },
+      { do: "wait", ms: 3000 },
+      { do: "unsubscribe", on: "n2", scope: "zone" },
+      { do: "partition", side: ["n0", "n2", "n3"] },
+      { do: "wait", ms: 1000 },
+      { do: "stop", on: "n0", by: "leave" },
+      { do: "wait", ms: 3000 },
+      { do: "start", on: "n0" },
+      { do: "wait", ms: 1000 },
+      { do: "partition", side: ["n1"] },
+      { do: "subscribe", on: "n1", scope: "zone" },
+      { do: "wait", ms: 4000 },
+      { do: "publish", on: "n0", scope: "zone", count: 40, bytes: 200 },
+      { do: "wait", ms: 1000 },
+      { do: "subscribe", on: "n2", scope: "zone", resumes: true },
+      { do: "wait", ms: 3000 },
+      { do: "subscribe", on: "n4", scope: "zone", resumes: true },
+      { do: "publish", on: "n0", scope: "zone", count: 6, bytes: 5000 },
+      { do: "wait", ms: 1000 },
+      { do: "stop", on: "n0", by: "crash" },
+    ],
+  }));
+
+test.each([71, 231, 439, 483, 591, 1191])(
   "subscriptions that begin in a partition keep the contract of channels: seed %i",
   (seed) => expectNoViolation(drawHistory(seed)),
 );

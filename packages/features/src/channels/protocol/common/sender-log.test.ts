@@ -157,7 +157,7 @@ test("the first record shows the number of a log that begins at an unknown messa
 test("pauses of this node prolong a wait by at most ten seconds", () => {
   const log = new SenderLog("a", 1, 0);
   log.notePause(3000);
-  log.gap = { last: 0, to: { index: 2, seq: 0 }, since: 0, waitMs: 0, pausedMs: 0 };
+  log.gap = { last: 0, to: { index: 2, seq: 0 }, isOffered: true, since: 0, waitMs: 0, pausedMs: 0 };
   log.notePause(4000);
   expect([log.pausedMs, log.gap.pausedMs]).toEqual([7000, 4000]);
   log.notePause(9000);

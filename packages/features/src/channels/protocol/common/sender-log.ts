@@ -65,6 +65,8 @@ interface Gap {
   readonly last: number;
   /** The place before the first later record that a member holds: see `skipTo`. */
   to: LogPlace;
+  /** False while `to` is only the end of an empty log. */
+  isOffered: boolean;
   /** Since when they are missing, and how long this node waits for them: ms. */
   readonly since: number;
   waitMs: number;

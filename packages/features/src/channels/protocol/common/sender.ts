@@ -341,7 +341,7 @@ export class Sender {
       const log = this.#logs[earlier]!;
       if (!this.#isIncluded(log) || log.known.seq <= log.counted) continue;
       // A process can have ended before the subscription began, in the middle of a message.
-      const isOld = this.#ordinal === 0 && !log.isEmpty && log.latestAt < this.since;
+      const isOld = this.#ordinal === 0 && log.record(log.last) !== undefined && log.latestAt < this.since;
       missed += Math.max(0, log.known.seq - (isOld ? Math.max(log.counted, log.position.seq) : log.counted));
       log.counted = log.known.seq;
     }
@@ -368,8 +368,10 @@ export class Sender {
       const limit = createdAt + pausedMs + waitMs;
       return this.needsInquiry(generation) ? limit : Math.min(limit, this.#asked.until + pausedMs);
     }
-    // The wait for the records of an earlier process begins when its start is decided, which can take as long.
-    const decidedAt = lacking.map((log) => (log.certainty === "open" ? Number.POSITIVE_INFINITY : log.createdAt));
+    // The wait for the records of an earlier process begins when its start is decided or a gap is skipped, which can take as long.
+    const decidedAt = lacking.map((log) =>
+      log.certainty === "open" ? Number.POSITIVE_INFINITY : Math.max(log.createdAt, log.droppedAt),
+    );
     return Math.min(Math.max(createdAt, ...decidedAt), createdAt + waitMs) + pausedMs + waitMs;
   }
 }

@@ -255,14 +255,18 @@ export class Subscription {
     // The log of an older member can begin in the middle of a message.
     const isDoubtful = !isItsProcess && isOlder(from, this.#context);
     const to: LogPlace = { index: first - 1, seq: last < first ? seq : isDoubtful ? unknownSeq : 0 };
+    const isOffered = last >= first;
     if (log.gap?.last !== log.last) {
-      log.gap = { last: log.last, to, since: now, waitMs, pausedMs: 0 };
+      log.gap = { last: log.last, to, isOffered, since: now, waitMs, pausedMs: 0 };
       this.#parts.repair().onEvidence(now);
     }
     const { gap } = log;
     // The member that offered the earlier records has dropped them since.
     const isOutdated = now - gap.since > gapMs && isItsProcess;
-    if (isOutdated || to.index < gap.to.index || (to.index === gap.to.index && to.seq > gap.to.seq)) gap.to = to;
+    // A member with an empty log may wait for records itself, so a member that holds some knows better where the gap ends.
+    const isBetter = isOffered === gap.isOffered ? to.index < gap.to.index : isOffered;
+    if (isOutdated || (to.index === gap.to.index ? to.seq > gap.to.seq : isBetter)) gap.to = to;
+    gap.isOffered ||= isOffered;
     gap.waitMs = Math.min(gap.waitMs, waitMs);
     if (waitMs === 0) log.skipTo(to, now);
     this.deliver(log.sender, now);
