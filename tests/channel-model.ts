@@ -41,8 +41,11 @@ export interface Stream<D extends Delivery = Delivery> {
   /** The calls of all processes of the sender, in order. */
   readonly publications: readonly Publication[];
   readonly deliveries: readonly D[];
-  /** Whether the message's own process, or a reachable subscriber that has received it, runs at this delivery or else at the end. */
-  hasHolder(message: Publication, delivery?: D): boolean;
+  /**
+   * Whether the message's own process, or a reachable subscriber that has received it, runs at this delivery or else at the end.
+   * @param mustReach the message's own process counts only if it is reachable, too
+   */
+  hasHolder(message: Publication, delivery?: D, mustReach?: boolean): boolean;
 }
 
 export interface Breach {
@@ -93,11 +96,11 @@ export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Bre
     const passed = publications.slice(next, place);
     const lost = passed.filter(isOwed);
     const held = lost.filter((one) => hasHolder(one, delivery));
-    const firstHeld = held[0] ? lost.indexOf(held[0]) : lost.length;
+    const firstKnown = held.find((one) => hasHolder(one, delivery, true));
     const lastHeld = new Map(held.map((one) => [one.process, one.calledAt]));
     const exists = (one: Publication) =>
       one.process === message.process || one.calledAt <= (lastHeld.get(one.process) ?? Number.NEGATIVE_INFINITY);
-    const known = lost.slice(last ? 0 : firstHeld).filter(exists);
+    const known = lost.slice(last ? 0 : firstKnown ? lost.indexOf(firstKnown) : lost.length).filter(exists);
     const gap = isSameProcess ? seq - last!.seq - 1 : undefined;
     const least = Math.max(gap ?? 0, isSameProcess || !stream.spansZones ? known.length : 0);
     const allowed = passed.filter(isAllowed);

@@ -22,6 +22,8 @@ interface Reading extends Delivery {
   readonly from: string;
   /** The calls of `subscribe` that were open, on nodes that the receiver could reach. */
   readonly reachable: readonly Reader[];
+  /** The processes that the receiver could not reach. */
+  readonly cutOff: readonly Process[];
 }
 
 /** A subscription, with those that have resumed it. */
@@ -104,9 +106,10 @@ export class ChannelChecker implements Checker {
     const isHeard = scope === "all" || sender.spec.zone === machine.spec.zone;
     const isForgetful = has(history, "measure");
     const open = this.#readers.filter(isOpen);
-    const hasHolder = (publication: Publication, reading?: Reading) => {
+    const hasHolder = (publication: Publication, reading?: Reading, mustReach = false) => {
       const { sender, receivers } = publication as Message;
-      if (!sender.ending || (reading && this.#endedAt.get(sender)! > reading.at)) return true;
+      const isRunning = !sender.ending || (reading && this.#endedAt.get(sender)! > reading.at);
+      if (isRunning && !(mustReach && reading?.cutOff.includes(sender))) return true;
       // A node's own messages end with its process.
       if (sender.machine === machine || isForgetful) return false;
       return (reading?.reachable ?? open).some((reader) => (receivers.get(reader) ?? NEVER) < (reading?.at ?? NEVER));
@@ -212,7 +215,8 @@ export class ChannelChecker implements Checker {
       this.#run.report("channels: fields", `${text}, as ${seq} from ${from}`);
     const at = this.#stamp();
     const reachable = this.#readers.filter((other) => isOpen(other) && this.#run.reaches(process, other.process));
-    subscription.readings.push({ of: message, from, at, seq, missed, restarted, reachable });
+    const cutOff = this.#run.started.filter((other) => !this.#run.reaches(process, other));
+    subscription.readings.push({ of: message, from, at, seq, missed, restarted, reachable, cutOff });
     message?.receivers.set(reader, at);
   }
 
