@@ -13,6 +13,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["ClosedChannels.#places[].marks", 32], // maxMarks
   ["EvidenceLog.#byName", 4096], // maxNames
   ["EvidenceLog.#byName[]", 64], // evidencePerMember
+  ["EvidenceLog.#byName[][]: fields", 12], // the largest kind of evidence
   ["Fifo: unused slots", 1024], // in a queue of up to 1,024 items
   ["GenerationBuckets.#buckets", 64], // bucketCount
   ["Gossip.#turns", 6], // twice gossipNodes
@@ -24,6 +25,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["RpcConnection.#feeds", 1024], // MAX_STOPPED, for a client without open streams
   ["RpcConnection.#stopped", 1024],
   ["SenderLog.marks", 32], // maxMarks
+  ["Shared.counters.drops: fields", 64], // one for each `DropReason`
   ["TokenBucket.#taken", 16], // the peers of one second, in a pool of up to 16 nodes
   ["Vivaldi.#shown.vec", 8], // dimensions; a copy that exists only at times
   ["ZoneReport.#failures", 16], // maxFailures

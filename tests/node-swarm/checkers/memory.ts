@@ -26,7 +26,14 @@ export class MemoryChecker implements Checker {
     this.#run = run;
     // The test pool remembers the names of all its nodes, and a bridge has a second name.
     const names = 2 * run.history.nodes.length;
-    this.#limits = new Map([...limitedTables, ["MemberList.#seen", names], ["NameMap: unused slots", names]]);
+    this.#limits = new Map([
+      ...limitedTables,
+      ["MemberList.#seen", names],
+      ["NameMap: unused slots", names],
+      // The channels of a history, and the timers of probes that are under way.
+      ["Budget.#keeping", 2],
+      ["TimerHeap.#byKey", 4],
+    ]);
   }
 
   /** A table leaks if it has grown twice in a row. One increase can be chance, or the first use of the table. */
