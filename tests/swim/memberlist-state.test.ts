@@ -87,8 +87,15 @@ class Harness {
       onAddressClash: () => {},
       onJoined: () => {},
       onGone: () => {},
+      onSuspicion: () => {},
+      doubtsDeaths: () => false,
+      onDoubtedDeath: () => {},
     });
-    this.merger = new Merger(this.shared, this.claims, { onOwnEntry: () => {}, onAddressClash: () => {} });
+    this.merger = new Merger(this.shared, this.claims, {
+      onOwnEntry: () => {},
+      onAddressClash: () => {},
+      onListedDead: () => {},
+    });
     const s = this.shared;
     s.incarnation = 1;
     s.now = 1000;

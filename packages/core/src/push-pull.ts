@@ -5,6 +5,7 @@
  * - Many members joined. Their alive messages compete for space, and some may run out of transmissions too early.
  * - A packet came from a node that is unknown or dead in this member list.
  * - An exchange showed that a member is alive for one side and dead for the other.
+ * - A ping or an ack came after a long silence, in which this node may have missed all gossip about a change.
  *
  * memberlist waits for the periodic exchange, which takes 30 s to several minutes. An early sync takes two or three seconds,
  * and costs at most one exchange per `settleIntervalMs` and node.
@@ -25,6 +26,8 @@ const burstShare = 1 / 16;
 const earlySyncUnstretched = 500;
 /** Number of consecutive early syncs without a result after which only periodic exchanges follow. */
 const maxUnproductiveSyncs = 3;
+/** Time without a ping, ack or nack that counts as a silence, in probe intervals. A connected node gets an ack in each interval. */
+const silentIntervals = 2;
 
 export class PushPuller {
   readonly #s: Shared;
@@ -39,6 +42,8 @@ export class PushPuller {
   /** Whether the random delay after the start has passed. */
   #staggered = false;
   #exchangedAt = 0;
+  /** When the latest ping, ack or nack arrived: ms. */
+  #heardAt = 0;
 
   constructor(shared: Shared, exchanges: Exchanges) {
     this.#s = shared;
@@ -53,6 +58,7 @@ export class PushPuller {
   start(): void {
     const s = this.#s;
     this.#exchangedAt = s.now;
+    this.#heardAt = s.now;
     const interval = s.config.pushPullIntervalMs;
     if (interval > 0) s.timers.set(TimerKind.pushPull, 0, s.now + s.rng.jitter.float() * interval);
   }
@@ -70,10 +76,29 @@ export class PushPuller {
 
   /** A member became alive. */
   onJoined(): void {
+    // A node without peers has expected no packets.
+    if (this.#s.members.aliveCount <= 2) this.#heardAt = this.#s.now;
     this.#learned++;
     if (this.#learned < Math.max(1, Math.floor(this.#s.members.length * burstShare))) return;
     this.#unproductiveSyncs = 0;
     this.#earlySyncSoon();
+  }
+
+  /** A valid ping, ack or nack has arrived. After a silence, exchanges states at once: with the sender, if it is a living member. */
+  onHeard({ address, port }: Endpoint): void {
+    const { now, config, members } = this.#s;
+    const silentMs = now - this.#heardAt;
+    this.#heardAt = now;
+    if (silentMs < silentIntervals * config.probeIntervalMs || config.probeIntervalMs <= 0) return;
+    const sender = members.all().find(({ endpoint }) => endpoint.address === address && endpoint.port === port);
+    if (sender?.state === MemberState.alive) this.#preferredPeer = sender.endpoint;
+    this.earlySyncNow();
+  }
+
+  /** This process has not run for a probe interval or more. Peers may have declared it dead. */
+  onLongStall(): void {
+    this.#heardAt = this.#s.now;
+    this.earlySyncSoon();
   }
 
   /** A packet came from a node that is unknown or dead in this member list: exchanges states with it. */
@@ -98,7 +123,14 @@ export class PushPuller {
     this.#exchange(hint);
   }
 
-  /** Causes an early sync, for example after a stall, when peers may have declared this node dead. */
+  /** Causes an early sync without the usual delay. */
+  earlySyncNow(): void {
+    const { now, config, timers } = this.#s;
+    this.#unproductiveSyncs = 0;
+    if (config.settleIntervalMs > 0) timers.set(TimerKind.earlySync, 0, now);
+  }
+
+  /** Causes an early sync, also after several without a result. */
   earlySyncSoon(): void {
     this.#unproductiveSyncs = 0;
     this.#earlySyncSoon();

@@ -8,6 +8,17 @@ import { suspicionTotalMs } from "./formulas.ts";
 /** Pings of this node that a protected member leaves unanswered before it is declared dead. See `ClaimGuard.isProtected`. */
 export const checksBeforeDeath = 3;
 
+/** This node's own pings to a suspect that a peer has declared dead (`second-hand-deaths.ts`). */
+export interface Verification {
+  readonly startedAt: number;
+  pingsLeft: number;
+  /** The time for the last ack has passed. */
+  isOver: boolean;
+  hasStreamAck: boolean;
+  /** The dead message that waits for the result. */
+  message?: { readonly incarnation: number; readonly suspector: string };
+}
+
 export class Suspicion {
   /** Number of confirmations that shorten the timeout to `minMs`. With 0, it is `minMs` from the start. */
   readonly wanted: number;
@@ -18,6 +29,7 @@ export class Suspicion {
   readonly maxMs: number;
   /** Pings that the member still gets before it is declared dead. */
   checksLeft = 0;
+  verification: Verification | undefined;
   #extendedMs = 0;
   #heldUntil = 0;
 

@@ -1,0 +1,158 @@
+/**
+ * Second-hand deaths: deaths whose gossip this node has missed, and deaths that may be the opinion of the other side of a healed
+ * partition. The node verifies both kinds by its own pings, over UDP and TCP. An answer leaves a normal suspicion, which the member refutes.
+ *
+ * Members that know of a death gossip no suspicion, so a late node would wait for the longest suspicion timeout. Their member lists
+ * confirm its suspicion instead:
+ *
+ *   a suspicion lacks confirmations              exchange lists with a member
+ *   a list has the suspect as dead               ping the suspect for some seconds
+ *   no answer, and a later list says the same    declare the suspect dead
+ *
+ * The later exchange shows that this node is not cut off, and delivers a refutation that gossip has lost.
+ *
+ * Many suspicions at once are the sign of a partition. For a while after them, a dead message takes effect only after two
+ * unanswered pings.
+ */
+import type { Checks } from "./checks.ts";
+import type { Claims } from "./claims.ts";
+import type { Exchanges } from "./exchanges.ts";
+import { suspicionMinMs } from "./formulas.ts";
+import type { PushPuller } from "./push-pull.ts";
+import type { Shared } from "./shared.ts";
+import { checksBeforeDeath, type Suspicion, type Verification } from "./suspicion.ts";
+import { TimerKind } from "./timers.ts";
+
+/** Time for the confirmations of this node's own suspicion, in probe intervals. */
+const confirmationIntervals = 2;
+/** Time after a verification in which a list may confirm its result, in probe intervals. */
+const validIntervals = 3;
+/** Suspects at one time that are the sign of a partition: their least number, and their least share of the living members. */
+const partitionSuspects = 3;
+const partitionShare = 1 / 16;
+const pingsForDeadMessage = 2;
+
+export class SecondHandDeaths {
+  readonly #s: Shared;
+  readonly #claims: Claims;
+  readonly #checks: Checks;
+  readonly #exchanges: Exchanges;
+  readonly #pushPuller: PushPuller;
+  /** Until when dead messages are verified: ms. */
+  #doubtsUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(shared: Shared, claims: Claims, checks: Checks, exchanges: Exchanges, pushPuller: PushPuller) {
+    this.#s = shared;
+    this.#claims = claims;
+    this.#checks = checks;
+    this.#exchanges = exchanges;
+    this.#pushPuller = pushPuller;
+  }
+
+  /** A suspicion has begun, or this node has confirmed it. `isOwn`: by this node's own observation. */
+  onSuspicion(name: string, suspicion: Suspicion, isOwn: boolean): void {
+    const { config, members, now } = this.#s;
+    // The suspicions of the other side began at about the same time, and end within the longest timeout.
+    if (this.#claims.suspicionCount >= Math.max(partitionSuspects, members.aliveCount * partitionShare))
+      this.#doubtsUntil = now + suspicion.maxMs;
+    if (suspicion.verification || suspicion.confirmations >= suspicion.wanted) return;
+    this.#wait(name, isOwn ? confirmationIntervals * config.probeIntervalMs : suspicion.minMs);
+  }
+
+  /** Whether dead messages count as suspicions now. Each is then passed to `onDoubtedDeath`. */
+  get doubtsDeaths(): boolean {
+    const { config, now } = this.#s;
+    // Settings that switch off parts of Lifeguard measure the plain protocol.
+    const hasLifeguard = config.buddy && config.suspicionMaxTimeoutMult > 1;
+    return now < this.#doubtsUntil && hasLifeguard && config.probeIntervalMs > 0;
+  }
+
+  onDoubtedDeath(name: string, incarnation: number, suspector: string): void {
+    const suspicion = this.#claims.suspicionOf(name);
+    if (!suspicion) return;
+    const verification = suspicion.verification ?? this.#begin(name, suspicion, pingsForDeadMessage);
+    verification.message ??= { incarnation, suspector };
+    verification.pingsLeft = Math.min(verification.pingsLeft, pingsForDeadMessage);
+    this.#conclude(name, verification);
+  }
+
+  /** A peer's list has a member as dead. The merge has applied that as a suspicion. */
+  onListedDead(name: string, incarnation: number): void {
+    const s = this.#s;
+    const { suspicionMult, probeIntervalMs, probeTimeoutMs } = s.config;
+    const suspicion = this.#claims.suspicionOf(name);
+    if (!suspicion || s.members.get(name)!.incarnation > incarnation || probeIntervalMs <= 0) return;
+    if (suspicion.verification) {
+      this.#conclude(name, suspicion.verification);
+      return;
+    }
+    // The suspicion timeout grows with the pool because gossip takes longer there, and pings do not. But a false list must not
+    // shorten the time of a protected member.
+    const lengthMs = s.options.guard?.isProtected(name)
+      ? suspicion.minMs + checksBeforeDeath * probeTimeoutMs
+      : suspicionMinMs(suspicionMult, 1, probeIntervalMs);
+    this.#begin(name, suspicion, Math.ceil(lengthMs / probeTimeoutMs));
+  }
+
+  onTimeout(name: string): void {
+    const suspicion = this.#claims.suspicionOf(name);
+    if (!suspicion) return;
+    const { verification } = suspicion;
+    if (!verification) {
+      if (suspicion.confirmations < suspicion.wanted) this.#pushPuller.earlySyncSoon();
+    } else if (this.#hasAnswered(name, verification)) {
+      // The member lives, so gossip has lost its refutation.
+      this.#pushPuller.earlySyncSoon();
+    } else if (verification.isOver) suspicion.verification = undefined;
+    else if (verification.pingsLeft > 0) this.#ping(name, verification);
+    else this.#end(name, verification);
+  }
+
+  #begin(name: string, suspicion: Suspicion, pingsLeft: number): Verification {
+    const verification = { startedAt: this.#s.now, pingsLeft, isOver: false, hasStreamAck: false };
+    suspicion.verification = verification;
+    this.#ping(name, verification);
+    return verification;
+  }
+
+  /** Every second ping also goes over TCP. */
+  #ping(name: string, verification: Verification): void {
+    const s = this.#s;
+    const { probeIntervalMs, probeTimeoutMs, streamPings } = s.config;
+    verification.pingsLeft--;
+    this.#checks.ping(name);
+    this.#wait(name, probeTimeoutMs);
+    const { endpoint, vsn } = s.members.get(name)!;
+    if (!streamPings || vsn[1]! < 3 || verification.pingsLeft % 2 === 1) return;
+    this.#exchanges.ping(endpoint, name, s.nextSeqNo(), probeIntervalMs, (failure) => {
+      if (failure === undefined) verification.hasStreamAck = true;
+    });
+  }
+
+  /** The time for the last ack is over. Without a dead message, the next list decides. */
+  #end(name: string, verification: Verification): void {
+    verification.isOver = true;
+    if (verification.message) {
+      this.#conclude(name, verification);
+      return;
+    }
+    this.#pushPuller.earlySyncNow();
+    this.#wait(name, validIntervals * this.#s.config.probeIntervalMs);
+  }
+
+  /** Declares the member dead if it has answered none of the pings. */
+  #conclude(name: string, verification: Verification): void {
+    if (!verification.isOver || this.#hasAnswered(name, verification)) return;
+    const { message } = verification;
+    const incarnation = message?.incarnation ?? this.#s.members.get(name)!.incarnation;
+    this.#claims.applyDead(incarnation, name, message?.suspector ?? this.#s.name, undefined);
+  }
+
+  #hasAnswered(name: string, { hasStreamAck, startedAt }: Verification): boolean {
+    return hasStreamAck || this.#checks.answeredAt(name) >= startedAt;
+  }
+
+  #wait(name: string, ms: number): void {
+    this.#s.timers.set(TimerKind.verification, name, this.#s.now + ms);
+  }
+}
