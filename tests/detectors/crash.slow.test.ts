@@ -54,10 +54,7 @@ describe("a process that ends", () => {
     const victims = made.nodes.filter(({ index }) => index % 3 === 0);
     for (const victim of victims) made.world.crash(victim);
     made.world.run(600);
-    const found = failedAt(made).map((names) => names.length);
-    // Failed probes find the others: two of their three watchers have ended too.
-    expect(Math.min(...found)).toBeGreaterThan(victims.length / 2);
-    expect(made.world.runUntil(() => made.agreed(), 60_000, 100)).toBeDefined();
+    expect(failedAt(made).map((names) => names.length)).toEqual(made.living().map(() => victims.length));
   });
 
   it("is found as soon if it changed its tags just before", () => {

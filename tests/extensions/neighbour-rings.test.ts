@@ -1,7 +1,7 @@
 /** The rings from which members derive their neighbours, observers and watchers: members of all versions have to derive the same ones. */
 
 import { neighbourRing } from "@hearsay/features/broadcast-tree/protocol/neighbours";
-import { watchRing } from "@hearsay/features/detectors/protocol/crash/crash-detector";
+import { watchRing } from "@hearsay/features/detectors/protocol/crash/watched-members";
 import { ObserverRing } from "@hearsay/features/detectors/protocol/cut/observer-ring";
 import { Ring } from "@hearsay/mesh/ring";
 import { expect, test } from "vitest";

@@ -34,6 +34,8 @@ export class Reconnector {
   readonly #justLost: Lost[] = [];
   /** When this node last had no other living member: ms. */
   #aloneAt = Number.NEGATIVE_INFINITY;
+  /** Time until the next attempt after `hurry`: ms. It doubles with each attempt, and counts while it is below the interval. */
+  #hurriedMs = Number.POSITIVE_INFINITY;
 
   constructor(shared: Shared, exchanges: Exchanges, onExchanged: (peer: Endpoint, result: MergeResult) => void) {
     this.#s = shared;
@@ -49,6 +51,13 @@ export class Reconnector {
   onLost(name: string, endpoint: Endpoint): void {
     this.#justLost.push({ name, endpoint, since: this.#s.now });
     if (this.#justLost.length > maxLost) this.#addJustLost();
+    this.#arm();
+  }
+
+  /** The lost members may be alive, and the fault short. */
+  hurry(): void {
+    this.#hurriedMs = this.#s.config.probeTimeoutMs * 2;
+    this.#s.timers.clear(TimerKind.reconnect);
     this.#arm();
   }
 
@@ -84,8 +93,9 @@ export class Reconnector {
 
   #arm(): void {
     const s = this.#s;
-    const interval = s.config.reconnectIntervalMs;
+    const interval = Math.min(s.config.reconnectIntervalMs, this.#hurriedMs);
     if (interval <= 0 || s.timers.get(TimerKind.reconnect) !== undefined) return;
     s.timers.set(TimerKind.reconnect, 0, s.now + s.rng.jitter.jitter(interval, 0.5));
+    this.#hurriedMs *= 2;
   }
 }

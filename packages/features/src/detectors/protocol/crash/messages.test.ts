@@ -64,6 +64,12 @@ describe("reports about ended processes", () => {
     expect(new Set(reports.map((report) => String(statementOf(report, "b")))).size).toBe(3);
   });
 
+  it("about a blocked member have only its name and incarnation", () => {
+    const blocked: CrashReport = { kind: "blocked", name: "a", incarnation: 7 };
+    expect([...encodeReports([blocked])]).toEqual([crashMessageType, 0, 7, 5, 1, 97, 0, 0, 0, 7]);
+    expect(decodeReports(encodeReports([blocked, known]))).toEqual([blocked, known]);
+  });
+
   it("of an unknown kind are skipped", () => {
     const unknown = [0, 3, 99, 1, 2];
     expect(decodeReports(Uint8Array.of(crashMessageType, ...unknown, ...encodeReports([known]).subarray(1)))).toEqual([

@@ -8,7 +8,10 @@
  *                     an answer, or a planned stop ─────────▶ nothing
  *
  * One observer is not enough, because a firewall near the observer may refuse all connections. A pool of two members has only
- * one observer, which then decides.
+ * one observer, which then decides. So does a node that all other members refuse.
+ *
+ * A firewall around this node, or around a few nodes, looks like the crash of all other members. The verdicts of a lone survivor,
+ * and those among many cases, are therefore private: other members get only a suspicion.
  *
  * A second instance decides about silent hosts in the same way: the report of a silence takes the place of a refusal.
  */
@@ -38,8 +41,8 @@ export interface Judge {
   onAnswer?(name: string, endpoint: Endpoint, now: number): void;
   /** Records the refusals, or a silence of this length, as evidence about the member. */
   note(name: string, incarnation: number, observers: readonly string[], silentMs?: number): void;
-  /** Declares the member dead, or starts a suspicion. */
-  report(name: string, incarnation: number, dead: boolean): void;
+  /** Declares the member dead, or starts a suspicion. `isPrivate`: the death is gossiped as a suspicion. */
+  report(name: string, incarnation: number, dead: boolean, isPrivate?: boolean): void;
 }
 
 interface Case {
@@ -74,6 +77,8 @@ const keptMs = 10_000;
 /** Shortest time between two cases about one member: ms. Reports cause pings by every member. */
 const betweenCasesMs = 1000;
 const maxCases = 1024;
+/** Most cases at a time whose verdicts are gossiped. */
+const maxPublicCases = 4;
 
 export class Refusals {
   readonly #name: string;
@@ -81,6 +86,8 @@ export class Refusals {
   /** Key: name of the member. */
   readonly #cases = new Map<string, Case>();
   #next = Number.POSITIVE_INFINITY;
+  /** Until when verdicts are private: ms. */
+  #privateUntil = Number.NEGATIVE_INFINITY;
 
   /** @param name this node's name */
   constructor(name: string, judge: Judge) {
@@ -122,11 +129,28 @@ export class Refusals {
       isClosed,
     };
     this.#cases.set(name, added);
+    if (this.hasMany) this.#privateUntil = now + keptMs;
     this.#setNext();
     if (isClosed) return before?.isClosed !== true;
     if (added.observers.size >= this.#needed) this.#note(added);
     this.#judge.check(name);
     return true;
+  }
+
+  /** Whether many members are reported at once. */
+  get hasMany(): boolean {
+    return this.#cases.size > maxPublicCases;
+  }
+
+  /** Whether a member is reported, and has not answered since. */
+  isSilent(name: string): boolean {
+    const found = this.#cases.get(name);
+    return found !== undefined && !found.isClosed && this.#judge.answeredAt(name) <= found.refusedAt;
+  }
+
+  /** Whether a member is silent, and has had the time for its first answer. */
+  isOverdue(name: string, now: number): boolean {
+    return this.isSilent(name) && now >= this.#cases.get(name)!.refusedAt + pingEveryMs;
   }
 
   /** The report to spread about a member; its age is that at `now`. */
@@ -154,13 +178,28 @@ export class Refusals {
       else if (one.isClosed) continue;
       else if (now >= one.judgeAt) this.#decide(one, now);
       else if (now >= one.repeatAt) {
-        const isSilent = this.#judge.answeredAt(one.name) <= one.refusedAt;
+        const isSilent = this.isSilent(one.name);
         one.repeatAt = isSilent ? now + Math.max(pingEveryMs, now - one.refusedAt) : Number.POSITIVE_INFINITY;
         if (isSilent) this.#judge.check(one.name);
         else this.#judge.onAnswer?.(one.name, one.endpoint, now);
       }
     }
+    this.#decideAlone();
     this.#setNext();
+  }
+
+  /** Declares all other members dead if each has refused this node, and has been silent for its grace time. */
+  #decideAlone(): void {
+    const others = this.#judge.poolSize() - 1;
+    if (this.#cases.size < others) return;
+    const judged = [...this.#cases.values()].filter(
+      (one) => one.judgeAt === Number.POSITIVE_INFINITY && one.observers.has(this.#name) && this.isSilent(one.name),
+    );
+    if (judged.length < others) return;
+    for (const { name, incarnation } of judged) {
+      this.#cases.delete(name);
+      this.#judge.report(name, incarnation, true, true);
+    }
   }
 
   /** The case that a report belongs to. A case about an earlier refusal is dropped. */
@@ -219,7 +258,7 @@ export class Refusals {
       one.isClosed = true;
     } else if (one.observers.size >= this.#needed) {
       this.#cases.delete(name);
-      judge.report(name, incarnation, true);
+      judge.report(name, incarnation, true, now < this.#privateUntil);
     } else if (one.observers.has(this.#name)) {
       this.#note(one);
       judge.report(name, incarnation, false);

@@ -7,7 +7,9 @@ let refused: string[];
 let streams: WatchStreams;
 beforeEach(() => {
   refused = [];
-  streams = new WatchStreams(new Rng(1), (name, { port }, now) => refused.push(`${name}:${port} at ${now}`));
+  streams = new WatchStreams(new Rng(1), ({ name, endpoint, wasOpen }, now) => {
+    if (wasOpen) refused.push(`${name}:${endpoint.port} at ${now}`);
+  });
 });
 
 /** Waits for the next stream to `port`. Returns its id and the time that this took. */
@@ -19,11 +21,11 @@ function dial(port: number, now: number) {
   return { id, due, ms: due - now };
 }
 
-it("watches a new member after one to two seconds", () => {
+it("watches a new member after 50 to 100 ms", () => {
   streams.setTargets(new Map([["x", at(1)]]), 0);
   const { id, ms, due } = dial(1, 0);
-  expect(ms).toBeGreaterThanOrEqual(1000);
-  expect(ms).toBeLessThan(2000);
+  expect(ms).toBeGreaterThanOrEqual(50);
+  expect(ms).toBeLessThan(100);
   expect([streams.open, streams.onConnected(id, due), streams.open]).toEqual([0, "x", 1]);
   expect(streams.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
@@ -50,7 +52,7 @@ it("opens a stream again ever later while it fails, and at once after one that h
   }
 });
 
-it("reports a refusal only at an address that accepted a stream before", () => {
+it("tells whether a refusing address has accepted a stream before", () => {
   streams.setTargets(new Map([["x", at(1)]]), 0);
   const first = dial(1, 0);
   streams.onEnd(first.id, "refused", first.due);
@@ -110,5 +112,5 @@ it("opens the streams to several new members one after the other", () => {
     return due;
   });
   expect(new Set(times).size).toBe(3);
-  expect([Math.min(...times) >= 1000, Math.max(...times) < 2000]).toEqual([true, true]);
+  expect([Math.min(...times) >= 50, Math.max(...times) < 100]).toEqual([true, true]);
 });

@@ -5,13 +5,17 @@
  */
 import type { Endpoint, Rng, StreamFailure } from "@hearsay/core";
 
-/** Time until a new member is watched: ms, and up to as much again at random. In a wave of joins, few streams are moved. */
-const settleMs = 1000;
+/** Time until a new member is watched: ms, and up to as much again at random. Joins within this time move a stream only once. */
+const settleMs = 50;
+/** The same for a member that has announced its stop, and may start again. */
+const restartMs = 1000;
 /**
  * Time until a stream is opened again after it has ended: ms. The first attempts check whether the process has ended. It may
  * still accept a connection for a moment while the kernel closes its sockets.
  */
 const retryMs = [20, 100, 1000, 4000, 15_000, 60_000] as const;
+/** Failures in a row that take over a second. A crashed member is usually declared dead before. */
+const lastingFailures = 4;
 /** A stream that has lasted this long counts as working: the next end is checked at once again. ms. */
 const workingMs = 5000;
 /** Time limit for connecting: ms. */
@@ -23,17 +27,24 @@ interface Watch {
   /** Number of the stream that is being opened or is open; 0 for none. */
   id: number;
   openedAt: number | undefined;
-  /** A stream to this address was open since the member joined. Only then is a refusal evidence. */
+  /** A stream to this address was open since the member joined. */
   wasOpen: boolean;
   dialAt: number;
   /** Streams that ended or failed since the last one that worked. */
   failures: number;
 }
 
-/**
- * Called for each connection that a member's host refuses at a port where it accepted one before.
- */
-type RefusalListener = (name: string, endpoint: Endpoint, now: number) => void;
+/** A member's host has refused a connection. */
+export interface Refusal {
+  readonly name: string;
+  readonly endpoint: Endpoint;
+  /** The port has accepted a stream of this node before. Otherwise a firewall may always have refused them. */
+  readonly wasOpen: boolean;
+  /** Streams to the member have failed for a second or more. */
+  readonly isLasting: boolean;
+}
+
+type RefusalListener = (refusal: Refusal, now: number) => void;
 
 export interface WatchDial {
   readonly id: number;
@@ -70,15 +81,15 @@ export class WatchStreams {
     return this.#watches.get(name)?.openedAt !== undefined;
   }
 
-  /** Sets the members to watch. A member with a new address gets a new stream. */
-  setTargets(targets: ReadonlyMap<string, Endpoint>, now: number): void {
+  /** Sets the members to watch. A member with a new address gets a new stream. `isUrgent`: new streams are opened at once. */
+  setTargets(targets: ReadonlyMap<string, Endpoint>, now: number, isUrgent = false): void {
     for (const watch of this.#watches.values()) {
       const endpoint = targets.get(watch.name);
       if (endpoint?.address !== watch.endpoint.address || endpoint.port !== watch.endpoint.port) this.#drop(watch);
     }
     for (const [name, endpoint] of targets) {
       if (this.#watches.has(name)) continue;
-      const dialAt = now + settleMs * (1 + this.#rng.float());
+      const dialAt = isUrgent ? now : now + settleMs * (1 + this.#rng.float());
       this.#watches.set(name, { name, endpoint, id: 0, openedAt: undefined, wasOpen: false, dialAt, failures: 0 });
     }
     this.#setNext();
@@ -135,7 +146,7 @@ export class WatchStreams {
     this.#ended(watch, now);
     // A refusal is no evidence now. The process may start again, so the next stream is opened later.
     watch.wasOpen = false;
-    watch.dialAt = now + settleMs * (1 + this.#rng.float());
+    watch.dialAt = now + restartMs * (1 + this.#rng.float());
     this.#setNext();
     return watch.name;
   }
@@ -144,14 +155,15 @@ export class WatchStreams {
     const watch = this.#byId.get(id);
     if (!watch) return;
     this.#ended(watch, now);
-    if (reason === "refused" && watch.wasOpen) this.#onRefused(watch.name, watch.endpoint, now);
+    const { name, endpoint, wasOpen, failures } = watch;
+    if (reason === "refused") this.#onRefused({ name, endpoint, wasOpen, isLasting: failures >= lastingFailures }, now);
   }
 
   #ended(watch: Watch, now: number): void {
     if (watch.openedAt !== undefined && now - watch.openedAt >= workingMs) watch.failures = 0;
     const delayMs = retryMs[Math.min(watch.failures, retryMs.length - 1)]!;
     watch.failures++;
-    watch.dialAt = now + (delayMs < settleMs ? delayMs : this.#rng.jitter(delayMs, 0.2));
+    watch.dialAt = now + (delayMs < restartMs ? delayMs : this.#rng.jitter(delayMs, 0.2));
     watch.openedAt = undefined;
     this.#byId.delete(watch.id);
     watch.id = 0;

@@ -1,0 +1,108 @@
+/** Crashes in any pattern are known within 1.5 s, and the search for them fails no living member. */
+import { angleOf } from "@hearsay/mesh/ring";
+import { ExtendedPool } from "@hearsay/sim";
+import { createTestPool, type TestPool } from "hearsay/testing";
+import { describe, expect, it } from "vitest";
+
+const isFull = process.env.FULL === "true";
+const seeds = (short: number) => Array.from({ length: isFull ? 50 : short }, (_, i) => i + 1);
+const range = (count: number) => Array.from({ length: count }, (_, i) => i);
+const inRingOrder = (names: readonly string[]) => [...names].sort((a, b) => angleOf(a) - angleOf(b));
+
+/** Kills these members. Returns the time until all others list them as failed: ms. */
+async function untilKnown(pool: TestPool, victims: readonly string[]): Promise<number> {
+  const survivors = pool.nodes.filter(({ name }) => !victims.includes(name));
+  const start = pool.now();
+  for (const [i, { name }] of pool.nodes.entries()) if (victims.includes(name)) pool.crash(i);
+  const isKnown = () => survivors.every((node) => victims.every((name) => node.member(name)?.status === "failed"));
+  while (!isKnown() && pool.now() - start < 10_000) await pool.advance(100);
+  for (const node of survivors) expect(node.alive()).toHaveLength(survivors.length - 1);
+  return pool.now() - start;
+}
+
+describe("all survivors know within 1.5 s of", () => {
+  it.each([
+    { count: 2, size: 3, where: "anywhere", short: 2 },
+    { count: 4, size: 8, where: "anywhere", short: 2 },
+    { count: 7, size: 8, where: "anywhere", short: 2 },
+    { count: 20, size: 40, where: "anywhere", short: 1 },
+    { count: 6, size: 12, where: "in a row", short: 1 },
+  ])("$count crashes among $size members, $where on the ring", async ({ count, size, where, short }) => {
+    for (const seed of seeds(short)) {
+      // The names determine the ring.
+      const names = range(size).map((i) => `n${seed}-${i}`);
+      await using pool = await createTestPool({ seed, nodes: names.map((name) => ({ name })) });
+      await pool.advance(1000 + 37 * seed);
+      const victims = (where === "in a row" ? inRingOrder(names) : names).slice(0, count);
+      expect(await untilKnown(pool, victims), `seed ${seed}`).toBeLessThanOrEqual(1500);
+    }
+  });
+
+  it("a crash half a second after the join", async () => {
+    for (const seed of seeds(2)) {
+      await using pool = await createTestPool({ seed, nodes: 8 });
+      await pool.advance(1000 + 37 * seed);
+      const { name } = await pool.add({ name: `late-${seed}` });
+      await pool.advance(500);
+      expect(await untilKnown(pool, [name]), `seed ${seed}`).toBeLessThanOrEqual(1500);
+    }
+  });
+});
+
+/** Eight members in the order of the ring, and the failures that they report, by places on the ring. */
+function eight(seed: number, prepare?: (ring: ExtendedPool["nodes"], pool: ExtendedPool) => void) {
+  const pool = new ExtendedPool({ seed, nameOf: (i) => `n${seed}-${i}` });
+  pool.addConverged(8);
+  const ring = [...pool.nodes].sort((a, b) => angleOf(a.machine.name) - angleOf(b.machine.name));
+  prepare?.(ring, pool);
+  pool.world.run(3000 + 37 * seed);
+  const failures: { readonly by: number; readonly of: number }[] = [];
+  pool.world.onEvent = (node, event) => {
+    if (event.type !== "member-failed") return;
+    failures.push({ by: ring.indexOf(node), of: ring.findIndex(({ machine }) => machine.name === event.member.name) });
+  };
+  return { pool, world: pool.world, ring, failures };
+}
+
+it.each([
+  { count: 1, ms: 2000 },
+  { count: 1, ms: 400 },
+  { count: 2, ms: 500 },
+])("if $count of eight members reject all traffic for $ms ms, no other member fails a third", ({ count, ms }) => {
+  for (const seed of seeds(3)) {
+    const { pool, world, ring, failures } = eight(seed);
+    const inside = ring.slice(0, count);
+    world.partition(inside);
+    for (const node of inside) for (const way of ["into", "from"] as const) world.resetStreams(node, way);
+    world.run(ms);
+    world.heal();
+    world.run(8000);
+    const wrong = failures.filter(({ by, of }) => by >= count && of >= count);
+    expect([wrong, pool.agreed()], `seed ${seed}`).toEqual([[], true]);
+  }
+});
+
+describe("the crash of a member's watchers does not fail the member sooner than a suspicion if it", () => {
+  it.each(["from its start", "for some seconds"])("is paused, and has had its connections refused %s", (since) => {
+    for (const seed of seeds(2)) {
+      const { world, ring, failures } = eight(seed, (nodes, pool) => {
+        if (since !== "from its start") pool.world.run(1000);
+        pool.world.resetStreams(nodes[3]!, "into");
+      });
+      world.stall(ring[3]!, 2000);
+      for (const node of ring.slice(0, 3)) world.crash(node);
+      world.run(6000);
+      expect(new Set(failures.map(({ of }) => of)), `seed ${seed}`).toEqual(new Set([0, 1, 2]));
+    }
+  });
+
+  it("has announced its stop", () => {
+    for (const seed of seeds(2)) {
+      const { world, ring, failures } = eight(seed);
+      world.stop(ring[3]!);
+      for (const node of ring.slice(0, 2)) world.crash(node);
+      world.run(3500);
+      expect(new Set(failures.map(({ of }) => of)), `seed ${seed}`).toEqual(new Set([0, 1]));
+    }
+  });
+});
