@@ -17,6 +17,8 @@ const keepFailedMs = 600_000;
 const manyChanges = 256;
 /** By how much the rates of two clocks can differ. */
 const maxDrift = 1e-3;
+/** Time that a member gets for each member of the pool to answer a list, when all members begin to use channels together: ms. */
+const crossingMs = 1;
 /** Most processes of one member whose answers are remembered. */
 const maxAnswers = 16;
 
@@ -292,7 +294,7 @@ export class Directory {
   #onList(peer: Peer, list: List, now: number): void {
     const has = list.has[0] === this.#host.generation ? list.has[1] : 0;
     // The member has just begun to use channels, or can be reached again.
-    if (!peer.isUser || peer.tries > 2) peer.sendAt = now;
+    if (!peer.isUser || peer.tries > 2) peer.sendAt = Math.max(now, this.#answerDueAt(peer));
     peer.isUser = true;
     peer.cursor = Math.min(peer.cursor, has);
     const sentAt = this.localTime(peer.name, list.generation, list.sentAt, now);
@@ -334,6 +336,13 @@ export class Directory {
     // The starts precede the messages.
     this.#answer(peer.name, list, list.upTo, starts);
     for (const [channel, isListed] of changed) this.#host.onListing(channel, peer.name, isListed, now);
+  }
+
+  /** A member's first list may have crossed this node's first list. That one is not repeated while its answer may be under way. */
+  #answerDueAt({ tries, sendAt }: Peer): number {
+    return tries === 1
+      ? Math.min(sendAt, sendAt - greetEveryMs + this.#peers.size * crossingMs)
+      : Number.NEGATIVE_INFINITY;
   }
 
   #hasSpace(peer: Peer, { changes }: List, now: number): boolean {
