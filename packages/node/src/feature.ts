@@ -179,7 +179,7 @@ export interface ApiPart<Members extends object = object> {
   /** Adds fields to a new object of a member. */
   complete?(member: Member): void;
   /** Called when a member may have changed, also if no event reports it. */
-  onMemberChange?(): void;
+  onMemberChange?(name: string): void;
   onMessage?(message: unknown, scope: Scope): void;
   /** Returns true for the feature's own queries, which the program does not receive. */
   onQuery?(query: IncomingQuery): boolean;

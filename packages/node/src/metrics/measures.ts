@@ -6,7 +6,7 @@
 import type { Swim, SwimCounters } from "@hearsay/core";
 import { ConnectionTable } from "@hearsay/mesh/connection-table";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Member, NodeStats } from "../api/api.ts";
+import type { NodeStats } from "../api/api.ts";
 import type { MemberlistStats } from "../api/memberlist-api.ts";
 import {
   Histogram,
@@ -17,6 +17,7 @@ import {
 } from "../time/histogram.ts";
 import type { Beacons } from "./beacons.ts";
 import { type EventCounts, eventCountNames } from "./event-counts.ts";
+import type { ByLabel } from "./metric-table.ts";
 
 const counterNames = [
   "probes",
@@ -88,7 +89,8 @@ export interface PoolNumbers {
 export interface NodeNumbers<OfFeature = unknown> {
   readonly stats: NodeStats;
   readonly measures: NodeMeasures & OfFeature;
-  members(): readonly Member[];
+  /** See `zoneCounts`. */
+  zones(): ByLabel;
 }
 
 /** The parts of a node that measure. */

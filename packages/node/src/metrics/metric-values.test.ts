@@ -35,7 +35,7 @@ test("each metric has its own number", async () => {
   const numbers = {
     stats: numbered<never>(stats),
     measures: numbered<NodeMeasures>(histograms),
-    members: () => members,
+    zones: () => zoneCounts(members),
   };
   const text = [
     metricsText(nodeMetrics(numbers, true, features)),
@@ -55,7 +55,7 @@ test("each metric has its own number", async () => {
 
 test("a node without other zones has no metrics of them", () => {
   const measures = numbered<NodeMeasures>({ ...histograms, zones: 0, regions: 0, regionMembers: 0 });
-  const families = nodeMetrics({ stats: numbered(stats), measures, members: () => [] }, false, features);
+  const families = nodeMetrics({ stats: numbered(stats), measures, zones: () => ({}) }, false, features);
   const empty = families.filter(({ samples }) => samples.length === 0).map(({ name }) => name);
   expect(empty).toEqual([
     "hearsay_members_by_zone",

@@ -5,7 +5,6 @@ import { histogramLimits } from "../time/histogram.ts";
 import type { Measures, NodeNumbers, PoolNumbers } from "./measures.ts";
 import { counter, gauge, type MetricSpec, readMetrics } from "./metric-table.ts";
 import { serfMetricSpecs } from "./serf-names.ts";
-import { zoneCounts } from "./zone-counts.ts";
 
 /** What a feature adds to the metrics of a node. */
 export interface FeatureMetrics {
@@ -151,7 +150,7 @@ export function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
       type: "gauge",
       label: "zone",
       help: "Living members per `zone` tag. With over 32 zones, all but the 31 largest are summed as `others`.",
-      read: ({ members }) => zoneCounts(members()),
+      read: ({ zones }) => zones(),
     },
     gauge("hearsay_watchers", "watchers", "Members that hold an idle connection to this node to detect its crash."),
     gauge(

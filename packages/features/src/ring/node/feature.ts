@@ -89,8 +89,8 @@ export const ringFeature: Feature<Drains, Calls<Drains>> = {
     );
     return {
       members: { ring: (tags = {}) => ringOf(tags, true) },
-      onMemberChange() {
-        for (const ring of rings.values()) ring.refresh();
+      onMemberChange(name) {
+        for (const ring of rings.values()) ring.onMemberChange(name);
       },
       metrics: () => host.metrics.flatMap((read) => read()),
       handOver: () => host.handOver?.(),

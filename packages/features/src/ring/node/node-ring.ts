@@ -85,9 +85,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
     if (node.membersVersion === this.#version) return;
     this.#version = node.membersVersion;
     const [before, candidates] = [this.#members, this.#candidates];
-    const members = node
-      .members()
-      .filter((one) => isCandidate(one, this.#tags) && !hasDrained(one.reservedTags, this.#id));
+    const members = node.members().filter((one) => this.#includes(one));
     this.#members = new Map(members.map((one) => [one.name, one]));
     const added = [...this.#members.keys()].filter((name) => !before.has(name)).sort();
     const removed = candidates.names.filter((name) => !this.#members.has(name));
@@ -95,6 +93,18 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
     this.#candidates = new Candidates(this.#members.keys());
     const previousOwner = (key: string) => before.get(candidates.rank(checkOwnedKey(key), 1)[0]!);
     this.emit("change", { added, removed, previousOwner });
+  }
+
+  /** Copies the member list only if this member enters or leaves the ring. Most changes, such as a process id, do neither. */
+  onMemberChange(name: string): void {
+    const member = this.#host.node.member(name);
+    const isIncluded = member !== undefined && this.#includes(member);
+    if (isIncluded !== this.#members.has(name)) this.refresh();
+    else if (isIncluded) this.#members.set(name, member);
+  }
+
+  #includes(member: Member): boolean {
+    return isCandidate(member, this.#tags) && !hasDrained(member.reservedTags, this.#id);
   }
 
   owner(key: string): Member | undefined {
