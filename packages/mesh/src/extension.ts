@@ -81,7 +81,7 @@ export interface Extension {
    * Which messages may come from senders that are no peers. Such a sender has no capabilities. "bare": streams whose messages
    * have no envelope.
    */
-  readonly strangers?: "packets" | "streams" | "bare";
+  readonly strangers?: "packets" | "streams" | "both" | "bare";
   /** Tags that this node must have. */
   readonly tags?: Tags;
   readonly attestor?: Attestor;

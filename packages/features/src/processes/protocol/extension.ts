@@ -1,6 +1,7 @@
 /**
  * Process ids: each process has a random one, and asks each member for its id when the member appears. A member that answers with
  * another id than before has restarted. Only the answer to the latest question counts, so late packets of an earlier process do not.
+ * Many members that start together take their first ids from lists instead (`id-lists.ts`).
  */
 import {
   type Alive,
@@ -20,7 +21,8 @@ import type { Extension, SerfHooks, ZoneScope } from "@hearsay/mesh/extension";
 import { decodeTags } from "@hearsay/serf";
 import { StateExtension } from "../../state/protocol/extension.ts";
 import { ConfirmedLeave } from "./confirmed-leave.ts";
-import { decode, encode, Kind, type ProcessMessage, processRevision } from "./messages.ts";
+import { IdLists } from "./id-lists.ts";
+import { decode, encode, encodeIdList, Kind, type ProcessMessage, processRevision } from "./messages.ts";
 
 /** `process-id`: the id of a member has changed, or is known now. */
 export interface ProcessEvent {
@@ -59,9 +61,10 @@ const hasRevision = ({ meta }: Pick<Alive, "meta">) => revisionOf(decodeTags(met
 
 export class Processes implements Extension {
   readonly types = types;
+  readonly streamTypes = types;
   readonly mayDetour = true;
   /** A process asks before gossip has made it known. */
-  readonly strangers = "packets";
+  readonly strangers = "both";
   readonly #scope: ZoneScope;
   readonly #rng: Rng;
   readonly #id: number;
@@ -72,6 +75,8 @@ export class Processes implements Extension {
   readonly #held = new Map<string, Held>();
   /** Members that have restarted, until they are alive here. */
   #restarted: Set<string> | undefined;
+  /** Undefined after the first seconds, with signed claims, and in a process that has restarted. */
+  #lists: IdLists | undefined;
   #leave: ConfirmedLeave | undefined;
   #signatures: TokenBucket | undefined;
   /** Whether a member has known an earlier process of this node. */
@@ -101,6 +106,16 @@ export class Processes implements Extension {
     return { holdsReturn: (claim) => this.#holdsReturn(claim), leavesQuickly: hasRevision };
   }
 
+  start(now: number): void {
+    if (this.#scope.attestor) return;
+    const onListed = (name: string, id: number, at: number) => this.#onListed(name, id, at);
+    const onExchanged = (resumeAt: number) => {
+      this.#freeAt = resumeAt;
+      this.#askAt = Math.min(this.#askAt, resumeAt);
+    };
+    this.#lists = new IdLists(this.#scope, this.#id, { onListed, onExchanged }, now);
+  }
+
   onPeer(name: string, now: number): void {
     const peer = this.#scope.peers.find(name);
     const canAnswer = (peer?.revision ?? 0) >= processRevision;
@@ -108,6 +123,8 @@ export class Processes implements Extension {
     this.#held.delete(name);
     this.#questions.delete(name);
     if (!canAnswer || !peer!.alive) return void this.#waiting.delete(name);
+    const listed = this.#lists?.ids.get(name);
+    if (listed !== undefined && this.#isPlain(name)) return void this.#setId(name, listed);
     this.#waiting.add(name);
     this.#askAt = Math.min(this.#askAt, Math.max(now, this.#freeAt));
   }
@@ -121,12 +138,21 @@ export class Processes implements Extension {
     return true;
   }
 
+  onRequest(_from: CapablePeer, body: Uint8Array, now: number): Uint8Array {
+    const reply = encodeIdList(this.#lists?.ids ?? new Map());
+    this.#lists?.merge(body, now);
+    return reply;
+  }
+
   nextDeadline(): number {
     return this.#leave ? Math.min(this.#askAt, this.#leave.deadline) : this.#askAt;
   }
 
   handleTimeout(now: number): void {
+    if (this.#lists && now >= this.#lists.endsAt) this.#lists = undefined;
     if (now < this.#askAt) return;
+    // No member is asked until the exchange has ended.
+    if (now >= this.#freeAt && this.#lists?.exchange(this.#waiting, now)) this.#freeAt = Number.POSITIVE_INFINITY;
     const gapMs = 1000 / (this.#hasRestarted ? perSecond : poolPerSecond / (this.#scope.serf.swim.aliveCount + 1));
     for (const name of this.#waiting) {
       if (now < this.#freeAt) break;
@@ -209,10 +235,33 @@ export class Processes implements Extension {
     const kind = known === undefined || known === id ? Kind.answer : Kind.answerToRestarted;
     const answer = encode({ kind, nonce, id: this.#id, generation: this.#state.generation });
     this.#scope.send(source, attestor ? Uint8Array.of(...answer, ...attestor.prove(answer)) : answer);
-    // Two members that meet for the first time need only one question, unless there are keys or signatures to check.
-    const isPlain = known === undefined && !attestor && this.#state.versionOf(from.name) === 0;
-    if (!isPlain || formatEndpoint(source) !== formatEndpoint(from.endpoint)) this.#onHint(from, id, now);
+    if (!this.#isPlain(from.name) || formatEndpoint(source) !== formatEndpoint(from.endpoint))
+      this.#onHint(from, id, now);
     else if (this.#waiting.delete(from.name)) this.#setId(from.name, id);
+  }
+
+  /** Whether a member's id may be taken without its answer: the id is the first one, and there are no keys or signatures to check. */
+  #isPlain(name: string): boolean {
+    return this.#ids.get(name) === undefined && !this.#scope.attestor && this.#state.versionOf(name) === 0;
+  }
+
+  #onListed(name: string, id: number, now: number): void {
+    // An earlier entry of the list, or an answer, may have shown that this process is not the first.
+    if (this.#lists === undefined) return;
+    const peer = this.#scope.peers.find(name);
+    if (name === this.#scope.name) this.#askAll(now);
+    else if (this.#isPlain(name) && this.#waiting.delete(name)) this.#setId(name, id);
+    else if (peer && this.#ids.get(name) !== undefined) this.#onHint(peer, id, now);
+  }
+
+  /** This process may have a predecessor. The members whose ids came from lists learn of that only by a question. */
+  #askAll(now: number): void {
+    for (const name of this.#lists?.ids.keys() ?? []) {
+      const peer = this.#scope.peers.find(name);
+      if (peer?.alive && peer.revision! >= processRevision && !this.#questions.has(name)) this.#waiting.add(name);
+    }
+    this.#lists = undefined;
+    this.#freeAt = this.#askAt = now;
   }
 
   #onAnswer(from: CapablePeer, message: ProcessMessage, now: number): void {
@@ -223,7 +272,7 @@ export class Processes implements Extension {
     if (attestor?.mustProve(name) && attestor.judge(name, message.proof, () => encode(message)) === "refused") return;
     if (message.kind === Kind.answerToRestarted && !this.#hasRestarted) {
       this.#hasRestarted = true;
-      this.#freeAt = this.#askAt = now;
+      this.#askAll(now);
       this.#tellRestart(this.#scope.name);
     }
     this.#setId(name, message.id);
