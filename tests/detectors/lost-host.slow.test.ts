@@ -2,6 +2,7 @@
 
 import { crashMessageType, Rng } from "@hearsay/core";
 import { encodeHostMessage } from "@hearsay/features/detectors/protocol/crash/host-messages";
+import { keepaliveMs } from "@hearsay/features/detectors/protocol/crash/host-watch";
 import { decodeReports, encodeReports, type ObserverReport } from "@hearsay/features/detectors/protocol/crash/messages";
 import { addressOf, plan, planInputs } from "@hearsay/sim";
 import { type ExtendedNode, ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim/pools/extended-pool";
@@ -46,8 +47,9 @@ describe("a lost host", () => {
     const { nodes, lose, failures } = pool(size);
     const tookMs = lose(nodes[1]!);
     const group = plan(planInputs(size, on)).groups.find(({ key }) => key === "hostLoss");
-    expect(Math.abs(tookMs - group!.figures[0]!.value!)).toBeLessThan(90);
-    expect(tookMs).toBeLessThan(1000);
+    // The plan has the median. The loss may happen at any time between two keepalives.
+    expect(Math.abs(tookMs - group!.figures[0]!.value!)).toBeLessThan(keepaliveMs(on.hostGraceMs) / 2 + 20);
+    expect(tookMs).toBeLessThan(930);
     expect(failures).toHaveLength(size - 1);
   });
 
@@ -89,7 +91,7 @@ describe("a lost host", () => {
 
   it("gets the longer grace time of the member and its watchers", () => {
     const { nodes, lose } = pool(6, { extensions: (name) => ({ hostGraceMs: name === "node-1" ? 2000 : 500 }) });
-    expect(lose(nodes[1]!)).toSatisfy((ms: number) => ms > 2250 && ms < 2500);
+    expect(lose(nodes[1]!)).toSatisfy((ms: number) => ms > 2000 && ms < 2500);
   });
 
   it("is known when the slower of its two watchers reports", () => {
@@ -170,11 +172,11 @@ describe("no failure follows from", () => {
     expect(failures).toEqual([]);
   });
 
-  it("a link that is down for less than the grace time", () => {
-    const { world, nodes, failures } = pool(6);
+  it.each([500, 800])("a link that is down for less than the grace time of %i ms", (hostGraceMs) => {
+    const { world, nodes, failures } = pool(6, { extensions: () => ({ hostGraceMs }) });
     for (let i = 0; i < 12; i++) {
       world.partition([nodes[i % 6]!]);
-      world.run(490);
+      world.run(hostGraceMs - 10);
       world.heal();
       world.run(2000);
     }

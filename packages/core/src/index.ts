@@ -22,6 +22,7 @@ export {
 export type {
   ConnectionMachine,
   ConnectionOutput,
+  KeepaliveMachine,
   Machine,
   StreamAnswer,
   StreamFailure,

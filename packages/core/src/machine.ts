@@ -87,10 +87,27 @@ export interface ConnectionMachine {
   handleClose(id: number, now: number): void;
 }
 
+/**
+ * The keepalives of a machine, which are most of the work of an idle node. They have a timer of their own, and after `handlePacket` and
+ * `pollTransmit` the driver need not poll the machine.
+ */
+export interface KeepaliveMachine {
+  /** False: the packet is no routine keepalive, and belongs to `Machine.handlePacket`. */
+  handlePacket(from: Endpoint, bytes: Uint8Array, now: number): boolean;
+  /** Writes the keepalive that is due into `out`. Returns false if none is due. */
+  pollTransmit(out: Transmit, now: number): boolean;
+  /** Does all other work that is due. The driver polls the machine afterwards. */
+  handleTimeout(now: number): void;
+  /** Monotonic ms. Any call of this object or of the machine may change it. */
+  nextDeadline(): number;
+}
+
 export interface Machine<Event> {
   readonly codec: Codec;
   /** Undefined until the machine has a use for a connection. */
   readonly connections?: ConnectionMachine | undefined;
+  /** The driver runs the keepalives from now on, and the machine's deadlines leave them out. Undefined: the machine has none. */
+  takeKeepalives?(): KeepaliveMachine | undefined;
   /** Adds this node as the first member, and sets the timers. To be called once. */
   start(now: number): void;
   /** Handles a packet. `from` and `bytes` are only used during the call. Never throws, whatever a peer sends. */

@@ -15,6 +15,7 @@ import {
   type DropReason,
   type Endpoint,
   emptyBytes,
+  type KeepaliveMachine,
   type Machine,
   type MemberStore,
   MessageType,
@@ -101,6 +102,10 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
 
   get connections(): ConnectionMachine | undefined {
     return this.#scope.table;
+  }
+
+  takeKeepalives(): KeepaliveMachine | undefined {
+    return this.#scope.extensions.find(({ takeKeepalives }) => takeKeepalives)?.takeKeepalives?.();
   }
 
   /** See `Serf.hasUnsentUserEvents`. */

@@ -3,7 +3,16 @@
  * members that it talks to: those of a zone, of a region, or of all zones. A feature is written once, and has an instance for each
  * scope. `now` is monotonic ms everywhere.
  */
-import type { DropReason, Endpoint, NameTable, Rng, StreamFailure, SwimConfig, Zone } from "@hearsay/core";
+import type {
+  DropReason,
+  Endpoint,
+  KeepaliveMachine,
+  NameTable,
+  Rng,
+  StreamFailure,
+  SwimConfig,
+  Zone,
+} from "@hearsay/core";
 import type { Serf, SerfEvent, SerfOptions, Tags } from "@hearsay/serf";
 import type { Attestor } from "./attestor.ts";
 import type { CapablePeer, CapablePeers } from "./capable-peers.ts";
@@ -91,6 +100,8 @@ export interface Extension {
   letters?(tags: Tags): string;
   /** If two extensions return the same hook, the first one counts. */
   serfHooks?(): SerfHooks;
+  /** See `Machine.takeKeepalives`. */
+  takeKeepalives?(): KeepaliveMachine | undefined;
   /** @param isKnown the members were given to `start`, and have sent no claims */
   start?(now: number, isKnown: boolean): void;
   /** Called before the peers change. Returns the event to report instead, if any. */
@@ -217,7 +228,7 @@ export interface ZoneScope extends Scope {
   /** Set while this node hands over its data: see `Handoff.avoid`. */
   readonly handoff: { avoid(name: string): void } | undefined;
   /** Traffic of all extensions by packet, envelopes included. */
-  readonly traffic: Readonly<Record<"packetsSent" | "bytesSent" | "packetsReceived" | "bytesReceived", number>>;
+  readonly traffic: Record<"packetsSent" | "bytesSent" | "packetsReceived" | "bytesReceived", number>;
   readonly extensions: readonly Extension[];
   /** Updates this node's tags after `Extension.letters` has changed. */
   announce(): void;

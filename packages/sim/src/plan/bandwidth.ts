@@ -92,7 +92,7 @@ function probeTraffic(inputs: PlanInputs, sizes: Sizes): { bytes: number; stream
 
 /** With `hostGraceMs`. A lost keepalive causes a ping and its ack. */
 function keepaliveTraffic({ hostGraceMs, loss, nameBytes }: PlanInputs): { bytes: number; packets: number } {
-  const packets = hostGraceMs ? (1000 / keepaliveMs) * (1 + 2 * loss) : 0;
+  const packets = hostGraceMs ? (1000 / keepaliveMs(hostGraceMs)) * (1 + 2 * loss) : 0;
   // A checksum, the type of a user message, an envelope with the sender's name, and the message.
   return { packets, bytes: packets * (5 + 1 + 2 + nameBytes + 8) };
 }

@@ -10,7 +10,7 @@
  * (Lifeguard, LHA-Suspicion).
  */
 import { confirmationsWanted, suspicionMinMs, suspicionTotalMs } from "@hearsay/core";
-import { inquiryRounds, keepaliveMs } from "@hearsay/features/detectors/protocol/crash/host-watch";
+import { inquiryMs, inquiryRounds, keepaliveMs } from "@hearsay/features/detectors/protocol/crash/host-watch";
 import { type Figure, type FigureGroup, papers } from "./figure.ts";
 import type { PlanInputs } from "./inputs.ts";
 import type { Spread } from "./spread.ts";
@@ -146,10 +146,11 @@ export function processCrashGroup({ config, latencyMs }: PlanInputs): FigureGrou
 /** With `hostGraceMs`, and while two watchers of the member remain. Otherwise `detectionGroup` applies. */
 export function hostLossGroup({ config, latencyMs, nodes, hostGraceMs = 0 }: PlanInputs): FigureGroup {
   const answerMs = Math.max(minAnswerMs, config.probeTimeoutMs / 10);
-  const silenceMs = Math.max(hostGraceMs, inquiryRounds * 2 * latencyMs);
+  const everyMs = keepaliveMs(hostGraceMs);
+  const silenceMs = Math.max(inquiryMs(hostGraceMs, everyMs), inquiryRounds * 2 * latencyMs);
   // The second watcher reports one keepalive later. Each hop of a report reaches five times as many members.
   const spreadMs = (1 + Math.log(nodes) / Math.log(5)) * latencyMs;
-  const value = keepaliveMs / 2 + silenceMs + spreadMs + Math.max(graceMs, keepaliveMs + answerMs);
+  const value = everyMs / 2 + silenceMs + spreadMs + Math.max(graceMs, everyMs + answerMs);
   const formula = "wait for a keepalive + host's grace time + spread + grace time of a crash";
   const figure = { key: "allKnowMs", title: "all members know, median", value, unit: "ms", formula } as const;
   const figures = [{ ...figure, source: "features/src/detectors/protocol/crash/host-watch.ts" }];

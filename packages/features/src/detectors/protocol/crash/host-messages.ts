@@ -9,7 +9,7 @@
 import { hostMessageType } from "@hearsay/core";
 
 const kinds = ["keepalive", "ping", "ack"] as const;
-const length = 8;
+export const hostMessageBytes = 8;
 
 interface HostMessage {
   readonly kind: (typeof kinds)[number];
@@ -19,7 +19,7 @@ interface HostMessage {
 }
 
 export function encodeHostMessage(kind: HostMessage["kind"], value: number, nextMs = 0): Uint8Array {
-  const bytes = new Uint8Array(length);
+  const bytes = new Uint8Array(hostMessageBytes);
   bytes[0] = hostMessageType;
   bytes[1] = kinds.indexOf(kind);
   for (let i = 0; i < 4; i++) bytes[2 + i] = value >>> (24 - 8 * i);
@@ -31,7 +31,7 @@ export function encodeHostMessage(kind: HostMessage["kind"], value: number, next
 /** Undefined if the message is malformed. Never throws. */
 export function decodeHostMessage(bytes: Uint8Array): HostMessage | undefined {
   const kind = kinds[bytes[1]!];
-  if (kind === undefined || bytes.length < length) return undefined;
+  if (kind === undefined || bytes.length < hostMessageBytes) return undefined;
   let value = 0;
   for (let i = 0; i < 4; i++) value = 256 * value + bytes[2 + i]!;
   return { kind, value, nextMs: 256 * bytes[6]! + bytes[7]! };

@@ -224,6 +224,8 @@ export class Refusals {
     }
     // More observers than needed change nothing, so they need not spread.
     if (before >= this.#needed || known.observers.size === before) return false;
+    // The second report of a silence comes one keepalive after the first, which may be noted by then.
+    if (known.cause.kind === "silence") known.isNoted = false;
     if (known.observers.size >= this.#needed) this.#note(known);
     if (known.judgeAt === Number.POSITIVE_INFINITY) {
       known.judgeAt = now + this.#judge.answerMs - readMs;
