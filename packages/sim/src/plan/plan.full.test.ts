@@ -44,6 +44,7 @@ describe("known values", () => {
     expect(groups.map((group) => group.key)).toEqual([
       "traffic",
       "pushPull",
+      "wholeNodes",
       "convergence",
       "processCrash",
       "detection",

@@ -8,6 +8,7 @@ import type { PlanInputs } from "./inputs.ts";
 import { breakingPoint, type Limit, limitsOf } from "./limits.ts";
 import { type Memory, memory, memoryGroup } from "./memory.ts";
 import { type Mistakes, mistakes, mistakesGroup } from "./mistakes.ts";
+import { wholeNodesGroup } from "./whole-nodes.ts";
 import { type RegionsPlan, regionsGroup, regionsPlan, type ZonesPlan, zonesGroup, zonesPlan } from "./zones.ts";
 
 /** The result of `plan`: predictions for a pool. */
@@ -58,6 +59,7 @@ export function plan(inputs: PlanInputs): Plan {
     groups: [
       bandwidthGroup(inputs, traffic),
       pushPullGroup(traffic),
+      wholeNodesGroup(inputs),
       ...(zones ? [zonesGroup(inputs, zones)] : []),
       ...(regions ? [regionsGroup(inputs, regions)] : []),
       convergenceGroup(inputs, news),

@@ -13,10 +13,12 @@ import {
 import type { DampingSettings } from "@hearsay/features/detectors/protocol/flap-damping";
 import { heartbeatDefaults, usesPhiFromStart } from "@hearsay/features/detectors/protocol/phi/heartbeats";
 import { type DeviceRequestEvent, devicesExtension } from "@hearsay/features/devices/protocol/extension";
+import { DialBack } from "@hearsay/features/dial-back/protocol/extension";
 import { type FileStreamEvent, filesExtension } from "@hearsay/features/files/protocol/extension";
 import { identityExtension } from "@hearsay/features/identity/protocol/extension";
 import type { IdentityEvent, IdentitySettings } from "@hearsay/features/identity/protocol/types";
 import { type LevelsPortEvent, levelsExtension } from "@hearsay/features/levels/protocol/extension";
+import { Processes } from "@hearsay/features/processes/protocol/extension";
 import type { StateConfig } from "@hearsay/features/state/protocol/config/config";
 import { type StateExtensionEvent, stateExtension } from "@hearsay/features/state/protocol/extension";
 import { Capability, requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/capabilities";
@@ -68,6 +70,8 @@ export interface ExtensionSettings extends DetectorSettings {
   readonly servesFiles?: boolean;
   /** Answer devices that are no members: see the event `device-request`. Default false. */
   readonly servesDevices?: boolean;
+  /** Exchange process ids, confirm leaves and make dial-backs, as real nodes do. Default false, in scenarios true. */
+  readonly isWhole?: boolean;
 }
 
 export class HearsayMachine extends ExtendedSerf<ExtendedEvent> {
@@ -77,6 +81,11 @@ export class HearsayMachine extends ExtendedSerf<ExtendedEvent> {
     super({ ...options, wallOffsetMs: extensions?.wallOffsetMs ?? 0 }, list);
   }
 }
+
+const wholeNodeExtensions: readonly ExtensionFactory[] = [
+  (scope) => new Processes(scope),
+  (scope) => new DialBack(scope),
+];
 
 function extensionsOf(settings: ExtensionSettings): ExtensionFactory[] {
   return [
@@ -90,6 +99,7 @@ function extensionsOf(settings: ExtensionSettings): ExtensionFactory[] {
     ...(settings.hasLevels ? [levelsExtension(settings.isEncrypted)] : []),
     filesExtension(settings.servesFiles),
     ...(settings.servesDevices ? [devicesExtension] : []),
+    ...(settings.isWhole ? wholeNodeExtensions : []),
   ];
 }
 
@@ -108,6 +118,7 @@ export function announcedTags(tags: Tags, settings: Partial<ExtensionSettings>):
     identity?.trust?.authority !== undefined && can.revocations,
     hasLevels && can.levels + can.wideState + can.wideChannels + can.regionState + can.bridges + can.extraBridge,
     zoneIn(tags) !== undefined && can.zones,
+    settings.isWhole && can.dialBack,
   ];
   const own = identity ? { ...tags, [publicKeyTag]: identity.signer.publicKey } : tags;
   return withCapabilities(own, letters.filter(Boolean).join(""));

@@ -25,7 +25,7 @@ export class SerfCluster extends Cluster<HearsayMachine, ExtendedEvent, SerfOpti
     super(
       settings,
       notify,
-      serfLayer((options) => make(options, isExtended ? extensions(options.name) : undefined)),
+      serfLayer((options) => make(options, isExtended ? { isWhole: true, ...extensions(options.name) } : undefined)),
     );
     this.#tags = new Array<Tags>(settings.nodes).fill({});
   }
