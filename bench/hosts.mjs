@@ -6,10 +6,12 @@
  *   node bench/hosts.mjs routing [--repeat 3]    failed requests after one of three hosts is unplugged. Needs root, `ip` and `nft`
  *   node bench/hosts.mjs pauses                  wrong failures of stopped, blocked and starved processes
  *   node bench/hosts.mjs rest [--seconds 30]     packets and CPU time at rest, beside memberlist. Needs Go
+ *   node bench/hosts.mjs agents                  CPU time of agents that have rested for six minutes, beside Serf. Needs `serf`
  */
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { runMain, SetupError } from "../scripts/bootstrap.mjs";
+import { root, runMain, SetupError } from "../scripts/bootstrap.mjs";
 import { build } from "../scripts/build.mjs";
 import { findPeers } from "../scripts/peers.mjs";
 import { median, memberlistProgram } from "./compare.mjs";
@@ -248,9 +250,33 @@ async function rest() {
   for (const cells of await Promise.all(results)) row(...cells);
 }
 
+/** V8 needs minutes to compile the code that runs at rest, and that takes CPU time itself. */
+async function agents() {
+  const { serf } = await findPeers();
+  if (!serf) throw new SetupError("this needs HashiCorp's serf: set HEARSAY_SERF to its path");
+  const own = [process.execPath, join(root, "dist/bin.js"), "agent"];
+  /** @type {Process[][]} */
+  const pools = [];
+  for (const [side, line] of [[serf, "agent"], own, [...own, `-host-grace=${hostGraceMs}ms`]].entries()) {
+    const start = (/** @type {number} */ i) => () => {
+      const address = `127.238.${side}.${i + 1}`;
+      const joins = i === 0 ? [] : [`-join=127.238.${side}.1`];
+      return new Process([...line, `-node=node-${i}`, `-bind=${address}`, `-rpc-addr=${address}:7373`, ...joins]);
+    };
+    pools.push(await inTurn(range(4).map(start)));
+  }
+  await sleep(360_000);
+  const cpu = () => pools.map((pool) => pool.reduce((sum, { cpuUs }) => sum + cpuUs, 0) / pool.length);
+  const before = cpu();
+  await sleep(60_000);
+  const us = cpu().map((total, i) => Math.round((total - Number(before[i])) / 60));
+  head("pool", "CPU µs, Serf", "option off", "option on", "ratio");
+  row("4 agents", ...us, (Number(us[2]) / Number(us[0])).toFixed(2));
+}
+
 await runMain(async () => {
-  const part = new Map(Object.entries({ unplug, routing, pauses, rest })).get(positionals[0] ?? "");
-  if (!part) throw new SetupError("name a part: unplug, routing, pauses or rest");
+  const part = new Map(Object.entries({ unplug, routing, pauses, rest, agents })).get(positionals[0] ?? "");
+  if (!part) throw new SetupError("name a part: unplug, routing, pauses, rest or agents");
   await build();
   await part();
   // Ends the members, too.

@@ -15,9 +15,11 @@ export const parts = {
   "hosts-loss": "bench/hosts-sim.mjs loss --only-on",
   "hosts-heavy-loss": "bench/hosts-sim.mjs loss --percent 20 --seeds 1",
   "hosts-rest": "bench/hosts.mjs rest",
+  "hosts-agents": "bench/hosts.mjs agents",
 
   memberlist: "bench/run.mjs cluster",
   rush: "bench/run.mjs rush",
+  thousand: "bench/thousand.mjs",
   codec: "bench/run.mjs codec",
 
   channels: "bench/channels.mjs",

@@ -37,7 +37,13 @@ const startLimit = setTimeout(() => {
 while (!(await fetch(url).catch(() => undefined))?.ok) await sleep(100);
 
 /** No timers: these members only answer. */
-const config = { probeIntervalMs: 0, pushPullIntervalMs: 0, reconnectIntervalMs: 0, settleIntervalMs: 0 };
+const config = {
+  probeIntervalMs: 0,
+  gossipIntervalMs: 0,
+  pushPullIntervalMs: 0,
+  reconnectIntervalMs: 0,
+  settleIntervalMs: 0,
+};
 const nodes = [];
 for (let i = 0; i < count - 1; i++) {
   const bind = `127.${flags.net}.${Math.floor(i / 250)}.${(i % 250) + 1}:0`;

@@ -1,7 +1,8 @@
 // @ts-check
 /**
- * Members in one process, for the benchmarks of lost machines. Its argument is a JSON list of their options. Prints `ready`, and
- * `joined NAME` or `failed NAME` for each event of each member. Each line of its input is one of `commands`.
+ * Members in one process, for the benchmarks of lost machines and of large pools. Its argument is a JSON list of their options. With
+ * `--paced` after it, they wait for the command `start`. Prints `ready`, and `joined NAME`, `failed NAME` or `heard NAME` for each event of
+ * each member. Each line of its input is one of `commands`.
  */
 import { createServer, request } from "node:http";
 import { createInterface } from "node:readline";
@@ -26,14 +27,22 @@ function print(/** @type {string} */ line) {
   lines += `${line}\n`;
 }
 
-for (const options of JSON.parse(process.argv[2] ?? "[]")) {
-  // The same members fail again and again.
-  const node = await createNode({ ...options, flapDamping: false });
-  for (const { name } of node.alive()) print(`joined ${name}`);
-  node.on("member-join", ({ name }) => print(`joined ${name}`));
-  node.on("member-failed", ({ name }) => print(`failed ${name}`));
-  nodes.push(node);
+const unstarted = JSON.parse(process.argv[2] ?? "[]");
+
+/** Starts the next members, one after the other. */
+async function start(/** @type {number} */ count) {
+  for (const options of unstarted.splice(0, count)) {
+    // The same members fail again and again.
+    const node = await createNode({ ...options, flapDamping: false });
+    for (const { name } of node.alive()) print(`joined ${name}`);
+    node.on("member-join", ({ name }) => print(`joined ${name}`));
+    node.on("member-failed", ({ name }) => print(`failed ${name}`));
+    node.on("user-event", ({ name }) => print(`heard ${name}`));
+    nodes.push(node);
+  }
 }
+
+if (process.argv[3] !== "--paced") await start(unstarted.length);
 print("ready");
 
 /** @returns {Promise<boolean>} whether the server has answered within a second */
@@ -48,8 +57,11 @@ function ask(/** @type {string | undefined} */ host) {
   });
 }
 
-/** @type {Record<string, (ms: number) => unknown>} */
+/** @type {Record<string, (number: number) => unknown>} */
 const commands = {
+  start,
+  alive: () => nodes.reduce((sum, node) => sum + node.stats().alive, 0),
+  say: () => void nodes[0]?.userEvent("message", new Uint8Array(64)),
   packets: () => nodes.reduce((sum, node) => sum + node.stats().packetsSent, 0),
   block: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
   serve: () => void createServer((_, response) => response.end("ok")).listen(80, nodes[0]?.address),
@@ -67,7 +79,7 @@ const commands = {
 };
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const [command = "", ms] = line.split(" ");
-  print(`done ${await commands[command]?.(Number(ms))}`);
+  const [command = "", number] = line.split(" ");
+  print(`done ${await commands[command]?.(Number(number))}`);
 }
 process.exit();

@@ -1,5 +1,5 @@
 // @ts-check
-/** The processes and the network of the benchmarks of lost machines. */
+/** The processes and the network of the benchmarks of lost machines and of large pools. */
 import { spawn } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,6 +26,8 @@ export class Process {
   failures = [];
   /** Time of the latest of these reports: ms. */
   failedAt = 0;
+  /** Number of its members that have received a message. */
+  heard = 0;
   isReady = false;
   /** @type {(result: number) => void} */
   #onDone = () => {};
@@ -38,9 +40,11 @@ export class Process {
     this.child = spawn(line[0] ?? "", line.slice(1), { stdio: ["pipe", "pipe", "inherit"] });
     running.add(this.child);
     createInterface({ input: this.child.stdout }).on("line", (text) => {
-      const [, what, name = ""] = /(joined|failed|done|EventMemberJoin:|EventMemberFailed:) (\S+)/.exec(text) ?? [];
+      const [, what, name = ""] =
+        /(joined|failed|heard|done|EventMemberJoin:|EventMemberFailed:) (\S+)/.exec(text) ?? [];
       if (/^ready|agent running/.test(text)) this.isReady = true;
       else if (what === "done") this.#onDone(Number(name));
+      else if (what === "heard") this.heard++;
       else if (what === "joined" || what === "EventMemberJoin:") this.#count(name, 1);
       else if (what === "EventMemberFailed:" || text.startsWith("failed")) {
         this.#count(name, -1);
@@ -63,6 +67,10 @@ export class Process {
     });
   }
 
+  get residentMb() {
+    return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${this.child.pid}/status`, "utf8"))?.[1]) * 1.024e-3;
+  }
+
   /** CPU time of all its threads: µs. */
   get cpuUs() {
     const tasks = `/proc/${this.child.pid}/task`;
@@ -73,13 +81,15 @@ export class Process {
 
 /** Starts members of Hearsay in one process.
  *  @param {readonly (import("../../packages/hearsay/dist/index.js").NodeOptions & { name: string })[]} members
- *  @param {Host} [host] */
-export function hearsay(members, host) {
+ *  @param {Host} [host]
+ *  @param {readonly string[]} [flags] */
+export function hearsay(members, host, flags = []) {
   const line = [
     ...(host?.enter ?? []),
     process.execPath,
     join(root, "bench/hosts/member.mjs"),
     JSON.stringify(members),
+    ...flags,
   ];
   const names = members.map(({ name }) => name);
   return new Process(line, names);

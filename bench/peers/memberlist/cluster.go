@@ -34,6 +34,9 @@ type cluster struct {
 	// onJoin and onDeath, if set, are called for each member that a node sees join, or declares dead.
 	onJoin  func(name string)
 	onDeath func(name string)
+	// onMessage, if set, is called when a node first receives a broadcast.
+	onMessage    func()
+	uncompressed bool
 
 	mu sync.Mutex
 	// The broadcast that is being measured.
@@ -54,6 +57,9 @@ func (c *cluster) died(name string) {
 }
 
 func (c *cluster) arrived(id uint64) {
+	if c.onMessage != nil {
+		c.onMessage()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if id == c.message {

@@ -31,6 +31,7 @@ func main() {
 	round := flags.Float64("round", 0.3, "length of one codec measurement, seconds")
 	first := flags.Int("first", 0, "number of the first node")
 	seed := flags.String("seed", "", "address of a member to join")
+	paced := flags.Bool("paced", false, "members: start the nodes on command, without compression")
 	_ = flags.Parse(os.Args[2:])
 
 	var result any
@@ -40,7 +41,7 @@ func main() {
 	case "rush":
 		result = rush(*n, *network, seconds(*limit))
 	case "members":
-		members(*n, *network, *first, *seed)
+		members(*n, *network, *first, *seed, *paced)
 	case "cluster":
 		result = scenario(options{
 			n: *n, network: *network, rest: seconds(*rest),

@@ -1,0 +1,158 @@
+// @ts-check
+/**
+ * A large pool on loopback, in four processes: first whole nodes of Hearsay, then Go's memberlist. Needs Linux and Go.
+ *
+ *   node bench/thousand.mjs [--n 1000] [--wave 40] [--watch 300] [--settle 45] [--limit 700]
+ *
+ * Members join through one seed in waves. The next wave starts when all list all, and the gossip has calmed down. `--watch` is the time in
+ * which Hearsay's wrong failures are counted, `--settle` the pause before the measurement at rest, `--limit` the time for the whole run:
+ * seconds. A pool that runs out of time stops growing, and is measured at the size that it has.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { runMain, SetupError } from "../scripts/bootstrap.mjs";
+import { build } from "../scripts/build.mjs";
+import { memberlistProgram } from "./compare.mjs";
+import { hearsay, Process, until } from "./hosts/processes.mjs";
+
+const { values: flags } = parseArgs({
+  options: {
+    n: { type: "string", default: "1000" },
+    wave: { type: "string", default: "40" },
+    watch: { type: "string", default: "300" },
+    settle: { type: "string", default: "45" },
+    limit: { type: "string", default: "700" },
+  },
+});
+const processes = 4;
+const perProcess = Number(flags.n) / processes;
+const perWave = Number(flags.wave) / processes;
+const settleS = Number(flags.settle);
+const restS = Math.min(20, settleS);
+/** Time of a pool's measurements after it has formed, with memberlist's wait for a crash: seconds. */
+const measuringS = settleS + restS + 40;
+/** The next wave waits until the pool uses less than this number of cores. */
+const calmCores = 1.2;
+
+const seconds = () => performance.now() / 1000;
+const sum = (/** @type {number[]} */ values) => values.reduce((a, b) => a + b, 0);
+const nameOf = (/** @type {number} */ i) => `node-${String(i).padStart(5, "0")}`;
+
+/** Milliseconds until a condition is met; NaN after the limit.
+ *  @param {() => boolean | Promise<boolean>} isMet */
+async function timeUntil(isMet, limitS = 30, everyMs = 5) {
+  const began = performance.now();
+  for (; !(await isMet()); await sleep(everyMs)) if (performance.now() - began > limitS * 1000) return Number.NaN;
+  return performance.now() - began;
+}
+
+/**
+ * Forms and measures one pool. Returns the figures by their titles.
+ * @param {(first: number, count: number) => Process} open starts a process whose members wait for the command `start`
+ * @param {number} formedBy time after which no wave starts: seconds
+ * @param {number} watchS shortest time in which wrong failures are counted
+ */
+async function measure(open, formedBy, watchS) {
+  const pool = Array.from({ length: processes }, (_, i) => open(i * perProcess, perProcess));
+  const joiner = open(processes * perProcess, 1);
+  const joinerName = nameOf(processes * perProcess);
+  await until("the processes have started", () => [...pool, joiner].every(({ isReady }) => isReady));
+  const cpuS = () => sum(pool.map(({ cpuUs }) => cpuUs)) / 1e6;
+  const coresIn = async (/** @type {number} */ ms) => {
+    const [used, at] = [cpuS(), seconds()];
+    await sleep(ms);
+    return (cpuS() - used) / (seconds() - at);
+  };
+  const takeFailures = () => sum(pool.map(({ failures }) => failures.splice(0).length));
+  let size = 0;
+  const listed = async () => sum(await Promise.all(pool.map((one) => one.run("alive"))));
+
+  const [began, cpuBefore] = [seconds(), cpuS()];
+  // The seed is the first member of the first process.
+  await pool[0]?.run("start 1");
+  for (let each = 0; each < perProcess && (each === 0 || seconds() < formedBy); ) {
+    if (each > 0) await timeUntil(async () => (await coresIn(250)) < calmCores, 3);
+    const count = Math.min(perWave, perProcess - each);
+    await Promise.all(pool.map((one, i) => one.run(`start ${count - Number(i + each === 0)}`)));
+    each += count;
+    size = each * processes;
+    // memberlist can leave a few members unlisted until its next push/pull.
+    await timeUntil(async () => (await listed()) === size ** 2, 5, 100);
+    console.error(`${size} members after ${(seconds() - began).toFixed(0)} s`);
+  }
+  const formedAt = seconds();
+  const forming = {
+    members: size,
+    "forming: seconds": formedAt - began,
+    "forming: CPU seconds": cpuS() - cpuBefore,
+    "forming: wrong failures reported": takeFailures(),
+  };
+
+  await sleep(settleS * 1000);
+  const rest = {
+    "at rest: members missing in all lists together": size ** 2 - (await listed()),
+    "at rest: CPU µs per node and second": ((await coresIn(restS * 1000)) * 1e6) / size,
+    "at rest: resident memory of all processes, MB": sum(pool.map(({ residentMb }) => residentMb)),
+  };
+
+  void pool[0]?.run("say");
+  const messageMs = await timeUntil(() => sum(pool.map(({ heard }) => heard)) >= size, 5);
+  await sleep(3000);
+  const listers = () => sum(pool.map(({ alive }) => alive.get(joinerName) ?? 0));
+  void joiner.run("start 1");
+  const joinMs = await timeUntil(() => listers() >= size, 10);
+  await sleep(5000);
+  let wrong = takeFailures();
+  joiner.child.kill("SIGKILL");
+  const crashMs = await timeUntil(() => listers() <= 0);
+  await sleep(Math.max(0, formedAt + watchS - seconds()) * 1000);
+  wrong += pool.flatMap(({ failures }) => failures).filter((name) => name !== joinerName).length;
+  for (const { child } of pool) child.kill("SIGKILL");
+  return {
+    ...forming,
+    ...rest,
+    "one message: until all have it, ms": messageMs,
+    "one join: until all list it, ms": joinMs,
+    "one crash: until all know, ms": crashMs,
+    "after forming: wrong failures reported": wrong,
+    "after forming: seconds observed": seconds() - formedAt,
+  };
+}
+
+await runMain(async () => {
+  if (![perProcess, perWave].every((count) => Number.isInteger(count) && count > 0))
+    throw new SetupError(`--n and --wave must be multiples of ${processes}`);
+  await build();
+  const program = await memberlistProgram();
+  const [limitS, watchS] = [Number(flags.limit), Number(flags.watch)];
+  const optionsOf = (/** @type {number} */ i) => ({
+    name: nameOf(i),
+    bind: `127.240.${i >> 8}.${i & 255}:7946`,
+    seeds: i === 0 ? [] : ["127.240.0.0:7946"],
+    compression: false,
+  });
+  const ours = await measure(
+    (first, length) =>
+      hearsay(
+        Array.from({ length }, (_, i) => optionsOf(first + i)),
+        undefined,
+        ["--paced"],
+      ),
+    limitS - Math.max(watchS, measuringS) - measuringS - 30,
+    watchS,
+  );
+  const common = ["members", "--paced", "--net=241", "--seed=127.241.0.0:7946"];
+  const theirs = await measure(
+    (first, count) => new Process([program, ...common, `--first=${first}`, `--n=${count}`]),
+    limitS - measuringS,
+    0,
+  );
+  console.log("|  | memberlist | Hearsay | ratio |\n| --- | ---: | ---: | ---: |");
+  const shown = (/** @type {number} */ value) => (Number.isNaN(value) ? "not in time" : Math.round(value));
+  for (const [title, own] of Object.entries(ours)) {
+    const other = theirs[/** @type {keyof typeof theirs} */ (title)];
+    const hasRatio = other > 0 && own > 0 && !/members|failures|observed/.test(title);
+    console.log(`| ${title} | ${shown(other)} | ${shown(own)} | ${hasRatio ? (own / other).toFixed(2) : ""} |`);
+  }
+  process.exit(0);
+});
