@@ -94,6 +94,20 @@ groups:
         annotations:
           summary: "Requests of {{ $labels.instance }} fail with {{ $labels.code }}"
 
+      - alert: HearsayRequestsSlow
+        expr: histogram_quantile(0.99, rate(hearsay_request_duration_seconds_bucket[5m])) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The request handler {{ $labels.handler }} of {{ $labels.instance }} is slow"
+
+      - alert: HearsayMessagesLost
+        expr: increase(hearsay_channel_missed_total[10m]) > 0 or increase(hearsay_socket_io_missed_total[10m]) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has lost messages: {{ $labels.cause }}"
+
       - alert: HearsayRateLimitInexact
         expr: rate(hearsay_rate_limit_fallbacks_total[5m]) > 0
         for: 10m

@@ -48,6 +48,15 @@ const CASES: Record<string, readonly (readonly [series: string, faulty: string, 
     ['hearsay_request_errors_total{code="TIMED_OUT"}', "0+1x30", "0x26 7x3"],
     ['hearsay_request_errors_total{code="HANDLER_FAILED"}', "0x30", "0+1x30"],
   ],
+  HearsayRequestsSlow: [
+    ['hearsay_request_duration_seconds_bucket{handler="a",le="1"}', "0+900x30", "0+995x30"],
+    ['hearsay_request_duration_seconds_bucket{handler="a",le="2.5"}', "0+1000x30", "0+1000x30"],
+    ['hearsay_request_duration_seconds_bucket{handler="a",le="+Inf"}', "0+1000x30", "0+1000x30"],
+  ],
+  HearsayMessagesLost: [
+    ['hearsay_channel_missed_total{cause="not-kept"}', "0x25 3x4", "3x30"],
+    ['hearsay_socket_io_missed_total{cause="not-kept"}', "0x25 3x4", "3x30"],
+  ],
   HearsayRateLimitInexact: [["hearsay_rate_limit_fallbacks_total{}", "0+5x30", "0x26 50x3"]],
 };
 
@@ -55,7 +64,7 @@ test("each rule has a case and a row in docs/alerts.md, and uses documented metr
   expect(rules.map(({ alert }) => alert)).toEqual(Object.keys(CASES));
   const rows = [...read("docs/alerts.md").matchAll(/^\| `(Hearsay\w+)` .* \| (\d+) min \|/gm)];
   expect(rows.map(([, alert, minutes]) => [alert, `${minutes}m`])).toEqual(rules.map((one) => [one.alert, one.for]));
-  const metrics = rules.flatMap(({ expr }) => expr.match(/hearsay_\w+/g) ?? []);
+  const metrics = rules.flatMap(({ expr }) => expr.replaceAll("_bucket", "").match(/hearsay_\w+/g) ?? []);
   expect(metrics.filter((name) => !read("docs/metrics.md").includes(`| \`${name}\` |`))).toEqual([]);
 });
 

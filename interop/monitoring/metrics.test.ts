@@ -14,6 +14,7 @@ import { nodeMetricSpecs } from "../../packages/node/src/metrics/node-metrics.ts
 import { features } from "../../packages/node/src/testing/all-features.ts";
 import { freePort } from "../../tests/loopback.ts";
 import { type Agent, launch, mendedMs, Pool, prometheus, runCli, sleep, waitFor } from "../harness.ts";
+import { startProgram } from "./program.ts";
 
 const seconds = Number(process.env.HEARSAY_SCRAPE_SECONDS ?? 15);
 const httpPort = 7374;
@@ -31,6 +32,7 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
   const pool = new Pool("metrics");
   let agents: readonly Agent[] = [];
   let server = "";
+  let program: Awaited<ReturnType<typeof startProgram>> | undefined;
 
   beforeAll(async () => {
     const start = (seed?: Agent) => {
@@ -58,6 +60,7 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
 
   afterAll(async () => {
     await pool[Symbol.asyncDispose]();
+    await program?.close();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -70,7 +73,9 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
     };
     // YAML contains JSON.
     const job = { job_name: "hearsay", http_sd_configs: [{ url }], relabel_configs: [labels] };
-    writeFileSync(config, JSON.stringify({ global: { scrape_interval: "1s" }, scrape_configs: [job] }));
+    program = await startProgram();
+    const ofProgram = { job_name: "program", static_configs: [{ targets: [program.address] }] };
+    writeFileSync(config, JSON.stringify({ global: { scrape_interval: "1s" }, scrape_configs: [job, ofProgram] }));
     const address = `127.0.0.1:${await freePort("127.0.0.1")}`;
     const child = pool.run([
       prometheus!,

@@ -4,9 +4,11 @@ import { readFileSync } from "node:fs";
 import type { HearsayNode, MetricFamily } from "hearsay";
 import { expect, test } from "vitest";
 import { agentMetricSpecs } from "../../packages/agent/src/metrics/agent-metrics.ts";
+import { channelMetricSpecs } from "../../packages/features/src/channels/node/metrics.ts";
 import { rateLimitMetricSpecs } from "../../packages/features/src/rate-limit/node/node-counts.ts";
 import { requestMetricSpecs } from "../../packages/features/src/requests/node/feature.ts";
 import { rolloutMetricSpecs } from "../../packages/features/src/rollouts/node/metrics.ts";
+import { socketIoMetricSpecs } from "../../packages/features/src/socket-io/node/metrics.ts";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/index.ts";
 import type { MetricSpec } from "../../packages/node/src/metrics/metric-table.ts";
 import { nodeMetricSpecs } from "../../packages/node/src/metrics/node-metrics.ts";
@@ -17,6 +19,8 @@ const file = (path: string) => readFileSync(new URL(`../../${path}`, import.meta
 const specs: readonly MetricSpec<never>[] = [
   ...nodeMetricSpecs(features),
   ...rolloutMetricSpecs,
+  ...channelMetricSpecs(),
+  ...socketIoMetricSpecs(),
   ...requestMetricSpecs,
   ...rateLimitMetricSpecs,
   ...agentMetricSpecs,

@@ -176,6 +176,10 @@ export interface ApiPart<Members extends object = object> {
   /** Called when the node has stopped. */
   end?(): void | Promise<void>;
   metrics?(): readonly MetricFamily[];
+  /** Its present reasons for `health()`. */
+  reasons?(): readonly HealthReason[];
+  /** Its present work as JSON, for the dashboards: names and numbers, but no content of messages. */
+  activity?(): object | undefined;
   /** Adds fields to a new object of a member. */
   complete?(member: Member): void;
   /** Called when a member may have changed, also if no event reports it. */

@@ -39,6 +39,12 @@ export type MetricSpec<Source> = Common &
         readonly limits: readonly number[];
         readonly read: (source: Source) => HistogramValues;
       }
+    | {
+        readonly type: "histogram";
+        readonly label: string;
+        readonly limits: readonly number[];
+        readonly read: (source: Source) => readonly (readonly [label: string, values: HistogramValues])[];
+      }
   );
 
 type Counted = { readonly stats: object; readonly measures: object };
@@ -72,7 +78,11 @@ const noLabels = {};
 
 function samplesOf<Source>(spec: MetricSpec<Source>, source: Source): readonly MetricSample[] {
   const { name } = spec;
-  if (spec.type === "histogram") return bucketSamples(name, spec.limits, spec.read(source));
+  if (spec.type === "histogram") {
+    if (spec.label === undefined) return bucketSamples(name, spec.limits, spec.read(source));
+    const { label, limits } = spec;
+    return spec.read(source).flatMap(([key, values]) => bucketSamples(name, limits, values, { [label]: key }));
+  }
   if ("labels" in spec) return spec.read(source).map((sample) => ({ name, ...sample }));
   if (spec.label === undefined) {
     const value = spec.read(source);
@@ -82,15 +92,20 @@ function samplesOf<Source>(spec: MetricSpec<Source>, source: Source): readonly M
   return Object.entries(spec.read(source)).map(([key, value]) => ({ name, labels: { [label]: key }, value }));
 }
 
-function bucketSamples(name: string, limits: readonly number[], { counts, sumMs }: HistogramValues): MetricSample[] {
+function bucketSamples(
+  name: string,
+  limits: readonly number[],
+  { counts, sumMs }: HistogramValues,
+  labels: MetricSample["labels"] = noLabels,
+): MetricSample[] {
   let count = 0;
   const samples: MetricSample[] = [];
   for (let i = 0; i < counts.length; i++) {
     count += counts[i]!;
     const le = i < limits.length ? String(limits[i]! / 1000) : "+Inf";
-    samples.push({ name: `${name}_bucket`, labels: { le }, value: count });
+    samples.push({ name: `${name}_bucket`, labels: { ...labels, le }, value: count });
   }
-  samples.push({ name: `${name}_sum`, labels: noLabels, value: sumMs / 1000 });
-  samples.push({ name: `${name}_count`, labels: noLabels, value: count });
+  samples.push({ name: `${name}_sum`, labels, value: sumMs / 1000 });
+  samples.push({ name: `${name}_count`, labels, value: count });
   return samples;
 }

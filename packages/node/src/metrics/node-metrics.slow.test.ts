@@ -3,6 +3,7 @@
 import { rolloutMetricSpecs } from "@hearsay/features/rollouts/node/metrics";
 import type { HearsayNode } from "hearsay/api";
 import { afterEach, describe, expect, test } from "vitest";
+import { channelMetricSpecs } from "../../../features/src/channels/node/metrics.ts";
 import { createMemberlist } from "../memberlist.ts";
 import { features } from "../testing/all-features.ts";
 import { until } from "../testing/fake-machine.ts";
@@ -51,7 +52,7 @@ describe.each(variants)("$where", (variant) => {
     const [a] = await nodes.pool(["a", "b"]);
     await until(() => value(a, "hearsay_probe_rtt_seconds_count")! > 1, "answered probes");
     expect(a.metrics().map(({ name }) => name)).toEqual(
-      [...nodeMetricSpecs(features), ...rolloutMetricSpecs].map(({ name }) => name),
+      [...nodeMetricSpecs(features), ...channelMetricSpecs(), ...rolloutMetricSpecs].map(({ name }) => name),
     );
     expect(value(a, "hearsay_members", "alive")).toBe(2);
     expect(value(a, "hearsay_probes_total")).toBeGreaterThan(1);

@@ -31,7 +31,7 @@ const registries = new WeakMap<MetricRegistry, RegisteredNodes>();
  * Adds the node's metrics to a registry of prom-client. Their label `node` has the node's name, so that a registry can have
  * several nodes. Returns a function that removes the node again, for programs that close it and continue. `registry.clear()`
  * removes all nodes.
- * @param node a node, or a member of a raw pool. The first one of a registry decides which metrics the registry has
+ * @param node a node, or a member of a raw pool. A metric that it gains later appears from the second scrape on
  * @param options used for the first node of a registry
  */
 export function registerMetrics(
@@ -40,9 +40,9 @@ export function registerMetrics(
   options: MetricsOptions = {},
 ): () => void {
   let nodes = registries.get(registry);
-  if (!nodes?.isIn(registry)) {
-    nodes = new RegisteredNodes(options);
-    for (const family of node.metrics(options)) nodes.register(family, registry);
+  if (!nodes?.isRegistered()) {
+    nodes = new RegisteredNodes(registry, options);
+    for (const family of node.metrics(options)) nodes.register(family);
     registries.set(registry, nodes);
   }
   return nodes.add(node);
@@ -52,13 +52,15 @@ type Source = Pick<BaseNode, "name" | "metrics">;
 
 class RegisteredNodes {
   readonly #nodes = new Set<Source>();
+  readonly #registry: MetricRegistry;
   readonly #options: MetricsOptions;
   /** The objects that the registry was given, by the name of their metric. */
   readonly #metrics = new Map<string, object>();
   /** Samples by the name of their metric, while a registry reads all metrics. */
   #samples: ReadonlyMap<string, CollectedMetric["values"]> | undefined;
 
-  constructor(options: MetricsOptions) {
+  constructor(registry: MetricRegistry, options: MetricsOptions) {
+    this.#registry = registry;
     this.#options = options;
   }
 
@@ -67,14 +69,15 @@ class RegisteredNodes {
     return () => void this.#nodes.delete(node);
   }
 
-  register(family: MetricFamily, registry: MetricRegistry): void {
+  register(family: MetricFamily): void {
     const metric = this.#metric(family);
-    registry.registerMetric(metric as never);
+    this.#registry.registerMetric(metric as never);
     this.#metrics.set(family.name, metric);
   }
 
   /** Whether the registry still has one of the metrics. A program may have removed others on purpose. */
-  isIn(registry: MetricRegistry): boolean {
+  isRegistered(): boolean {
+    const registry = this.#registry;
     if (!registry.getSingleMetric) return true;
     return [...this.#metrics].some(([name, metric]) => registry.getSingleMetric?.(name) === metric);
   }
@@ -110,7 +113,10 @@ class RegisteredNodes {
   #collect(): ReadonlyMap<string, CollectedMetric["values"]> {
     const values = new Map<string, CollectedMetric["values"][number][]>();
     for (const node of this.#nodes) {
-      for (const { name: family, samples } of node.metrics(this.#options)) {
+      for (const metric of node.metrics(this.#options)) {
+        const { name: family, samples } = metric;
+        // Some features have metrics only from their first use on.
+        if (!this.#metrics.has(family) && !this.#registry.getSingleMetric?.(family)) this.register(metric);
         const list = values.get(family) ?? [];
         values.set(family, list);
         for (const { name, labels, value } of samples) {

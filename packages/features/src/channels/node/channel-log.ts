@@ -10,6 +10,7 @@ import { decodeValue } from "../../state/node/value-codec.ts";
 import { isSameProcess } from "../protocol/peers/messages.ts";
 import { BEGIN, type ChannelMessage, type ChannelSubscription, type SavedPosition } from "./channel-api.ts";
 import type { LogEntry } from "./channel-port.ts";
+import type { DeliveryCounts } from "./metrics.ts";
 
 const deliveries = tracingChannel("hearsay:delivery");
 
@@ -45,7 +46,16 @@ interface ReaderStart {
   readonly traced?: { readonly node: string; readonly channel: string };
 }
 
+/** Counts what the subscriptions of a log read and lose. */
+export interface LogObserver {
+  readonly totals: { delivered: number };
+  onMissed(from: string, count: number, cause: keyof DeliveryCounts["missed"]): void;
+}
+
 export class ChannelLog {
+  readonly observer: LogObserver;
+  /** Messages that the subscriptions have read. */
+  delivered = 0;
   /** Whether a subscription has resumed from a position, or its position was read. */
   usesPositions = false;
   #messages: (LogEntry | undefined)[] = [];
@@ -60,8 +70,20 @@ export class ChannelLog {
   readonly #onUnused: () => void;
 
   /** @param onUnused called when the last subscription has ended */
-  constructor(onUnused: () => void) {
+  constructor(onUnused: () => void, observer: LogObserver) {
     this.#onUnused = onUnused;
+    this.observer = observer;
+  }
+
+  get subscriptions(): number {
+    return this.#readers.size;
+  }
+
+  /** Number of kept messages that the slowest subscription has not read. */
+  get unread(): number {
+    let place = this.end;
+    for (const reader of this.#readers) place = Math.min(place, reader.place);
+    return this.end - Math.max(place, this.#start);
   }
 
   get start(): number {
@@ -85,8 +107,10 @@ export class ChannelLog {
     if (!isRead) return;
     this.#messages.push(message);
     this.#bytes += bytesOf(message);
-    while (this.end - this.#start > MAX_MESSAGES || (this.#bytes > MAX_BYTES && this.#start < this.end - 1))
+    while (this.end - this.#start > MAX_MESSAGES || (this.#bytes > MAX_BYTES && this.#start < this.end - 1)) {
+      for (const reader of this.#readers) if (reader.place <= this.#start) reader.lose(this.at(this.#start)!);
       this.#drop();
+    }
     for (const reader of this.#readers) reader.wake();
   }
 
@@ -150,6 +174,8 @@ class LogReader implements ChannelSubscription {
   readonly #onEnd: () => void;
   readonly #position: Map<string, readonly [generation: number, index: number, seq: number]>;
   readonly #places: Map<string, Place>;
+  /** By sender: messages that were reported as lost when the log dropped them, and that the next `missed` includes. */
+  #reported: Map<string, number> | undefined;
   #place: number;
   /** Its place when it last waited for a message. */
   #waitedAt: number;
@@ -216,6 +242,18 @@ class LogReader implements ChannelSubscription {
     }
   }
 
+  /** Called when the log drops an unread entry. The loss is reported at once, because a stuck reader never comes to the gap. */
+  lose(entry: LogEntry): void {
+    const { from } = entry;
+    if (entry.type === "channel-forgotten") this.#reported?.delete(from);
+    else if (from !== this.ignored && !isKnown(entry, this.#places.get(from))) {
+      this.#reported ??= new Map();
+      this.#reported.set(from, (this.#reported.get(from) ?? 0) + 1 + entry.missed);
+      if (entry.missed > 0) this.#log.observer.onMissed(from, entry.missed, "not-kept");
+      this.#log.observer.onMissed(from, 1, "slow-reader");
+    }
+  }
+
   next(): Promise<IteratorResult<ChannelMessage>> {
     const value = this.#hasEnded || this.#waiting.length > 0 ? undefined : this.#take();
     if (value) return Promise.resolve({ done: false, value });
@@ -245,14 +283,14 @@ class LogReader implements ChannelSubscription {
       if (message.type === "channel-forgotten") {
         this.#places.delete(message.from);
         this.#position.delete(message.from);
+        this.#reported?.delete(message.from);
         continue;
       }
       const { from, generation, index, seq, ordinal, value } = message;
       if (from === this.ignored) continue;
       const last = this.#places.get(from);
       const isSame = last !== undefined && isSameProcess(last.generation, generation);
-      const isKnown = isSame ? seq <= last.seq : generation < (last?.generation ?? 0);
-      if (isKnown) {
+      if (isKnown(message, last)) {
         // The saved position is at this message or after it: later messages are counted from there.
         if (isSame) last.ordinal = ordinal + last.seq - seq;
         continue;
@@ -263,11 +301,32 @@ class LogReader implements ChannelSubscription {
       // Also counts the messages that were dropped from the log before this reader came to them.
       const missed = isSame && last.ordinal === undefined ? seq - last.seq - 1 : ordinal - before - 1;
       const restarted = last === undefined ? message.restarted : !isSame;
+      if (missed > 0) this.#reportGap(from, missed, isSame && last.ordinal === undefined ? missed : message.missed);
       moveTo(this.#places, from, last, message);
+      this.#log.delivered++;
+      this.#log.observer.totals.delivered++;
       const delivered = { from, seq, value: decodeValue(value), missed, restarted };
       if (deliveries.hasSubscribers) deliveries.traceSync(() => delivered, { ...this.#traced, from, seq, missed });
       return delivered;
     }
     return undefined;
   }
+
+  /**
+   * Reports the part of a gap that `lose` has not reported.
+   * @param notKept most messages of the gap that never reached this node. With `isolate`, the worker drops others while the main thread is blocked
+   */
+  #reportGap(from: string, missed: number, notKept: number): void {
+    const rest = missed - (this.#reported?.get(from) ?? 0);
+    this.#reported?.delete(from);
+    const { observer } = this.#log;
+    if (Math.min(rest, notKept) > 0) observer.onMissed(from, Math.min(rest, notKept), "not-kept");
+    if (rest > notKept) observer.onMissed(from, rest - notKept, "slow-reader");
+  }
+}
+
+/** Whether a subscription at the place `last` has passed the message. */
+function isKnown({ generation, seq }: Readonly<Place>, last: Place | undefined): boolean {
+  if (last === undefined) return false;
+  return isSameProcess(last.generation, generation) ? seq <= last.seq : generation < last.generation;
 }

@@ -5,6 +5,7 @@ import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import type { ChannelSettings } from "../protocol/channels.ts";
 import type { ChannelNodeOptions } from "./channel-api.ts";
+import { publishMeasures } from "./metrics.ts";
 
 export interface WithChannels {
   readonly channels: Partial<ChannelSettings>;
@@ -20,6 +21,7 @@ const channelRanges: Readonly<Record<keyof ChannelSettings, readonly [number, nu
 
 export const channelTables: FeatureTables = {
   options: ["channels"],
+  measures: publishMeasures,
   settings(options: ChannelNodeOptions): WithChannels {
     const channels = checkNames("channels", options.channels ?? {}, Object.keys(channelRanges));
     for (const [name, value] of Object.entries(channels))

@@ -4,6 +4,7 @@ import { expect, it } from "vitest";
 import { encodeValue } from "../../state/node/value-codec.ts";
 import type { ChannelPort } from "./channel-port.ts";
 import { ChannelsImplementation } from "./index.ts";
+import { DeliveryCounts } from "./metrics.ts";
 
 const message = (seq: number) => ({
   type: "channel-message" as const,
@@ -18,7 +19,14 @@ const message = (seq: number) => ({
   ordinal: seq,
 });
 
-const settings = { scope: "zone", name: "me", maxBytes: 1000, date: () => new Date(5000) } as const;
+const settings = {
+  scope: "zone",
+  name: "me",
+  maxBytes: 1000,
+  counts: new DeliveryCounts(),
+  losses: { add() {} },
+  date: () => new Date(5000),
+} as const;
 
 function start() {
   const calls: string[] = [];

@@ -12,8 +12,10 @@ import {
   type SavedPosition,
   type SubscribeOptions,
 } from "./channel-api.ts";
-import { bytesOf, ChannelLog } from "./channel-log.ts";
+import { bytesOf, ChannelLog, type LogObserver } from "./channel-log.ts";
 import type { ChannelPort, LogEntry } from "./channel-port.ts";
+import type { Losses } from "./losses.ts";
+import type { DeliveryCounts } from "./metrics.ts";
 
 const publishes = tracingChannel("hearsay:publish");
 const publishOptions = ["signal", "minReceivers"];
@@ -27,6 +29,9 @@ const ENTRY_BYTES = 256;
 const noBytes = new Uint8Array(0);
 
 interface Subscribed {
+  /** The name that the program uses. */
+  readonly channel: string;
+  readonly counts: { missed: number };
   readonly log: ChannelLog;
   readonly ready: Promise<void>;
 }
@@ -39,6 +44,8 @@ interface Settings {
   readonly maxBytes: number;
   /** Whether messages are cloned for a worker, each with its whole buffer. */
   readonly isIsolated?: boolean;
+  readonly counts: DeliveryCounts;
+  readonly losses: Pick<Losses, "add">;
   date(): Date;
 }
 
@@ -87,6 +94,13 @@ export class ChannelsImplementation {
     for (const { log } of this.#subscribed.values()) log.sweep();
   }
 
+  /** The channels that have a subscription. The counts begin with the first of their present subscriptions. */
+  subscribed() {
+    return Array.from(this.#subscribed.values(), ({ channel, counts, log: { subscriptions, delivered, unread } }) => {
+      return { name: channel, subscriptions, delivered, unread, missed: counts.missed };
+    });
+  }
+
   /** Called when the node has stopped: ends all subscriptions. */
   end(): void {
     for (const { log } of [...this.#subscribed.values()]) log.close();
@@ -129,14 +143,21 @@ export class ChannelsImplementation {
     const { position, self = true, signal } = callOptions("channel.subscribe", options, ["position", "self", "signal"]);
     if (typeof self !== "boolean") throw optionError("self", self, "is no boolean; want true or false");
     const saved = position === undefined ? undefined : checkPosition(position);
-    const { log, ready } = this.#subscribed.get(name) ?? this.#begin(name, saved ?? {});
+    const { log, ready } = this.#subscribed.get(name) ?? this.#begin(name, channel, saved ?? {});
     const ignored = self ? undefined : this.#settings.name;
     const traced = { node: this.#settings.name, channel };
     return log.open(ready, { begin: this.#settings.date().getTime(), saved, ignored, traced }, signal);
   }
 
-  #begin(name: string, start: SavedPosition): Subscribed {
-    const log = new ChannelLog(() => {
+  #begin(name: string, channel: string, start: SavedPosition): Subscribed {
+    const { counts: totals, losses } = this.#settings;
+    const counts = { missed: 0 };
+    const onMissed: LogObserver["onMissed"] = (from, count, cause) => {
+      counts.missed += count;
+      totals.missed[cause] += count;
+      losses.add({ cause, count, from, kind: "channel", name: channel });
+    };
+    const onUnused = () => {
       this.#subscribed.delete(name);
       const ended: Promise<void> = this.#port
         .unsubscribe(name)
@@ -145,10 +166,11 @@ export class ChannelsImplementation {
           if (this.#ending.get(name) === ended) this.#ending.delete(name);
         });
       this.#ending.set(name, ended);
-    });
+    };
+    const log = new ChannelLog(onUnused, { totals, onMissed });
     // Messages can arrive during the call, and the program may not wait for its end.
     const { promise: ready, resolve } = withResolve<void>();
-    const subscribed = { log, ready };
+    const subscribed = { channel, counts, log, ready };
     this.#subscribed.set(name, subscribed);
     resolve(this.#subscribeAfterEnd(subscribed, name, start));
     ready.catch((error: Error) => log.close(error));

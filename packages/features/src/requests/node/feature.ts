@@ -3,6 +3,7 @@
 import type { ApiHost, ApiPart, Feature } from "@hearsay/node/feature";
 import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
 import { Requests } from "../protocol/requests.ts";
+import { durationLimits } from "./handler-times.ts";
 import { NodeRequests } from "./node-requests.ts";
 import type { RequestApi } from "./request-api.ts";
 import { type RequestPort, RequestService } from "./request-service.ts";
@@ -20,6 +21,14 @@ export const requestMetricSpecs: readonly MetricSpec<ReturnType<NodeRequests["nu
   gauge("hearsay_requests_open", "open", "Requests sent by this node that await a reply."),
   counter("hearsay_requests_handled_total", "handled", "Requests that this node gave to a handler."),
   gauge("hearsay_request_handlers_running", "running", "Request handlers running on this node."),
+  {
+    name: "hearsay_request_duration_seconds",
+    type: "histogram",
+    label: "handler",
+    limits: durationLimits,
+    help: "Run time of this node's handlers. Names after the first 64 are summed as `others`.",
+    read: ({ times }) => Array.from(times, ([name, { durations }]) => [name, durations] as const),
+  },
 ];
 
 const byHost = new WeakMap<ApiHost, NodeRequests>();
@@ -47,6 +56,7 @@ export const requestsFeature: Feature<RequestService | undefined, RequestPort | 
         },
       },
       metrics: () => (requests.isUsed ? readMetrics(requestMetricSpecs, requests.numbers()) : []),
+      activity: () => (requests.isUsed ? requests.activity() : undefined),
       handOver: () => void port?.submit([["leave"]]),
       end: () => requests.end(),
     };

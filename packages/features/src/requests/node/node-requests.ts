@@ -9,6 +9,7 @@ import { callOptions } from "@hearsay/node/options/call-options";
 import { checkSetting } from "@hearsay/node/options/option-checks";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import type { Command, Notice } from "../protocol/requests.ts";
+import { durationLimits, type HandlerTime, HandlerTimes } from "./handler-times.ts";
 import { decodeHeaders, encodeHeaders, type Headers } from "./headers.ts";
 import type { HandlerRegistration, RequestContext, RequestHandler, RequestOptions } from "./request-api.ts";
 import { checkHandlerName, describeThrown, encodeLimited, failureOf } from "./request-errors.ts";
@@ -22,9 +23,19 @@ const stopCodes = { aborted: "ABORTED", "timed-out": "TIMED_OUT", lost: "REPLY_L
 interface Call {
   readonly to: string;
   readonly name: string;
+  /** Monotonic ms. */
+  readonly at: number;
   readonly signal: AbortSignal | undefined;
   resolve(reply: unknown): void;
   reject(error: unknown): void;
+}
+
+/** A request that this node handles. */
+interface Run {
+  readonly job: Job;
+  /** Set when its handler begins. */
+  time: HandlerTime | undefined;
+  startedAt: number;
 }
 
 /** Most handlers never read `signal`, and creating one takes longer than a request. */
@@ -60,10 +71,21 @@ export function requestOptions(method: string, options: RequestOptions | undefin
   return { timeoutMs: wholeMs, signal, headers: encodeHeaders(headers) };
 }
 
+/** Groups open requests, and returns the number and the greatest age of each group. */
+function oldestOf<T, Key>(requests: Iterable<T>, describe: (request: T) => [key: Key, ageMs: number]) {
+  const groups = new Map<Key, { open: number; oldestMs: number }>();
+  for (const request of requests) {
+    const [key, ageMs] = describe(request);
+    const { open = 0, oldestMs = 0 } = groups.get(key) ?? {};
+    groups.set(key, { open: open + 1, oldestMs: Math.max(oldestMs, ageMs) });
+  }
+  return groups;
+}
+
 export class NodeRequests {
   readonly handlers = new Map<string, RequestHandler>();
   readonly #calls = new Map<number, Call>();
-  readonly #jobs = new Map<string, Job>();
+  readonly #jobs = new Map<string, Run>();
   readonly #counts = { replies: 0, handled: 0, errors: {} as Record<string, number> };
   readonly #node: NodePort;
   readonly #port: RequestPort | undefined;
@@ -71,6 +93,9 @@ export class NodeRequests {
   readonly #bySignal = new Map<AbortSignal, { readonly calls: Set<number>; readonly stopListening: StopListening }>();
   #commands: Command[] = [];
   #lastCall = 0;
+  /** The time of the first call among `#commands`. The others share it, which saves readings of the clock. */
+  #calledAt: number | undefined;
+  readonly #times = new HandlerTimes();
 
   /** @param port undefined if the node has no extensions */
   constructor(node: NodePort, port: RequestPort | undefined) {
@@ -84,7 +109,22 @@ export class NodeRequests {
   }
 
   numbers() {
-    return { stats: this.#counts, measures: { open: this.#calls.size, running: this.#jobs.size } };
+    const measures = { open: this.#calls.size, running: this.#jobs.size };
+    return { stats: this.#counts, measures, times: this.#times.byName };
+  }
+
+  /** The handlers with their durations, and the members whose replies this node awaits. */
+  activity() {
+    const now = this.#now();
+    const runs = oldestOf(this.#jobs.values(), ({ time, startedAt }) => [time, now - startedAt]);
+    const calls = oldestOf(this.#calls.values(), ({ to, at }) => [to, now - at]);
+    const handlers = Array.from(this.#times.byName, ([name, time]) => {
+      const { durations, slow } = time;
+      const recent = slow && { slow: { ms: slow.ms, agoMs: now - slow.at } };
+      return { name, ...durations, ...(runs.get(time) ?? { open: 0, oldestMs: 0 }), ...recent };
+    });
+    const awaited = Array.from(calls, ([member, waiting]) => ({ member, ...waiting }));
+    return { ...this.#counts, limitsMs: durationLimits, handlers, awaited };
   }
 
   requireOpen(): void {
@@ -116,7 +156,7 @@ export class NodeRequests {
       this.requireOpen();
       throwIfAborted(signal, "the request");
       const number = ++this.#lastCall;
-      this.#calls.set(number, { to, name, signal, resolve, reject });
+      this.#calls.set(number, { to, name, at: (this.#calledAt ??= this.#now()), signal, resolve, reject });
       if (signal) this.#callsOf(signal).add(number);
       this.#submit(["call", number, bytes, to, name, timeoutMs, headers]);
     });
@@ -127,7 +167,7 @@ export class NodeRequests {
       this.#node.requireOpen();
     } catch (error) {
       for (const number of this.#calls.keys()) this.#reject(this.#take(number)!, error as NodeError);
-      for (const job of this.#jobs.values()) Job.stop(job, error);
+      for (const { job } of this.#jobs.values()) Job.stop(job, error);
     }
     this.handlers.clear();
   }
@@ -169,14 +209,16 @@ export class NodeRequests {
   readonly #flush = (): void => {
     const commands = this.#commands;
     this.#commands = [];
+    this.#calledAt = undefined;
     this.#port!.submit(commands);
   };
 
   #onNotices(notices: readonly Notice[]): void {
     for (const notice of notices) {
       if (notice[0] === "end") this.#settle(notice);
-      else if (notice[0] === "run") this.#jobs.set(notice[1], new Job(notice[3], notice[5]));
-      else Job.stop(this.#jobs.get(notice[1]), new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
+      else if (notice[0] === "run")
+        this.#jobs.set(notice[1], { job: new Job(notice[3], notice[5]), time: undefined, startedAt: 0 });
+      else Job.stop(this.#jobs.get(notice[1])?.job, new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
     }
     // A request that arrives together with its cancellation, as after a pause, runs no handler.
     for (const notice of notices) if (notice[0] === "run") withoutContext(() => this.#run(notice));
@@ -202,27 +244,43 @@ export class NodeRequests {
   /** Synchronous, because a suspended function would keep `value`, which is a view of a much larger buffer. */
   #run([, key, value, , name]: Notice & { 0: "run" }): void {
     const handler = this.handlers.get(name);
-    const job = this.#jobs.get(key)!;
+    const run = this.#jobs.get(key)!;
+    const { job } = run;
     if (!handler || Job.isStopped(job)) {
       this.#jobs.delete(key);
       this.#submit(["answer", key, emptyBytes, "no-handler"]);
       return;
     }
     this.#counts.handled++;
+    const time = this.#times.of(name);
+    run.time = time;
+    run.startedAt = this.#now();
+    let reply: unknown;
+    let isPending = false;
     try {
-      void this.#reply(key, handler(decodeValue(value), job));
+      reply = handler(decodeValue(value), job);
+      isPending = typeof (reply as PromiseLike<unknown> | undefined)?.then === "function";
     } catch (error) {
-      void this.#reply(key, Promise.reject(error));
+      reply = Promise.reject(error);
     }
+    // A synchronous handler has ended: the later handlers of this task do not add to its duration.
+    if (!isPending) time.observe(run.startedAt, this.#now());
+    void this.#reply(key, reply, isPending ? run : undefined);
   }
 
-  async #reply(key: string, reply: unknown): Promise<void> {
+  /** @param run set if the handler is still running */
+  async #reply(key: string, reply: unknown, run: Run | undefined): Promise<void> {
     try {
       this.#submit(["answer", key, encodeLimited(await reply), "replied"]);
     } catch (error) {
       this.#submit(["answer", key, encodeLimited(describeThrown(error)), "threw"]);
     } finally {
       this.#jobs.delete(key);
+      run?.time?.observe(run.startedAt, this.#now());
     }
+  }
+
+  #now(): number {
+    return this.#node.scheduler.time.now();
   }
 }

@@ -22,6 +22,7 @@ import {
   readControl,
   writeCall,
 } from "./messages.ts";
+import type { ServerCounts } from "./metrics.ts";
 import { type Origin, Origins, type Pause, tellProgress } from "./origins.ts";
 import { type Peer, type PeerEvents, type PeerHost, Peers, SILENCE_MS } from "./peers.ts";
 import { type Asking, Question } from "./question.ts";
@@ -48,6 +49,7 @@ export interface ExchangeHost extends PeerHost {
   readonly sessions: Sessions | undefined;
   awaitsJoin(): boolean;
   deliver(delivery: Delivery): void;
+  onMissed(from: string, count: number, cause: keyof ServerCounts["missed"], reason: string): void;
   /** Handles a request about sessions. */
   onRequest(peer: Peer, request: Request): unknown;
 }
@@ -158,7 +160,8 @@ export class Exchange implements PeerEvents {
       question.awaitPeers(this.peers.all.values());
     }
     this.routes?.review();
-    for (const { name } of this.origins.review(this.#longPause)) this.#onMissed(name, "that server has ended");
+    for (const [name, count] of this.origins.review(this.#longPause))
+      this.#host.onMissed(name, count, "sender-ended", "that server has ended");
     for (const origin of this.origins.all.values()) {
       if (origin.goneAt !== undefined && (origin.kept || origin.hasClosed)) this.#abandonBehind(origin);
     }
@@ -379,7 +382,12 @@ export class Exchange implements PeerEvents {
     if (droppedSeq <= origin.seq) return;
     if (at >= this.peers.startedAt) {
       const count = droppedSeq - origin.seq;
-      this.#onMissed(peer.name, `${origin.kept ? count : `up to ${count}`} were no longer kept`);
+      this.#host.onMissed(
+        peer.name,
+        count,
+        "not-kept",
+        `${origin.kept ? count : `up to ${count}`} were no longer kept`,
+      );
     }
     origin.seq = droppedSeq;
   }
@@ -387,10 +395,6 @@ export class Exchange implements PeerEvents {
   /** Only the origin itself could replay the calls that this server had before a session arrived without them. */
   #abandonBehind({ id, seq, at }: Origin): void {
     this.#host.sessions?.onDropped(id, seq, at);
-  }
-
-  #onMissed(name: string, reason: string): void {
-    this.#host.report(`messages of ${name} are lost`, new NodeError("MESSAGES_MISSED", reason));
   }
 
   #noteTold({ subscription: { told } }: Peer, now: number): void {

@@ -2,10 +2,14 @@
 
 import { serverLinkMessageType } from "@hearsay/core";
 import type { ApiPart, Feature } from "@hearsay/node/feature";
+import { readMetrics } from "@hearsay/node/metrics/metric-table";
 import type { NodePort } from "@hearsay/node/node-port";
 import { keyOfCopies } from "@hearsay/node/version";
+import { lossesOf } from "../../channels/node/feature.ts";
+import type { Losses } from "../../channels/node/losses.ts";
 import { FrameKind, Frames, KEY_AT } from "../protocol/frames.ts";
 import { type FramePort, FrameService } from "./frame-service.ts";
+import { type LinkActivity, type ServerCounts, socketIoMetricSpecs } from "./metrics.ts";
 
 /** The method of a node that returns its `Switchboard`. Not part of the public API. */
 export const switchboardMethod = keyOfCopies("socket.io");
@@ -18,6 +22,7 @@ export interface FrameListener {
   onLoss(member: string): void;
   onMemberChange(): void;
   onNodeEnd(): void;
+  links(): LinkActivity[];
 }
 
 /** The Socket.IO servers of a node. */
@@ -26,8 +31,12 @@ export class Switchboard {
   readonly listeners = new Map<string, FrameListener>();
   readonly node: NodePort;
   readonly port: FramePort;
+  readonly losses: Losses;
+  /** Undefined until the node has had a server. */
+  counts: ServerCounts | undefined;
 
-  constructor(node: NodePort, port: FramePort) {
+  constructor(node: NodePort, port: FramePort, losses: Losses) {
+    this.losses = losses;
     this.node = node;
     this.port = port;
     port.onNotices = (notices) => {
@@ -66,9 +75,16 @@ export const socketIoFeature: Feature<FrameService | undefined, FramePort | unde
   mirror: () => import("./mirror.ts"),
   api(host, port): ApiPart {
     if (!port) return { members: {} };
-    const switchboard = new Switchboard(host.node, port);
+    const switchboard = new Switchboard(host.node, port, lossesOf(host));
+    const links = () => [...switchboard.listeners.values()].flatMap((listener) => listener.links());
     return {
       members: { [switchboardMethod]: () => switchboard },
+      metrics() {
+        if (!switchboard.counts) return [];
+        const queuedBytes = links().reduce((most, link) => Math.max(most, link.queuedBytes), 0);
+        return readMetrics(socketIoMetricSpecs(), { stats: switchboard.counts, measures: { queuedBytes } });
+      },
+      activity: () => switchboard.counts && { ...switchboard.counts, links: links() },
       onMemberChange() {
         for (const listener of switchboard.listeners.values()) listener.onMemberChange();
       },

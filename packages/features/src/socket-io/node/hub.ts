@@ -9,6 +9,7 @@ import type { Adapter, Session as Persisted } from "socket.io-adapter";
 import { Exchange, type ExchangeHost, REVIEW_MS } from "./exchange.ts";
 import type { Switchboard } from "./feature.ts";
 import { type Call, CallType, type Delivery, type Report, type Request } from "./messages.ts";
+import { ServerCounts } from "./metrics.ts";
 import { OldServers, type ServerNode } from "./old-servers.ts";
 import { type Peer, SILENCE_MS } from "./peers.ts";
 import type { Asking } from "./question.ts";
@@ -51,6 +52,8 @@ export class Hub implements ExchangeHost {
   readonly #switchboard: Switchboard;
   readonly #server: SocketServer;
   readonly #timer: TimerHandle;
+  readonly #key: string;
+  readonly #counts: ServerCounts;
   #closing: Promise<void> | undefined;
   #closedError: NodeError | undefined;
 
@@ -60,6 +63,8 @@ export class Hub implements ExchangeHost {
     this.#node = node;
     this.#switchboard = switchboard;
     this.#server = server;
+    this.#key = key;
+    this.#counts = switchboard.counts ??= new ServerCounts();
     this.#oldServers = new OldServers(node, `hearsay:socket.io/${key}`, this);
     this.exchange = new Exchange(switchboard, key, { routesByRooms, recovers: Boolean(recovery) }, this);
     if (recovery) {
@@ -102,6 +107,12 @@ export class Hub implements ExchangeHost {
     else warnOnce("HEARSAY_SOCKET_IO", `Socket.IO messages fail with ${code}; see io.of("/").adapter.on("error")`);
   };
 
+  onMissed(from: string, count: number, cause: keyof ServerCounts["missed"], reason: string): void {
+    this.#counts.missed[cause] += count;
+    this.#switchboard.losses.add({ cause, count, from, kind: "Socket.IO application", name: this.#key });
+    this.report(`messages of ${from} are lost`, new NodeError("MESSAGES_MISSED", reason));
+  }
+
   async ready(): Promise<void> {
     const { peers } = this.exchange;
     await peers.until(() => !this.awaitsJoin(), JOIN_WAIT_MS);
@@ -123,6 +134,7 @@ export class Hub implements ExchangeHost {
       if (!isLocal) {
         this.#requireOpen();
         source = this.exchange.send(call).source;
+        this.#counts.published++;
         if (this.#oldServers.mayExist) this.#oldServers.send(call).catch(onError);
       }
     } catch (error) {
@@ -135,12 +147,14 @@ export class Hub implements ExchangeHost {
   async ask(call: Call, asking: Asking): Promise<void> {
     this.#requireOpen();
     await this.exchange.ask(call, asking, (seq, question) => {
+      this.#counts.published++;
       if (this.#oldServers.mayExist) this.#oldServers.ask(call, seq, question);
     });
   }
 
   deliver(delivery: Delivery): void {
     const { call, at, question, isRepeated } = delivery;
+    if (!isRepeated) this.#counts.delivered++;
     const now = this.now();
     const namespace = this.namespaces.get(call.nsp);
     const isBeforeStart = at < this.exchange.peers.startedAt;
@@ -159,7 +173,9 @@ export class Hub implements ExchangeHost {
     await this.exchange.peers.greeted(SILENCE_MS);
     // Any result would use up the client's secret. The server is about to end the connection, and the client then tries another one.
     if (moves.isClosing) return new Promise(() => {});
-    return sessions.restore(nsp, pid, offset);
+    const session = sessions.restore(nsp, pid, offset);
+    this.#counts.recoveries[session ? "recovered" : "failed"]++;
+    return session;
   }
 
   /** The calls of 0.3.0 have no positions, so a move could lose or double them. */

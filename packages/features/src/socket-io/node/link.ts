@@ -91,6 +91,11 @@ export class Link {
     return this.#stream.isUp;
   }
 
+  /** Bytes that wait for the window. */
+  get queuedBytes(): number {
+    return this.#stream.queuedBytes;
+  }
+
   /** A time of the other server by this server's clock. The result is too late by the transit time, and not too early. */
   localTime(peerTime: number): number {
     return peerTime + this.#offsetMs;

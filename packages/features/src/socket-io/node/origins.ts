@@ -111,12 +111,12 @@ export class Origins {
   }
 
   /**
-   * Frees memory, and returns the origins whose last calls this server has missed. Called at intervals.
+   * Frees memory, and returns the origins whose last calls this server has missed, with their number. Called at intervals.
    * @param pause the last pause in which other servers may have given up their connections
    */
-  review(pause: Pause): Origin[] {
+  review(pause: Pause): [name: string, count: number][] {
     const now = this.#peers.now();
-    const missed: Origin[] = [];
+    const missed: [string, number][] = [];
     for (const origin of this.all.values()) {
       const { kept, goneAt } = origin;
       if (kept) kept.maxBytes = Math.min(ORIGIN_BYTES, ALL_BYTES / this.all.size);
@@ -133,8 +133,8 @@ export class Origins {
       const isComparable = kept !== undefined || origin.hasClosed || origin.knownAt > origin.lostAt + TRANSIT_MS;
       const isOver = origin.isFinal || origin.hasClosed || isForgotten || now > origin.knownAt + KEEP_MS;
       if (!isOver || !isComparable || origin.knownSeq <= origin.seq) continue;
+      missed.push([origin.name, origin.knownSeq - origin.seq]);
       origin.seq = origin.knownSeq;
-      missed.push(origin);
     }
     return missed;
   }

@@ -17,6 +17,7 @@ import {
   type Request,
   type RoomState,
 } from "./messages.ts";
+import type { LinkActivity } from "./metrics.ts";
 
 /** A server that does not answer within this time counts as silent: ms. A join waits less than a second. */
 export const SILENCE_MS = 900;
@@ -80,6 +81,8 @@ export class Peer implements LinkListener {
   unconfirmedSince = Number.NEGATIVE_INFINITY;
   /** Since when the link is not up. */
   downSince: number;
+  /** The time of the first request after the peer's last frame. */
+  askedAt: number | undefined;
   greetAt = 0;
   /** When the member first answered that it has no server. */
   refusedAt: number | undefined;
@@ -228,8 +231,22 @@ export class Peers implements FrameListener, LinkHost {
       };
       const cancel = this.limit(timeoutMs, end);
       peer.requests.set(id, end);
+      peer.askedAt ??= this.now();
       peer.tell({ ...request, id });
     });
+  }
+
+  links(): LinkActivity[] {
+    const now = this.now();
+    const key = Buffer.from(this.key, "latin1").toString();
+    const servers = [...this.all.values()].filter(({ hello, status }) => hello && status !== "absent");
+    return servers.map(({ name, link, status, askedAt = now, downSince }) => ({
+      key,
+      member: name,
+      state: status === "failed" ? status : link.isUp ? "up" : "down",
+      queuedBytes: link.queuedBytes,
+      silentMs: now - (link.isUp ? askedAt : downSince),
+    }));
   }
 
   /** Opens the links that are down. Called at intervals. */
@@ -295,6 +312,7 @@ export class Peers implements FrameListener, LinkHost {
     if (kind === FrameKind.hello) this.readMembers();
     const peer = kind === FrameKind.hello ? this.#peer(from) : this.all.get(from);
     if (!peer) return;
+    peer.askedAt = undefined;
     if (kind === FrameKind.absent && peer.status === "alive") peer.refusedAt ??= this.now();
     try {
       if (kind === FrameKind.hello) peer.link.onHello(body);

@@ -1,0 +1,82 @@
+/** Reports the lost messages of a node: as a warning at most once a minute, and as a reason of `health()` for three minutes. */
+
+import type { HealthReason } from "@hearsay/node/api/api";
+import type { ApiHost } from "@hearsay/node/feature";
+import { warnOnce } from "@hearsay/node/log/process-warning";
+
+/** Shortest time between two warnings: ms. */
+const REPEAT_MS = 60_000;
+/** Time for which a loss is a reason of `health()`: ms. */
+const RECENT_MS = 180_000;
+
+const explanations = {
+  "slow-reader": "a subscription reads too slowly; make its loop faster, or publish fewer messages",
+  "not-kept": "no member kept them until this node received them; look for a partition, a pause or a crash",
+  "sender-ended": "the sender ended before this node received them",
+} as const;
+export type LossCause = keyof typeof explanations;
+
+export interface Loss {
+  readonly cause: LossCause;
+  readonly count: number;
+  readonly from: string;
+  /** The channel, or its equivalent in another feature. */
+  readonly name: string;
+  /** The noun before `name` in the warning. */
+  readonly kind: string;
+}
+
+export class Losses {
+  readonly #host: Pick<ApiHost, "node" | "logger">;
+  #latest: Loss | undefined;
+  /** Monotonic ms. */
+  #latestAt = Number.NEGATIVE_INFINITY;
+  /** Messages lost since the last three minutes without a loss, and the part of them that the log has reported. */
+  #count = 0;
+  #logged = 0;
+  /** Set for a minute after each warning. */
+  #timer: unknown;
+  #hasWarnedProcess = false;
+
+  constructor(host: Pick<ApiHost, "node" | "logger">) {
+    this.#host = host;
+  }
+
+  add(loss: Loss): void {
+    const now = this.#host.node.scheduler.time.now();
+    if (now - this.#latestAt >= RECENT_MS) this.#count = this.#logged = 0;
+    this.#latest = loss;
+    this.#latestAt = now;
+    this.#count += loss.count;
+    if (this.#timer === undefined) this.#warn();
+  }
+
+  reasons(): HealthReason[] {
+    if (!this.#latest || this.#host.node.scheduler.time.now() - this.#latestAt >= RECENT_MS) return [];
+    return [{ code: "messages-lost", severity: "warning", message: this.#text(this.#latest) }];
+  }
+
+  end(): void {
+    if (this.#timer !== undefined) this.#host.node.scheduler.time.clearTimer(this.#timer);
+  }
+
+  readonly #warn = (): void => {
+    this.#timer = undefined;
+    if (this.#count === this.#logged) return;
+    const { node, logger } = this.#host;
+    const loss = this.#latest!;
+    this.#logged = this.#count;
+    this.#timer = node.scheduler.time.setTimer(this.#warn, REPEAT_MS);
+    const fields = { messages: this.#count, member: loss.from, channel: loss.name, cause: loss.cause };
+    logger?.warn({ condition: "messages-lost", ...fields }, this.#text(loss));
+    // The Socket.IO adapter has its own event and process warning.
+    if (logger || this.#hasWarnedProcess || loss.kind !== "channel") return;
+    this.#hasWarnedProcess = true;
+    warnOnce("HEARSAY_MESSAGES_LOST", this.#text(loss));
+  };
+
+  #text({ cause, from, kind, name }: Loss): string {
+    const latest = `the latest from ${from} in the ${kind} ${JSON.stringify(name)}`;
+    return `messages were lost (${this.#count} so far), ${latest}: ${explanations[cause]}`;
+  }
+}

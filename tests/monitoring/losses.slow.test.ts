@@ -1,0 +1,167 @@
+/** Lost messages and slow handlers show in the metrics, the log and `health()`. */
+
+import { type ChannelSubscription, type HearsayNode, metricsText, registerMetrics } from "hearsay";
+import { createTestPool, type TestNodeOptions } from "hearsay/testing";
+import { Registry } from "prom-client";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { startCluster } from "../../packages/features/src/socket-io/node/testing/cluster.ts";
+import { activityOf } from "../../packages/node/src/activity.ts";
+
+/** The samples whose names begin with `hearsay_PREFIX_`, by the rest of the name and their label values. */
+function valuesOf(node: HearsayNode, prefix: string): Record<string, number> {
+  const start = `hearsay_${prefix}_`;
+  const samples = node.metrics().flatMap((family) => (family.name.startsWith(start) ? family.samples : []));
+  return Object.fromEntries(
+    samples.map(({ name, labels, value }) => [[name.slice(start.length), ...Object.values(labels)].join(" "), value]),
+  );
+}
+
+const codesOf = (node: HearsayNode) => node.health().reasons.map(({ code }) => code);
+
+async function start(options: TestNodeOptions = {}) {
+  const warnings: string[] = [];
+  const warn = (fields: object, line: string) => "cause" in fields && warnings.push(line);
+  const logger = { trace() {}, debug() {}, info() {}, warn, error: warn };
+  const pool = await createTestPool({ nodes: ["a", "b"].map((name) => ({ name, logger, ...options })) });
+  onTestFinished(() => pool.until(pool.close()));
+  const [a, b] = pool.nodes as [HearsayNode, HearsayNode];
+  const publish = (node: HearsayNode, count: number) =>
+    pool.until(Promise.all(Array.from({ length: count }, (_, i) => node.channel("orders").publish(i))));
+  return { pool, a, b, warnings, publish };
+}
+
+/** Reads in the background, and sums up what the program sees. */
+function read(subscription: ChannelSubscription) {
+  const seen = { delivered: 0, missed: 0 };
+  void (async () => {
+    for await (const { missed } of subscription) {
+      seen.delivered++;
+      seen.missed += missed;
+    }
+  })();
+  return seen;
+}
+
+test("a stuck reader: its loss shows before it reads again, and counts once", async () => {
+  const { pool, a, b, warnings, publish } = await start();
+  const stuck = b.channel("orders").subscribe();
+  const quick = read(b.channel("orders").subscribe());
+  await pool.until(stuck.ready);
+  await publish(a, 16_384);
+  expect(valuesOf(b, "channel")).toMatchObject({ unread_messages: 16_384, "missed_total slow-reader": 0 });
+  expect([warnings, codesOf(b)]).toEqual([[], []]);
+  await publish(a, 500);
+  const lost = { "missed_total slow-reader": 500, "missed_total not-kept": 0 };
+  expect(valuesOf(b, "channel")).toMatchObject({ ...lost, delivered_total: 16_884 });
+  expect(valuesOf(a, "channel")).toMatchObject({ published_total: 16_884, publishes_waiting: 0 });
+  expect(b.health()).toMatchObject({ ready: true, reasons: [{ code: "messages-lost", severity: "warning" }] });
+  expect(warnings).toEqual([expect.stringContaining('from a in the channel "orders": a subscription reads too')]);
+  const late = read(stuck);
+  await pool.advance("55s");
+  expect([quick.missed, late.missed, warnings.length]).toEqual([0, 500, 1]);
+  expect(valuesOf(b, "channel")).toMatchObject({ ...lost, unread_messages: 0 });
+  // The second warning has the losses of the first minute.
+  await pool.advance("2m");
+  expect([warnings.slice(1), codesOf(b)]).toEqual([[expect.stringContaining("(500 so far)")], ["messages-lost"]]);
+  await pool.advance("10s");
+  expect([warnings.length, codesOf(b)]).toEqual([2, []]);
+});
+
+test("a subscription loses none of the messages that it ignores", async () => {
+  const { pool, b, publish } = await start();
+  const others = b.channel("orders").subscribe({ self: false });
+  read(b.channel("orders").subscribe());
+  await pool.until(others.ready);
+  await publish(b, 16_000);
+  await publish(b, 500);
+  expect(valuesOf(b, "channel")).toMatchObject({ "missed_total slow-reader": 0, delivered_total: 16_500 });
+});
+
+test("a partition that outlasts the retention; without a logger, one process warning", async () => {
+  const emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => emitWarning.mockRestore());
+  const { pool, a, b, publish } = await start({ logger: undefined, channels: { maxMessages: 10 } } as never);
+  const subscription = b.channel("orders").subscribe();
+  const seen = read(subscription);
+  await pool.until(subscription.ready);
+  for (let round = 0; round < 2; round++) {
+    await publish(a, 1);
+    pool.partition([0], [1]);
+    const first = a.channel("orders").publish("waits");
+    await pool.advance("1s");
+    expect(valuesOf(a, "channel").publishes_waiting).toBe(1);
+    await pool.until(first);
+    await publish(a, 100);
+    pool.heal();
+    await pool.advance("2m");
+  }
+  expect(seen.missed).toBeGreaterThan(150);
+  expect(valuesOf(b, "channel")).toMatchObject({
+    delivered_total: seen.delivered,
+    "missed_total not-kept": seen.missed,
+    "missed_total slow-reader": 0,
+  });
+  expect(emitWarning.mock.calls).toEqual([
+    [expect.stringContaining("no member kept"), expect.objectContaining({ code: "HEARSAY_MESSAGES_LOST" })],
+  ]);
+});
+
+test("durations by handler, with bounded labels, also in a registry that is older than the first request", async () => {
+  const { pool, a, b } = await start();
+  const registry = new Registry();
+  registerMetrics(b, registry);
+  let finish = () => {};
+  b.handle("slow", () => new Promise((_, reject) => (finish = () => reject(new Error("failed")))));
+  const reply = a.request("b", "slow", 1).catch(() => {});
+  await pool.advance("2s");
+  const waiting = { open: 1, oldestMs: expect.closeTo(2000, -2) };
+  expect(activityOf(a)!.read().features.requests).toMatchObject({ awaited: [{ member: "b", ...waiting }] });
+  expect(activityOf(b)!.read().features.requests).toMatchObject({ handlers: [{ name: "slow", ...waiting }] });
+  finish();
+  await pool.until(reply);
+  for (let i = 0; i < 100; i++) {
+    b.handle(`quick-${i}`, () => i);
+    await pool.until(a.request("b", `quick-${i}`, 1));
+  }
+  const values = valuesOf(b, "request_duration");
+  expect(values).toMatchObject({
+    "seconds_bucket slow 1": 0,
+    "seconds_bucket slow 2.5": 1,
+    "seconds_bucket quick-0 0.001": 1,
+    "seconds_count others": 37,
+  });
+  expect(Object.keys(values).filter((name) => name.startsWith("seconds_count"))).toHaveLength(65);
+  await registry.metrics();
+  expect(await registry.metrics()).toContain('hearsay_request_duration_seconds_count{node="b",handler="slow"} 1');
+});
+
+test("Socket.IO: calls, recoveries, a silent server and lost calls", async () => {
+  const cluster = await startCluster({ server: { connectionStateRecovery: {} } });
+  const { pool, servers } = cluster;
+  const [a, b, c] = pool.nodes as [HearsayNode, HearsayNode, HearsayNode];
+  const client = await cluster.client(1);
+  servers[0]!.emit("news", 1);
+  await pool.advance("1s");
+  client.close();
+  await client.connect(1);
+  Object.assign(client, { pid: "unknown" }).close();
+  await client.connect(1);
+  expect(valuesOf(a, "socket_io").published_total).toBe(1);
+  const recoveries = { "recoveries_total recovered": 1, "recoveries_total failed": 1 };
+  expect(valuesOf(b, "socket_io")).toMatchObject({ delivered_total: 1, ...recoveries });
+
+  pool.partition([0, 1], [2]);
+  for (let i = 0; i < 20; i++) servers[0]!.emit("news", "x".repeat(1_000_000));
+  await pool.advance("3s");
+  expect(valuesOf(a, "socket_io").queue_bytes).toBeGreaterThan(10_000_000);
+  const { links } = activityOf(a)!.read().features["socket-io"] as { links: { member: string; silentMs: number }[] };
+  expect(links.filter(({ silentMs }) => silentMs > 1000).map(({ member }) => member)).toEqual(["s2"]);
+  await pool.advance("1m");
+  pool.heal();
+  await pool.until(() => codesOf(c).includes("messages-lost"), "3m");
+  await pool.advance("10s");
+  const { delivered_total: delivered, "missed_total not-kept": missed } = valuesOf(c, "socket_io");
+  expect([missed! > 0, delivered! + missed!]).toEqual([true, 21]);
+  expect(c.health().reasons[0]!.message).toContain('from s0 in the Socket.IO application "default"');
+  expect(metricsText(b.metrics())).toContain('hearsay_socket_io_missed_total{cause="not-kept"} 0');
+});
