@@ -156,3 +156,30 @@ test("no view shows a character that turns the text around, or a long name in fu
     }
   });
 });
+
+test("the page of a failed canary names its problem, although it answers probes", async () => {
+  const agent = new FakeAgent();
+  await replaceRollout(agent, { problems: [{ member: "web-20", problem: "no database" }] });
+  await visiting(agent, async (browser) => {
+    await browser.visit("#members/web-20");
+    expect(textOf(browser, "article .note.failed")).toBe("Roll-out app 2.0 on this member: unhealthy: no database");
+    expect(textOf(browser, "article dl")).not.toContain("healthy");
+    await browser.visit("#members/web-1");
+    expect(textOf(browser, "article .note.failed")).toBeUndefined();
+  });
+});
+
+test("an update is listed with what it has changed, and one of a hidden tag not as new tags", async () => {
+  const agent = new FakeAgent();
+  await visiting(agent, async (browser) => {
+    await browser.visit("#flow");
+    const tags = { role: "api" };
+    for (const changes of [{}, { capabilities: "s" }, { tags }, { tags, port: 1 }, {}])
+      agent.send("member-update", { member: { ...members[1], ...changes } });
+    await browser.wait();
+    const lines = all(browser.page, ".flow li").flatMap(
+      ({ textContent }) => /web-20 (.*)/.exec(textContent)?.[1] ?? [],
+    );
+    expect(lines).toEqual(["has new tags and a new address", "has a new address", "has new tags", "was updated"]);
+  });
+});

@@ -1,5 +1,6 @@
 /** The agent's counters of the last minutes, so that the charts of the dashboard are not empty when the page opens. */
 import type { BaseNode } from "@hearsay/node/api/api";
+import type { MetricSample } from "@hearsay/node/api/metric-api";
 
 /** Time between two samples: ms. */
 const STEP_MS = 2000;
@@ -25,20 +26,23 @@ export class StatsHistory {
 
 export function countersOf(node: BaseNode) {
   const stats = node.stats();
+  const metrics = node.metrics();
+  const samplesOf = (metric: string) => metrics.find(({ name }) => name === metric)?.samples ?? [];
+  const onConnections = (way: string) => samplesOf(`hearsay_connection_${way}_bytes_total`)[0]?.value ?? 0;
   return {
     healthScore: stats.healthScore,
     queues: { member: stats.memberQueue, intent: stats.intentQueue, event: stats.eventQueue, query: stats.queryQueue },
     packets: { sent: stats.packetsSent, received: stats.packetsReceived },
     bytes: { sent: stats.bytesSent, received: stats.bytesReceived },
+    connectionBytes: { sent: onConnections("sent"), received: onConnections("received") },
     streams: { sent: stats.streamsSent, received: stats.streamsReceived },
-    probes: probeTimes(node),
+    probes: probeTimes(samplesOf("hearsay_probe_rtt_seconds")),
   };
 }
 
 /** The histogram of the metrics, whose buckets include all smaller ones. */
-function probeTimes(node: BaseNode): { limitsMs: number[]; counts: number[] } {
-  const family = node.metrics().find(({ name }) => name === "hearsay_probe_rtt_seconds");
-  const buckets = family?.samples.filter(({ labels }) => labels.le !== undefined) ?? [];
+function probeTimes(samples: readonly MetricSample[]): { limitsMs: number[]; counts: number[] } {
+  const buckets = samples.filter(({ labels }) => labels.le !== undefined);
   const limits = buckets.map(({ labels }) => 1000 * Number(labels.le)).filter(Number.isFinite);
   return { limitsMs: limits, counts: buckets.map(({ value }, i) => value - (buckets[i - 1]?.value ?? 0)) };
 }

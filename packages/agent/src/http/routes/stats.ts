@@ -14,6 +14,7 @@ const counters = {
   ),
   packets: both,
   bytes: described("Bytes of the packets.", both),
+  connectionBytes: described("Bytes of the long-lived connections.", both),
   streams: both,
   probes: described(
     "Round-trip times of answered pings, as a histogram. The last bucket has no upper limit.",

@@ -7,7 +7,7 @@ const WORDS: Readonly<Record<string, readonly [text: string, look?: Look]>> = {
   "member-join": ["joined", "alive"],
   "member-leave": ["left", "left"],
   "member-failed": ["failed", "failed"],
-  "member-update": ["has new tags or a new address"],
+  "member-update": ["was updated"],
   "member-reap": ["was removed from the list"],
   "member-suspect": ["is suspected", "suspect"],
   "member-refuted": ["refuted the suspicion", "alive"],
@@ -22,6 +22,7 @@ export function eventWords({ type, detail }: PoolEvent): EventWords {
   if (type === "notice") return { text: detail, look: undefined };
   if (type === "user-event") return { text: detail === "" ? "user event" : `user event: ${detail}`, look: undefined };
   if (type === "query") return { text: `query of ${short(detail)}`, look: undefined };
+  if (type === "member-update" && detail !== "") return { text: `has ${detail}`, look: undefined };
   const [text, look] = WORDS[type] ?? [type];
   return { text: type === "member-suspect" && detail !== "" ? `${text} by ${short(detail)}` : text, look };
 }

@@ -86,7 +86,10 @@ export function FlowView(): JSX.Element {
             lines={[{ title: "score", value: "healthScore", style: "first" }]}
           />
         </div>
-        <p class="muted small">The last three minutes. Point at a chart to read earlier values.</p>
+        <p class="muted small">
+          The last three minutes. Point at a chart to read earlier values. Bandwidth counts UDP and the connections of
+          channels, requests and files, but no push/pull.
+        </p>
       </section>
       <section aria-labelledby="events-title">
         <h2 id="events-title">Events</h2>

@@ -18,7 +18,7 @@ const member = (more: Partial<Member>): Member => ({
 });
 
 test.each<[Partial<Member>, health: string, colour: string]>([
-  [{}, "healthy", "alive"],
+  [{}, "answers probes", "alive"],
   [{ state: "suspect" }, "suspected", "suspect"],
   [{ status: "failed", cause: "connection refused" }, "process has ended", "failed"],
   [{ status: "failed", cause: "timeout" }, "does not answer", "#aa4499"],

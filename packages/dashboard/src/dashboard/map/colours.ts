@@ -88,17 +88,17 @@ function byNumber(
   };
 }
 
-/** What is known of a member beyond its status: whether its process or only the way to it has failed. */
+/** The failure detector's verdict, which says nothing about the member's program: whether the process or only the way to it has failed. */
 export function healthOf(member: Member): string {
   if (member.damped) return "fails and returns repeatedly";
   if (member.stopping) return "stopping";
   const look = lookOf(member);
   if (look === "failed") return member.cause === "connection refused" ? "process has ended" : "does not answer";
-  return look === "alive" ? "healthy" : LOOK_WORDS[look];
+  return look === "alive" ? "answers probes" : LOOK_WORDS[look];
 }
 
 const healthColours = (tokens: Tokens): Readonly<Record<string, string>> => ({
-  healthy: tokens.alive,
+  "answers probes": tokens.alive,
   suspected: tokens.suspect,
   "process has ended": tokens.failed,
   "does not answer": "#aa4499",

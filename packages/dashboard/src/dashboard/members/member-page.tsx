@@ -6,11 +6,13 @@ import type { Evidence, Explanation } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { Status } from "../common/mark.tsx";
 import { Pairs } from "../common/pairs.tsx";
-import { addressText, millisecondsText, short, timeText } from "../common/text.ts";
+import { rolloutAddress } from "../common/route.ts";
+import { addressText, clipped, millisecondsText, short, timeText } from "../common/text.ts";
 import { useCoordinates } from "../common/use-coordinates.ts";
 import { useStateKeys, valueText } from "../common/use-state-keys.ts";
 import { healthOf } from "../map/colours.ts";
 import { lookOf } from "../pool/look.ts";
+import { troubleOf, useRollouts } from "../versions/rollout.ts";
 
 export function MemberPage({ name }: { readonly name: string }): JSX.Element {
   const dashboard = useDashboard();
@@ -34,6 +36,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
       ) : (
         explanation && <p class="prose">{sentence(explanation.summary)}</p>
       )}
+      <RolloutTroubles name={name} />
       <div class="columns">
         <section aria-labelledby="evidence-title">
           <h3 id="evidence-title">Why: what {short(pool.self)} has observed</h3>
@@ -51,7 +54,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
                 ...(short(name) === name ? [] : [["Name", name] as const]),
                 ["Address", addressText(member)],
                 ["Status since", timeText(new Date(member.since))],
-                ["Health", healthOf(member)],
+                ["Failure detector", healthOf(member)],
                 ["Round trip", name === pool.self ? "this agent" : roundTrip(rttMs, pool.self)],
                 ["Incarnation", member.incarnation],
                 ["Program", member.capabilities === "" ? "Serf" : "Hearsay"],
@@ -73,6 +76,27 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
         )}
       </div>
     </article>
+  );
+}
+
+/** A member can answer probes while its version fails. */
+function RolloutTroubles({ name }: { readonly name: string }): JSX.Element {
+  const dashboard = useDashboard();
+  const rollouts = useRollouts(dashboard, 3000, dashboard.can("s")).answer?.rollouts ?? [];
+  return (
+    <>
+      {rollouts.map((rollout) => {
+        const trouble = troubleOf(rollout, name);
+        return (
+          trouble !== undefined && (
+            <p key={rollout.name} class="note failed">
+              <a href={rolloutAddress(rollout.name)}>{`Roll-out ${rollout.name} ${short(rollout.version)}`}</a>
+              {` on this member: ${clipped(trouble, 500)}`}
+            </p>
+          )
+        );
+      })}
+    </>
   );
 }
 

@@ -11,7 +11,7 @@ export interface PoolEvent {
   readonly time: Date;
   /** A member's name, or the name of a user event or query. */
   readonly subject: string;
-  /** The payload of a user event, the member that reported a suspicion or sent a query, or the text of a notice. */
+  /** The payload of a user event, the member that reported a suspicion or sent a query, what an update changed, or the text of a notice. */
   readonly detail: string;
 }
 
@@ -25,6 +25,14 @@ export interface Change {
 
 const MAX_EVENTS = 1000;
 
+/** `new tags and a new address`. Empty if neither is known to have changed. */
+function changeOf(before: Member | undefined, now: Member): string {
+  if (before === undefined) return "";
+  const tagsOf = ({ tags }: Member) => JSON.stringify(Object.entries(tags).sort());
+  const hasMoved = before.address !== now.address || before.port !== now.port;
+  return [tagsOf(before) !== tagsOf(now) && "new tags", hasMoved && "a new address"].filter(Boolean).join(" and ");
+}
+
 export class Pool {
   /** Name of the agent that serves the page. */
   self = "";
@@ -37,6 +45,8 @@ export class Pool {
   #members: Member[] = [];
   /** Positions in the list, by name. */
   #places = new Map<string, number>();
+  /** Each member as its latest event had it. */
+  readonly #told = new Map<string, Member>();
   /** Undefined after a change. */
   #counts: Readonly<Record<Look, number>> | undefined;
 
@@ -76,7 +86,13 @@ export class Pool {
   /** @param isPast the member list is newer than this event, which is then only listed */
   memberEvent(type: string, { time, member, from }: MemberChange, isPast: boolean): void {
     const { name } = member;
-    this.#list(type, new Date(time), name, from ?? "");
+    const told = this.#told.get(name);
+    const change =
+      type === "member-update" ? changeOf(told ?? (isPast ? member : this.member(name)), member) : undefined;
+    // An update of a hidden tag changes nothing that the page shows. The list cannot prove that: it may have the update already.
+    if (change !== "" || told === undefined) this.#list(type, new Date(time), name, change ?? from ?? "");
+    if (type === "member-reap") this.#told.delete(name);
+    else this.#told.set(name, member);
     if (!isPast) this.#apply(type, member);
     this.onChange(isPast ? undefined : { type, name, from });
   }
@@ -91,8 +107,9 @@ export class Pool {
     this.onChange(undefined);
   }
 
-  /** Lists a message of this page among the events. */
+  /** Lists a gap in the events. */
   notice(time: Date, text: string): void {
+    this.#told.clear();
     this.#list("notice", time, "", text);
     this.onChange(undefined);
   }

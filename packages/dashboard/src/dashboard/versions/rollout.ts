@@ -34,6 +34,8 @@ export interface Rollout {
   readonly aggregate?: { readonly name: string; readonly most: number };
   readonly members: StageCounts;
   readonly versions: readonly { readonly version: string; readonly members: number; readonly healthy: number }[];
+  /** Unhealthy members; at most 100. */
+  readonly problems?: readonly { readonly member: string; readonly problem: string }[];
   readonly devices?: StageCounts & DeviceLists & { readonly isLearning: boolean };
   readonly findings?: Findings;
   readonly causes?: Findings;
@@ -77,6 +79,14 @@ export const hasTrouble = (rollout: Rollout): boolean =>
   /running|paused/.test(rollout.phase)
     ? lookOfRollout(rollout) === "failed"
     : (rollout.findings?.first ?? []).some(({ state }) => state === "unhealthy" || state === "stuck");
+
+/** Why a member needs attention in a roll-out. Undefined: it needs none, or the roll-out has more such members than it lists. */
+export function troubleOf({ findings, problems }: Rollout, name: string): string | undefined {
+  const finding = findings?.first.find((one) => one.name === name && !one.isDevice);
+  const problem = problems?.find(({ member }) => member === name)?.problem;
+  if (finding) return `${finding.state}: ${finding.text}`;
+  return problem === undefined ? undefined : `unhealthy: ${problem}`;
+}
 
 /** Members and devices of the present stage. */
 export function stageCounts({ members, devices }: Rollout): StageCounts {
