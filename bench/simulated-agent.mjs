@@ -43,6 +43,10 @@ export async function startSimulatedAgent({ members, zones = 4, changesPerSecond
     "/v1/self": () => pool[0],
     "/v1/coordinates": () => ({ coordinates: pool.map((member, i) => coordinateOf(member, i)) }),
     "/v1/health": () => ({ live: true, ready: true, reasons: [] }),
+    "/v1/activity": () => ({
+      connections: { open: 0, lost: 0, sentBytes: 0, receivedBytes: 0, queuedBytes: 0 },
+      features: {},
+    }),
     "/v1/stats/history": () => ({
       samples: Array.from({ length: 91 }, (_, i) => statsAt(2 * (Math.floor(Date.now() / 2000) - 90 + i))),
     }),
@@ -191,6 +195,7 @@ function statsAt(seconds) {
     queues: { member: Math.round(6 + 5 * Math.sin(seconds / 5)), intent: 0, event: 0, query: 0 },
     packets: { sent: total(14), received: total(15) },
     bytes: { sent: total(4100), received: total(4600) },
+    connectionBytes: { sent: 0, received: 0 },
     probes: { limitsMs: [0.5, 1, 2.5, 5, 10], counts: [0, total(4), total(5), total(0.3), 0, 0] },
   };
 }

@@ -38,6 +38,15 @@ const answers: Readonly<Record<string, unknown>> = {
   "GET v1/members": { members },
   "GET v1/self": { name: "web-1" },
   "GET v1/health": { reasons: [{ code: "SEND_FAILED", message: "packets cannot be sent: open UDP port 7946" }] },
+  "GET v1/activity": {
+    connections: { open: 2, lost: 1, sentBytes: 15_000_000, receivedBytes: 4200, queuedBytes: 0 },
+    features: {
+      channels: {
+        ...{ published: 20, waiting: 0, delivered: 30, missed: { "slow-reader": 7, "not-kept": 0 }, channels: 1 },
+        subscribed: [{ name: "news", subscriptions: 1, delivered: 30, unread: 99, missed: 7 }],
+      },
+    },
+  },
   "GET v1/coordinates": {
     coordinates: [
       { member: "web-1", vec: [0, 0, 0] },

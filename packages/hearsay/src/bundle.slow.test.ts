@@ -26,6 +26,10 @@ test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["testing.js", ["msgpack", "node", "node-version", "protocol", "settings", "sim"]],
   ["rate-limit.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
   ["socket.io.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
+  [
+    "dashboard.js",
+    ["agent", "agent-settings", "cli", "client", "http", "msgpack", "node", "node-version", "protocol", "settings"],
+  ],
   ["bin.js", []],
   ["chunks/cli.js", ["settings"]],
   ["chunks/client.js", ["msgpack", "node-version"]],

@@ -2,16 +2,19 @@
 
 import { EventEmitter } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
 import os from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Device } from "@hearsay/features/devices/node/device-api";
 import { createDevice } from "@hearsay/features/rollouts/node/create-device";
 import type { DeviceOptions } from "@hearsay/features/rollouts/node/rollout-api";
+import express from "express";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
+import { createDashboard } from "hearsay/dashboard";
 import { createNode } from "hearsay/node";
-import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { freePort } from "../../../tests/loopback.ts";
 import { NodeError } from "./api/errors.ts";
 
@@ -63,6 +66,18 @@ function sample(page: string, text: string): string {
 }
 
 const silent = { log() {}, error() {} };
+
+test("dashboard.md", async () => {
+  const program = sample("dashboard.md", "createDashboard").replace("app.listen(3000", "const server = app.listen(0");
+  const names = { express, createNode: create, createDashboard, process: { env: { DASHBOARD_TOKEN: "sesame" } } };
+  const { server } = await run<{ server: Server }>(program, names, "server");
+  onTestFinished(() => void server.close());
+  await expect.poll(() => server.listening).toBe(true);
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/admin/pool/v1/self`;
+  expect(await (await fetch(url, { headers: { authorization: "Bearer sesame" } })).json()).toMatchObject({
+    name: "web-1",
+  });
+});
 
 test("state.md and counters.md", async () => {
   const node = await create({ name: "docs", stateFile: join(folder, "a") });

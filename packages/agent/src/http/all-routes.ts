@@ -3,6 +3,7 @@ import * as v from "valibot";
 import type { OperationTable } from "../operations/operation.ts";
 import { jsonRoute, type Route } from "./base/route.ts";
 import { operationRoutes } from "./operation-routes.ts";
+import { ACTIVITY_ROUTE } from "./routes/activity.ts";
 import { CONFIG_ROUTE } from "./routes/config.ts";
 import { COORDINATE_ROUTES } from "./routes/coordinates.ts";
 import { eventRoutes } from "./routes/events.ts";
@@ -27,6 +28,7 @@ export function allRoutes(tables: readonly OperationTable[]): readonly Route[] {
     ...COORDINATE_ROUTES,
     ...KEY_ROUTES,
     ...STATS_ROUTES,
+    ACTIVITY_ROUTE,
     ...tables.flatMap(operationRoutes),
     jsonRoute({
       method: "GET",

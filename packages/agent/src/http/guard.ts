@@ -37,7 +37,7 @@ export function checkAccess(headers: IncomingHttpHeaders, access: Access, token:
     throw new HttpProblem(403, "OTHER_ORIGIN", problem);
   }
   if (access.isPublic) return;
-  if (token !== "") checkToken(headers.authorization, token);
+  if (token !== "") checkToken(headers.authorization, token, "agent");
   else if (access.isChange) {
     const problem = "this request needs a token, and the agent has none: start it with -http-token or set http_token";
     throw new HttpProblem(403, "READ_ONLY", problem);
@@ -45,7 +45,7 @@ export function checkAccess(headers: IncomingHttpHeaders, access: Access, token:
 }
 
 /** Browsers send no `Origin` when a page loads an image or a script, but name the kind of request (Fetch Metadata). */
-function isForeignLoad({ "sec-fetch-site": site, "sec-fetch-mode": mode }: IncomingHttpHeaders): boolean {
+export function isForeignLoad({ "sec-fetch-site": site, "sec-fetch-mode": mode }: IncomingHttpHeaders): boolean {
   return (site === "cross-site" || site === "same-site") && mode !== "navigate";
 }
 
@@ -64,15 +64,24 @@ function isSameHost(origin: string, host: string, site: unknown): boolean {
   return authority === wanted || (site === "same-origin" && authority.replace(/:\d+$/, "") === wanted);
 }
 
-function checkToken(authorization: string | undefined, token: string): void {
+/**
+ * Compares in constant time.
+ * @throws HttpProblem
+ */
+export function checkToken(authorization: string | undefined, token: string, server: "agent" | "dashboard"): void {
   const challenge = { "www-authenticate": 'Bearer realm="hearsay"' };
   if (!authorization) {
-    const problem = "this agent needs its token, in the header: Authorization: Bearer TOKEN";
+    const problem = `this ${server} needs its token, in the header: Authorization: Bearer TOKEN`;
     throw new HttpProblem(401, "TOKEN_MISSING", problem, challenge);
   }
   const [, sent = ""] = /^Bearer +(.*)$/i.exec(authorization) ?? [];
   if (!timingSafeEqual(hash(sent), hash(token))) {
-    throw new HttpProblem(401, "TOKEN_WRONG", "the token in the Authorization header is not this agent's", challenge);
+    throw new HttpProblem(
+      401,
+      "TOKEN_WRONG",
+      `the token in the Authorization header is not this ${server}'s`,
+      challenge,
+    );
   }
 }
 

@@ -26,9 +26,11 @@ const policy = [
   "form-action 'none'",
 ].join("; ");
 
-/** The folder of the pages: next to the bundled program, or from the sources of this repository. */
+/** The folder of the pages: seen from a chunk of the package, from a chunk of its CommonJS build, or from the sources of this repository. */
 function pagesFolder(): string {
-  const folders = ["../web/", "../../../../dist/web/"].map((path) => fileURLToPath(new URL(path, import.meta.url)));
+  const folders = ["../web/", "../../web/", "../../../../dist/web/"].map((path) =>
+    fileURLToPath(new URL(path, import.meta.url)),
+  );
   const found = folders.find((folder) => existsSync(join(folder, "lab.html")));
   if (found === undefined) throw new Error("the pages for browsers are missing: this installation is incomplete");
   return found;
@@ -39,9 +41,14 @@ export class Pages {
   /** Path in an address, such as `assets/lab.js`, of each file. */
   readonly #files: ReadonlySet<string>;
   readonly #start: string;
+  readonly #editStart: (html: string) => string;
 
-  /** @param start the page at `/` */
-  constructor(start: string, folder = pagesFolder()) {
+  /**
+   * @param start the page at `/`
+   * @param editStart changes the text of that page
+   */
+  constructor(start: string, folder = pagesFolder(), editStart = (html: string) => html) {
+    this.#editStart = editStart;
     this.#folder = folder;
     this.#start = start;
     const entries = readdirSync(folder, { recursive: true, encoding: "utf8" });
@@ -65,7 +72,8 @@ export class Pages {
       response.writeHead(405, { Allow: "GET, HEAD" }).end();
       return true;
     }
-    const body = await readFile(join(this.#folder, file));
+    const content = await readFile(join(this.#folder, file));
+    const body = file === this.#start ? Buffer.from(this.#editStart(content.toString())) : content;
     const etag = `"${createHash("sha256").update(body).digest("base64url")}"`;
     // The names of all other files change with their content.
     const caching = {

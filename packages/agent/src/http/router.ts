@@ -14,8 +14,11 @@ interface Pattern {
 
 export class Router {
   readonly #patterns: readonly Pattern[];
+  readonly #hint: string;
 
-  constructor(routes: readonly Route[]) {
+  /** @param hint the end of the error for an unknown path */
+  constructor(routes: readonly Route[], hint = "/openapi.json lists the routes") {
+    this.#hint = hint;
     this.#patterns = routes.map((route) => ({ route, segments: route.path.split("/") }));
   }
 
@@ -28,7 +31,7 @@ export class Router {
     const found = matching.find(({ route }) => route.method === wanted);
     if (found !== undefined) return { route: found.route, params: paramsOf(found.segments, segments) };
     if (matching.length === 0) {
-      throw new HttpProblem(404, "UNKNOWN_ROUTE", `nothing is at ${path}; /openapi.json lists the routes`);
+      throw new HttpProblem(404, "UNKNOWN_ROUTE", `nothing is at ${path}; ${this.#hint}`);
     }
     const allow = matching
       .flatMap(({ route }) => (route.method === "GET" ? ["GET", "HEAD"] : [route.method]))

@@ -1,15 +1,19 @@
 /** The frame of all views: navigation, the state of the pool in one sentence, and the form for the token. */
 import type { JSX } from "preact";
 import { ActionsView } from "./actions/actions-view.tsx";
+import { type Activity, useActivity } from "./activity/activity.ts";
+import { ActivityAlerts, ActivityView } from "./activity/activity-view.tsx";
 import { AgentHealth } from "./agent-health.tsx";
 import { useDashboard } from "./common/dashboard.ts";
 import { Mark } from "./common/mark.tsx";
 import { showTextPlainly } from "./common/plain-text.ts";
 import { type Route, useRoute, VIEWS, type ViewName } from "./common/route.ts";
 import { countText, short } from "./common/text.ts";
+import type { Polled } from "./common/use-polled.ts";
 import { PoolDataView } from "./data/data-view.tsx";
 import { FlowView } from "./flow/flow-view.tsx";
 import { MapView } from "./map/map-view.tsx";
+import { MemberChoice } from "./member-choice.tsx";
 import { MemberPage } from "./members/member-page.tsx";
 import { MembersView } from "./members/members-view.tsx";
 import { LOOK_WORDS, LOOKS } from "./pool/look.ts";
@@ -25,6 +29,7 @@ const ICON = new URL("../../icon.svg", import.meta.url).href;
 const TITLES: Readonly<Record<ViewName, string>> = {
   map: "Map",
   members: "Members",
+  activity: "Activity",
   data: "Data",
   versions: "Versions",
   flow: "Flow",
@@ -32,8 +37,12 @@ const TITLES: Readonly<Record<ViewName, string>> = {
 };
 
 export function App(): JSX.Element {
-  const { link } = useDashboard();
-  const route = useRoute();
+  const dashboard = useDashboard();
+  const { link, isOfProgram } = dashboard;
+  const views = VIEWS.filter((view) => !isOfProgram || view !== "actions");
+  const wanted = useRoute();
+  const route: Route = views.includes(wanted.view) ? wanted : { view: "map" };
+  const activity = useActivity(dashboard);
   return (
     <>
       <header class="bar">
@@ -42,7 +51,7 @@ export function App(): JSX.Element {
           Hearsay
         </a>
         <nav class="views" aria-label="Views">
-          {VIEWS.map((view) => (
+          {views.map((view) => (
             <a key={view} href={`#${view}`} aria-current={route.view === view ? "page" : undefined}>
               {TITLES[view]}
             </a>
@@ -51,14 +60,16 @@ export function App(): JSX.Element {
         <LinkSign />
       </header>
       {link.state.type === "locked" ? (
-        <TokenForm isWrong={link.state.isWrong} onToken={(token) => link.unlock(token)} />
+        <TokenForm isOfProgram={isOfProgram} isWrong={link.state.isWrong} onToken={(token) => link.unlock(token)} />
       ) : (
         <>
+          {isOfProgram && <MemberChoice />}
           <Verdict />
           <AgentHealth />
+          <ActivityAlerts activity={activity} />
           {route.view !== "versions" && <RolloutAlerts />}
           <main class={link.state.type === "live" ? undefined : "outdated"}>
-            <View route={route} />
+            <View route={route} activity={activity} />
           </main>
           <footer>
             How does gossip work? <a href="lab.html">Try it in the lab</a>
@@ -69,12 +80,14 @@ export function App(): JSX.Element {
   );
 }
 
-function View({ route }: { readonly route: Route }): JSX.Element {
+function View({ route, activity }: { readonly route: Route; readonly activity: Polled<Activity> }): JSX.Element {
   switch (route.view) {
     case "map":
       return <MapView />;
     case "members":
       return route.name === undefined ? <MembersView /> : <MemberPage key={route.name} name={route.name} />;
+    case "activity":
+      return <ActivityView activity={activity} />;
     case "data":
       return <PoolDataView />;
     case "versions":

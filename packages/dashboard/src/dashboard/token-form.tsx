@@ -3,13 +3,15 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 
 interface TokenFormProps {
+  readonly isOfProgram: boolean;
   /** The agent has refused the last token. */
   readonly isWrong: boolean;
   onToken(token: string): void;
 }
 
-export function TokenForm({ isWrong, onToken }: TokenFormProps): JSX.Element {
+export function TokenForm({ isOfProgram, isWrong, onToken }: TokenFormProps): JSX.Element {
   const [token, setToken] = useState("");
+  const server = isOfProgram ? "program" : "agent";
   const submit = (event: Event) => {
     event.preventDefault();
     if (token !== "") onToken(token);
@@ -17,10 +19,11 @@ export function TokenForm({ isWrong, onToken }: TokenFormProps): JSX.Element {
   return (
     <main class="token">
       <form class="panel" onSubmit={submit}>
-        <h1>This agent needs its token</h1>
+        <h1>{`This ${server} needs its token`}</h1>
         <p id="token-help">
-          It is the value of <code>-http-token</code> with which the agent was started. Your browser forgets it when you
-          close this tab.
+          It is the value of <code>{isOfProgram ? "token" : "-http-token"}</code>{" "}
+          {isOfProgram ? "in the options of createDashboard" : "with which the agent was started"}. Your browser forgets
+          it when you close this tab.
         </p>
         <label>
           Token
@@ -36,7 +39,7 @@ export function TokenForm({ isWrong, onToken }: TokenFormProps): JSX.Element {
         </label>
         {isWrong && (
           <p id="token-wrong" class="problem" role="alert">
-            The agent refused this token.
+            {`The ${server} refused this token.`}
           </p>
         )}
         <button type="submit" class="primary">

@@ -183,3 +183,63 @@ test("an update is listed with what it has changed, and one of a hidden tag not 
     expect(lines).toEqual(["has new tags and a new address", "has a new address", "has new tags", "was updated"]);
   });
 });
+
+test("slow readers, handlers and members are named above every view, and unknown activity is not taken for none", async () => {
+  const agent = new FakeAgent();
+  const handler = { counts: [1, 1], sumMs: 3000, open: 0, oldestMs: 0 };
+  const link = { key: "default", state: "up", queuedBytes: 0 };
+  const features = {
+    channels: {
+      published: 0,
+      waiting: 0,
+      delivered: 0,
+      missed: {},
+      channels: 1,
+      subscribed: [{ name: "<b>", subscriptions: 1, delivered: 0, unread: 100, missed: 0 }],
+    },
+    requests: {
+      ...{ replies: 0, handled: 0, errors: { TIMED_OUT: 2 }, limitsMs: [1000] },
+      handlers: [
+        { ...handler, name: "recent", slow: { ms: 2000, agoMs: 59_000 } },
+        { ...handler, name: "earlier", slow: { ms: 2000, agoMs: 61_000 } },
+        { ...handler, name: "stuck", counts: [0, 0], sumMs: 0, open: 1, oldestMs: 9000 },
+      ],
+      awaited: [
+        { member: "db-1", open: 3, oldestMs: 1000 },
+        { member: "web-20", open: 1, oldestMs: 999 },
+      ],
+    },
+    "socket-io": {
+      published: 0,
+      delivered: 0,
+      missed: {},
+      recoveries: {},
+      links: [
+        { ...link, member: "db-1", silentMs: 4000 },
+        { ...link, member: "web-20", silentMs: 5 },
+      ],
+    },
+  };
+  await visiting(agent, async (browser) => {
+    const troubles = () => all(browser.page, '[aria-label="Slow work"] p').map(({ textContent }) => textContent);
+    expect(troubles()).toEqual([]);
+    agent.own.set("v1/activity", {
+      connections: { open: 0, lost: 0, sentBytes: 0, receivedBytes: 0, queuedBytes: 0 },
+      features,
+    });
+    await browser.wait(2500);
+    expect(troubles()).toEqual([
+      "web-1: Slow reader: channel <b> has 100 unread messages.",
+      "web-1: Slow handler: recent ran for 2.0 s.",
+      "web-1: Slow handler: stuck ran for 9.0 s.",
+      "web-1: Late reply: a request to db-1 has waited 1.0 s.",
+      "web-1: Silent Socket.IO server: db-1, for 4.0 s.",
+    ]);
+    await browser.visit("#activity");
+    expect(all(browser.page, "main .status")).toHaveLength(5);
+    expect(textOf(browser, "main")).not.toMatch(/NaN|undefined/);
+    agent.refused.add("v1/activity");
+    await browser.wait(2500);
+    expect(troubles()).toEqual(["The activity of web-1 is not known: this is off"]);
+  });
+});

@@ -43,8 +43,8 @@ export class EventFeed {
   #timer: NodeJS.Timeout | undefined;
   readonly #stops: (() => void)[] = [];
 
-  /** @param featureEvents names of further events of the node, whose argument is plain data */
-  constructor(node: BaseNode, featureEvents: readonly string[] = []) {
+  /** @param featureEvents names of further events of the node, whose argument is plain data. `members`: no user events or queries either */
+  constructor(node: BaseNode, featureEvents: readonly string[] | "members" = []) {
     for (const type of MEMBER_EVENTS) {
       const listener = (member: Member) => {
         const from = type === "member-suspect" ? suspectorOf(node, member) : undefined;
@@ -53,6 +53,7 @@ export class EventFeed {
       node.on(type, listener);
       this.#stops.push(() => node.off(type, listener));
     }
+    if (featureEvents === "members") return;
     const onUser = ({ name, payload, lTime, zone }: UserEvent) =>
       this.#add("user-event", { name, ...payloadJson(payload), lTime, ...(zone !== undefined && { zone }) });
     for (const type of featureEvents as readonly "user-event"[]) {

@@ -5,8 +5,9 @@ import { afterEvent, missedEvent, type OperationTable } from "../../operations/o
 import { partsOf } from "../../operations/shape.ts";
 import { described, integer, text } from "../base/describe.ts";
 import { type EventFeed, MEMBER_EVENTS } from "../base/event-feed.ts";
+import { eventText } from "../base/event-stream.ts";
 import { memberSchema, payloadBytes, payloadEntries } from "../base/json.ts";
-import { emptyRoute, type Route, streamRoute } from "../base/route.ts";
+import { emptyRoute, type Route, streamRoute, textRoute } from "../base/route.ts";
 import { entriesOf, schemaOf } from "../base/schemas.ts";
 
 /** Length from which on events are sent without waiting for further ones. */
@@ -119,6 +120,22 @@ const routesFor = (types: Readonly<Record<string, v.GenericSchema>>): readonly R
     },
   }),
 ];
+
+/** `GET /v1/events` for a server without streams: the events after `Last-Event-ID`, and the id for the next request. */
+export const POLLED_EVENTS_ROUTE: Route = textRoute({
+  method: "GET",
+  path: "/v1/events",
+  summary: "The events after `Last-Event-ID`.",
+  textType: "text/event-stream",
+  run({ events, lastEventId }) {
+    const { last, gap } = startOf(events, lastEventId);
+    const first = events.after(last);
+    const reason = gap ?? (first && first.number > last + 1 ? `${first.number - last - 1} events` : undefined);
+    let text = reason === undefined ? "" : eventText("missed", JSON.stringify({ reason }));
+    for (let event = first; event; event = events.after(event.number)) text += event.text;
+    return `${text}id: ${events.idOf(events.latest)}\n\n`;
+  },
+});
 
 /** The number after which a client continues, and why events may be missing there. */
 function startOf(events: EventFeed, id: string | undefined): { last: number; gap?: string } {

@@ -1,5 +1,6 @@
-/** Requests to the HTTP API of the agent that serves this page. */
+/** Requests to the HTTP API of the agent or program that serves this page. */
 import { eventBlocks } from "@hearsay/agent/http/client/event-blocks";
+import type { MemberPin } from "./member-pin.ts";
 
 /** An answer with an error status, or no answer at all (status 0). */
 export class ApiError extends Error {
@@ -23,7 +24,7 @@ export interface ApiRequest {
   readonly lastEventId?: string | undefined;
 }
 
-interface ServerEvent {
+export interface ServerEvent {
   readonly id: string | undefined;
   /** Empty for an id without an event. */
   readonly type: string;
@@ -35,6 +36,12 @@ const TOKEN_ITEM = "hearsay-token";
 export class Api {
   /** The time of the agent's clock minus that of the browser's clock: ms. Up to a second too low. */
   clockOffsetMs = 0;
+  /** Set if a program serves the page, instead of an agent. */
+  readonly pin: MemberPin | undefined;
+
+  constructor(pin?: MemberPin) {
+    this.pin = pin;
+  }
 
   /** Kept by the browser until its tab is closed. Empty: none. */
   get token(): string {
@@ -71,12 +78,15 @@ export class Api {
     if (this.token !== "") headers.authorization = `Bearer ${this.token}`;
     if (lastEventId !== undefined) headers["last-event-id"] = lastEventId;
     if (body !== undefined) headers["content-type"] = "application/json";
-    const response = await fetch(path, {
+    const request = {
       method,
       headers,
       ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),
       ...(signal && { signal }),
-    }).catch(unreachable);
+    };
+    const response = await (this.pin ? this.pin.fetch(path, request) : fetch(path, request)).catch(unreachable);
+    if (response === undefined)
+      throw new ApiError(0, "OTHER_MEMBER", "the requests to this address do not reach that member");
     const date = Date.parse(response.headers.get("date") ?? "");
     if (!Number.isNaN(date)) this.clockOffsetMs = date - Date.now();
     if (response.ok) return response;

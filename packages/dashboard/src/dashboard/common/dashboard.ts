@@ -9,12 +9,23 @@ import { type Change, Pool } from "../pool/pool.ts";
 const REDRAW_MS = 250;
 
 export class Dashboard {
-  readonly api = new Api();
+  readonly api: Api;
   readonly pool = new Pool();
-  readonly link = new Link(this.api, this.pool);
+  readonly link: Link;
   readonly #views = new Set<() => void>();
   readonly #changes = new Set<(change: Change) => void>();
   #timer: number | undefined;
+
+  constructor(api = new Api()) {
+    this.api = api;
+    this.link = new Link(api, this.pool);
+    this.pool.self = api.pin?.name ?? "";
+  }
+
+  /** Whether a program serves the page. It has only the routes that read, and none that show messages. */
+  get isOfProgram(): boolean {
+    return this.api.pin !== undefined;
+  }
 
   start(): void {
     this.pool.onChange = (change) => {
@@ -29,6 +40,7 @@ export class Dashboard {
 
   /** Why the page cannot change the pool now. */
   get obstacle(): string | undefined {
+    if (this.isOfProgram) return "This page can only read.";
     if (this.link.state.type !== "live") return "The agent is not connected.";
     // With a token, the agent would not have answered requests without it.
     return this.api.token === "" ? "This page can only read: the agent was started without -http-token." : undefined;

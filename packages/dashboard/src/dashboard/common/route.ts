@@ -1,7 +1,7 @@
 /** The view in the address: `#members`, `#members/NAME` for one member, or `#versions/NAME` for one roll-out. */
 import { useEffect, useState } from "preact/hooks";
 
-export const VIEWS = ["map", "members", "data", "versions", "flow", "actions"] as const;
+export const VIEWS = ["map", "members", "activity", "data", "versions", "flow", "actions"] as const;
 export type ViewName = (typeof VIEWS)[number];
 
 export interface Route {

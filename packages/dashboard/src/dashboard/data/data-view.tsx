@@ -18,7 +18,8 @@ const PARTIAL = "The page shows and searches only the first 1 MiB. “hearsay st
 
 export function PoolDataView(): JSX.Element {
   const dashboard = useDashboard();
-  const { pool, obstacle } = dashboard;
+  const { pool, obstacle, isOfProgram } = dashboard;
+  const ofAgent = (path: string) => (isOfProgram ? undefined : path);
   const [search, setSearch] = useState("");
   const [scope, setScope] = useState("zone");
   const [draft, setDraft] = useState<Draft>({ key: "", value: "" });
@@ -27,14 +28,15 @@ export function PoolDataView(): JSX.Element {
   const shared = usePolled<KeyPage<SharedKey>>(dashboard, `v1/shared?scope=${scope}`, EVERY_MS);
   const own = useStateKeys(dashboard, "");
   const counters = usePolled<{ counters: Counter[] }>(dashboard, `v1/counters?scope=${scope}`, EVERY_MS);
-  const aggregates = usePolled<{ aggregates: Aggregate[] }>(dashboard, "v1/aggregates", EVERY_MS);
-  const channels = usePolled<{ channels: ChannelUse[] }>(dashboard, "v1/channels", EVERY_MS);
-  const devices = usePolled<Devices>(dashboard, "v1/devices", EVERY_MS);
+  const aggregates = usePolled<{ aggregates: Aggregate[] }>(dashboard, ofAgent("v1/aggregates"), EVERY_MS);
+  const channels = usePolled<{ channels: ChannelUse[] }>(dashboard, ofAgent("v1/channels"), EVERY_MS);
+  const devices = usePolled<Devices>(dashboard, ofAgent("v1/devices"), EVERY_MS);
 
   const words = search.toLowerCase().split(/\s+/).filter(Boolean);
   const found = <T,>(rows: readonly T[] | undefined, textOf: (row: T) => string) =>
     rows?.filter((row) => words.every((word) => textOf(row).toLowerCase().includes(word)));
-  const none = (text: string, command: string) => (words.length > 0 ? "No match." : `${text} “hearsay ${command}”.`);
+  const none = (text: string, command: string) =>
+    words.length > 0 ? "No match." : isOfProgram ? "None." : `${text} “hearsay ${command}”.`;
   const partial = (page: KeyPage<unknown> | undefined) => page?.next && <p class="note">{PARTIAL}</p>;
   /** A button that passes a row to one of the panels. */
   const button = (verb: string, name: string, panel: number, act: () => void): ComponentChildren => {
@@ -52,7 +54,7 @@ export function PoolDataView(): JSX.Element {
   };
   const self = short(pool.self);
   return (
-    <div class="data">
+    <div class={isOfProgram ? undefined : "data"}>
       <div>
         <div class="choices">
           <Search placeholder="name, value or member" value={search} onValue={setSearch} />
@@ -69,18 +71,20 @@ export function PoolDataView(): JSX.Element {
         </div>
         <Table
           title="Shared keys"
-          head={["Key", "Value", "Written", "#Action"]}
+          head={["Key", "Value", "Written", "#Action"].slice(0, isOfProgram ? 3 : 4)}
           rows={found(shared.answer?.entries, (row) => `${row.key} ${valueText(row)} ${row.writer}`)}
           problem={shared.problem}
           none={none("None. Write one here, or with", "state set -shared KEY VALUE")}
-          cells={(row) => [
-            short(row.key, KEY_LETTERS),
-            <code key="value">{valueText(row)}</code>,
-            `${ageText(dashboard.now() - Date.parse(row.time))} ago by ${short(row.writer)}`,
-            // The form cannot hold bytes, and would offer to delete the key.
-            row.value !== undefined &&
-              button("Edit", row.key, 0, () => setDraft({ key: row.key, value: JSON.stringify(row.value) })),
-          ]}
+          cells={(row) =>
+            [
+              short(row.key, KEY_LETTERS),
+              <code key="value">{valueText(row)}</code>,
+              `${ageText(dashboard.now() - Date.parse(row.time))} ago by ${short(row.writer)}`,
+              // The form cannot hold bytes, and would offer to delete the key.
+              row.value !== undefined &&
+                button("Edit", row.key, 0, () => setDraft({ key: row.key, value: JSON.stringify(row.value) })),
+            ].slice(0, isOfProgram ? 3 : 4)
+          }
         >
           {partial(shared.answer)}
         </Table>
@@ -92,67 +96,71 @@ export function PoolDataView(): JSX.Element {
           none={none("None. Start one with", "counter add NAME")}
           cells={({ name, value, own }) => [short(name, KEY_LETTERS), countText(BigInt(value)), countText(BigInt(own))]}
         />
-        <Table
-          title="Aggregates"
-          head={["Name", `#Value of ${self}`, "#Mean", "#Min", "#Max", "#Members", "#Age"]}
-          rows={found(aggregates.answer?.aggregates, ({ name }) => name)}
-          problem={aggregates.problem}
-          none={none("None. Give this agent a value with", "aggregate set NAME VALUE")}
-          cells={({ name, value, reading }) => [
-            short(name, KEY_LETTERS),
-            numberText(value),
-            ...(reading
-              ? [
-                  ...[reading.mean, reading.min, reading.max].map(numberText),
-                  countText(Math.round(reading.count)),
-                  ageText(reading.age),
-                ]
-              : ["no result yet", "", "", "", ""]),
-          ]}
-        >
-          <p class="muted small">Only aggregates in which this agent has a value.</p>
-        </Table>
-        <Table
-          title={`Channels at ${self}`}
-          head={["Name", "#Listeners", "#Published", "#Delivered", "#Action"]}
-          rows={found(
-            channels.answer?.channels.filter((row) => row.scope === scope),
-            ({ name }) => name,
-          )}
-          problem={channels.problem}
-          none={none("None. Listen here, or with", "channel listen NAME")}
-          cells={({ name, listeners, published, delivered }) => [
-            short(name, KEY_LETTERS),
-            ...[listeners, published, delivered].map(countText),
-            button("Listen", name, 1, () => setChannel(name)),
-          ]}
-        >
-          <p class="muted small">
-            Only channels and messages of this agent’s clients. A pool has no list of its channels.
-          </p>
-        </Table>
-        <Table
-          title="Devices"
-          head={["Roll-out", "Version", "#Devices", "#Healthy"]}
-          rows={found(
-            devices.answer?.rollouts.flatMap(({ name, versions }) => versions.map((row) => ({ name, ...row }))),
-            ({ name, version }) => `${name} ${version}`,
-          )}
-          problem={devices.problem}
-          none={
-            devices.answer?.gateways
-              ? "No versions to show."
-              : none("No gateway has seen one. Gateways run", "agent -devices")
-          }
-          cells={({ name, version, devices, healthy }) => [
-            name,
-            short(version),
-            countText(devices),
-            countText(healthy),
-          ]}
-        >
-          {devices.answer && devices.answer.gateways > 0 && <DeviceFacts {...devices.answer} />}
-        </Table>
+        {!isOfProgram && (
+          <>
+            <Table
+              title="Aggregates"
+              head={["Name", `#Value of ${self}`, "#Mean", "#Min", "#Max", "#Members", "#Age"]}
+              rows={found(aggregates.answer?.aggregates, ({ name }) => name)}
+              problem={aggregates.problem}
+              none={none("None. Give this agent a value with", "aggregate set NAME VALUE")}
+              cells={({ name, value, reading }) => [
+                short(name, KEY_LETTERS),
+                numberText(value),
+                ...(reading
+                  ? [
+                      ...[reading.mean, reading.min, reading.max].map(numberText),
+                      countText(Math.round(reading.count)),
+                      ageText(reading.age),
+                    ]
+                  : ["no result yet", "", "", "", ""]),
+              ]}
+            >
+              <p class="muted small">Only aggregates in which this agent has a value.</p>
+            </Table>
+            <Table
+              title={`Channels at ${self}`}
+              head={["Name", "#Listeners", "#Published", "#Delivered", "#Action"]}
+              rows={found(
+                channels.answer?.channels.filter((row) => row.scope === scope),
+                ({ name }) => name,
+              )}
+              problem={channels.problem}
+              none={none("None. Listen here, or with", "channel listen NAME")}
+              cells={({ name, listeners, published, delivered }) => [
+                short(name, KEY_LETTERS),
+                ...[listeners, published, delivered].map(countText),
+                button("Listen", name, 1, () => setChannel(name)),
+              ]}
+            >
+              <p class="muted small">
+                Only channels and messages of this agent’s clients. A pool has no list of its channels.
+              </p>
+            </Table>
+            <Table
+              title="Devices"
+              head={["Roll-out", "Version", "#Devices", "#Healthy"]}
+              rows={found(
+                devices.answer?.rollouts.flatMap(({ name, versions }) => versions.map((row) => ({ name, ...row }))),
+                ({ name, version }) => `${name} ${version}`,
+              )}
+              problem={devices.problem}
+              none={
+                devices.answer?.gateways
+                  ? "No versions to show."
+                  : none("No gateway has seen one. Gateways run", "agent -devices")
+              }
+              cells={({ name, version, devices, healthy }) => [
+                name,
+                short(version),
+                countText(devices),
+                countText(healthy),
+              ]}
+            >
+              {devices.answer && devices.answer.gateways > 0 && <DeviceFacts {...devices.answer} />}
+            </Table>
+          </>
+        )}
         <Table
           title="Keys of members"
           head={["Key", "Member", "Value"]}
@@ -168,10 +176,12 @@ export function PoolDataView(): JSX.Element {
           {partial(own.answer)}
         </Table>
       </div>
-      <div class="side" ref={side}>
-        <WriteKey scope={scope} draft={draft} onDraft={setDraft} />
-        <Listen scope={scope} channel={channel} onChannel={setChannel} />
-      </div>
+      {!isOfProgram && (
+        <div class="side" ref={side}>
+          <WriteKey scope={scope} draft={draft} onDraft={setDraft} />
+          <Listen scope={scope} channel={channel} onChannel={setChannel} />
+        </div>
+      )}
     </div>
   );
 }

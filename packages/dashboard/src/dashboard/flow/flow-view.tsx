@@ -93,13 +93,16 @@ export function FlowView(): JSX.Element {
       </section>
       <section aria-labelledby="events-title">
         <h2 id="events-title">Events</h2>
+        {dashboard.isOfProgram && <p class="muted small">A program’s page shows no user events and no queries.</p>}
         <div class="choices">
           <label>
             Show{" "}
             <select value={kind} onChange={(event) => setKind(event.currentTarget.value)}>
-              {Object.keys(KINDS).map((name) => (
-                <option key={name}>{name}</option>
-              ))}
+              {Object.keys(KINDS)
+                .slice(0, dashboard.isOfProgram ? 2 : undefined)
+                .map((name) => (
+                  <option key={name}>{name}</option>
+                ))}
             </select>
           </label>
           <button type="button" onClick={() => setStopped(stopped ? undefined : pool.events)}>

@@ -95,7 +95,7 @@ export function MapView(): JSX.Element {
       <section class="latest" aria-labelledby="latest-title">
         <h2 id="latest-title">Latest events</h2>
         {pool.events.length === 0 ? (
-          <p class="muted">None since the agent has started.</p>
+          <p class="muted">None yet.</p>
         ) : (
           <EventList events={pool.events.slice(0, SHOWN_EVENTS)} />
         )}

@@ -55,7 +55,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
                 ["Address", addressText(member)],
                 ["Status since", timeText(new Date(member.since))],
                 ["Failure detector", healthOf(member)],
-                ["Round trip", name === pool.self ? "this agent" : roundTrip(rttMs, pool.self)],
+                ["Round trip", name === pool.self ? "this member" : roundTrip(rttMs, pool.self)],
                 ["Incarnation", member.incarnation],
                 ["Program", member.capabilities === "" ? "Serf" : "Hearsay"],
               ]}

@@ -121,7 +121,7 @@ export function MembersView(): JSX.Element {
 interface RowProps {
   readonly member: Member;
   readonly index: number;
-  /** The agent itself. */
+  /** The member that serves the page. */
   readonly isSelf: boolean;
   readonly age: number;
   readonly rttMs: number | undefined;
@@ -138,7 +138,7 @@ function Row({ member, index, isSelf, age, rttMs }: RowProps): JSX.Element {
       </td>
       <td class="address">{addressText(member)}</td>
       <td class="since">{ageText(age)}</td>
-      <td class="rtt">{isSelf ? "this agent" : rttMs === undefined ? "" : millisecondsText(rttMs)}</td>
+      <td class="rtt">{isSelf ? "this member" : rttMs === undefined ? "" : millisecondsText(rttMs)}</td>
       <td class="tags">
         {Object.entries(member.tags)
           .map((tag) => tag.join("="))

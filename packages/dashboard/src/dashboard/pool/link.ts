@@ -1,5 +1,5 @@
 /** Loads the members from the agent and follows its events. Connects again whenever the agent was away or the page was hidden. */
-import { type Api, ApiError } from "../api/client.ts";
+import { type Api, ApiError, type ServerEvent } from "../api/client.ts";
 import type { Member, MemberChange, Query, UserEvent } from "../api/types.ts";
 import type { Pool } from "./pool.ts";
 
@@ -14,6 +14,8 @@ export type LinkState =
 const HIDDEN = "hidden";
 /** A frozen agent keeps its stream open. So the page asks it at this interval, and gives up after two missing answers: ms. */
 const CHECK_MS = 2000;
+/** Interval at which the page asks a program for events: ms. */
+const POLL_MS = 1000;
 const FIRST_RETRY_MS = 500;
 const LAST_RETRY_MS = 5000;
 /** Time between two loads of the whole list, for the few changes without an event: ms, and ms for each member. */
@@ -44,12 +46,13 @@ export class Link {
     while (true) {
       while (document.hidden) await new Promise<void>((resolve) => (onShown = resolve));
       ending = new AbortController();
-      let problem = "the agent has stopped, or cannot be reached";
+      let problem = `the ${this.#api.pin ? "member" : "agent"} has stopped, or cannot be reached`;
       try {
         await this.#follow(ending, () => (retryMs = FIRST_RETRY_MS)).finally(() => ending.abort());
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
-        if (error.status === 401) {
+        // A program may guard the page with a login of its own.
+        if (error.status === 401 && (!this.#api.pin || error.code.startsWith("TOKEN_"))) {
           this.#set({ type: "locked", isWrong: error.code === "TOKEN_WRONG" });
           await new Promise<void>((resolve) => (this.#wake = resolve));
           continue;
@@ -100,7 +103,7 @@ export class Link {
         );
     }, CHECK_MS);
     try {
-      for await (const { id, type, data } of events) {
+      for await (const { id, type, data } of api.pin ? this.#polled(events, signal) : events) {
         if (type === "missed") {
           // The first connection has no earlier events to miss.
           if (resumed !== undefined) this.#missed((data as { reason: string }).reason);
@@ -118,6 +121,19 @@ export class Link {
     }
   }
 
+  /** A program ends each answer at once. After a gap the events end, so that the members are loaded anew. */
+  async *#polled(first: AsyncIterable<ServerEvent>, signal: AbortSignal): AsyncGenerator<ServerEvent> {
+    yield* first;
+    while (true) {
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+      if (signal.aborted) return;
+      for await (const event of await this.#api.stream("v1/events", { lastEventId: this.#lastEventId, signal })) {
+        if (event.type === "missed") return;
+        yield event;
+      }
+    }
+  }
+
   async #reload(): Promise<void> {
     const answer = await this.#api.json<{ members: Member[] }>("v1/members").catch(() => undefined);
     if (answer !== undefined && this.state.type === "live") this.#pool.replace(answer.members);
@@ -125,7 +141,10 @@ export class Link {
 
   #missed(reason: string): void {
     const time = new Date(Date.now() + this.#api.clockOffsetMs);
-    this.#pool.notice(time, reason.includes("restarted") ? "The agent was restarted." : `Missed ${reason}.`);
+    this.#pool.notice(
+      time,
+      reason.includes("restarted") ? `The ${this.#api.pin ? "member" : "agent"} was restarted.` : `Missed ${reason}.`,
+    );
   }
 
   #lose(problem: string): void {

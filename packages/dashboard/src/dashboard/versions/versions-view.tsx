@@ -24,7 +24,11 @@ const EVERY_MS = 3000;
 export function VersionsView(): JSX.Element {
   const dashboard = useDashboard();
   const rollouts = useRollouts(dashboard, EVERY_MS);
-  const files = usePolled<{ readonly files: readonly PoolFile[] }>(dashboard, "v1/files", EVERY_MS);
+  const files = usePolled<{ readonly files: readonly PoolFile[] }>(
+    dashboard,
+    dashboard.isOfProgram ? undefined : "v1/files",
+    EVERY_MS,
+  );
   return (
     <>
       <Table
@@ -44,20 +48,22 @@ export function VersionsView(): JSX.Element {
           healthText(rollout),
         ]}
       />
-      <Table
-        title="Files"
-        head={["Name", "Version", "Size", "Published", "On this agent"]}
-        rows={files.answer?.files.toSorted((a, b) => (a.publishedAt < b.publishedAt ? 1 : -1))}
-        problem={files.problem}
-        none="None. Offer a file to all members with “hearsay publish FILE”."
-        cells={(file) => [
-          short(file.name),
-          short(file.version),
-          bytesText(file.size),
-          `${timeText(new Date(file.publishedAt))} by ${short(file.publisher)}`,
-          hereText(file),
-        ]}
-      />
+      {!dashboard.isOfProgram && (
+        <Table
+          title="Files"
+          head={["Name", "Version", "Size", "Published", "On this agent"]}
+          rows={files.answer?.files.toSorted((a, b) => (a.publishedAt < b.publishedAt ? 1 : -1))}
+          problem={files.problem}
+          none="None. Offer a file to all members with “hearsay publish FILE”."
+          cells={(file) => [
+            short(file.name),
+            short(file.version),
+            bytesText(file.size),
+            `${timeText(new Date(file.publishedAt))} by ${short(file.publisher)}`,
+            hereText(file),
+          ]}
+        />
+      )}
     </>
   );
 }

@@ -1,0 +1,141 @@
+/**
+ * The dashboard as a request handler in a program's own HTTP server. It only reads, and every answer is short: an open stream would
+ * keep the server from closing, and middleware for compression would hold it back.
+ */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { BaseNode } from "@hearsay/node/api/api";
+import { onAbort } from "@hearsay/node/api/on-abort";
+import type { RpcHost } from "../operations/host.ts";
+import { EventFeed } from "./base/event-feed.ts";
+import { HttpProblem, problemOf } from "./base/problem.ts";
+import type { Route, RouteRequest } from "./base/route.ts";
+import { StatsHistory } from "./base/stats-history.ts";
+import { checkToken, isForeignLoad } from "./guard.ts";
+import { isPagePath } from "./page.ts";
+import type { Pages } from "./pages.ts";
+import { readQuery } from "./request.ts";
+import { Router } from "./router.ts";
+
+/** In a request: the member that the page wants. In an answer: this member. Both are URL-encoded. */
+const MEMBER_HEADER = "hearsay-member";
+
+interface MountOptions {
+  /** Undefined: the program guards the path. */
+  readonly token: string | undefined;
+  /** The path before the dashboard's own, without a final slash. Undefined: the server removes it from `url`, or there is none. */
+  readonly path: string | undefined;
+  /** Routes that need only the node and its health. */
+  readonly routes: readonly Route[];
+  /** Aborts when the node closes. */
+  readonly ended: AbortSignal;
+}
+
+/** Express keeps the whole URL in `originalUrl`. */
+type MountedRequest = IncomingMessage & { readonly originalUrl?: string };
+
+export class MountedDashboard {
+  readonly #options: MountOptions;
+  readonly #member: string;
+  readonly #router: Router;
+  readonly #sources: Pick<RouteRequest<never, never>, "host" | "events" | "history">;
+  #pages: Pages | undefined;
+
+  constructor(node: BaseNode, options: MountOptions) {
+    this.#options = options;
+    // `encodeURIComponent` throws on a lone surrogate, which the way through UTF-8 replaces.
+    this.#member = encodeURIComponent(Buffer.from(node.name).toString());
+    this.#router = new Router(options.routes, "this dashboard has only the routes that its page reads");
+    const events = new EventFeed(node, "members");
+    const history = new StatsHistory(node);
+    this.#sources = { host: { node, health: () => node.health() } as RpcHost, events, history };
+    onAbort(options.ended, () => {
+      events.close();
+      history.close();
+    });
+  }
+
+  /** Never rejects. */
+  async answer(request: MountedRequest, response: ServerResponse): Promise<void> {
+    try {
+      await this.#answer(request, response);
+    } catch (error) {
+      if (response.headersSent) return void response.destroy();
+      const { status, code, message, headers } = problemOf(error) ?? internal(error, response);
+      send(response, status, "application/json", JSON.stringify({ code, message }), headers);
+    }
+  }
+
+  async #answer(request: MountedRequest, response: ServerResponse): Promise<void> {
+    const { token, ended } = this.#options;
+    const { method, headers } = request;
+    if (method !== "GET" && method !== "HEAD")
+      throw new HttpProblem(405, "READ_ONLY", "this dashboard can only be read", { allow: "GET, HEAD" });
+    // `Host` is not compared with `Origin`: the program's proxies may rewrite it.
+    if (isForeignLoad(headers))
+      throw new HttpProblem(403, "OTHER_ORIGIN", "web pages of other origins may not use this dashboard");
+    const whole = urlOf(request.originalUrl ?? request.url);
+    const path = this.#ownPath(request, whole.pathname);
+    if (path === "/" && !whole.pathname.endsWith("/")) {
+      // The page's addresses are relative. So is this one, which therefore leads to no other host.
+      const location = `./${whole.pathname.split("/").at(-1)}/${whole.search}`;
+      return send(response, 302, "text/plain", "", { location });
+    }
+    if (isPagePath(path) && (await (await this.#openPages()).answer(request, response, path))) return;
+    if (token !== undefined) checkToken(headers.authorization, token, "dashboard");
+    response.setHeader(MEMBER_HEADER, this.#member);
+    if ((headers[MEMBER_HEADER] ?? this.#member) !== this.#member) {
+      // A new connection may reach another worker of `node:cluster`. An error status would fill the browser's console.
+      if (request.httpVersionMajor === 1) response.setHeader("connection", "close");
+      return void response.writeHead(204, { "cache-control": "no-store" }).end();
+    }
+    if (ended.aborted) throw new HttpProblem(503, "CLOSED", "the node is closed");
+    const { route, params } = this.#router.find(method, path);
+    const query = readQuery(whole.searchParams, route.query);
+    const call = { ...this.#sources, params, query, signal: ended, lastEventId: headers["last-event-id"] };
+    const answer = await route.run!(call as unknown as RouteRequest<never, never>);
+    send(response, 200, route.textType ?? "application/json", route.textType ? String(answer) : JSON.stringify(answer));
+  }
+
+  /** The path below the dashboard's root. */
+  #ownPath(request: IncomingMessage, whole: string): string {
+    const { path: prefix } = this.#options;
+    if (prefix === undefined) return urlOf(request.url).pathname;
+    if (whole === prefix || whole.startsWith(`${prefix}/`)) return whole.slice(prefix.length) || "/";
+    throw new HttpProblem(404, "UNKNOWN_ROUTE", "the request is outside the dashboard's option path");
+  }
+
+  async #openPages(): Promise<Pages> {
+    try {
+      const { Pages } = await import("./pages.ts");
+      this.#pages ??= new Pages("dashboard.html", undefined, (html) => html.replace("<body>", "<body data-program>"));
+      return this.#pages;
+    } catch {
+      const problem = "the dashboard's files are missing; keep the package hearsay out of the program's bundle";
+      throw new HttpProblem(500, "NO_PAGES", problem);
+    }
+  }
+}
+
+/** @throws HttpProblem */
+function urlOf(target = "/"): URL {
+  if (!target.startsWith("/")) throw new HttpProblem(400, "BAD_REQUEST", "the request has no valid path");
+  // `URL` reads a backslash as a slash.
+  return new URL(`http://program${target.replaceAll("\\", "%5C")}`);
+}
+
+/** Only a client with access learns the cause. */
+function internal(error: unknown, response: ServerResponse): HttpProblem {
+  const cause = response.hasHeader(MEMBER_HEADER) ? `: ${String(error)}` : "";
+  return new HttpProblem(500, "INTERNAL", `the dashboard has failed to answer${cause}`);
+}
+
+function send(response: ServerResponse, status: number, type: string, text: string, headers: object = {}): void {
+  response.writeHead(status, {
+    ...headers,
+    "content-type": type,
+    "content-length": Buffer.byteLength(text),
+    "cache-control": "no-store",
+    "x-content-type-options": "nosniff",
+  });
+  response.end(text);
+}

@@ -1,0 +1,71 @@
+/** `hearsay/dashboard`: the dashboard of a node, as a request handler for the program's own HTTP server. */
+
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { MountedDashboard } from "@hearsay/agent/http/mounted";
+import { operationRoutes } from "@hearsay/agent/http/operation-routes";
+import { ACTIVITY_ROUTE } from "@hearsay/agent/http/routes/activity";
+import { COORDINATE_ROUTES } from "@hearsay/agent/http/routes/coordinates";
+import { POLLED_EVENTS_ROUTE } from "@hearsay/agent/http/routes/events";
+import { HEALTH_ROUTES } from "@hearsay/agent/http/routes/health";
+import { MEMBER_ROUTES } from "@hearsay/agent/http/routes/members";
+import { STATS_ROUTES } from "@hearsay/agent/http/routes/stats";
+import { COUNTER_OPERATIONS } from "@hearsay/features/counters/operations";
+import { LEVELS_OPERATIONS } from "@hearsay/features/levels/operations";
+import { ROLLOUT_OPERATIONS } from "@hearsay/features/rollouts/operations";
+import { STATE_OPERATIONS } from "@hearsay/features/state/operations";
+import { activityOf } from "@hearsay/node/activity";
+import type { BaseNode } from "@hearsay/node/api/api";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { checkFlag } from "@hearsay/node/options/call-checks";
+import { callOptions } from "@hearsay/node/options/call-options";
+import { VERSION } from "@hearsay/node/version";
+
+/** Options of `createDashboard`. One of `token` and `guarded` is required. */
+export interface DashboardOptions {
+  /** The secret that the page asks for: printable ASCII without spaces. */
+  readonly token?: string;
+  /** True if the program admits only authorised requests to the handler. Default false. */
+  readonly guarded?: boolean;
+  /** The path at which the handler is mounted, such as `/admin/pool`. Not needed with `app.use` of Express. */
+  readonly path?: string;
+}
+
+/** The paths that a program serves. None sends to other members, opens storage, or shows messages, keys or settings. */
+const PATHS = new Set([
+  ...["/v1/members", "/v1/members/{name}", "/v1/self", "/v1/events", "/v1/coordinates", "/v1/zones"],
+  ...["/v1/health", "/v1/stats/history", "/v1/activity"],
+  ...["/v1/state", "/v1/shared", "/v1/counters", "/v1/rollouts"],
+]);
+
+/**
+ * A request handler that serves the read-only [dashboard](../../../docs/dashboard.md#in-a-program) of a node. It works until the
+ * node closes.
+ * @example
+ * app.use("/admin/pool", createDashboard(node, { token: process.env.DASHBOARD_TOKEN }));
+ * @throws NodeError BAD_OPTION, UNSUPPORTED (a node of another version), CLOSED
+ */
+export function createDashboard(
+  node: { readonly name: string; health(): object },
+  options: DashboardOptions,
+): (request: IncomingMessage, response: ServerResponse) => void {
+  if (typeof node?.health !== "function") throw optionError("node", node, "is no node; want `await createNode(…)`");
+  const { token, guarded = false, path } = callOptions("createDashboard", options, ["token", "guarded", "path"]);
+  checkFlag("guarded", guarded);
+  // The error must not quote the token.
+  if (token === undefined ? !guarded : typeof token !== "string" || !/^[!-~]+$/.test(token)) {
+    const wanted = "want a token of printable ASCII without spaces, or `guarded: true` if the program guards the path";
+    throw new NodeError("BAD_OPTION", `token: is missing or invalid; ${wanted}`);
+  }
+  if (path !== undefined && (typeof path !== "string" || !/^\/[^?#\\]*$/.test(path)))
+    throw optionError("path", path, 'is no path; want one such as "/admin/pool"');
+  const ended = activityOf(node)?.ended;
+  if (!ended) throw new NodeError("UNSUPPORTED", `hearsay/dashboard needs a node of createNode, of version ${VERSION}`);
+  if (ended.aborted) throw new NodeError("CLOSED", "the node is closed");
+  const routes = [
+    ...[...MEMBER_ROUTES, ...COORDINATE_ROUTES, ...HEALTH_ROUTES, ...STATS_ROUTES, ACTIVITY_ROUTE, POLLED_EVENTS_ROUTE],
+    ...[STATE_OPERATIONS, COUNTER_OPERATIONS, ROLLOUT_OPERATIONS, LEVELS_OPERATIONS].flatMap(operationRoutes),
+  ].filter((route) => route.method === "GET" && PATHS.has(route.path));
+  const prefix = path === undefined ? path : new URL(`http://program${path}`).pathname.replace(/\/$/, "");
+  const dashboard = new MountedDashboard(node as BaseNode, { token, path: prefix, routes, ended });
+  return (request, response) => void dashboard.answer(request, response);
+}
