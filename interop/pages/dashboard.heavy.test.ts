@@ -259,7 +259,7 @@ esac
         ["Pause", "paused"],
         ["Resume", "running"],
         ["Stop", "stopped"],
-        ["Roll back", "taken back"],
+        ["Roll back", "rolled back"],
       ] as const) {
         await page.getByRole("button", { name: `${verb} …` }).click();
         await page.getByRole("dialog").getByRole("button", { name: verb }).click();

@@ -32,7 +32,7 @@ chmodSync(command, 0o755);
 const read = ({ name }: Agent, rollout: string, what: string) =>
   readFileSync(join(folder, `${name}-${rollout}.${what}`), "utf8").trim();
 
-it("a good version is installed on all members, a broken one is taken back by its canary", async () => {
+it("a good version is installed on all members, a broken one is rolled back by its canary", async () => {
   await using pool = new Pool("rollouts");
   const start = async (join?: Agent) => {
     const { name, address } = pool.place("agent");
@@ -56,7 +56,7 @@ it("a good version is installed on all members, a broken one is taken back by it
   let status = "";
   const isOver = async () => {
     status = await hearsay(["rollout", "status"]);
-    return /^bad +2 +taken back.*\ngood +2 +complete$/m.test(status);
+    return /^bad +2 +rolled back.*\ngood +2 +complete$/m.test(status);
   };
   await waitFor(isOver, mendedMs, () => `${status}\n${agents.map(({ output }) => output).join("\n")}`);
   expect(agents.map((agent) => read(agent, "good", "content"))).toEqual(["works", "works", "works"]);

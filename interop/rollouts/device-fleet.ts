@@ -93,7 +93,7 @@ async function run(pool: Pool, folder: string, options: FleetOptions): Promise<v
   await hearsay(["rollout", "start", "-stages=10%,100%", time, "bad", "2"]);
   await until(() => names.some((name) => read(name, "bad") === "2"));
   await until(() => hasGood() && names.every((name) => read(name, "bad") === "1"));
-  await until(() => isOver("bad", "taken back"));
+  await until(() => isOver("bad", "rolled back"));
   await until(() => isOver("good", "complete"));
   expect(names.map((name) => `${read(name, "good")} ${read(name, "image")}`)).toEqual(
     names.map(() => "2 a new firmware"),

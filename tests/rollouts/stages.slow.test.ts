@@ -69,12 +69,12 @@ test("a bad version stops at the canaries, which go back", async () => {
   expect(await status(node!)).toMatchObject({ phase: "back", reason: "1 of 1 members in stage 1 are unhealthy" });
   expect([...logged]).toEqual([
     "roll-out of app 2.0: stage 1 of 2",
-    "roll-out of app 2.0: taken back: 1 of 1 members in stage 1 are unhealthy",
+    "roll-out of app 2.0: rolled back: 1 of 1 members in stage 1 are unhealthy",
   ]);
   await expect(change(node!, "resume")).rejects.toMatchObject({ code: "ROLLOUT" });
 });
 
-test("a version that ends its process is taken back, also by processes that start with it", async () => {
+test("a version that ends its process is rolled back, also by processes that start with it", async () => {
   const nodes = await start(5);
   const observer = () => pool.nodes.find(({ name }) => installed.get(name) === "1.0")!;
   await pool.until(nodes[0]!.rollouts.start("app", "2.0", { stages: [0.1, 1], forMs: 5000 }));
@@ -109,7 +109,7 @@ test.each([
   await restart();
   expect(times[1]! - times[0]!).toBeGreaterThan(60_000);
   await pool.until(() => logged.size > 1, "10m");
-  expect([...logged].at(-1)).toBe("roll-out of app 2.0: taken back: 1 of 1 members in stage 1 are unhealthy");
+  expect([...logged].at(-1)).toBe("roll-out of app 2.0: rolled back: 1 of 1 members in stage 1 are unhealthy");
   await pool.advance("1m");
   expect(having("1.0")).toHaveLength(5);
   expect(applied.filter((line) => line.endsWith("2.0"))).toHaveLength(2);
@@ -176,7 +176,7 @@ test("two operators at the same moment: one roll-out remains, and a stop wins ov
   await pool.until(() => having("4.0").length === 4);
 });
 
-test("a version that raises an aggregate of the pool is taken back", async () => {
+test("a version that raises an aggregate of the pool is rolled back", async () => {
   const [node] = await start(4);
   for (const one of pool.nodes) {
     const errors = () => (installed.get(one.name) === "2.0" ? 1 : 0);
@@ -210,7 +210,7 @@ test("a pause holds back members that have not begun, and a failed version is tr
   expect(calls).toEqual(["2.0", "2.0"]);
 });
 
-test("a version that takes too long is taken back, and is not applied twice at the same time", async () => {
+test("a version that takes too long is rolled back, and is not applied twice at the same time", async () => {
   const [node] = await start(1);
   const calls: string[] = [];
   let running = 0;

@@ -95,7 +95,7 @@ test("all views and actions", async () => {
     await browser.press("app");
     note("A roll-out with a failed canary");
     await browser.visit("#versions/rules");
-    note("A roll-out that was taken back");
+    note("A roll-out that was rolled back");
     await browser.press("Data");
     note("Data");
     await browser.press("Flow");

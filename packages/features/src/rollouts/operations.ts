@@ -69,7 +69,7 @@ const status = s.struct({
   from: s.optional(s.text("The most frequent other version at the start.")),
   phase: s.choice(
     ["running", "paused", "complete", "stopped", "back"],
-    "`back`: members go back to the version that they had.",
+    "`back`: members roll back to the version that they had.",
   ),
   reason: s.optional(s.text("Why the roll-out was stopped or rolled back.")),
   time: s.time("Time of the start, in ISO 8601."),

@@ -19,7 +19,7 @@ export function SendEvent({ obstacle }: ActionProps): JSX.Element {
       verb="Send event"
       obstacle={obstacle}
       consequence={() =>
-        `${plural(pool.count().alive, "member")} will receive the event "${name}" and run the handlers that they have for it. An event cannot be taken back.`
+        `${plural(pool.count().alive, "member")} will receive the event "${name}" and run the handlers that they have for it. An event cannot be recalled.`
       }
       run={async () => {
         await api.json("v1/events", { method: "POST", body: { name, payload } });

@@ -107,7 +107,7 @@ function Details({ rollout }: { readonly rollout: Rollout }): JSX.Element {
             {i === present && phase !== "back" ? (
               <StageBar rollout={rollout} />
             ) : (
-              <span class="muted">{i === present ? "taken back" : i < present ? "passed" : "not begun"}</span>
+              <span class="muted">{i === present ? "rolled back" : i < present ? "passed" : "not begun"}</span>
             )}
           </li>
         ))}

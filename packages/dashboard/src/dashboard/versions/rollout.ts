@@ -60,7 +60,7 @@ export const shareText = (share: number): string => `${Number((share * 100).toPr
 export function phaseText({ phase, stage, stages, reason }: Rollout): string {
   if (phase === "complete") return phase;
   const place = `stage ${Math.max(stage, 1)} of ${stages.length} (${shareText(stages[Math.max(stage, 1) - 1]!)})`;
-  return `${phase === "back" ? "taken back" : phase}, ${place}${reason === undefined ? "" : `: ${reason}`}`;
+  return `${phase === "back" ? "rolled back" : phase}, ${place}${reason === undefined ? "" : `: ${reason}`}`;
 }
 
 /** Green only for a complete roll-out in which no member or device needs attention. */

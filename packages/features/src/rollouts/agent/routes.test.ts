@@ -54,6 +54,6 @@ test("roll-outs are shown, started and changed", async () => {
     ["rollouts.back", "app"],
   ]);
   expect(await agent.ask(`POST ${route}`, { body: { change: "undo" } })).toMatchObject({ status: 400 });
-  const refused = { status: 409, body: { code: "ROLLOUT", message: "the roll-out of app was taken back" } };
+  const refused = { status: 409, body: { code: "ROLLOUT", message: "the roll-out of app was rolled back" } };
   expect(await agent.ask(`POST ${route}`, { body: { change: "stop" } })).toEqual(refused);
 });

@@ -23,7 +23,7 @@ const ROLLOUT_SPEC: CommandSpec = family(
       args: "NAME VERSION",
       summary: "Starts the roll-out of a version",
       about: `Gives a new version to a small share of the members first, and to more of them while they stay healthy. If
-too many are unhealthy, all members go back to the version that they had. Members take part with agent
+too many are unhealthy, all members roll back to the version that they had. Members take part with agent
 -rollout, or with the library.`,
       flags: [
         {
@@ -39,13 +39,13 @@ too many are unhealthy, all members go back to the version that they had. Member
         {
           name: "for",
           value: "DURATION",
-          help: "How long they must be healthy before the next stage begins. If too many are unhealthy for as long, all members go back. Default 5m.",
+          help: "How long they must be healthy before the next stage begins. If too many are unhealthy for as long, all members roll back. Default 5m.",
         },
         { name: "at-least", value: "N", help: "Fewest members of a stage. Default 1." },
         {
           name: "most",
           value: "AGGREGATE=NUMBER",
-          help: "Also take the version back if the mean of this aggregate is higher, such as error-rate=0.01.",
+          help: "Also roll the version back if the mean of this aggregate is higher, such as error-rate=0.01.",
         },
         {
           name: "apply-timeout",
@@ -88,13 +88,13 @@ all roll-outs, a line each. The exit code is 1 if NAME has no roll-out.`,
     ),
     change(
       "back",
-      "Takes a roll-out back",
-      "Ends a roll-out for good. All members go back to the version that they had before it.",
+      "Rolls back a roll-out",
+      "Ends a roll-out for good. All members roll back to the version that they had before it.",
     ),
     change(
       "rollback",
       "The same as back",
-      "Ends a roll-out for good. All members go back to the version that they had before it.",
+      "Ends a roll-out for good. All members roll back to the version that they had before it.",
     ),
     {
       name: "rollout key",

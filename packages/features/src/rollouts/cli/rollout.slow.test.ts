@@ -77,7 +77,7 @@ test("changes", async () => {
   expect(stand.pool.calls.map(([name]) => name)).toEqual(
     expect.arrayContaining(["rollouts.pause", "rollouts.resume", "rollouts.stop", "rollouts.back"]),
   );
-  expect(await stand.fails("rollout", "stop", "app")).toContain("the roll-out of app was taken back");
+  expect(await stand.fails("rollout", "stop", "app")).toContain("the roll-out of app was rolled back");
 });
 
 test("status of one and of all", async () => {
@@ -103,7 +103,7 @@ web-7  1.5: exit status 1: no space
   const read = JSON.parse(await stand.ok("rollout", "status", "-format=json", "app"));
   expect(read).toEqual({ ...status, time: status.time.toISOString() });
   show({ ...status, phase: "back", reason: "by an operator" });
-  expect(await stand.ok("rollout", "status")).toContain("taken back, stage 1 of 2 (2.5 %): by an operator");
+  expect(await stand.ok("rollout", "status")).toContain("rolled back, stage 1 of 2 (2.5 %): by an operator");
 });
 
 test("the states of a roll-out", async () => {

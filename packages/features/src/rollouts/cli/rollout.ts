@@ -148,7 +148,7 @@ const shareText = (share: number): string => `${Number((share * 100).toPrecision
 function phaseText({ phase, stage, stages, reason }: RolloutStatus): string {
   const place = `stage ${Math.max(stage, 1)} of ${stages.length} (${shareText(stages[Math.max(stage, 1) - 1]!)})`;
   if (phase === "complete") return phase;
-  return `${phase === "back" ? "taken back" : phase}, ${place}${reason === undefined ? "" : `: ${reason}`}`;
+  return `${phase === "back" ? "rolled back" : phase}, ${place}${reason === undefined ? "" : `: ${reason}`}`;
 }
 
 /** `99 % healthy for 5m` */

@@ -137,7 +137,7 @@ export class DeviceRolloutPart {
     while (this.#work) {
       if (this.#isLate) return;
       if (this.#isChanging || order.version === this.#work.version) return this.#work.done;
-      // Paused, stopped or taken back while the file was on its way.
+      // Paused, stopped or rolled back while the file was on its way.
       this.#work.abort.abort();
       await this.#work.done;
     }

@@ -63,7 +63,7 @@ test("an unhealthy version is stopped at the canaries, which go back", async () 
   expect(status(fleet).reason).toBe("2 of 2 devices in stage 1 are unhealthy");
 });
 
-test("a version that breaks devices is taken back, although they only fall silent", async () => {
+test("a version that breaks devices is rolled back, although they only fall silent", async () => {
   const fleet = await startFleet(20);
   await begin(fleet, "4");
   await fleet.until(() => status(fleet).phase === "back");
@@ -175,7 +175,7 @@ test("a device that restarts into the new version has installed it; with the old
   }
 });
 
-test("an image with another version than the published one is taken back, and not installed at each restart", async () => {
+test("an image with another version than the published one is rolled back, and not installed at each restart", async () => {
   const fleet = await startFleet(10);
   await begin(fleet, "5", { stages: [0.2, 1], forMs: 2 * periodMs });
   for (let wakeUps = 0; wakeUps < 12; wakeUps++) {

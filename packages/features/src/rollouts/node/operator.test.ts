@@ -103,7 +103,7 @@ test("the plan that each option gives, or its error", async () => {
   `);
 });
 
-test("the version to go back to is the most frequent other one, and versions that were taken back are not used again", async () => {
+test("the version to go back to is the most frequent other one, and versions that were rolled back are not used again", async () => {
   const { records, start } = await poolOf({ a: healthy("1"), b: healthy("1"), c: healthy("0"), d: healthy("2") });
   const plan = async (version: string) => {
     const { from, revoked, error } = JSON.parse(
@@ -113,7 +113,7 @@ test("the version to go back to is the most frequent other one, and versions tha
   };
   expect(await plan("2")).toBe("from 1, revoked ");
   expect(await plan("3")).toBe(
-    "ROLLOUT | the roll-out of app is running with version 2; stop it or take it back first",
+    "ROLLOUT | the roll-out of app is running with version 2; stop it or roll it back first",
   );
   await changeRollout(operatorOf(records), "app", "pause", undefined);
   expect(await plan("3")).toContain("is paused with version 2");
@@ -192,10 +192,10 @@ test("each phase allows some changes", async () => {
     stopped, resume: ROLLOUT | the roll-out of app was stopped
     stopped, stop: ROLLOUT | the roll-out of app was stopped
     stopped, back: back, by an operator
-    back, pause: ROLLOUT | the roll-out of app was taken back
-    back, resume: ROLLOUT | the roll-out of app was taken back
-    back, stop: ROLLOUT | the roll-out of app was taken back
-    back, back: ROLLOUT | the roll-out of app was taken back"
+    back, pause: ROLLOUT | the roll-out of app was rolled back
+    back, resume: ROLLOUT | the roll-out of app was rolled back
+    back, stop: ROLLOUT | the roll-out of app was rolled back
+    back, back: ROLLOUT | the roll-out of app was rolled back"
   `);
 });
 

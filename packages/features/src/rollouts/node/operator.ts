@@ -86,7 +86,7 @@ function endedRollout(records: Records, name: string): SignedRollout | undefined
   const earlier = records.rollout(name);
   const phase = earlier && phaseOf(earlier.marks);
   if (phase !== "running" && phase !== "paused") return earlier;
-  throw refused(name, `is ${phase} with version ${earlier!.plan.version}; stop it or take it back first`);
+  throw refused(name, `is ${phase} with version ${earlier!.plan.version}; stop it or roll it back first`);
 }
 
 /**
@@ -204,7 +204,7 @@ const phaseTexts: Readonly<Record<RolloutPhase, string>> = {
   paused: "is paused",
   complete: "is complete",
   stopped: "was stopped",
-  back: "was taken back",
+  back: "was rolled back",
 };
 
 function refused(name: string, problem: string): NodeError {

@@ -38,7 +38,7 @@ const FIRST_RETRY_MS = 60_000;
 const LONGEST_RETRY_MS = 3_600_000;
 const MAX_PROBLEM_LENGTH = 200;
 
-const phaseTexts = { paused: "paused", complete: "complete", stopped: "stopped", back: "taken back" } as const;
+const phaseTexts = { paused: "paused", complete: "complete", stopped: "stopped", back: "rolled back" } as const;
 
 interface ParticipantContext extends JudgeContext {
   readonly scheduler: Scheduler;

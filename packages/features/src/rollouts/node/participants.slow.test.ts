@@ -131,7 +131,7 @@ async function wellBehaved(): Promise<string> {
 }
 
 async function unhealthy(): Promise<string> {
-  const story = new Story("An unhealthy version is taken back");
+  const story = new Story("An unhealthy version is rolled back");
   for (const name of names) await story.add(name, { isHealthy: (version) => version === "1" });
   await story.run(6);
   await story.start("2");

@@ -81,7 +81,7 @@ test("a version that members are still leaving is not the one to go back to", as
   }
 });
 
-test("the files of a roll-out are needed until it was taken back, those before it also then", () => {
+test("the files of a roll-out are needed until it was rolled back, those before it also then", () => {
   const own = { version: "1b", before: "0", health: "healthy" };
   const needed = (more: object) => {
     const records = recordsWith({ app: { ...plan, from: "1" }, ...more }, [own]);

@@ -38,13 +38,13 @@ test.each([
     { back: "1.1" },
   ],
   [
-    "was away when an earlier one was taken back",
+    "was away when an earlier one was rolled back",
     has("1.9", { rollout: "a", before: "1.8" }),
     { running: "2", paused: "1.8", complete: "2", back: "1.8" },
     { running: "1.8", paused: "1.8", complete: "1.8", back: "1.8" },
   ],
   [
-    "has the new one in place of one that was taken back",
+    "has the new one in place of one that was rolled back",
     has("2", { rollout: "b", before: "1.9" }),
     { running: "2", complete: "2", back: "1" },
     { back: "1" },

@@ -87,7 +87,7 @@ export function fallbackOf({ version, from, revoked, unproven }: Plan, before: s
   return isBad ? from : before;
 }
 
-/** The versions that this member or others may still apply: the new one, and those to which members go back. */
+/** The versions that this member or others may still apply: the new one, and those to which members roll back. */
 export function neededVersions(plan: Plan, marks: Marks, own: Report | undefined): ReadonlySet<string | undefined> {
   const needed = new Set([plan.version, plan.from, own?.version, own?.before]);
   if (phaseOf(marks) === "back") needed.delete(plan.version);

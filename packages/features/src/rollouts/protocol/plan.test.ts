@@ -61,7 +61,7 @@ test("of several marks, the one that changes most decides", () => {
   expect(phases).toEqual(["running", "paused", "complete", "stopped", "back"]);
 });
 
-test("the versions that are still needed do not contain one that was taken back", () => {
+test("the versions that are still needed do not contain one that was rolled back", () => {
   const [whole, own] = [{ ...plan, from: "1" }, { version: "1.1", before: "1.0", health: "healthy" } as const];
   expect([...neededVersions(whole, marks, own)].sort()).toEqual(["1", "1.0", "1.1", "2"]);
   expect([...neededVersions(whole, { ...marks, takenBack: "" }, own)].sort()).toEqual(["1", "1.0", "1.1"]);

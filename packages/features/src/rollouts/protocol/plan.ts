@@ -1,14 +1,14 @@
 /**
  * A staged roll-out of a version, as all nodes know it: a plan, and marks that are only ever added. The last write of a plan wins,
- * so a name has one roll-out. Its progress cannot be taken back by a late write from the other side of a partition, because each
+ * so a name has one roll-out. Its progress cannot be undone by a late write from the other side of a partition, because each
  * stage and each end has a mark of its own, and marks of other roll-outs do not count.
  */
 
-/** Rule by which a stage passes, or by which the roll-out is taken back. */
+/** Rule by which a stage passes, or by which the roll-out is rolled back. */
 export interface Gate {
   /** Share of the members of a stage that must be healthy on the new version: above 0, at most 1. */
   readonly healthy: number;
-  /** How long that must hold: ms. If the contrary holds for as long, the roll-out is taken back. */
+  /** How long that must hold: ms. If the contrary holds for as long, the roll-out is rolled back. */
   readonly forMs: number;
   /** Fewest members of a stage. */
   readonly atLeast: number;
@@ -22,7 +22,7 @@ export interface Plan {
   readonly version: string;
   /** The most frequent other version at the start. Members that know no earlier version of their own go back to it. */
   readonly from?: string;
-  /** Versions of earlier roll-outs that were taken back. Members that were away meanwhile may still have them. */
+  /** Versions of earlier roll-outs that were rolled back. Members that were away meanwhile may still have them. */
   readonly revoked?: readonly string[];
   /** Versions of earlier roll-outs that were stopped before their last stage had passed. Members keep them, but never roll back to them. */
   readonly unproven?: readonly string[];
@@ -63,7 +63,7 @@ export interface Marks {
 
 export type RolloutPhase = "running" | "paused" | "complete" | "stopped" | "back";
 
-/** The end that changes most wins: a roll-out that was stopped and taken back at the same time is taken back. */
+/** The end that changes most wins: a roll-out that was stopped and rolled back at the same time is rolled back. */
 export function phaseOf({ takenBack, stopped, isComplete, isPaused }: Marks): RolloutPhase {
   if (takenBack !== undefined) return "back";
   if (stopped !== undefined) return "stopped";
