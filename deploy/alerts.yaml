@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. docs/alerts.md says what to do about each alert.
-# The rules assume one scrape job for each pool. HearsayDown assumes that the job's name is hearsay.
+# The rules assume one scrape job for each pool. HearsayDown and HearsayNoTargets assume that the job's name is hearsay.
 groups:
   - name: hearsay
     rules:
@@ -9,6 +9,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}"
+
+      - alert: HearsayNoTargets
+        expr: absent(up{job="hearsay"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The job {{ $labels.job }} has no targets"
 
       - alert: HearsayPoolSplit
         expr: min by (job) (hearsay_members{status="alive"}) < count by (job) (hearsay_members{status="alive"})
@@ -24,8 +31,9 @@ groups:
         annotations:
           summary: "{{ $labels.job }} cannot reach {{ $value }} other zones"
 
+      # The maximum, because a node that joins after a failure does not list the failed member.
       - alert: HearsayMemberFailed
-        expr: min by (job) (hearsay_members{status="failed"}) > 0
+        expr: max by (job) (hearsay_members{status="failed"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -12,17 +12,21 @@ import { prometheus } from "../harness.ts";
 const read = (path: string) => readFileSync(join(root, path), "utf8");
 const rules: { alert: string; expr: string; for: string }[] = parse(read("deploy/alerts.yaml")).groups[0].rules;
 
-/** By alert: series with their samples during the fault and without it, in promtool's notation. One sample a minute. */
-const CASES: Record<string, readonly (readonly [series: string, faulty: string, harmless: string])[]> = {
+/** A series with its samples during the fault and without it, in promtool's notation. One sample a minute. */
+type Input = readonly [series: string, faulty: string, harmless: string];
+
+const CASES: Record<string, readonly Input[]> = {
   HearsayDown: [["up{}", "0x30", "1x28 0 0"]],
+  HearsayNoTargets: [["up{}", "1x20 stale", "1x27 stale"]],
   HearsayPoolSplit: [
     ['hearsay_members{status="alive"}', "1x30", "2x27 1 1 1"],
     ['hearsay_members{status="alive",node="b"}', "1x30", "3x30"],
   ],
   HearsayZoneLost: [['hearsay_zones{status="lost"}', "1x30", "0x30"]],
   HearsayMemberFailed: [
-    ['hearsay_members{status="failed"}', "1x30", "1x30"],
-    ['hearsay_members{status="failed",node="b"}', "1x30", "0x30"],
+    ['hearsay_members{status="failed"}', "1x30", "0x10 1x5 0x14"],
+    // This node joins after the failure.
+    ['hearsay_members{status="failed",node="b"}', "_x25 0x5", "_x25 0x5"],
   ],
   HearsayNodeSlow: [["hearsay_health_score{}", "2x30", "0x25 1x4"]],
   HearsayProbesFailing: [
@@ -60,6 +64,11 @@ const CASES: Record<string, readonly (readonly [series: string, faulty: string, 
   HearsayRateLimitInexact: [["hearsay_rate_limit_fallbacks_total{}", "0+5x30", "0x26 50x3"]],
 };
 
+/** Adds a healthy target, unless the case describes its own. */
+function withTarget(inputs: readonly Input[]): readonly Input[] {
+  return inputs.some(([series]) => series === "up{}") ? inputs : [...inputs, ["up{}", "1x30", "1x30"]];
+}
+
 test("each rule has a case and a row in docs/alerts.md, and uses documented metrics", () => {
   expect(rules.map(({ alert }) => alert)).toEqual(Object.keys(CASES));
   const rows = [...read("docs/alerts.md").matchAll(/^\| `(Hearsay\w+)` .* \| (\d+) min \|/gm)];
@@ -76,7 +85,7 @@ test.skipIf(prometheus === undefined)("promtool test rules", async () => {
     [true, false].map((isFaulty) => ({
       name: `${alert} ${isFaulty ? "fires" : "does not fire"}`,
       interval: "1m",
-      input_series: inputs.map(([series, faulty, harmless]) => ({
+      input_series: withTarget(inputs).map(([series, faulty, harmless]) => ({
         series: series.replace("{", '{job="hearsay",instance="a",'),
         values: isFaulty ? faulty : harmless,
       })),

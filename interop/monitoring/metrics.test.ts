@@ -1,5 +1,6 @@
 /**
- * Prometheus reads the metrics of five agents for some seconds. HEARSAY_SCRAPE_SECONDS=60 lets it read for a minute:
+ * Prometheus reads the metrics of five agents for some seconds, with the configurations of docs/metrics.md.
+ * HEARSAY_SCRAPE_SECONDS=60 lets it read for a minute:
  * `HEARSAY_SCRAPE_SECONDS=60 npm test -- --project interop metrics`.
  */
 
@@ -9,6 +10,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { parse } from "yaml";
 import { agentMetricSpecs } from "../../packages/agent/src/metrics/agent-metrics.ts";
 import { nodeMetricSpecs } from "../../packages/node/src/metrics/node-metrics.ts";
 import { features } from "../../packages/node/src/testing/all-features.ts";
@@ -18,6 +20,7 @@ import { startProgram } from "./program.ts";
 
 const seconds = Number(process.env.HEARSAY_SCRAPE_SECONDS ?? 15);
 const httpPort = 7374;
+const token = "the-token-of-these-agents";
 
 interface Series {
   readonly metric: Readonly<Record<string, string>>;
@@ -38,6 +41,7 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
     const start = (seed?: Agent) => {
       const { name, address } = pool.place("agent");
       const flags = [`-http-addr=${address}:${httpPort}`, "-beacon-interval=500ms", "-profile=local"];
+      flags.push(`-http-token=${token}`);
       // Some metrics are about bridges to other zones.
       flags.push(
         "-tag=zone=eu",
@@ -64,18 +68,37 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
+  /** The scrape job of the page that has this text, with the addresses and the token file of this test. */
+  function documentedJob(text: string) {
+    const page = readFileSync(new URL("../../docs/metrics.md", import.meta.url), "utf8");
+    const yaml = [...page.matchAll(/^```yaml\n(.*?)^```/gms)].find(([block]) => block.includes(text))![1]!;
+    const local = yaml
+      .replaceAll(/10\.0\.0\.(\d+)/g, (_, host) => agents[host - 1]!.address)
+      .replaceAll("/etc/prometheus", folder);
+    return parse(local).scrape_configs[0];
+  }
+
   async function startPrometheus(): Promise<string> {
     const config = join(folder, "prometheus.json");
-    const url = `http://${agents[0]!.address}:${httpPort}/v1/targets?port-tag=metrics.port&tag=zone=eu`;
-    const labels = {
-      source_labels: ["__meta_hearsay_name", "__meta_hearsay_tag_metrics_port"],
-      target_label: "member",
+    writeFileSync(join(folder, "hearsay-token"), token);
+    const found = documentedJob("http_sd_configs");
+    const [discovery] = found.http_sd_configs;
+    const byTags = {
+      job_name: "tags",
+      scrape_interval: "1h",
+      http_sd_configs: agents.slice(0, 2).map(({ address }) => ({
+        ...discovery,
+        url: `http://${address}:${httpPort}/v1/targets?port-tag=metrics.port&tag=zone=eu`,
+      })),
+      relabel_configs: [
+        { source_labels: ["__meta_hearsay_name", "__meta_hearsay_tag_metrics_port"], target_label: "member" },
+      ],
     };
-    // YAML contains JSON.
-    const job = { job_name: "hearsay", http_sd_configs: [{ url }], relabel_configs: [labels] };
     program = await startProgram();
     const ofProgram = { job_name: "program", static_configs: [{ targets: [program.address] }] };
-    writeFileSync(config, JSON.stringify({ global: { scrape_interval: "1s" }, scrape_configs: [job, ofProgram] }));
+    const jobs = [found, { ...documentedJob("static_configs"), job_name: "static" }, byTags, ofProgram];
+    // YAML contains JSON.
+    writeFileSync(config, JSON.stringify({ global: { scrape_interval: "1s" }, scrape_configs: jobs }));
     const address = `127.0.0.1:${await freePort("127.0.0.1")}`;
     const child = pool.run([
       prometheus!,
@@ -118,10 +141,25 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
   }
 
   const page = async ({ address }: Agent, more = "") =>
-    (await fetch(`http://${address}:${httpPort}/metrics${more}`)).text();
+    (
+      await fetch(`http://${address}:${httpPort}/metrics${more}`, { headers: { authorization: `Bearer ${token}` } })
+    ).text();
 
-  test("Prometheus has found all agents, with their names and tags, by asking one", async () => {
-    const found = (await query('up{job="hearsay"}')).map(({ metric }) => `${metric.instance} ${metric.member}`);
+  test("Prometheus has found all agents, with their names, by asking one", async () => {
+    const found = (await query('up{job="hearsay"}')).map(({ metric }) => metric.instance);
+    expect(found.sort()).toEqual(agents.map(({ name }) => name).sort());
+  });
+
+  test("Prometheus scrapes the static targets", async () => {
+    await waitFor(async () => (await query('up{job="static"} == 1')).length === 2);
+  });
+
+  test("tags select targets and ports, and two agents' lists give each target once", async () => {
+    const answer = await fetch(`http://${server}/api/v1/targets`);
+    const { data } = (await answer.json()) as { data: { activeTargets: { labels: Series["metric"] }[] } };
+    const found = data.activeTargets.flatMap(({ labels: { job, instance, member } }) =>
+      job === "tags" ? `${instance} ${member}` : [],
+    );
     expect(found.sort()).toEqual(
       agents.map(({ address, name }) => `${address}:${httpPort} ${name};${httpPort}`).sort(),
     );
