@@ -14,7 +14,7 @@ import { connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { median } from "./compare.mjs";
+import { median, medianRun } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -195,8 +195,8 @@ async function publisher() {
     for (const measure of [rate(10_000, 256), rate(100, 256)]) await measure(publish);
     for (let i = 0; i < 7000; i += Number(values.ms)) await rate(100, 1)(publish);
   }
-  console.log(`| | channel |${peers.map((kind) => ` ${kind} | ratio |`).join("")}`);
-  console.log(`| --- | ---: |${" ---: | ---: |".repeat(peers.length)}`);
+  console.log(`| |${peers.map((kind) => ` channel | ${kind} | ratio |`).join("")}`);
+  console.log(`| --- |${" ---: | ---: | ---: |".repeat(peers.length)}`);
   for (const [title, measure] of measures) {
     /** @type {Record<string, number>[]} */
     const runs = [];
@@ -207,11 +207,11 @@ async function publisher() {
       for (const [kind, publish] of Object.entries(systems)) run[kind] = await measure(publish);
       if (i > 0) runs.push(run);
     }
-    const of = (/** @type {string} */ kind) => median(runs.map((run) => Number(run[kind])));
-    const ratio = (/** @type {string} */ kind) => median(runs.map((run) => Number(run.channel) / Number(run[kind])));
-    console.log(
-      `| ${title} | ${of("channel")} |${peers.map((kind) => ` ${of(kind)} | ${ratio(kind).toFixed(2)} |`).join("")}`,
-    );
+    const cells = peers.flatMap((kind) => {
+      const { own, other, ratio } = medianRun(runs.map((run) => [Number(run.channel), Number(run[kind])]));
+      return [own, other, ratio];
+    });
+    console.log(`| ${title} | ${cells.join(" | ")} |`);
   }
   for (const child of children) child.removeAllListeners("exit").disconnect();
   process.exit();

@@ -5,6 +5,14 @@ import { root, run, SetupError } from "../scripts/bootstrap.mjs";
 
 export const median = (/** @type {number[]} */ values) => values.toSorted((a, b) => a - b)[values.length >> 1] ?? NaN;
 
+/** The two figures of the run with the median ratio, and their quotient.
+ *  @param {[own: number, other: number][]} runs Hearsay's figure and the other program's, for each run */
+export function medianRun(runs) {
+  const sorted = runs.toSorted(([a, b], [c, d]) => a / b - c / d);
+  const [own = NaN, other = NaN] = sorted[runs.length >> 1]?.map(Math.round) ?? [];
+  return { own, other, ratio: (own / other).toFixed(2) };
+}
+
 /** Each caller makes its next call when the last one has ended. Returns the calls a second, and their median time in µs.
  *  @param {(i: number) => Promise<unknown>} call
  *  @param {number} callers

@@ -1,5 +1,5 @@
 // @ts-check
-/** The benchmarks whose results stand in the pages, and the rows that the README repeats. */
+/** The benchmarks whose results stand in the pages, and the rows that the README summarises. */
 
 /** The arguments of `node` for each part. A page shows a part between `<!-- figures: NAME -->` and `<!-- /figures -->`.
  *  @type {Readonly<Record<string, string>>} */
@@ -50,42 +50,60 @@ export const parts = {
   lab: "bench/lab.mjs",
 };
 
-/** The block `headline`. Each entry names a row of a part by its first cell, and the columns of Hearsay and of the other program.
- *  The table also needs a column `ratio`. */
+const redisChannels = ["channels", "channels-ten", "channels-encrypted"];
+
+/** The block `headline`. Each entry gives the range over all rows of its parts whose first cell matches `rows`. `ours` and `other` name
+ *  the columns of Hearsay and of the other program. */
 export const headlines = [
   {
-    title: "Crashed process, until all of 100 members know, ms",
-    part: "crash",
-    row: "100 members",
+    title: "Crashed process, until all of 10 to 100 members know, ms",
+    parts: ["crash"],
+    rows: /^\d+ members$/,
     ours: "Hearsay",
     other: "memberlist",
   },
   {
-    title: "Lost machine with `hostGraceMs: 500`, until all of 10 members know, ms",
-    part: "hosts",
-    row: "10 members",
+    title: "Lost machine, the same with `hostGraceMs: 500`, ms",
+    parts: ["hosts", "hosts-100"],
+    rows: /^(10|100) members$/,
     ours: "Hearsay",
     other: "Serf",
   },
   {
-    title: "CPU time at rest in a raw pool of 100, µs per node and second",
-    part: "memberlist",
-    row: "at rest: CPU µs per node and second",
+    title: "CPU time at rest, one member per process, µs a second",
+    parts: ["hosts-rest"],
+    rows: /, 1 in a process$/,
+    ours: "option off",
+    other: "CPU µs, memberlist",
+    program: "memberlist",
+  },
+  {
+    title: "The same with `hostGraceMs: 500`",
+    parts: ["hosts-rest"],
+    rows: /, 1 in a process$/,
+    ours: "option on",
+    other: "CPU µs, memberlist",
+    program: "memberlist",
+  },
+  {
+    title: "Channels, messages a second",
+    parts: redisChannels,
+    rows: /messages a second$/,
+    ours: "channel",
+    other: "Redis",
+  },
+  {
+    title: "Channels, median latency, µs",
+    parts: redisChannels,
+    rows: /median latency/,
+    ours: "channel",
+    other: "Redis",
+  },
+  {
+    title: "Socket.IO, broadcasts a second",
+    parts: ["socket-io"],
+    rows: /^broadcasts a second/,
     ours: "Hearsay",
-    other: "memberlist",
-  },
-  {
-    title: "Channels, 2 subscribers: pipelined messages of 100 bytes a second (higher is better)",
-    part: "channels",
-    row: "100 B, 256 in flight: messages a second",
-    ours: "channel",
-    other: "Redis",
-  },
-  {
-    title: "Channels, 2 subscribers: median latency, µs",
-    part: "channels",
-    row: "100 B at rest: median latency, µs",
-    ours: "channel",
-    other: "Redis",
+    other: "Redis adapter",
   },
 ];

@@ -17,7 +17,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { createNode } from "hearsay";
 import { expressStore } from "hearsay/rate-limit";
-import { load, median } from "./compare.mjs";
+import { load, medianRun } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -105,17 +105,13 @@ async function speed() {
   }
   const statuses = await Promise.all(Array.from({ length: 600 }, (_, i) => ask(1, "one", i)));
   for (const server of servers) server.send("fallbacks");
-  const result = {
-    redis: median(runs.map((run) => run.redis)),
-    hearsay: median(runs.map((run) => run.hearsay)),
-    ratio: Number(median(runs.map((run) => run.hearsay / run.redis)).toFixed(2)),
-    passedOf600: statuses.filter((status) => status === 200).length,
-    fallbacks: (await answers()).reduce((sum, one) => sum + one),
-  };
+  const { own, other, ratio } = medianRun(runs.map((run) => [run.hearsay, run.redis]));
+  const passed = statuses.filter((status) => status === 200).length;
+  const fallbacks = (await answers()).reduce((sum, one) => sum + one);
   console.log("| | `rate-limit-redis` | Hearsay | ratio |\n| --- | ---: | ---: | ---: |");
-  console.log(`| HTTP requests a second | ${result.redis} | ${result.hearsay} | ${result.ratio.toFixed(2)} |`);
-  console.log(`| requests that pass a limit of 100, of 600 at once | | ${result.passedOf600} | |`);
-  console.log(`| hits counted locally because the owner did not answer | | ${result.fallbacks} | |`);
+  console.log(`| HTTP requests a second | ${other} | ${own} | ${ratio} |`);
+  console.log(`| requests that pass a limit of 100, of 600 at once | | ${passed} | |`);
+  console.log(`| hits counted locally because the owner did not answer | | ${fallbacks} | |`);
   process.exit();
 }
 

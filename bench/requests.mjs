@@ -10,7 +10,7 @@ import { once } from "node:events";
 import { Agent, createServer, request } from "node:http";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { load, median } from "./compare.mjs";
+import { load, medianRun } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -69,9 +69,8 @@ if (seed) {
     ["us", "median latency, µs"],
     ["rate", "calls a second, 64 callers"],
   ])) {
-    const ratio = median(runs.map((run) => run.hearsay[field] / run.http[field])).toFixed(2);
-    const [ofHttp, own] = [median(runs.map((run) => run.http[field])), median(runs.map((run) => run.hearsay[field]))];
-    console.log(`| ${title} | ${ofHttp} | ${own} | ${ratio} |`);
+    const { own, other, ratio } = medianRun(runs.map((run) => [run.hearsay[field], run.http[field]]));
+    console.log(`| ${title} | ${other} | ${own} | ${ratio} |`);
   }
   agent.destroy();
   callee.disconnect();

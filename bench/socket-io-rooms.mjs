@@ -14,6 +14,7 @@ import { parseArgs } from "node:util";
 import { createClient } from "redis";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
+import { median, medianRun } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -30,9 +31,6 @@ const ROOMS = 64;
 const PACED = 400;
 const PAUSE_MS = 4;
 const value = { user: 4711, text: "x".repeat(80) };
-
-/** @param {number[]} list */
-const median = (list) => list.toSorted((a, b) => a - b)[list.length >> 1] ?? Number.NaN;
 
 /** @param {string | undefined} address */
 const redisClient = (address) =>
@@ -155,19 +153,18 @@ async function compare() {
   for (let i = 0; i < Number(values.runs); i++)
     runs.push({ hearsay: await hearsay(), plain: await plain(), sharded: await sharded() });
 
-  console.log("| | Redis adapter | sharded Redis adapter | Hearsay | ratio | ratio to sharded |");
-  console.log("| --- | ---: | ---: | ---: | ---: | ---: |");
+  console.log("| | Redis adapter | Hearsay | ratio | sharded Redis adapter | Hearsay | ratio |");
+  console.log(`| --- |${" ---: |".repeat(6)}`);
   for (const [field, title] of /** @type {const} */ ([
     ["cost", "CPU time of all servers and Redis for one message, µs"],
     ["latency", "median time from client to client, µs"],
     ["rate", "messages a second, 64 under way"],
   ])) {
-    const cells = [String(title)];
-    for (const kind of /** @type {const} */ (["plain", "sharded", "hearsay"]))
-      cells.push(median(runs.map((run) => run[kind][field])).toFixed(0));
-    for (const kind of /** @type {const} */ (["plain", "sharded"]))
-      cells.push(median(runs.map((run) => run.hearsay[field] / run[kind][field])).toFixed(2));
-    console.log(`| ${cells.join(" | ")} |`);
+    const cells = /** @type {const} */ (["plain", "sharded"]).flatMap((kind) => {
+      const { own, other, ratio } = medianRun(runs.map((run) => [run.hearsay[field], run[kind][field]]));
+      return [other, own, ratio];
+    });
+    console.log(`| ${title} | ${cells.join(" | ")} |`);
   }
   process.exit(0);
 }

@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
-import { load, median } from "./compare.mjs";
+import { load, medianRun } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -133,8 +133,7 @@ async function compare() {
     ["burstRate", `broadcasts a second, in bursts of ${BURST}`],
     ["fetchUs", "median time of `fetchSockets` for a client, µs"],
   ])) {
-    const ratio = median(runs.map((run) => run.hearsay[field] / run.redis[field])).toFixed(2);
-    const [other, own] = [median(runs.map((run) => run.redis[field])), median(runs.map((run) => run.hearsay[field]))];
+    const { own, other, ratio } = medianRun(runs.map((run) => [run.hearsay[field], run.redis[field]]));
     console.log(`| ${title} | ${other} | ${own} | ${ratio} |`);
   }
   for (const client of [...redis.clients, ...hearsay.clients]) client.close();

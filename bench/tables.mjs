@@ -47,21 +47,44 @@ function figures(name) {
 }
 
 function headline() {
-  const rows = headlines.flatMap(({ title, part, row, ours, other }) => {
-    const tables = saved(part)?.tables.map((lines) => lines.map(cellsOf));
-    if (!tables) return [];
-    /** @param {string} column */
-    const cell = (column) => {
-      for (const [heads = [], ...body] of tables) {
-        const index = heads.findIndex((head) => head.toLowerCase() === column.toLowerCase());
-        const found = body.find(([first]) => first === row)?.[index];
-        if (found) return found;
-      }
-      throw new Error(`bench/results/${part}.json has no row "${row}" with a column "${column}": see bench/parts.mjs`);
-    };
-    return [[title, cell(ours), `${grouped(cell(other))} (${other})`, cell("ratio")]];
+  const lines = headlines.flatMap((entry) => {
+    const pairs = entry.parts.flatMap((part) => pairsOf(part, entry));
+    if (pairs.length === 0) return [];
+    const figures = range(
+      pairs.map(({ own }) => own),
+      0,
+    );
+    const ratios = range(
+      pairs.map(({ own, other }) => own / other),
+      2,
+    );
+    return [[entry.title, figures, `${ratios} × ${entry.program ?? entry.other}`]];
   });
-  return table([["Measure", "Hearsay", "Other program", "Ratio"], ["---", "---:", "---:", "---:"], ...rows]);
+  return table([["Measure", "Hearsay", "Ratio"], ["---", "---:", "---"], ...lines]);
+}
+
+/** Hearsay's figure and the other program's, for each matching row of a part.
+ *  @param {string} part
+ *  @param {(typeof headlines)[number]} entry */
+function pairsOf(part, { rows, ours, other }) {
+  const lines = saved(part)?.tables[0];
+  if (!lines) return [];
+  const [heads = [], ...body] = lines.map(cellsOf);
+  const figure = (/** @type {string[]} */ cells, /** @type {string} */ column) =>
+    Number(cells[heads.findIndex((head) => head.toLowerCase() === column.toLowerCase())]);
+  const pairs = body
+    .filter(([first = ""]) => rows.test(first))
+    .map((cells) => ({ own: figure(cells, ours), other: figure(cells, other) }));
+  if (pairs.length > 0 && pairs.every((pair) => pair.own > 0 && pair.other > 0)) return pairs;
+  throw new Error(`bench/results/${part}.json has no row ${rows} with "${ours}" and "${other}": see bench/parts.mjs`);
+}
+
+/** The lowest and the highest value, or one value if both are equal.
+ *  @param {number[]} values
+ *  @param {number} digits */
+function range(values, digits) {
+  const ends = [Math.min(...values), Math.max(...values)].map((value) => grouped(value.toFixed(digits)));
+  return [...new Set(ends)].join("–");
 }
 
 /** @param {string} line */

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { medianRun } from "../../bench/compare.mjs";
 import { parts } from "../../bench/parts.mjs";
 import { block, pages, withFigures } from "../../bench/tables.mjs";
 import { root } from "../../scripts/bootstrap.mjs";
@@ -21,6 +22,16 @@ test("each result file belongs to a part", () => {
   const folder = join(root, "bench/results");
   const names = existsSync(folder) ? readdirSync(folder).map((file) => file.replace(/\.json$/, "")) : [];
   expect(Object.keys(parts)).toEqual(expect.arrayContaining(names));
+});
+
+test("a comparison prints both figures of the run with the median ratio", () => {
+  // The medians of the columns would be 200 and 100.
+  const runs: [number, number][] = [
+    [300, 100],
+    [50, 100],
+    [200, 160],
+  ];
+  expect(medianRun(runs)).toEqual({ own: 200, other: 160, ratio: "1.25" });
 });
 
 test("the page of benchmarks has no table outside a block", () => {

@@ -139,18 +139,22 @@ test("devices.md", async () => {
 test("getting-started.md", async () => {
   const lines: unknown[][] = [];
   const [program] = samples("getting-started.md");
-  const start = (name: string) => {
+  const start = (name: string, variables: Record<string, string> = env) => {
     const process = Object.assign(new EventEmitter(), {
       argv: ["node", "member.mjs", name, "10.0.0.2", "10.0.0.1"],
-      env,
+      env: variables,
+      pid: `${name}-pid`,
     });
     const log = (...words: unknown[]) => lines.push([name, ...words]);
     const createNode = (options: NodeOptions) => create({ ...options, name });
     return run<{ node: HearsayNode }>(program!, { createNode, process, console: { log } }, "node").then(() => process);
   };
+  for (const variables of [{}, { HEARSAY_ENCRYPT_KEY: "" }])
+    await expect(start("keyless", variables)).rejects.toThrow(/is (undefined|empty); .*environment variable.*keygen/);
   await start("one");
   const two = await start("two");
   await expect.poll(() => lines).toContainEqual(["one", "member-join", "two"]);
+  expect(lines).toContainEqual(["two", "one is process one-pid"]);
   two.emit("SIGINT");
   await expect.poll(() => lines).toContainEqual(["one", "member-leave", "two"]);
 });
