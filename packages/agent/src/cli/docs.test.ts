@@ -1,4 +1,7 @@
-/** docs/commands.md has all commands and their flags. The tables of docs/agent.md have the settings of the agent, and no others. */
+/**
+ * docs/commands.md has all commands, and has or links to their flags.
+ * The tables of docs/agent.md have the settings of the agent, and no others.
+ */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { COMMAND_SPECS, settingEntries } from "../../test/composed.ts";
@@ -17,15 +20,33 @@ function section(name: string): string {
   return text ?? "";
 }
 
+/** The pages that describe a command's subcommands and flags in place of its section. */
+const topics: Record<string, string> = {
+  agent: "agent.md",
+  device: "devices.md",
+  health: "health.md",
+  identity: "identity.md",
+  rollout: "rollouts.md",
+};
+
+/** The section of a command or subcommand, and the topic's page to which that section links. */
+function description(name: string): string {
+  const command = name.split(" ")[0]!;
+  const topic = topics[command];
+  if (topic === undefined) return section(command);
+  expect(section(command), name).toContain(`](${topic}`);
+  return section(command) + read(topic);
+}
+
 test("commands", () => {
   expect(told.length).toBeGreaterThan(15);
   for (const { name } of COMMAND_SPECS) expect(section(name), name).not.toBe("");
 });
 
-test("flags, in their command's section", () => {
+test("flags, in their command's description", () => {
   const everybodys = new Set(RPC_FLAGS.map(({ name }) => name));
   for (const { name, flags } of told.flatMap((spec) => [spec, ...(spec.verbs ?? [])])) {
-    const text = name === "agent" ? agentPage : section(name.split(" ")[0]!);
+    const text = description(name);
     for (const flag of flags) {
       if (everybodys.has(flag.name) && name !== "agent") continue;
       expect(text, `${name} -${flag.name}`).toMatch(new RegExp(`-${flag.name}(?![\\w-])`));
@@ -33,10 +54,10 @@ test("flags, in their command's section", () => {
   }
 });
 
-test("subcommands, in the section of their command", () => {
+test("subcommands, in the description of their command", () => {
   const verbs = told.flatMap((spec) => spec.verbs ?? []);
   expect(verbs.length).toBeGreaterThan(10);
-  for (const { name } of verbs) expect(section(name.split(" ")[0]!), name).toContain(`hearsay ${name}`);
+  for (const { name } of verbs) expect(description(name), name).toContain(`hearsay ${name}`);
 });
 
 interface SettingRow {

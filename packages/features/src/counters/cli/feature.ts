@@ -14,7 +14,8 @@ const COUNTER_VERBS: readonly CommandSpec[] = [
     args: "NAME [N]",
     summary: "Raises or lowers a counter",
     about: `Adds N, a whole number, to a counter. Default 1. Prints the new value as this agent knows it: recent
-additions of other members may be missing. Each addition is counted exactly once.`,
+additions of other members may be missing. No addition counts twice. Without -state-file, a crash of the agent
+loses the additions that have reached no other member.`,
     flags: [
       COUNTER_SCOPE,
       {
