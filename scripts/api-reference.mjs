@@ -48,6 +48,8 @@ class Reference {
   listedBy = new Map();
   /** @type {string[]} */
   deprecated = [];
+  /** The route that first shows a large object type, by the type's text. @type {Map<string, string>} */
+  shownBy = new Map();
 
   /** @param {string} point name of the entry point
    *  @param {ts.SourceFile} source
@@ -192,8 +194,13 @@ class Reference {
   /** The text of a declaration or of its overloads, their comments, and links to the types in them.
    *  @param {readonly ts.Node[]} nodes @param {string} page */
   #section(nodes, page) {
-    const types = [...new Set(nodes.flatMap(mentionsIn))].filter((name) => this.#entryOf(name));
-    const texts = nodes.map((node) => (node.getText().includes("/**") ? unindented(node) : oneLine(node)));
+    const types = [...new Set(nodes.flatMap(mentionsIn))].filter(
+      (name) => name !== "OrUndefined" && this.#entryOf(name),
+    );
+    const texts = nodes.map((node) => {
+      const text = parentName(node) === "Routes" ? this.#withoutRepeats(node) : node.getText();
+      return withoutReadonly(node.getText().includes("/**") ? unindented(text, node) : flattened(text));
+    });
     return [
       code(texts.join("\n")),
       ...nodes.map((node) => this.#prose(commentOf(node), page)),
@@ -201,8 +208,33 @@ class Reference {
     ];
   }
 
-  /** A comment as Markdown. @param {string} comment @param {string} page */
+  /** The text of a route, in which large object types of earlier routes are replaced by a reference. @param {ts.Node} route */
+  #withoutRepeats(route) {
+    const name = /"(.*?)"/.exec(route.getText())?.[1] ?? "";
+    let text = route.getText();
+    const visit = (/** @type {ts.Node} */ node) => {
+      if (ts.isTypeLiteralNode(node) && node.members.length >= 4 && node.parent !== route) {
+        const first = this.shownBy.get(oneLine(node));
+        if (first && first !== name) {
+          text = text.replace(node.getText(), `{ /* the object of ${first} */ }`);
+          return;
+        }
+        this.shownBy.set(oneLine(node), name);
+      }
+      node.forEachChild(visit);
+    };
+    visit(route);
+    return text;
+  }
+
+  /** A comment as Markdown, with its example as a code block. @param {string} comment @param {string} page */
   #prose(comment, page) {
+    const [text = "", example] = comment.split(/^@example\n/m);
+    return this.#text(text, page) + (example ? `\n\nExample:\n\n\`\`\`js\n${example}\n\`\`\`` : "");
+  }
+
+  /** The text and the other tags of a comment as Markdown. @param {string} comment @param {string} page */
+  #text(comment, page) {
     return comment
       .replaceAll("](../docs/", "](../")
       .replaceAll(/(?<!\[)`([A-Z]\w+)(\.\w+)?`/g, (label, name, member) =>
@@ -261,13 +293,12 @@ function mentionsIn(node) {
   return names;
 }
 
-/** Leaves out `readonly` before properties. @param {ts.Node} node */
-function oneLine(node) {
-  const text = node.getText().replaceAll(/\s+/g, " ");
-  return text.replaceAll("; }", " }").replaceAll(/readonly (?=\w+\??:|\[key|")/g, "");
-}
-
-const unindented = (/** @type {ts.Node} */ node) => node.getText().replaceAll(/^ {2}/gm, parentName(node) ? "" : "  ");
+/** Leaves out `readonly` before properties. @param {string} text */
+const withoutReadonly = (text) => text.replaceAll(/readonly (?=\w+\??:|\[\w+:|")/g, "");
+const flattened = (/** @type {string} */ text) => text.replaceAll(/\s+/g, " ").replaceAll("; }", " }");
+const oneLine = (/** @type {ts.Node} */ node) => withoutReadonly(flattened(node.getText()));
+/** @param {string} text @param {ts.Node} node */
+const unindented = (text, node) => text.replaceAll(/^ {2}/gm, parentName(node) ? "" : "  ");
 const code = (/** @type {string} */ text) => `\`\`\`ts\n${text.replace(/^declare /, "").trim()}\n\`\`\``;
 const anchor = (/** @type {string} */ heading) =>
   heading

@@ -35,5 +35,6 @@ export interface KeyResult {
  * or `not begun`.
  */
 export interface KeyResultOfZone extends Omit<KeyResult, "zones"> {
+  /** The zone's name. */
   readonly zone: string;
 }

@@ -43,7 +43,11 @@ const reading = s.struct(
 );
 
 const aggregate = {
-  ...s.struct({ name: s.text(), value: s.number("The value of this agent."), reading: s.optional(reading, null) }),
+  ...s.struct({
+    name: s.text("The aggregate's name."),
+    value: s.number("The value of this agent."),
+    reading: s.optional(reading, null),
+  }),
   name: "Aggregate",
 };
 export type AggregateRecord = s.ReadOf<typeof aggregate>;

@@ -12,7 +12,7 @@ import type { Counter, CounterApi } from "./node/counter-api.ts";
 const SLICE_MS = 2;
 
 const counterFields = {
-  name: s.text(),
+  name: s.text("The counter's name."),
   value: s.decimal("Sum of all additions that have arrived here. Decimal text, because it can exceed 2^53."),
   own: s.decimal("Sum of the additions of this agent."),
 };

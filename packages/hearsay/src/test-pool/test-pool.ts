@@ -55,6 +55,10 @@ const needDisk: readonly string[] = [
 /**
  * Starts a pool in memory, whose members all know each other and are ready. Holds no socket, timer or thread.
  * @throws NodeError BAD_OPTION, and the errors of `createNode`
+ * @example
+ * const pool = await createTestPool(3);
+ * pool.crash(2);
+ * await pool.until(() => pool.nodes[0].alive().length === 1);
  */
 export async function createTestPool(options: number | TestPoolOptions): Promise<TestPool> {
   const {

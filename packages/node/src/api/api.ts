@@ -22,9 +22,11 @@ export type MemberStatus = "alive" | "leaving" | "left" | "failed" | "none";
 
 /** A member as this node sees it. A snapshot: the object does not change later. */
 export interface Member {
+  /** Unique in the pool. */
   readonly name: string;
   /** IP address. */
   readonly address: string;
+  /** Gossip port. */
   readonly port: number;
   /** Tags that the member's application has set. */
   readonly tags: Readonly<Record<string, string>>;
@@ -48,6 +50,7 @@ export interface Member {
    * Serf agents and versions before 0.3.0.
    */
   readonly processId?: string;
+  /** Status as in Serf. */
   readonly status: MemberStatus;
   /** The member has announced that its process stops. `alive()` leaves it out. */
   readonly stopping?: true;
@@ -62,16 +65,21 @@ export interface Member {
    * property is missing.
    */
   readonly damped?: true;
+  /** SWIM's incarnation number, which the member raises to refute a suspicion. */
   readonly incarnation: number;
   /** Start of the present status, as this node saw it. */
   readonly since: Date;
-  /** memberlist protocol versions. */
+  /** Lowest supported version of memberlist's protocol. */
   readonly protocolMin: number;
+  /** Highest supported version of memberlist's protocol. */
   readonly protocolMax: number;
+  /** Version of memberlist's protocol in use. */
   readonly protocolCur: number;
-  /** Serf protocol versions. */
+  /** Lowest supported version of Serf's protocol. */
   readonly delegateMin: number;
+  /** Highest supported version of Serf's protocol. */
   readonly delegateMax: number;
+  /** Version of Serf's protocol in use. */
   readonly delegateCur: number;
 }
 
@@ -80,6 +88,7 @@ export type WallEvidence = Evidence & { readonly time: Date };
 
 /** The reasons for a member's status: the result of `why`. */
 export interface Explanation {
+  /** The member's name. */
   readonly name: string;
   /** Undefined if the member was removed from the list but its evidence is still kept. */
   readonly member: Member | undefined;
@@ -103,13 +112,17 @@ export type MemberEventType =
 
 /** A change of a member, as `HearsayNode.events` yields it. */
 export interface MemberEvent {
+  /** The kind of change. */
   readonly type: MemberEventType;
+  /** The member after the change. */
   readonly member: Member;
+  /** When this node saw the change. */
   readonly time: Date;
 }
 
 /** Two processes claim one name, or two members advertise one address. */
 export interface Conflict {
+  /** The name of the member concerned. */
   readonly name: string;
   /** Whether the name is this node's. */
   readonly own: boolean;
@@ -193,51 +206,71 @@ export interface Health {
   readonly live: boolean;
   /** Whether requests should be sent to this process. */
   readonly ready: boolean;
+  /** Why the node is not live or not ready, and warnings. */
   readonly reasons: readonly HealthReason[];
 }
 
 /** Counts since the start of the node, and present lengths of its lists and queues. */
 export interface NodeStats {
+  /** Known members. */
   readonly members: number;
+  /** Living members. */
   readonly alive: number;
+  /** Failed members. */
   readonly failed: number;
+  /** Members that have left. */
   readonly left: number;
   /** Lifeguard's local health score: 0 is healthy; above it this node itself may be slow, and probes more patiently. */
   readonly healthScore: number;
-  /** Lamport times of Serf's clocks for membership, user events and queries. */
+  /** Serf's Lamport time for membership. */
   readonly memberTime: number;
+  /** Serf's Lamport time for user events. */
   readonly eventTime: number;
+  /** Serf's Lamport time for queries. */
   readonly queryTime: number;
-  /** Broadcasts that wait to be sent: memberlist's, Serf's intents, user events, queries. */
+  /** Queued broadcasts of memberlist. */
   readonly memberQueue: number;
+  /** Queued join and leave intents. */
   readonly intentQueue: number;
+  /** Queued user events. */
   readonly eventQueue: number;
+  /** Queued queries. */
   readonly queryQueue: number;
+  /** Whether the node has an encryption key. */
   readonly encrypted: boolean;
   /** Number of resets of this node's network coordinate because it had become invalid. */
   readonly coordinateResets: number;
+  /** UDP packets sent. */
   readonly packetsSent: number;
+  /** UDP packets received. */
   readonly packetsReceived: number;
+  /** Bytes sent by UDP. */
   readonly bytesSent: number;
+  /** Bytes received by UDP. */
   readonly bytesReceived: number;
+  /** TCP connections opened. */
   readonly streamsSent: number;
+  /** TCP connections accepted. */
   readonly streamsReceived: number;
   /** Number of members that watch this process by an idle connection. Normally three, from some seconds after the start. */
   readonly watchers: number;
-  /**
-   * Messages of replicated state, counters and aggregates in packets, and their bytes. 0 if the node has no replicated state.
-   */
+  /** Sent messages of replicated state, counters and aggregates in packets. 0 without replicated state. */
   readonly statePacketsSent: number;
+  /** Received messages of these kinds. */
   readonly statePacketsReceived: number;
+  /** Bytes of `statePacketsSent`. */
   readonly stateBytesSent: number;
+  /** Bytes of `statePacketsReceived`. */
   readonly stateBytesReceived: number;
   /** Number of dropped messages by reason. */
   readonly drops: Readonly<Record<string, number>>;
 }
 
-/** Options of `HearsayNode.userEvent`, which describes them. */
+/** Options of `HearsayNode.userEvent`. */
 export interface EventOptions extends CallOptions {
+  /** Only the latest event of this name matters, so agents may skip earlier ones. Default false. */
   readonly coalesce?: boolean;
+  /** The receivers: `"zone"` (the default) is this pool. With `levels` also `"region"` or `"all"`. */
   readonly scope?: Scope;
 }
 
@@ -262,7 +295,11 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   readonly port: number;
   /** This node's own member. */
   local(): Member;
-  /** All known members in name order, this node included. */
+  /**
+   * All known members in name order, this node included.
+   * @example
+   * for (const { name, status } of node.members()) console.log(`${name} is ${status}`);
+   */
   members(): Member[];
   /** The member of this name; undefined if it is unknown. */
   member(name: string): Member | undefined;
@@ -270,28 +307,42 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    * Members that are alive and have all of these tags, in name order. Suspects and leaving members are left out, damped members
    * unless all are damped, and this node unless `self` is true. The members have no `phi`. Fast enough to be called for every
    * request.
+   * @example
+   * const backends = node.alive({ role: "web" }).map(({ address }) => address);
    */
   alive(tags?: Readonly<Record<string, string>>, options?: SelectOptions): Member[];
   /**
    * The member that owns `key` among those with all of these tags, by rendezvous hashing. Nodes that see the same members find
    * the same owner. Suspects and this node are candidates. When a member joins or leaves, only its own keys move.
    * Undefined if no member has these tags.
+   * @example
+   * console.log(`${node.owner("user:42", { role: "web" })?.name} owns user:42`);
    */
   owner(key: string, tags?: Readonly<Record<string, string>>): Member | undefined;
   /**
    * Up to `count` members for replicas of `key`: the owner, then the members that own the key after the earlier ones have gone.
    */
   owners(key: string, count: number, tags?: Readonly<Record<string, string>>): Member[];
-  /** Explains the status of a member with the failure detector's observations. Undefined if nothing is known of the name. */
+  /**
+   * Explains the status of a member with the failure detector's observations. Undefined if nothing is known of the name.
+   * @example
+   * node.on("member-failed", ({ name }) => console.log(`${name}: ${node.why(name)?.summary}`));
+   */
   why(name: string): Explanation | undefined;
   /** Counts members, packets, bytes and dropped messages. */
   stats(): NodeStats;
-  /** Whether the node is live and ready, for the health checks of your program. Fast enough for every request. */
+  /**
+   * Whether the node is live and ready, for the health checks of your program. Fast enough for every request.
+   * @example
+   * const status = node.health().ready ? 200 : 503;
+   */
   health(): Health;
   /**
    * Resolves when `health().ready` is true: the node has joined its pool, and has the shared keys and counters of a ready member.
    * It waits as long as no seed answers; a `signal` sets a limit.
    * @throws NodeError LEFT, CLOSED, ABORTED
+   * @example
+   * await node.ready({ signal: AbortSignal.timeout(30_000) });
    */
   ready(options?: CallOptions): Promise<void>;
   /** The node's metrics, as [the page on metrics](../../../../docs/metrics.md) lists them. `metricsText` writes them for Prometheus. */
@@ -299,6 +350,8 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   /**
    * Member events from this call on, until `signal` aborts or the node closes. The buffer holds 1024 events. If the reader is
    * slower, the oldest are dropped, and the next event has their number in `dropped`.
+   * @example
+   * for await (const { type, member } of node.events()) console.log(`${type}: ${member.name}`);
    */
   events(options?: CallOptions): AsyncIterable<MemberEvent & { readonly dropped: number }>;
   /**
@@ -307,6 +360,8 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    * @param targets `[name/]host[:port]` or `srv:NAME`; default port: this node's
    * @param options `replay`: user events from before the join to deliver; default false
    * @throws NodeError ABORTED, LEFT, CLOSED
+   * @example
+   * await node.join(["10.0.0.1:7946"]);
    */
   join(targets: readonly string[], options?: CallOptions & { readonly replay?: Replay }): Promise<JoinResult>;
   /**
@@ -314,6 +369,8 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    * counters of this node, its user events are sent, and the pool knows of the leave; at the latest after two
    * `broadcastTimeoutMs` and a second. If no member has taken the data over, the node logs a warning.
    * @throws NodeError ABORTED (the leave continues), CLOSED
+   * @example
+   * process.once("SIGTERM", () => node.leave());
    */
   leave(options?: CallOptions): Promise<void>;
   /**
@@ -325,21 +382,25 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   /**
    * Replaces all tags of this node. Resolves when the new tags have spread.
    * @throws NodeError TAGS_TOO_LARGE, TIMED_OUT (the tags may still spread), ABORTED, LEFT, CLOSED
+   * @example
+   * await node.setTags({ ...node.local().tags, role: "draining" });
    */
   setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void>;
   /**
    * Sends an event to all members, this node included: they emit `user-event`. Resolves when the event is in the queue of
    * outgoing events. While the queue is full the call waits, at most 30 s. `payload` is copied.
-   * @param options `coalesce`: only the latest event of this name matters, so Serf agents may skip earlier ones; default false.
-   * `scope`: `"zone"`, the members of this pool; with `levels` also `"region"`, the members of its region, and `"all"`, the members of
-   * all zones; default `"zone"`
    * @throws NodeError EVENT_TOO_LARGE (over `userEventSizeLimit`, or it fits no packet), EVENT_QUEUE_FULL, UNSUPPORTED (`"all"`
    * without `levels`, `"region"` without `levels.region`), ABORTED, LEFT, CLOSED
+   * @example
+   * node.on("user-event", ({ name, payload }) => console.log(`${name}: ${Buffer.from(payload)}`));
+   * await node.userEvent("deploy", "v2.1.7");
    */
   userEvent(name: string, payload?: Uint8Array | string, options?: EventOptions): Promise<void>;
   /**
    * Sends a query to all members, or to those that the filters select. Returns at once and never throws: errors are in
    * `QueryCall.started`. The query is sent even if the program does not read the answers.
+   * @example
+   * for await (const { from, payload } of node.query("load")) console.log(`${from}: ${Buffer.from(payload)}`);
    */
   query(name: string, payload?: Uint8Array | string, options?: QueryOptions): QueryCall;
   /** Lists and changes the encryption keys of all members. */

@@ -7,64 +7,8 @@ import { types } from "node:util";
 import { onAbort } from "./on-abort.ts";
 
 /**
- * After an error nothing was changed, sent or started, unless the last column says otherwise.
- *
- * | code | cause | state of the node, or remedy |
- * | --- | --- | --- |
- * | `ADDRESS_IN_USE` | another process has the port, for UDP or TCP | |
- * | `ADDRESS_NOT_AVAILABLE` | the bind address is not an address of this machine | |
- * | `BIND_FAILED` | binding failed for another reason, such as missing rights | |
- * | `BAD_OPTION` | an option or argument is wrong; `option` names it | |
- * | `BAD_KEY` | an encryption key has the wrong form or length | |
- * | `BAD_ADDRESS` | a text is not an address of the expected form | |
- * | `UNRESOLVED` | DNS has no usable address for a name | a later attempt may succeed |
- * | `TAGS_TOO_LARGE` | the tags exceed 512 bytes | |
- * | `META_TOO_LARGE` | raw pools: `meta` exceeds 512 bytes | |
- * | `MESSAGE_TOO_LARGE` | raw pools: the message fits no packet, or with `reliable` exceeds 20 MiB | |
- * | `UNKNOWN_MEMBER` | no member has this name | |
- * | `EVENT_TOO_LARGE` | a user event exceeds its limit, or fits no packet | |
- * | `EVENT_QUEUE_FULL` | too many user events of this node wait to be sent | send fewer a second, or try later |
- * | `QUERY_TOO_LARGE` | a query exceeds its limit, or fits no packet | |
- * | `TOO_MANY_QUERIES` | 1,024 queries of this node are open | wait until one ends |
- * | `RESPONSE_TOO_LARGE` | a response exceeds its limit, or fits no packet | the query can still be answered |
- * | `ALREADY_ANSWERED` | this node has answered the query already | |
- * | `TOO_LATE` | the deadline of the query has passed | |
- * | `UNSUPPORTED` | the Serf protocol version does not have the feature, the node has no replicated state or no signed claims, or Node.js is too old | |
- * | `KEYRING_FILE` | the keyring file is missing, broken or empty | |
- * | `IDENTITY_FILE` | the identity file is broken, or can be neither read nor created | |
- * | `SNAPSHOT` | the snapshot file can be neither read nor created | |
- * | `BAD_KEY_NAME` | the name of a key, counter, aggregate or channel is not allowed | |
- * | `BAD_VALUE` | a value is neither bytes nor anything that JSON can hold | |
- * | `VALUE_TOO_LARGE` | a value exceeds `state.maxValueBytes` | |
- * | `TOO_MANY_KEYS` | the map of this node, or the shared map, is full, or 1,024 keys are revoked | |
- * | `TOO_MANY_COUNTERS` | the pool has as many counters as it can hold | |
- * | `OLD_MEMBER` | a living member has a version that does not know this call; the message names it | |
- * | `COUNTER_OVERFLOW` | the additions of this process to a counter would exceed 2^53 - 1 | |
- * | `ALREADY_OPEN` | this node takes part in the aggregate already, or has a handler with this name | |
- * | `TOO_MANY_AGGREGATES` | this node takes part in 256 aggregates, or in 8 over all zones | |
- * | `CHANNEL_FULL` | too many messages of this node wait for a subscriber, or it or its zone uses too many channels | publish fewer a second |
- * | `MESSAGES_MISSED` | Socket.IO messages of another server were no longer kept when this server could receive them | the clients of this server lack them |
- * | `ROLLOUT` | the roll-out does not exist, or its phase does not allow the change | |
- * | `STATE_FILE` | `stateFile` or its log cannot be read, created or written | after the start: the change takes effect but is not saved |
- * | `ZONES_NOT_READY` | the keys of all zones cannot be changed: a zone cannot be reached, or the key is missing or in use in one | |
- * | `UNKNOWN_FILE` | no file of this name and version is published, or its publisher is not accepted | |
- * | `FILE_EXISTS` | the version of the file was published with another content | choose another version |
- * | `NOT_PUBLISHER` | a file cannot be withdrawn, because this node's key is not in `files.publishers` | withdraw it on a publisher |
- * | `FILE_STORAGE` | a file cannot be read, or the folder of files is full or cannot be written | what was fetched stays, and the next call continues |
- * | `MEMBER_GONE` | the member of a request has failed, is leaving or has left | |
- * | `UNREACHABLE` | the member of a request cannot be reached by TCP | |
- * | `NO_HANDLER` | the member of a request has no handler with this name | |
- * | `OVERLOADED` | this node or the member has too many open requests | try again later |
- * | `HANDLER_FAILED` | the handler of a request threw; `cause` has its message and code | the handler has run |
- * | `REPLY_LOST` | a request was sent, and its reply cannot arrive | the handler may have run |
- * | `NO_OWNER` | a ring is empty, or its members do not agree on the owner of a key | try again later |
- * | `TIMED_OUT` | a change has not spread in time, or a request has no reply | it may still spread; the handler may have run |
- * | `CLOSED` | the node was closed before or during the call | a call under way may have taken effect |
- * | `LEFT` | the node is leaving or has left the pool | |
- * | `REENTRANT` | the call came from an aggregate's source, or in a raw pool from `localState` or `acceptMerge` | call it later |
- * | `ABORTED` | the call's AbortSignal fired; `cause` is its reason | work that had begun continues |
- * | `WORKER_FAILED` | the worker thread of an isolated node died | the node is closed |
- * | `INTERNAL` | a fault in this library; please report it with its `cause` | the node is closed |
+ * The stable code of a `NodeError`. [Error codes](../../../../docs/errors.md) gives the cause and the remedy for each code, and says which failed
+ * calls can have an effect.
  */
 export type NodeErrorCode =
   | "ADDRESS_IN_USE"
@@ -127,7 +71,9 @@ export type NodeErrorCode =
  * the problem, its place, and what is expected. `cause` holds the system's error if there is one.
  */
 export class NodeError extends Error {
+  /** The class name. */
   override readonly name = "NodeError";
+  /** The kind of error. */
   readonly code: NodeErrorCode;
   /** The name of the wrong option, for codes such as `BAD_OPTION` and `BAD_KEY`. */
   readonly option: string | undefined;

@@ -9,23 +9,31 @@ import type { PoolOptions } from "./options-api.ts";
 
 /** A member of a raw memberlist pool. A snapshot: the object does not change later, and `meta` is a copy. */
 export interface RawMember {
+  /** Unique in the pool. */
   readonly name: string;
   /** IP address. */
   readonly address: string;
+  /** Gossip port. */
   readonly port: number;
   /** Metadata that the member's application has set; at most 512 bytes. */
   readonly meta: Uint8Array;
+  /** State of the failure detector. */
   readonly state: MemberStateName;
+  /** SWIM's incarnation number. */
   readonly incarnation: number;
   /** Start of the present state, as this node saw it. */
   readonly since: Date;
-  /** memberlist protocol versions. */
+  /** Lowest supported version of memberlist's protocol. */
   readonly protocolMin: number;
+  /** Highest supported version of memberlist's protocol. */
   readonly protocolMax: number;
+  /** Version of memberlist's protocol in use. */
   readonly protocolCur: number;
-  /** Versions of the application's protocol. */
+  /** Lowest supported version of the application's protocol. */
   readonly delegateMin: number;
+  /** Highest supported version of the application's protocol. */
   readonly delegateMax: number;
+  /** Version of the application's protocol in use. */
   readonly delegateCur: number;
 }
 
@@ -34,9 +42,11 @@ export type RawMemberEventType = "member-join" | "member-leave" | "member-update
 
 /** A change of a member in a raw pool, as `Memberlist.events` yields it. */
 export interface RawMemberEvent {
+  /** The kind of change. */
   readonly type: RawMemberEventType;
   /** After `member-leave`, `state` is `dead` for a failed member and `left` for a graceful leave. */
   readonly member: RawMember;
+  /** When this node saw the change. */
   readonly time: Date;
 }
 
@@ -113,9 +123,11 @@ export type MemberlistStats = Omit<
  * are `RawMember`s, without tags.
  */
 export interface Memberlist extends TypedEmitter<MemberlistEventMap>, AsyncDisposable {
+  /** This node's name, unique in the pool. */
   readonly name: string;
-  /** As `HearsayNode.address` and `port`. */
+  /** The advertised IP address, as `HearsayNode.address`. */
   readonly address: string;
+  /** The advertised port. */
   readonly port: number;
   /** This node's own member. */
   local(): RawMember;

@@ -7,16 +7,21 @@ export type MetricType = "counter" | "gauge" | "histogram" | "summary";
 export interface MetricSample {
   /** The metric's name; in a histogram with the suffix `_bucket`, `_sum` or `_count`. */
   readonly name: string;
+  /** Label values by label name. */
   readonly labels: Readonly<Record<string, string>>;
+  /** The current value. */
   readonly value: number;
 }
 
 /** All samples of one name: a "metric family". */
 export interface MetricFamily {
+  /** The metric's name in Prometheus. */
   readonly name: string;
+  /** The metric's type in Prometheus. */
   readonly type: MetricType;
   /** One sentence for people. */
   readonly help: string;
+  /** The current values. */
   readonly samples: readonly MetricSample[];
 }
 

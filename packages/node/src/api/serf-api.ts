@@ -16,6 +16,7 @@ export type Scope = "zone" | "region" | "all";
  * Events are emitted in arrival order, which can differ from `lTime` order.
  */
 export interface UserEvent {
+  /** The event's name. */
   readonly name: string;
   /** Empty if the event has none. The bytes may be kept and changed. */
   readonly payload: Uint8Array;
@@ -32,6 +33,7 @@ export interface UserEvent {
 
 /** A query that this node received. If the sender requested an acknowledgement, the node has already sent it. */
 export interface IncomingQuery {
+  /** The query's name. */
   readonly name: string;
   /** Empty if the query has none. The bytes may be kept and changed. */
   readonly payload: Uint8Array;
@@ -95,6 +97,7 @@ export interface QueryOptions extends CallOptions {
 export interface QueryAnswer {
   /** Name of the member that answered. */
   readonly from: string;
+  /** The answer's bytes. */
   readonly payload: Uint8Array;
 }
 
@@ -169,7 +172,9 @@ export interface Coordinate {
   readonly vec: readonly number[];
   /** Estimated relative error of the coordinate. */
   readonly error: number;
+  /** Correction that is added to each distance. */
   readonly adjustment: number;
+  /** Delay of the member's access link. */
   readonly height: number;
 }
 

@@ -33,6 +33,8 @@ const registries = new WeakMap<MetricRegistry, RegisteredNodes>();
  * removes all nodes.
  * @param node a node, or a member of a raw pool. A metric that it gains later appears from the second scrape on
  * @param options used for the first node of a registry
+ * @example
+ * const remove = registerMetrics(node, register);
  */
 export function registerMetrics(
   node: Pick<BaseNode, "name" | "metrics">,

@@ -5,7 +5,11 @@ import type { MetricFamily } from "../api/metric-api.ts";
 /** The `Content-Type` of the text. */
 export const METRICS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
-/** Writes metrics as text. Metrics without samples are left out. */
+/**
+ * Writes metrics as text. Metrics without samples are left out.
+ * @example
+ * const page = metricsText(node.metrics());
+ */
 export function metricsText(families: readonly MetricFamily[]): string {
   let text = "";
   for (const { name, type, help, samples } of families) {

@@ -17,23 +17,31 @@ import { carriersPerSecond, transmitLimit } from "./transmissions.ts";
 
 /** Traffic that one member sends. */
 export interface Bandwidth {
+  /** Traffic of probes. */
   readonly probeBytesPerSecond: number;
-  /** The part of it on streams. */
+  /** Traffic of probes on streams. */
   readonly probeStreamBytesPerSecond: number;
+  /** Traffic of gossip. */
   readonly gossipBytesPerSecond: number;
+  /** Traffic of push/pulls. */
   readonly pushPullBytesPerSecond: number;
   /** Probes and, with churn, gossip. */
   readonly atRestBytesPerSecond: number;
+  /** Traffic at rest plus push/pulls. */
   readonly totalBytesPerSecond: number;
+  /** Packets of probes, gossip and keepalives. */
   readonly packetsPerSecond: number;
   /** Time between two exchanges that a member starts: ms; Infinity when they are disabled. */
   readonly pushPullEveryMs: number;
   /** Both directions of one exchange. */
   readonly pushPullExchangeBytes: number;
+  /** Push/pulls in the whole pool. */
   readonly poolPushPullsPerSecond: number;
+  /** Traffic of push/pulls in the whole pool. */
   readonly poolPushPullBytesPerSecond: number;
-  /** Cost of one user broadcast in the whole pool. */
+  /** Packets of one user broadcast in the whole pool. */
   readonly broadcastPackets: number;
+  /** Bytes of these packets. */
   readonly broadcastBytes: number;
 }
 

@@ -14,6 +14,7 @@ export interface Churn {
   readonly capacityUpdatesPerSecond: number;
   /** Changes per second, half joins and half crashes. */
   readonly capacityChangesPerSecond: number;
+  /** Updates that fit into one packet. */
   readonly updatesPerPacket: number;
   /** Updates per second from `churnPerSecond`, and from false suspicions and their refutations. */
   readonly offeredUpdatesPerSecond: number;

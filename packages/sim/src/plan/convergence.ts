@@ -6,7 +6,9 @@ import type { Spread } from "./spread.ts";
 import { broadcastLifeMs, spreadOf, transmitLimit } from "./transmissions.ts";
 
 export interface Convergence {
+  /** Time until half of the members have a broadcast. */
   readonly halfMs: number | null;
+  /** Time until 99 % have the broadcast. */
   readonly ninetyNineMs: number | null;
   /** Time after which all members have it in half of all broadcasts. */
   readonly everyoneMs: number | null;
@@ -14,6 +16,7 @@ export interface Convergence {
   readonly everyoneBadMs: number | null;
   /** Time for which a member transmits a broadcast after receiving it: ms. */
   readonly lifeMs: number;
+  /** How often each member transmits a broadcast. */
   readonly transmissions: number;
   /** Members that gossip misses, on average. The next push/pull brings them membership updates, but no user messages. */
   readonly missedMembers: number;

@@ -17,17 +17,24 @@ import type { Spread } from "./spread.ts";
 import { spreadOf } from "./transmissions.ts";
 
 export interface Delay {
+  /** Mean over crashes. */
   readonly meanMs: number;
+  /** Median over crashes. */
   readonly medianMs: number;
   /** One of a hundred crashes takes longer. */
   readonly badMs: number;
 }
 
 export interface Detection {
+  /** Suspicion timeout with all confirmations. */
   readonly suspicionMinMs: number;
+  /** Suspicion timeout without a confirmation. */
   readonly suspicionMaxMs: number;
+  /** Time until the first member suspects the failed one. */
   readonly firstSuspicion: Delay;
+  /** Time until the first member declares the failure. */
   readonly firstDead: Delay;
+  /** Time until all members know of the failure. */
   readonly everyone: Delay;
   /** Standard deviation of the time until the first suspicion of one crash, which all later times inherit: ms. */
   readonly chanceMs: number;

@@ -11,6 +11,7 @@ export interface Figure {
   readonly title: string;
   /** Null when there is no value, such as a time that is never reached or the rate of a disabled activity. */
   readonly value: number | null;
+  /** Unit of `value`. */
   readonly unit: FigureUnit;
   /** The formula, on one line. */
   readonly formula: string;
@@ -20,8 +21,11 @@ export interface Figure {
 
 /** The figures of a plan on one topic. */
 export interface FigureGroup {
+  /** Name in JSON. */
   readonly key: string;
+  /** Heading in text output. */
   readonly title: string;
+  /** The group's figures. */
   readonly figures: readonly Figure[];
 }
 

@@ -10,6 +10,7 @@ import { limits } from "@hearsay/wire";
 export interface PlanInputs {
   /** Members: 2 … 1,000,000. Above `config.maxMembers` the plan reports a limit. */
   readonly nodes: number;
+  /** The protocol's settings. */
   readonly config: SwimConfig;
   /** Share of packets lost, independently of each other: 0 … 0.5. */
   readonly loss: number;
@@ -43,8 +44,11 @@ const profileLatencyMs: Readonly<Record<ProfileName, number>> = { lan: 0.5, wan:
 
 /** An invalid setting of a plan. `setting` is its name in `PlanInputs` or `SwimConfig`. */
 export class PlanError extends RangeError {
+  /** The class name. */
   override readonly name = "PlanError";
+  /** The kind of error. */
   readonly code = "plan-setting";
+  /** Name of the invalid setting. */
   readonly setting: string;
   /** The message without the setting. */
   readonly reason: string;

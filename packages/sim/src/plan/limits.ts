@@ -19,17 +19,23 @@ import { carriersPerSecond, transmitLimit } from "./transmissions.ts";
 export interface Limit {
   /** kebab-case. */
   readonly key: string;
+  /** Title in text output. */
   readonly title: string;
   /** The setting to change, as in `PlanInputs` or `SwimConfig`. */
   readonly setting: string;
-  /** Used and available amount, in the same unit. `share` is `used / available`. */
+  /** Amount that the pool uses. */
   readonly used: number;
+  /** Amount that the limit allows. */
   readonly available: number;
+  /** Unit of `used` and `available`. */
   readonly unit: "bytes" | "bytes/s" | "ms" | "per second" | "per day" | "count" | "share";
+  /** `used / available`. */
   readonly share: number;
   /** Effect of exceeding the limit. */
   readonly beyond: string;
+  /** The formula, on one line. */
   readonly formula: string;
+  /** Source of the formula. */
   readonly source: string;
 }
 

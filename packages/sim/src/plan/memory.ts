@@ -22,7 +22,9 @@ export function memberBytes({ nameBytes, metaBytes }: Pick<PlanInputs, "nameByte
 }
 
 export interface Memory {
+  /** Memory for one entry of the member list. */
   readonly perMemberBytes: number;
+  /** Memory of a node with the whole list. */
   readonly perNodeBytes: number;
 }
 

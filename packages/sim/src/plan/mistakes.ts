@@ -20,12 +20,15 @@ export interface Mistakes {
   readonly probeFails: number;
   /** The same without the ping on a stream. */
   readonly packetsFail: number;
+  /** Daily false suspicions per member. */
   readonly suspicionsPerMemberDay: number;
+  /** Daily false suspicions in the pool. */
   readonly suspicionsPerPoolDay: number;
   /** P(the suspect does not learn of the suspicion in time). */
   readonly unheard: number;
   /** Declarations of a healthy member as dead, by any member. */
   readonly deathsPerMemberDay: number;
+  /** Daily false positives in the pool. */
   readonly deathsPerPoolDay: number;
 }
 

@@ -13,12 +13,19 @@ import { type RegionsPlan, regionsGroup, regionsPlan, type ZonesPlan, zonesGroup
 
 /** The result of `plan`: predictions for a pool. */
 export interface Plan {
+  /** All inputs, including defaults. */
   readonly inputs: PlanInputs;
+  /** Traffic of a member. */
   readonly bandwidth: Bandwidth;
+  /** How fast a broadcast spreads. */
   readonly convergence: Convergence;
+  /** How fast a failure is detected. */
   readonly detection: Detection;
+  /** False suspicions and false positives. */
   readonly mistakes: Mistakes;
+  /** Memory for the member list. */
   readonly memory: Memory;
+  /** The rate of joins and crashes that gossip can carry. */
   readonly churn: Churn;
   /** Undefined with one zone. */
   readonly zones: ZonesPlan | undefined;
@@ -30,12 +37,15 @@ export interface Plan {
   readonly limits: readonly Limit[];
   /** The smallest pool that reaches a limit with these settings; undefined if none does up to a million members. */
   readonly breaks: { readonly nodes: number; readonly limit: Limit } | undefined;
+  /** Remarks for the reader. */
   readonly notes: readonly string[];
 }
 
 /**
  * Predicts a pool's traffic, memory, detection times and false failures by formulas, without a simulation.
  * @param inputs from `planInputs`, which checks them
+ * @example
+ * const { bandwidth, detection } = plan(planInputs(5000, { loss: 0.02 }));
  */
 export function plan(inputs: PlanInputs): Plan {
   const traffic = bandwidth(inputs);

@@ -17,22 +17,28 @@ const bridgesPerZone = 3;
 export interface ZonesPlan {
   /** Traffic between zones of all members together, at rest. */
   readonly flatBytesPerSecond: number;
+  /** Traffic between zones with the tag `zone`. */
   readonly taggedBytesPerSecond: number;
+  /** Traffic between zones in a federation. */
   readonly levelsBytesPerSecond: number;
   /** Bytes between zones for one user broadcast. */
   readonly flatBroadcastBytes: number;
+  /** Bytes between zones for one user broadcast, with the tag `zone`. */
   readonly taggedBroadcastBytes: number;
   /** Median time after a crash until the members of all zones know of it. */
   readonly everyoneMs: number;
-  /** Members that one member lists with levels, and its memory and traffic. */
+  /** Members that a node lists in a federation. */
   readonly levelsMembers: number;
+  /** A node's memory in a federation. */
   readonly levelsMemoryBytes: number;
+  /** A node's traffic in a federation. */
   readonly levelsMemberBytesPerSecond: number;
 }
 
 export interface RegionsPlan {
-  /** Traffic between regions of all bridges together, at rest: if they choose their peers among all, and if they know the regions. */
+  /** Traffic of all bridges between regions, at rest, if the bridges ignore regions. */
   readonly flatBytesPerSecond: number;
+  /** The same if the bridges know their regions. */
   readonly regionalBytesPerSecond: number;
 }
 

@@ -9,11 +9,15 @@ import type { Cell, Report } from "./report.ts";
 export interface Setting {
   /** Name in camelCase, with the unit if there is one; the flag is `--kebab-case`. */
   readonly name: string;
+  /** The flag's help text. */
   readonly help: string;
+  /** Type of the value. */
   readonly kind: "integer" | "number" | "share" | "duration" | "text" | "flag" | "list";
   /** Shares are 0 … 1, durations ms, lists comma-separated numbers as text. */
   readonly default: Cell | boolean;
+  /** Smallest allowed value. */
   readonly min?: number;
+  /** Largest allowed value. */
   readonly max?: number;
   /** For lists: only whole numbers are allowed. */
   readonly whole?: boolean;
@@ -29,15 +33,19 @@ export class SettingError extends RangeError {}
 
 /** Progress of a run, 0 … 1, and its current activity. */
 export interface Progress {
+  /** Completed share of the run. */
   readonly share: number;
+  /** The current activity. */
   readonly doing: string;
 }
 
 /** A named, repeatable measurement in the simulator. */
 export interface Experiment {
+  /** The name for `hearsay sim run`. */
   readonly name: string;
   /** Description in one line. */
   readonly summary: string;
+  /** The accepted settings. */
   readonly settings: readonly Setting[];
   /** Heap that a run may need: MB. Only where it exceeds the memory for the member lists. */
   heapMb?(settings: Settings): number;

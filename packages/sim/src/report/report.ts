@@ -24,13 +24,17 @@ export type Row = Readonly<Record<string, Cell>>;
 export interface Table {
   /** Name in file names and in JSON: "spread-by-size". */
   readonly name: string;
+  /** The heading. */
   readonly title: string;
+  /** The column definitions. */
   readonly columns: readonly Column[];
+  /** The measured rows. */
   readonly rows: Row[];
 }
 
 /** An axis of a plot. */
 export interface Axis {
+  /** The axis label. */
   readonly title: string;
   /** Default "linear". */
   readonly scale?: "linear" | "log";
@@ -38,28 +42,39 @@ export interface Axis {
 
 /** One line of a plot. */
 export interface Series {
+  /** Label in the legend. */
   readonly name: string;
   /** Measured values are drawn as points with a line, theory as a dashed line. */
   readonly kind: "measured" | "theory";
+  /** The data points. */
   readonly points: (readonly [x: number, y: number])[];
 }
 
 /** A diagram of a report. `plotSvg` draws it. */
 export interface Plot {
+  /** Name in file names and in JSON. */
   readonly name: string;
+  /** The heading. */
   readonly title: string;
+  /** The horizontal axis. */
   readonly x: Axis;
+  /** The vertical axis. */
   readonly y: Axis;
+  /** The plotted lines. */
   readonly series: Series[];
 }
 
 /** The results of an experiment: tables, plots and notes. A stopped run keeps the results measured so far. */
 export class Report {
+  /** The experiment's name. */
   readonly experiment: string;
+  /** The run's random seed. */
   readonly seed: number;
   /** All settings, including defaults. */
   readonly settings: Readonly<Record<string, Cell>>;
+  /** The measured tables. */
   readonly tables: Table[] = [];
+  /** The diagrams. */
   readonly plots: Plot[] = [];
   /** Explanations for the reader: what was compared, what a column means, what was left out. */
   readonly notes: string[] = [];

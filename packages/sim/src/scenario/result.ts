@@ -9,6 +9,7 @@ import { type UpdateLine, updateText } from "./update-log.ts";
 
 /** An expectation that was not met. */
 export interface Failure {
+  /** Line number in the scenario file. */
   readonly line: number;
   /** The command and the actual state. */
   readonly what: string;
@@ -21,10 +22,13 @@ const maxNewsLines = 20;
 
 /** The transcript, the failed expectations and the report of a scenario. `runScenario` fills it. */
 export class ScenarioResult {
+  /** The parsed scenario. */
   readonly scenario: Scenario;
+  /** The run's tables and plots. */
   readonly report: Report;
   /** Lines without line ends. */
   readonly transcript: string[] = [];
+  /** The failed expectations. */
   readonly failures: Failure[] = [];
   readonly #commands: Table;
   readonly #events: Table;

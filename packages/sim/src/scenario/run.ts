@@ -30,6 +30,9 @@ const samples = 200;
 /**
  * Runs the scenario of `result` and fills `result`. Iterate the generator to its end. A caller that stops earlier sets
  * `result.report.complete` to false.
+ * @example
+ * const result = new ScenarioResult(parseScenario("nodes 30\nwarm\ncrash 5", "crash.txt"), "crash");
+ * for (const { share } of runScenario(result)) console.log(`${Math.round(100 * share)} % done`);
  */
 export function* runScenario(result: ScenarioResult): Generator<Progress, void, void> {
   yield* new Run(result).all();

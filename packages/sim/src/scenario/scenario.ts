@@ -7,10 +7,15 @@ export type LayerName = "memberlist" | "serf" | "hearsay";
 
 /** Settings of the `nodes` line and the `config` lines. */
 export interface PoolSettings {
+  /** Number of nodes. */
   readonly nodes: number;
+  /** The timing profile. */
   readonly profile: ProfileName;
+  /** The random seed. */
   readonly seed: number;
+  /** The highest protocol layer that the nodes run. */
   readonly layer: LayerName;
+  /** Whether packets travel as bytes or as objects. */
   readonly fidelity: FidelityName;
   /** Bytes of metadata that each node starts with; layer memberlist only. */
   readonly metaBytes: number;
@@ -105,6 +110,7 @@ export interface Command {
 export interface Scenario {
   /** The file's name as the user gave it, for error messages. */
   readonly file: string;
+  /** The pool to simulate. */
   readonly settings: PoolSettings;
   /** @internal */
   readonly commands: readonly Command[];

@@ -6,8 +6,11 @@ import { editDistance } from "@hearsay/core";
 
 /** A mistake in a scenario file. The message names the file and the line. */
 export class ScenarioError extends Error {
+  /** The class name. */
   override readonly name = "ScenarioError";
+  /** Name of the scenario file. */
   readonly file: string;
+  /** Line number of the mistake. */
   readonly line: number;
 
   constructor(file: string, line: number, what: string) {

@@ -2,21 +2,21 @@
 import type { Explanation, Member } from "@hearsay/node/api/api";
 import * as v from "valibot";
 import { evidenceText } from "../../rpc/evidence-text.ts";
-import { described, text, valuesByName, whole } from "./describe.ts";
+import { described, integer, text, valuesByName } from "./describe.ts";
 import { HttpProblem } from "./problem.ts";
 
 export const memberSchema = v.object({
-  name: v.string(),
+  name: text("Unique in the pool."),
   address: text("IP address."),
-  port: whole,
-  tags: valuesByName(v.string()),
+  port: integer("Gossip port."),
+  tags: described("Tag values by name.", valuesByName(v.string())),
   status: described("Status as in Serf.", v.picklist(["alive", "leaving", "left", "failed", "none"])),
   state: described(
     "State of the failure detector. A suspect still has the status `alive`.",
     v.picklist(["alive", "suspect", "dead", "left"]),
   ),
   since: text("Start of the present status, as this agent saw it, in ISO 8601."),
-  incarnation: whole,
+  incarnation: integer("SWIM's incarnation number."),
   stopping: v.optional(described("The member has announced that its process stops.", v.literal(true))),
   damped: v.optional(described("Flap damping holds back the events of this member.", v.literal(true))),
   cause: v.optional(described("Of a failed member whose process has ended.", v.literal("connection refused"))),
@@ -44,7 +44,7 @@ export function memberJson(member: Member): MemberJson {
 }
 
 export const explanationSchema = v.object({
-  member: v.optional(memberSchema),
+  member: described("Missing if the member was removed from the list.", v.optional(memberSchema)),
   summary: text("The reasons for the status, in one sentence."),
   evidence: described(
     "The latest observations of the failure detector, oldest first. Each type has further fields.",

@@ -20,6 +20,7 @@ interface AnyEvent {
 
 /** An answer of the agent with an error. */
 export class ApiError extends Error {
+  /** The class name. */
   override readonly name = "ApiError";
   /** Does not change between releases. */
   readonly code: string;

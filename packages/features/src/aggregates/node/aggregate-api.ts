@@ -37,9 +37,13 @@ export interface AggregateReading {
   readonly epoch: number;
   /** Number of members that had a value. */
   readonly count: number;
+  /** Sum of the values. */
   readonly sum: number;
+  /** Mean of the values. */
   readonly mean: number;
+  /** Smallest value. */
   readonly min: number;
+  /** Largest value. */
   readonly max: number;
   /** Population variance of the values. */
   readonly variance: number;
@@ -55,6 +59,7 @@ export interface AggregateReading {
 
 /** A statistic of one number of each member that takes part. */
 export interface Aggregate extends Disposable {
+  /** The aggregate's name. */
   readonly name: string;
   /** The latest estimate; undefined before the first result. After `close` it stays the same. */
   read(): AggregateReading | undefined;
@@ -70,6 +75,9 @@ export interface AggregateApi {
    * no finite number, this node is not counted. Methods that only read are allowed in it; others throw REENTRANT, except with
    * `isolate`. An exception surfaces as an uncaught exception.
    * @throws NodeError BAD_KEY_NAME, BAD_OPTION, ALREADY_OPEN, TOO_MANY_AGGREGATES, CLOSED, LEFT, ABORTED
+   * @example
+   * const memory = node.aggregate("memory", () => process.memoryUsage().rss);
+   * console.log(`mean memory: ${memory.read()?.mean ?? "not known yet"}`);
    */
   aggregate(name: string, source: () => number | undefined, options?: AggregateOptions): Aggregate;
   /** Names of the aggregates that this node takes part in, in name order. */

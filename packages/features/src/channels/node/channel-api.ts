@@ -11,6 +11,7 @@ export interface ChannelMessage<T = StateValue> {
   readonly from: string;
   /** Sequence number of the message, from 1. Each process of a sender counts its messages in each channel. */
   readonly seq: number;
+  /** The published value. */
   readonly value: T;
   /** Messages of this sender before this one that the subscription did not receive, because they are no longer kept. */
   readonly missed: number;
@@ -63,8 +64,9 @@ export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterat
   close(): void;
 }
 
-/** A publish/subscribe (pub/sub) channel. Each subscriber receives each message once, in the order of its sender. */
+/** A publish/subscribe (pub/sub) channel. Messages arrive once and in each sender's order; `missed` counts lost messages. */
 export interface Channel<T = StateValue> extends AsyncIterable<ChannelMessage<T>> {
+  /** The channel's name. */
   readonly name: string;
   /**
    * Publishes a message. Resolves when a subscriber on another member has it, or when there is none. In a burst the call waits
@@ -88,8 +90,14 @@ export interface Channel<T = StateValue> extends AsyncIterable<ChannelMessage<T>
 /** The functions of a node for channels. */
 export interface ChannelApi {
   /**
-   * The publish/subscribe (pub/sub) channel of this name. Messages arrive once and in order, even after a partition. Needs replicated state.
+   * The publish/subscribe (pub/sub) channel of this name. Messages arrive once and in each sender's order. After a partition, the
+   * retained messages still arrive (by default 1,024 of each sender), and `missed` counts the others. Needs replicated state.
    * @throws NodeError BAD_KEY_NAME, UNSUPPORTED
+   * @example
+   * const messages = node.channel("invalidate").subscribe();
+   * await messages.ready;
+   * await node.channel("invalidate").publish("user:42");
+   * for await (const { from, value } of messages) console.log(`${from} has changed ${value}`);
    */
   channel<T = StateValue>(name: string, options?: ChannelOptions): Channel<T>;
 }

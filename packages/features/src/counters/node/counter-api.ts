@@ -8,6 +8,7 @@ import type { ScopeOptions, SetOptions } from "../../state/node/state-api.ts";
  * have arrived. Restarts and failures lose no addition that has reached a `stateFile` or another member.
  */
 export interface Counter {
+  /** The counter's name. */
   readonly name: string;
   /**
    * Adds a whole number, -(2^53 - 1) to 2^53 - 1; default 1. `value` includes it at once, with `isolate` when the call
@@ -43,6 +44,9 @@ export interface CounterApi {
    * The counter of this name: 1 to 128 bytes. The first `add` creates it. With `scope: "all"` the members of all zones add to it, under
    * the names `name.zone`.
    * @throws NodeError BAD_KEY_NAME, BAD_OPTION, UNSUPPORTED (`scope: "all"` without `levels`)
+   * @example
+   * await node.counter("visits").add(1);
+   * console.log(`${node.counter("visits").value()} visits`);
    */
   counter(name: string, options?: ScopeOptions): Counter;
   /** Names of all known counters, in name order. */

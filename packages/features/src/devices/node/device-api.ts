@@ -41,13 +41,15 @@ export interface BaseDeviceOptions
 export interface DeviceStats {
   /** Times awake since the start, the present one included. */
   readonly wakeUps: number;
-  /** Known gateways, and known devices that answer others. */
+  /** Number of known gateways. */
   readonly gateways: number;
+  /** Number of known devices that serve files. */
   readonly peers: number;
   /** Time of the latest answer of a gateway. */
   readonly lastContact: Date | undefined;
-  /** Requests that this device has sent, and those that it has answered. */
+  /** Requests that this device has sent. */
   readonly requestsSent: number;
+  /** Requests that this device has answered. */
   readonly requestsAnswered: number;
   /** Number of refused messages by reason. */
   readonly drops: Readonly<Record<string, number>>;
@@ -65,8 +67,11 @@ export interface DeviceEventMap {
 
 /** A device that fetches files from gateways and other devices. It is not a member of the pool. */
 export interface Device extends TypedEmitter<DeviceEventMap>, AsyncDisposable {
+  /** The name under which the device checks in. */
   readonly name: string;
+  /** The current power source. */
   readonly power: DevicePower;
+  /** Whether the device is awake now. */
   readonly isAwake: boolean;
   /** Takes effect at once, except that a device on mains power opens its port at the next wake-up. */
   setPower(power: DevicePower): void;

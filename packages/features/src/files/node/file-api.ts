@@ -33,12 +33,15 @@ export interface FileOptions {
 
 /** A published file, and how much of it this node has. */
 export interface PoolFile {
+  /** The file's name in the pool. */
   readonly name: string;
+  /** The file's version. A published version is immutable. */
   readonly version: string;
   /** Bytes. */
   readonly size: number;
   /** SHA-256 Merkle root of the content: 64 hex digits. */
   readonly root: string;
+  /** Time of the publication. */
   readonly publishedAt: Date;
   /** Name of the member that has published the file. */
   readonly publisher: string;
@@ -90,6 +93,8 @@ export interface FileApi {
    * @throws NodeError FILE_STORAGE (the file cannot be read or changes meanwhile, or the folder cannot be written), FILE_EXISTS (the version
    * has another content), NOT_PUBLISHER (an earlier version, if this node's key is not in its `files.publishers`),
    * UNSUPPORTED (without replicated state), LEFT, CLOSED, ABORTED
+   * @example
+   * await node.publishFile("build/firmware.bin", { version: "2.1" });
    */
   publishFile(path: string, options?: PublishOptions): Promise<PoolFile>;
   /**
@@ -97,6 +102,8 @@ export interface FileApi {
    * aborted download can be continued by another call. Each call reads the stored copy, and fetches damaged chunks again.
    * @throws NodeError UNKNOWN_FILE (it was not published, or its publisher is not in `files.publishers`), FILE_STORAGE (the disk is full),
    * UNSUPPORTED, LEFT, CLOSED, ABORTED
+   * @example
+   * const { path } = await node.fetchFile("firmware.bin", { version: "2.1" });
    */
   fetchFile(name: string, options?: FetchOptions): Promise<PoolFile>;
   /** The published files, and those that this node has, by name and time of publication. */

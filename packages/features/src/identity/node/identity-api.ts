@@ -37,7 +37,9 @@ export interface IdentityOptions {
 
 /** The key of another member. */
 export interface KnownMemberKey {
+  /** The member's name. */
   readonly name: string;
+  /** The member's public key. */
   readonly publicKey: string;
   /** Why the name has this key: it is in `memberKeys`, the member has shown a ticket, or this key was the first to use it. */
   readonly source: "listed" | "ticket" | "first-use";
@@ -47,13 +49,17 @@ export interface KnownMemberKey {
 
 /** The keys that a node knows. */
 export interface IdentityInfo {
+  /** This node's name. */
   readonly name: string;
+  /** This node's public key. */
   readonly publicKey: string;
   /** Number of this start. Each start with the same key has a higher number. */
   readonly start: number;
+  /** This node's mode. */
   readonly signedClaims: "observe" | "enforce";
   /** End of the validity of `admissionTicket`. */
   readonly ticketUntil?: Date;
+  /** Public key of the authority that issues tickets. */
   readonly authorityKey?: string;
   /** Keys that the authority has revoked, and those in `revokedKeys`. */
   readonly revokedKeys: readonly string[];

@@ -37,8 +37,9 @@ export interface ZoneOverview {
   readonly region?: string;
   /** Whether this node is a bridge now. */
   readonly isBridge: boolean;
-  /** Number of zones that can be reached, this one included, and of their living members. */
+  /** Number of reachable zones, this one included. */
   readonly zoneCount: number;
+  /** Number of living members in these zones. */
   readonly memberCount: number;
   /** These zones in name order. If there are more than 32, some of them. */
   readonly zones: readonly { readonly name: string; readonly members: number; readonly region?: string }[];
@@ -58,7 +59,9 @@ export interface ZoneOverview {
 
 /** A member of another zone. */
 export interface RemoteMember {
+  /** The member's zone. */
   readonly zone: string;
+  /** The member's name in its zone. */
   readonly name: string;
 }
 

@@ -8,6 +8,8 @@ import { RESET } from "./windows.ts";
 /**
  * The option `store` of express-rate-limit. Each limit needs a store of its own.
  * @throws NodeError BAD_OPTION, UNSUPPORTED, LEFT, CLOSED
+ * @example
+ * app.use(rateLimit({ windowMs: 60_000, limit: 100, store: expressStore(node) }));
  */
 export function expressStore(node: RingApi, options?: RateLimitOptions): ExpressStore {
   const limiter = new Limiter(node, options);

@@ -56,6 +56,8 @@ function limitsOf({ timeWindow, max }: Settings, first: number, second = -1): [w
 /**
  * The option `store` of @fastify/rate-limit. A route or limiter with settings of its own has its own counts.
  * @throws NodeError BAD_OPTION, UNSUPPORTED, LEFT, CLOSED
+ * @example
+ * await fastify.register(fastifyRateLimit, { timeWindow: 60_000, max: 100, store: fastifyStore(node) });
  */
 export function fastifyStore(node: RingApi, options?: RateLimitOptions): new (settings: object) => FastifyStore {
   const limiter = new Limiter(node, options);

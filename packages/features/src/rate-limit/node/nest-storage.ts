@@ -8,6 +8,8 @@ import { BLOCKED } from "./windows.ts";
 /**
  * The option `storage` of @nestjs/throttler.
  * @throws NodeError BAD_OPTION, UNSUPPORTED, LEFT, CLOSED
+ * @example
+ * const throttlerOptions = { throttlers: [{ ttl: 60_000, limit: 100 }], storage: nestStorage(node) };
  */
 export function nestStorage(node: RingApi, options?: RateLimitOptions): NestStorage {
   const limiter = new Limiter(node, options);

@@ -12,12 +12,15 @@ export interface RateLimitOptions {
 
 /** The hits of a key in its current window, and the end of that window. */
 export interface ExpressCount {
+  /** Hits in the current window. */
   totalHits: number;
+  /** End of the window. */
   resetTime: Date;
 }
 
 /** A `Store` of express-rate-limit. */
 export interface ExpressStore {
+  /** The prefix of this store's keys. */
   prefix: string;
   init(options: { readonly windowMs: number }): void;
   get(key: string): Promise<ExpressCount | undefined>;
@@ -41,9 +44,13 @@ export interface FastifyStore extends Record<"incr" | "read" | "decr", FastifyCa
 
 /** The state of a key for @nestjs/throttler. Times are in seconds. */
 export interface NestRecord {
+  /** Hits in the current window. */
   totalHits: number;
+  /** Time until the window ends. */
   timeToExpire: number;
+  /** Whether the key is blocked. */
   isBlocked: boolean;
+  /** Time until the block ends. */
   timeToBlockExpire: number;
 }
 

@@ -34,6 +34,8 @@ export interface RequestApi {
   /**
    * Registers the handler for the requests with this name.
    * @throws NodeError ALREADY_OPEN, BAD_KEY_NAME, UNSUPPORTED, LEFT, CLOSED
+   * @example
+   * node.handle("greet", (name, { from }) => `Hello ${name} on ${from}`);
    */
   handle<T = unknown>(name: string, handler: RequestHandler<T>): HandlerRegistration;
   /**
@@ -43,6 +45,8 @@ export interface RequestApi {
    * VALUE_TOO_LARGE, UNSUPPORTED: the handler has not run
    * @throws NodeError HANDLER_FAILED: the handler has thrown, or its reply cannot be sent
    * @throws NodeError REPLY_LOST, TIMED_OUT, ABORTED, LEFT, CLOSED: the handler may have run
+   * @example
+   * const greeting = await node.request("web-2", "greet", "Ann", { timeoutMs: 2000 });
    */
   request<R = unknown>(member: string, name: string, value?: unknown, options?: RequestOptions): Promise<R>;
 }

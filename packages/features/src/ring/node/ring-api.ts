@@ -6,8 +6,9 @@ import type { RequestOptions } from "../../requests/node/request-api.ts";
 
 /** The argument of a ring's event `change`. */
 export interface RingChange {
-  /** Names of the members that have entered the ring, and of those that are no longer in it. */
+  /** Names of the members that have entered the ring. */
   readonly added: readonly string[];
+  /** Names of the members that have dropped out of the ring. */
   readonly removed: readonly string[];
   /** The owner of a key before this change. Undefined if the ring was empty. */
   previousOwner(key: string): Member | undefined;
@@ -38,6 +39,10 @@ export interface Ring extends TypedEmitter<RingEventMap> {
 }
 
 export interface RingApi {
-  /** The ring of the members that have all of these tags. Equal tags give the same object. */
+  /**
+   * The ring of the members that have all of these tags. Equal tags give the same object.
+   * @example
+   * const greeting = await node.ring({ role: "web" }).request("user:42", "greet", "Ann");
+   */
   ring(tags?: Readonly<Record<string, string>>): Ring;
 }

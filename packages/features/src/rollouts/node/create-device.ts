@@ -10,6 +10,8 @@ import type { DeviceOptions } from "./rollout-api.ts";
  * open; the device then wakes up for the first time, unless `periodMs` is 0. Keeps the process alive until `close`, except between the
  * calls of `wake()` if `periodMs` is 0.
  * @throws NodeError BAD_OPTION, BAD_KEY, FILE_STORAGE, UNSUPPORTED (Node.js is too old), ABORTED
+ * @example
+ * const device = await createDevice({ seeds: ["127.0.0.1"], files: { folder: "/var/lib/sensor" } });
  */
 export async function createDevice(options: DeviceOptions): Promise<Device> {
   return createDeviceOn(systemPlatform(), options);

@@ -41,6 +41,7 @@ export interface RolloutOptions extends CallOptions {
 
 /** This process's part in the roll-outs of a name. */
 export interface RolloutPart extends Disposable {
+  /** The name of the roll-outs. */
   readonly name: string;
   /** The installed version, as the other members see it. */
   readonly version: string;
@@ -104,24 +105,33 @@ export type RolloutPhase = "running" | "paused" | "complete" | "stopped" | "back
 
 /** A roll-out as this node sees it. A snapshot of plain data. */
 export interface RolloutStatus {
+  /** The roll-out's name. */
   readonly name: string;
+  /** The new version. */
   readonly version: string;
   /** The most frequent other version at the start. */
   readonly from?: string;
+  /** The current phase. `back` means rolled back. */
   readonly phase: RolloutPhase;
   /** Why it was stopped or rolled back. */
   readonly reason?: string;
   /** When it was started, by the clock of the member that did it. */
   readonly time: Date;
+  /** Cumulative share of the members in each stage. */
   readonly stages: readonly number[];
   /** Number of the present stage, from 1. 0: the first one has not begun. */
   readonly stage: number;
+  /** Share of a stage's members that must be healthy. */
   readonly healthy: number;
+  /** How long these members must be healthy: ms. */
   readonly forMs: number;
+  /** Minimum number of members in a stage. */
   readonly atLeast: number;
+  /** An aggregate whose mean must not exceed `most`. */
   readonly aggregate?: { readonly name: string; readonly most: number };
   /** How long `apply` may take on each member: ms. Agents before 0.3.0 do not report it. */
   readonly applyTimeoutMs?: number;
+  /** Whether each version must be a published file. */
   readonly requireFiles?: boolean;
   /** The members and devices that need attention now. Agents before 0.3.0 report neither these nor `warnings`. */
   readonly findings?: RolloutFindings;
@@ -153,6 +163,7 @@ export interface RolloutStatus {
 export interface RolloutDevices {
   /** Devices of the present stage: healthy on the new version. */
   readonly healthy: number;
+  /** Unhealthy devices of the present stage. */
   readonly unhealthy: number;
   /** Number of participants that do not have the new version yet. */
   readonly pending: number;
@@ -213,7 +224,11 @@ export interface DeviceOverview {
 
 /** The functions of a node for staged roll-outs. They need replicated state. */
 export interface RolloutApi {
-  /** Starts, pauses, stops and rolls back staged roll-outs. */
+  /**
+   * Starts, pauses, stops and rolls back staged roll-outs.
+   * @example
+   * await node.rollouts.start("settings", "2", { stages: [0.1, 1], forMs: 60_000 });
+   */
   readonly rollouts: Rollouts;
   /** How many devices report to the gateways of the pool, with which versions. */
   devices(options?: CallOptions): Promise<DeviceOverview>;
@@ -222,6 +237,8 @@ export interface RolloutApi {
    * members, and helps to decide when the next stage begins.
    * @param name 1 to 64 letters, digits and `.`, `_`, `-`
    * @throws NodeError BAD_KEY_NAME, BAD_OPTION, ALREADY_OPEN, ROLLOUT (the version cannot be read), UNSUPPORTED, LEFT, CLOSED, ABORTED
+   * @example
+   * await node.rollout("settings", { version: "1", apply: (version) => console.log(`applying ${version}`) });
    */
   rollout(name: string, options: RolloutOptions): Promise<RolloutPart>;
 }

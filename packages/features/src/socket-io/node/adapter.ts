@@ -304,6 +304,8 @@ function checkVersion(server: SocketServer): void {
  * An adapter that connects a Socket.IO `Server` with the servers on the other members of the pool. It reports lost messages as the
  * event `error` of `io.of("/").adapter`.
  * @throws NodeError BAD_OPTION. The server throws ALREADY_OPEN (another server of the node has the key), UNSUPPORTED, LEFT, CLOSED
+ * @example
+ * io.adapter(createAdapter(node, { routing: "rooms" }));
  */
 export function createAdapter(node: ServerNode, options?: AdapterOptions): (nsp: unknown) => Adapter {
   if (typeof node?.handle !== "function") throw optionError("node", node, "is no node; want `await createNode(…)`");

@@ -44,6 +44,7 @@ export interface ScopeOptions {
 
 /** A key with its value. */
 export interface StateEntry {
+  /** The key's name. */
   readonly key: string;
   /** A copy, which may be kept and changed. */
   readonly value: StateValue;
@@ -61,6 +62,7 @@ export interface SharedEntry extends StateEntry {
 export interface StateChange {
   /** Name of the member whose key it is. No other member writes it. */
   readonly member: string;
+  /** The key that has changed. */
   readonly key: string;
   /** The old value. Undefined if the key did not exist. */
   readonly before: StateValue | undefined;
@@ -184,9 +186,19 @@ export interface SharedState extends ReadValue, WriteValue {
 
 /** The functions of a node for keys. */
 export interface KeysApi {
-  /** This node's own keys, and the other members' keys. */
+  /**
+   * This node's own keys, and the other members' keys.
+   * @example
+   * await node.state.set("load", 0.3);
+   * const otherLoad = node.state.of("web-2").get("load");
+   */
   readonly state: NodeState;
-  /** Keys that every member may write. */
+  /**
+   * Keys that every member may write.
+   * @example
+   * await node.shared.set("search-enabled", true);
+   * const isEnabled = node.shared.get("search-enabled");
+   */
   readonly shared: SharedState;
   /**
    * Writes the shared keys and the counters to `stateFile` now. Without this call the node writes them every

@@ -29,6 +29,7 @@ export interface StateConfig {
   readonly syncNodes: number;
   /** Probability that a round also contacts a dead peer, and independently a seed, to heal partitions: 0 … 1. */
   readonly reachOutShare: number;
+  /** Direction in which an exchange moves writes. */
   readonly mode: ExchangeMode;
   /** Mean interval between gossip rounds while there are recent writes to send: ms, at least 1. */
   readonly gossipIntervalMs: number;
