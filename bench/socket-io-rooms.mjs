@@ -149,6 +149,7 @@ async function compare() {
   const hearsay = await start("hearsay", undefined, redisCpuUs);
   const plain = await start("plain", address, redisCpuUs);
   const sharded = await start("sharded", address, redisCpuUs);
+  /** @type {Record<"hearsay" | "plain" | "sharded", Awaited<ReturnType<typeof hearsay>>>[]} */
   const runs = [];
   for (let i = 0; i < Number(values.runs); i++)
     runs.push({ hearsay: await hearsay(), plain: await plain(), sharded: await sharded() });

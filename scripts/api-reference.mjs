@@ -48,8 +48,8 @@ class Reference {
   listedBy = new Map();
   /** @type {string[]} */
   deprecated = [];
-  /** The route that first shows a large object type, by the type's text. @type {Map<string, string>} */
-  shownBy = new Map();
+  /** The property and route that first show a large object type, by the type's text. @type {Map<string, string>} */
+  shownAt = new Map();
 
   /** @param {string} point name of the entry point
    *  @param {ts.SourceFile} source
@@ -198,7 +198,7 @@ class Reference {
       (name) => name !== "OrUndefined" && this.#entryOf(name),
     );
     const texts = nodes.map((node) => {
-      const text = parentName(node) === "Routes" ? this.#withoutRepeats(node) : node.getText();
+      const text = parentName(node) === "Routes" ? this.#routeType(node) : node.getText();
       return withoutReadonly(node.getText().includes("/**") ? unindented(text, node) : flattened(text));
     });
     return [
@@ -208,23 +208,24 @@ class Reference {
     ];
   }
 
-  /** The text of a route, in which large object types of earlier routes are replaced by a reference. @param {ts.Node} route */
-  #withoutRepeats(route) {
+  /** The type of a route. A reference replaces each large object type that the page has already shown. @param {ts.Node} route */
+  #routeType(route) {
     const name = /"(.*?)"/.exec(route.getText())?.[1] ?? "";
     let text = route.getText();
     const visit = (/** @type {ts.Node} */ node) => {
       if (ts.isTypeLiteralNode(node) && node.members.length >= 4 && node.parent !== route) {
-        const first = this.shownBy.get(oneLine(node));
-        if (first && first !== name) {
-          text = text.replace(node.getText(), `{ /* the object of ${first} */ }`);
+        const place = this.shownAt.get(oneLine(node));
+        if (place) {
+          text = text.replace(node.getText(), `{ /* the fields of ${place} */ }`);
           return;
         }
-        this.shownBy.set(oneLine(node), name);
+        const property = ts.findAncestor(node, ts.isPropertySignature)?.name.getText();
+        this.shownAt.set(oneLine(node), `\`${property}\` in ${name}`);
       }
       node.forEachChild(visit);
     };
     visit(route);
-    return text;
+    return text.replace(`readonly "${name}": `, "");
   }
 
   /** A comment as Markdown, with its example as a code block. @param {string} comment @param {string} page */

@@ -44,12 +44,12 @@ function start(file: string, ...args: string[]): Terminal {
   return terminal;
 }
 
-function shows(terminal: Terminal, text: string): Promise<void> {
+async function shows(terminal: Terminal, text: string): Promise<void> {
   const isShown = () => {
     if (terminal.child.exitCode !== null) throw new Error(`the program has ended:\n${terminal.output}`);
     return terminal.output.includes(text);
   };
-  return waitFor(isShown, mendedMs, () => terminal.output);
+  await waitFor(isShown, mendedMs, () => terminal.output);
 }
 
 test("the README's two terminals print what the README shows", async () => {
