@@ -81,7 +81,7 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
     await page.getByRole("link", { name: view, exact: true }).click();
     await page.locator(`nav a[aria-current][href="#${view.toLowerCase()}"]`).waitFor();
     await page.getByText("Not known yet").first().waitFor({ state: "hidden" });
-    expect(await page.locator("body").innerText()).not.toMatch(/not known|secret-order/i);
+    expect(await page.locator("body").textContent()).not.toMatch(/not known|secret-order/i);
     if (isFull) await check(view);
   }
   await show(last);
@@ -92,7 +92,7 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
 
   if (workers > 1) {
     await show("web-1");
-    expect(await page.getByRole("region", { name: "Channels" }).innerText()).not.toContain("slow reader");
+    expect(await page.getByRole("region", { name: "Channels" }).textContent()).not.toContain("slow reader");
     await find("frozen", () =>
       // With `isolate`, the member stays alive.
       story.isolate ? row("Slow work", /Silent Socket.IO server: web-3/) : page.getByText(/^web-3[.;] /).waitFor(),
