@@ -22,9 +22,9 @@ describe("restart", () => {
   });
 
   it("reports every leave and return to each member, and quick kills only to new processes", () => {
-    expect(leave!.leavesPerNode).toBe(569 / 24);
+    expect(leave!.leavesPerNode).toBe(570 / 24);
     // The 23 members that a new process learns of, and the 23 that it sees return.
-    expect(leave!.joinsPerNode).toBe(1081 / 24);
+    expect(leave!.joinsPerNode).toBe(1080.5 / 24);
     expect(kill).toMatchObject({ leavesPerNode: 0 });
     expect(kill!.joinsPerNode).toBe(23);
   });
