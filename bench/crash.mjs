@@ -5,9 +5,9 @@
  *
  *   node bench/crash.mjs [--n 10,100] [--repeat 5]
  *
- * The victim is a process of its own. The other members share a few processes. The last pool has 20 members, half of them real Serf
- * agents, of which only those are timed. The pools form one after the other; then all of them lose their victims side by side. Needs Go
- * and `serf`.
+ * The victim is a process of its own. The other members share a few processes. In a pool of eight, four victims are killed together.
+ * The last pool has 20 members, half of them real Serf agents, of which only those are timed.
+ * The pools form one after the other; then all of them lose their victims side by side. Needs Go and `serf`.
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
@@ -100,35 +100,39 @@ async function untilKnown(watching, name) {
 }
 
 /**
- * Kills one victim after the other. Returns for each the time until all of `watching` had declared it failed: ms.
+ * Kills one group of victims after the other. Returns for each the time until all of `watching` had declared its members failed: ms.
  * @param {readonly { members: Members, count: number }[]} watching
  * @param {(index: number) => Promise<{ name: string, members: Members }>} startVictim
  * @param {number} repeat
+ * @param {number} together number of victims in a group
  */
-async function killOneByOne(watching, startVictim, repeat) {
+async function killInTurn(watching, startVictim, repeat, together = 1) {
   const times = [];
   for (let i = 0; i < repeat; i++) {
-    const { name, members } = await startVictim(i);
-    await untilKnown(watching, name);
+    const victims = await Promise.all(Array.from({ length: together }, (_, j) => startVictim(i * together + j)));
+    const names = victims.map(({ name }) => name);
+    for (const name of names) await untilKnown(watching, name);
     await sleep(settleMs);
     const start = performance.now();
-    members.child.kill("SIGKILL");
-    const reports = () => watching.map((one) => one.members.failures.get(name) ?? []);
-    while (reports().some((list, j) => list.length < (watching[j]?.count ?? 0))) {
-      if (performance.now() - start > limitMs) throw new Error(`${name} is not known to all after ${limitMs} ms`);
+    for (const { members } of victims) members.child.kill("SIGKILL");
+    const reports = () =>
+      names.flatMap((name) => watching.map(({ members, count }) => ({ count, at: members.failures.get(name) ?? [] })));
+    while (reports().some(({ count, at }) => at.length < count)) {
+      if (performance.now() - start > limitMs) throw new Error(`${names} is not known to all after ${limitMs} ms`);
       await sleep(10);
     }
-    times.push(Math.max(...reports().flat()) - start);
+    times.push(Math.max(...reports().flatMap(({ at }) => at)) - start);
   }
   return times;
 }
 
 /**
  * @param {readonly string[]} line starts members
- * @param {number} n
+ * @param {number} n number of members, with the victims
+ * @param {number} together number of victims that are killed together
  * @returns {Promise<Pool>}
  */
-async function startPool(line, n) {
+async function startPool(line, n, together = 1) {
   const net = nextNet++;
   const seed = `127.${net}.0.0:7946`;
   /** @param {number} first
@@ -140,14 +144,16 @@ async function startPool(line, n) {
     return { members, count };
   };
   const watching = [await start(0, 1)];
-  const share = Math.ceil((n - 2) / processes);
-  for (let first = 1; first < n - 1; first += share) watching.push(await start(first, Math.min(share, n - 1 - first)));
+  const survivors = n - together;
+  const share = Math.ceil((survivors - 1) / processes);
+  for (let first = 1; first < survivors; first += share)
+    watching.push(await start(first, Math.min(share, survivors - first)));
   await untilSteady(watching, n);
   const victim = async (/** @type {number} */ i) => {
     const { members } = await start(n + i, 1);
     return { name: `node-${String(n + i).padStart(5, "0")}`, members };
   };
-  return (repeat) => killOneByOne(watching, victim, repeat);
+  return (repeat) => killInTurn(watching, victim, repeat, together);
 }
 
 /**
@@ -180,7 +186,7 @@ async function startMixedPool(line, serf) {
     await members.ready;
     return { name: `node-${String(20 + i).padStart(5, "0")}`, members };
   };
-  return (repeat) => killOneByOne(watching, victim, repeat);
+  return (repeat) => killInTurn(watching, victim, repeat);
 }
 
 async function main() {
@@ -198,16 +204,17 @@ async function main() {
   const sizes = values.n.split(",").map(Number);
   const pools = [];
   for (const n of sizes) pools.push(await startPool(memberlist, n), await startPool(hearsay, n));
+  pools.push(await startPool(memberlist, 8, 4), await startPool(hearsay, 8, 4));
   pools.push(await startMixedPool(hearsay, serf));
   // The pools begin at different times, so that their victims do not start and end together.
   const times = await Promise.all(pools.map((pool, i) => sleep(800 * i).then(() => pool(Number(values.repeat)))));
   const ms = times.map((list) => ({ median: Math.round(median(list)), worst: Math.round(Math.max(...list)) }));
   console.log("| pool | memberlist | Hearsay | ratio | memberlist, worst | Hearsay, worst |");
   console.log("| --- | ---: | ---: | ---: | ---: | ---: |");
-  for (const [i, n] of sizes.entries()) {
+  for (const [i, title] of [...sizes.map((n) => `${n} members`), "4 of 8 members, killed together"].entries()) {
     const [other, own] = ms.slice(2 * i);
     const ratio = (Number(own?.median) / Number(other?.median)).toFixed(2);
-    console.log(`| ${n} members | ${other?.median} | ${own?.median} | ${ratio} | ${other?.worst} | ${own?.worst} |`);
+    console.log(`| ${title} | ${other?.median} | ${own?.median} | ${ratio} | ${other?.worst} | ${own?.worst} |`);
   }
   console.log(`| 10 Hearsay members, as 10 Serf agents see them | | ${ms.at(-1)?.median} | | | ${ms.at(-1)?.worst} |`);
   return 0;
