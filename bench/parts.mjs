@@ -63,7 +63,7 @@ export const headlines = [
     other: "memberlist",
   },
   {
-    title: "Lost machine, the same with `hostGraceMs: 500`, ms",
+    title: "Lost machine with `hostGraceMs: 500`, until all of 10 to 100 members know, ms",
     parts: ["hosts", "hosts-100"],
     rows: /^(10|100) members$/,
     ours: "Hearsay",
@@ -78,7 +78,7 @@ export const headlines = [
     program: "memberlist",
   },
   {
-    title: "The same with `hostGraceMs: 500`",
+    title: "CPU time at rest with `hostGraceMs: 500`, µs a second",
     parts: ["hosts-rest"],
     rows: /, 1 in a process$/,
     ours: "option on",
@@ -86,7 +86,7 @@ export const headlines = [
     program: "memberlist",
   },
   {
-    title: "Channels, messages a second",
+    title: "Channels, messages a second: 100 B to 10 kB, 2 to 10 subscribers, awaited or pipelined",
     parts: redisChannels,
     rows: /messages a second$/,
     ours: "channel",

@@ -195,7 +195,10 @@ test("slow readers, handlers and members are named above every view, and unknown
       delivered: 0,
       missed: {},
       channels: 1,
-      subscribed: [{ name: "<b>", subscriptions: 1, delivered: 0, unread: 100, missed: 0 }],
+      subscribed: [
+        { name: "<b>", subscriptions: 1, delivered: 0, unread: 100, unreadBytes: 100, missed: 0 },
+        { name: "large", subscriptions: 1, delivered: 0, unread: 9, unreadBytes: 9_000_000, missed: 0 },
+      ],
     },
     requests: {
       ...{ replies: 0, handled: 0, errors: { TIMED_OUT: 2 }, limitsMs: [1000] },
@@ -230,13 +233,15 @@ test("slow readers, handlers and members are named above every view, and unknown
     await browser.wait(2500);
     expect(troubles()).toEqual([
       "web-1: Slow reader: channel <b> has 100 unread messages.",
+      "web-1: Slow reader: channel large has 9 unread messages.",
       "web-1: Slow handler: recent ran for 2.0 s.",
       "web-1: Slow handler: stuck ran for 9.0 s.",
       "web-1: Late reply: a request to db-1 has waited 1.0 s.",
-      "web-1: Silent Socket.IO server: db-1, for 4.0 s.",
+      "And 1 more.",
     ]);
     await browser.visit("#activity");
-    expect(all(browser.page, "main .status")).toHaveLength(5);
+    expect(all(browser.page, "main .status")).toHaveLength(6);
+    expect(textOf(browser, "main")).toContain("db-1 silent");
     expect(textOf(browser, "main")).not.toMatch(/NaN|undefined/);
     agent.refused.add("v1/activity");
     await browser.wait(2500);

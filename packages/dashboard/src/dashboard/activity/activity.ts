@@ -7,7 +7,7 @@ type Numbers<Name extends string> = Readonly<Record<Name, number>>;
 /** Requests that have not ended: their number, and the age of the oldest. */
 type Open = Numbers<"open" | "oldestMs">;
 
-export interface Subscribed extends Numbers<"subscriptions" | "delivered" | "unread" | "missed"> {
+export interface Subscribed extends Numbers<"subscriptions" | "delivered" | "unread" | "unreadBytes" | "missed"> {
   readonly name: string;
 }
 
@@ -55,14 +55,16 @@ export interface Activity {
 
 export const useActivity = (dashboard: Dashboard): Polled<Activity> => usePolled(dashboard, "v1/activity", 2000);
 
-/** A reader is slow from this many unread messages on. */
+/** A reader is slow from this many unread messages or bytes on. */
 const BACKLOG = 100;
+const BACKLOG_BYTES = 8 * 1024 * 1024;
 /** A handler or a member is slow from this time on: ms. */
 const SLOW_MS = 1000;
 /** Time for which a slow call marks its handler: ms. */
 const RECENT_MS = 60_000;
 
-export const isSlowReader = ({ unread }: Subscribed): boolean => unread >= BACKLOG;
+export const isSlowReader = ({ unread, unreadBytes }: Subscribed): boolean =>
+  unread >= BACKLOG || unreadBytes >= BACKLOG_BYTES;
 export const isLate = ({ oldestMs }: Open): boolean => oldestMs >= SLOW_MS;
 export const isSilent = ({ silentMs }: ServerLink): boolean => silentMs >= SLOW_MS;
 

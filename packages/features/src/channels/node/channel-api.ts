@@ -91,7 +91,7 @@ export interface Channel<T = StateValue> extends AsyncIterable<ChannelMessage<T>
 export interface ChannelApi {
   /**
    * The publish/subscribe (pub/sub) channel of this name. Messages arrive once and in each sender's order. After a partition, the
-   * retained messages still arrive (by default 1,024 of each sender), and `missed` counts the others. Needs replicated state.
+   * retained messages still arrive (by default 1,024 of each sender, up to 4 MiB and 10 minutes), and `missed` counts the others. Needs replicated state.
    * @throws NodeError BAD_KEY_NAME, UNSUPPORTED
    * @example
    * const messages = node.channel("invalidate").subscribe();

@@ -86,6 +86,11 @@ export class ChannelLog {
     return this.end - Math.max(place, this.#start);
   }
 
+  /** An estimate of their size, from the mean size of all kept messages. */
+  get unreadBytes(): number {
+    return Math.round((this.#bytes * this.unread) / Math.max(1, this.end - this.#start));
+  }
+
   get start(): number {
     return this.#start;
   }

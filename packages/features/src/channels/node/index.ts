@@ -27,6 +27,8 @@ const SLAB_BYTES = 64 * 1024;
 const SWEEP_BYTES = 32 * 1024 * 1024;
 const ENTRY_BYTES = 256;
 const noBytes = new Uint8Array(0);
+/** Begins the names of other features' channels. Such a feature reports its losses itself, because it may have another copy. */
+const FEATURE_PREFIX = "hearsay:";
 
 interface Subscribed {
   /** The name that the program uses. */
@@ -96,8 +98,9 @@ export class ChannelsImplementation {
 
   /** The channels that have a subscription. The counts begin with the first of their present subscriptions. */
   subscribed() {
-    return Array.from(this.#subscribed.values(), ({ channel, counts, log: { subscriptions, delivered, unread } }) => {
-      return { name: channel, subscriptions, delivered, unread, missed: counts.missed };
+    return Array.from(this.#subscribed.values(), ({ channel, counts, log }) => {
+      const { subscriptions, delivered, unread, unreadBytes } = log;
+      return { name: channel, subscriptions, delivered, unread, unreadBytes, missed: counts.missed };
     });
   }
 
@@ -153,6 +156,7 @@ export class ChannelsImplementation {
     const { counts: totals, losses } = this.#settings;
     const counts = { missed: 0 };
     const onMissed: LogObserver["onMissed"] = (from, count, cause) => {
+      if (channel.startsWith(FEATURE_PREFIX)) return;
       counts.missed += count;
       totals.missed[cause] += count;
       losses.add({ cause, count, from, kind: "channel", name: channel });

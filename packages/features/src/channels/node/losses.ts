@@ -11,8 +11,8 @@ const RECENT_MS = 180_000;
 
 const explanations = {
   "slow-reader": "a subscription reads too slowly; make its loop faster, or publish fewer messages",
-  "not-kept": "no member kept them until this node received them; look for a partition, a pause or a crash",
-  "sender-ended": "the sender ended before this node received them",
+  "not-kept": "no member kept the messages long enough; look for a partition, a pause, a crash or an old position",
+  "sender-ended": "the sender ended before its messages arrived; look for a crash, or an exit without `io.close()`",
 } as const;
 export type LossCause = keyof typeof explanations;
 

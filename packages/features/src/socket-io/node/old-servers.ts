@@ -14,7 +14,7 @@ import type { RequestApi } from "../../requests/node/request-api.ts";
 import { decodeValue, encodeValue } from "../../requests/node/value-codec.ts";
 import { linkRevision } from "../protocol/frames.ts";
 import { KEEP_MS } from "./call-log.ts";
-import type { Exchange } from "./exchange.ts";
+import type { Exchange, ExchangeHost } from "./exchange.ts";
 import {
   type Call,
   CallType,
@@ -57,6 +57,7 @@ interface OldServersHost {
   readonly report: Report;
   now(): number;
   deliver(delivery: Delivery): void;
+  onMissed: ExchangeHost["onMissed"];
 }
 
 /** A part of the answer to one question, or the questions of a namespace that a server will not answer. */
@@ -212,10 +213,7 @@ export class OldServers {
       if (missed > 0 && this.#members.has(from)) {
         // A lost question must end in a timeout, and not count as one from before this server began.
         this.#firstIds.set(from, 0);
-        this.#host.report(
-          `messages of ${from} are lost`,
-          new NodeError("MESSAGES_MISSED", `${missed} were no longer kept`),
-        );
+        this.#host.onMissed(from, missed, "not-kept", `${missed} were no longer kept`);
       }
       try {
         const message = decodeValue(value) as Message;
