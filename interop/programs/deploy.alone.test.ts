@@ -15,6 +15,7 @@ const pm2 = findPm2();
 const script = fileURLToPath(new URL("deploy-worker.mjs", import.meta.url));
 const present = fileURLToPath(new URL("../../dist", import.meta.url));
 const WORKERS = 6;
+const RELOADS = process.env.FULL === "true" ? 10 : 3;
 
 async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-deploy-"));
@@ -112,18 +113,18 @@ async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
 }
 
 describe.skipIf(!canNetns || pm2 === undefined)("a deploy under PM2", () => {
-  test("ten reloads fail no ring request, run no handler twice, and free no blocked client", async () => {
+  test(`${RELOADS} reloads fail no ring request, run no handler twice, and free no blocked client`, async () => {
     await using network = new Network(2);
     await using pool = new Pool("deploy");
     const { logged, describeStops, reload, block, repeatedHandlers } = await deploy(pool, network, present);
     expect(await block()).toBe("1");
-    for (let i = 0; i < 10; i++) await reload(present);
+    for (let i = 0; i < RELOADS; i++) await reload(present);
     const ends = [logged("ready").length, logged("left").length];
-    expect(ends, `PM2 has killed or restarted a worker\n${describeStops()}`).toEqual([11 * WORKERS, 10 * WORKERS]);
+    expect(ends, `PM2 has killed or restarted a worker\n${describeStops()}`).toEqual([(RELOADS + 1) * WORKERS, RELOADS * WORKERS]);
     expect(await block(), `counts are lost; the leaves:\n${logged("left").join("\n")}`).toBe("2");
     expect([logged("failed"), logged("member-failed"), repeatedHandlers()]).toEqual([[], [], []]);
     expect(logged("passed")).toEqual([]);
-    expect(Math.min(logged("ran").length, logged("hits").length)).toBeGreaterThan(10 * WORKERS);
+    expect(Math.min(logged("ran").length, logged("hits").length)).toBeGreaterThan(RELOADS * WORKERS);
   });
 
   test("the reload from 0.3.0 has only the faults of 0.3.0, and the next one has none", async () => {
