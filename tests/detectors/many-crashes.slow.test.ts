@@ -72,13 +72,16 @@ it.each([
   for (const seed of seeds(3)) {
     const { pool, world, ring, failures } = eight(seed);
     const inside = ring.slice(0, count);
-    world.partition(inside);
     for (const node of inside) for (const way of ["into", "from"] as const) world.resetStreams(node, way);
+    // A partition would swallow the resets of the open connections.
+    world.run(5);
+    world.partition(inside);
     world.run(ms);
+    const hasJudged = failures.some(({ by }) => by < count);
     world.heal();
     world.run(8000);
     const wrong = failures.filter(({ by, of }) => by >= count && of >= count);
-    expect([wrong, pool.agreed()], `seed ${seed}`).toEqual([[], true]);
+    expect([hasJudged, wrong, pool.agreed()], `seed ${seed}`).toEqual([true, [], true]);
   }
 });
 
@@ -94,6 +97,22 @@ describe("the crash of a member's watchers does not fail the member sooner than 
       world.run(6000);
       expect(new Set(failures.map(({ of }) => of)), `seed ${seed}`).toEqual(new Set([0, 1, 2]));
     }
+  });
+
+  it("is paused, and had its connections refused before the searching members restarted", async () => {
+    const names = inRingOrder(range(10).map((i) => `n${i}`));
+    await using pool = await createTestPool({ seed: 1, nodes: names.map((name) => ({ name })) });
+    const { world } = pool as unknown as ExtendedPool;
+    world.resetStreams(world.nodes[6]!, "into");
+    await pool.advance("30s");
+    for (const i of [1, 2]) await pool.restart(i);
+    await pool.advance("10s");
+    const failed: string[] = [];
+    pool.nodes[8]!.on("member-failed", ({ name }) => failed.push(name));
+    pool.pause(6, "1s");
+    for (const i of [4, 5]) pool.crash(i);
+    await pool.advance("3s");
+    expect(new Set(failed)).toEqual(new Set([names[4], names[5]]));
   });
 
   it("has announced its stop", () => {

@@ -58,3 +58,26 @@ it.each([4000, 8000, 15_000])("a split of 40 members that heals after %i ms fail
     expect(wrong, `seed ${seed}`).toEqual([]);
   }
 });
+
+it("a stale list does not shorten the pause that a member survives", () => {
+  for (const seed of seeds(1, 10)) {
+    const made = pool(40, seed);
+    const { world, nodes } = made;
+    const minority = nodes.slice(35);
+    world.partition(minority);
+    world.run(25_000);
+    const isListedDead = (name: string) =>
+      minority.some(({ machine }) => machine.serf.member(name)?.status === "failed");
+    const paused = nodes.slice(0, 35).find(({ machine }) => isListedDead(machine.name))!;
+    const wrong: string[] = [];
+    world.onEvent = (node, event) => {
+      if (event.type === "member-failed" && event.member.name === paused.machine.name && !minority.includes(node))
+        wrong.push(node.machine.name);
+    };
+    world.heal();
+    // The shortest suspicion timeout is 6.4 s.
+    world.stall(paused, 6000);
+    world.run(10_000);
+    expect(wrong, `seed ${seed}`).toEqual([]);
+  }
+});

@@ -99,3 +99,15 @@ test.each([
   for (const names of restarts) expect(names.sort()).toEqual(["node-1", "node-2", "node-3"]);
   expectRightIds(pool);
 });
+
+test("a joiner reports no restart that preceded its own start", async () => {
+  await using pool = await startTogether();
+  await pool.advance("4s");
+  await pool.restart(5);
+  await pool.advance("4s");
+  const restarts: string[] = [];
+  (await pool.add(options)).on("member-restart", ({ name }) => restarts.push(name));
+  await pool.advance("4s");
+  expect(restarts).toEqual([]);
+  expectRightIds(pool);
+});

@@ -6,7 +6,7 @@
  * confirm its suspicion instead:
  *
  *   a suspicion lacks confirmations              exchange lists with a member
- *   a list has the suspect as dead               ping the suspect for some seconds
+ *   a list has the suspect as dead               ping the suspect for the shortest suspicion timeout
  *   no answer, and a later list says the same    declare the suspect dead
  *
  * The later exchange shows that this node is not cut off, and delivers a refutation that gossip has lost.
@@ -17,7 +17,6 @@
 import type { Checks } from "./checks.ts";
 import type { Claims } from "./claims.ts";
 import type { Exchanges } from "./exchanges.ts";
-import { suspicionMinMs } from "./formulas.ts";
 import type { PushPuller } from "./push-pull.ts";
 import type { Shared } from "./shared.ts";
 import { checksBeforeDeath, type Suspicion, type Verification } from "./suspicion.ts";
@@ -79,19 +78,16 @@ export class SecondHandDeaths {
   /** A peer's list has a member as dead. The merge has applied that as a suspicion. */
   onListedDead(name: string, incarnation: number): void {
     const s = this.#s;
-    const { suspicionMult, probeIntervalMs, probeTimeoutMs } = s.config;
+    const { probeIntervalMs, probeTimeoutMs } = s.config;
     const suspicion = this.#claims.suspicionOf(name);
     if (!suspicion || s.members.get(name)!.incarnation > incarnation || probeIntervalMs <= 0) return;
     if (suspicion.verification) {
       this.#conclude(name, suspicion.verification);
       return;
     }
-    // The suspicion timeout grows with the pool because gossip takes longer there, and pings do not. But a false list must not
-    // shorten the time of a protected member.
-    const lengthMs = s.options.guard?.isProtected(name)
-      ? suspicion.minMs + checksBeforeDeath * probeTimeoutMs
-      : suspicionMinMs(suspicionMult, 1, probeIntervalMs);
-    this.#begin(name, suspicion, Math.ceil(lengthMs / probeTimeoutMs));
+    // The list may be stale or false, so a paused member keeps the time that a confirmed suspicion gives it.
+    const checks = s.options.guard?.isProtected(name) ? checksBeforeDeath : 0;
+    this.#begin(name, suspicion, Math.ceil(suspicion.minMs / probeTimeoutMs) + checks);
   }
 
   onTimeout(name: string): void {

@@ -297,7 +297,10 @@ export class Processes implements Extension {
     if (known === id) return;
     this.#ids.set(name, id);
     this.#scope.emit<ProcessEvent>({ type: "process-id", name });
-    if (known !== undefined) this.#restarted = (this.#restarted ?? new Set<string>()).add(name);
+    if (known === undefined) return;
+    this.#restarted = (this.#restarted ?? new Set<string>()).add(name);
+    // A later joiner would take the earlier id from the list, and report a restart that preceded its own start.
+    if (this.#lists?.ids.has(name)) this.#lists.ids.set(name, id);
   }
 
   get #state() {
