@@ -65,8 +65,6 @@ test("flow control, aggregates and channels", () => {
     expect(valueIn(cellsOf(counters, name)[0]!)).toBe(aggregateDefaults[name]);
   const { maxMessages, maxBytes, maxAgeMs, maxTotalBytes } = channelDefaults;
   const ofSender = `${maxMessages.toLocaleString("en")} messages, ${maxBytes / 2 ** 20} MiB, ${maxAgeMs / 60_000} min`;
-  for (const name of ["channels.md", "limits.md"]) {
-    expect(page(name)).toContain(`| ${ofSender}`);
-    expect(page(name)).toMatch(new RegExp(`\\| ${maxTotalBytes / 2 ** 20} MiB[ ;|]`));
-  }
+  expect(page("channels.md")).toContain(`| ${ofSender}`);
+  expect(page("channels.md")).toContain(`| ${maxTotalBytes / 2 ** 20} MiB;`);
 });

@@ -14,7 +14,7 @@ export const capabilityTag = "hs";
 /** The reserved tag of a member that no longer wants to own keys. */
 export const drainTag = "hs-drain";
 
-/** The revision of the protocol that this code speaks. docs/serf.md lists the abilities of each revision. */
+/** The revision of the protocol that this code speaks. packages/core/README.md lists the abilities of each revision. */
 export const protocolRevision = 4;
 /** Longest accepted value of the tag: characters. */
 const maxLength = 64;
