@@ -69,7 +69,8 @@ test("with delays of seconds, each hop takes one delay, whatever the interval", 
 });
 
 test("finer steps change little when delays are long", () => {
-  const of = (steps: number) => spread({ ...lan, latencyMs: 2000, steps });
-  expect(of(1000).shareMs(0.5)! / of(3000).shareMs(0.5)!).toBeCloseTo(1, 2);
-  expect(of(1000).meanEveryoneMs() / of(3000).meanEveryoneMs()).toBeCloseTo(1, 2);
+  const withSteps = (steps: number) => spread({ ...lan, latencyMs: 2000, steps });
+  const [coarse, fine] = [withSteps(1000), withSteps(3000)];
+  expect(coarse.shareMs(0.5)! / fine.shareMs(0.5)!).toBeCloseTo(1, 2);
+  expect(coarse.meanEveryoneMs() / fine.meanEveryoneMs()).toBeCloseTo(1, 2);
 });
