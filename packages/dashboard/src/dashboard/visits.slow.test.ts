@@ -195,10 +195,10 @@ test("the list of events shows one kind, and stands still when it is stopped", a
 
 test("each view asks the agent only for what it shows", async () => {
   const agent = new FakeAgent();
-  const always = { "v1/self": 10, "v1/health": 4, "v1/rollouts": 4 };
+  const always = { "v1/self": 10, "v1/health": 4, "v1/rollouts": 4, "v1/activity": 10 };
   await visiting(agent, async (browser) => {
     for (const [view, own] of [
-      ["members/cache", { "v1/coordinates": 2, "v1/state?member=cache": 7 }],
+      ["members/cache", { "v1/coordinates": 2, "v1/state?member=cache": 7, "v1/rollouts": 11 }],
       ["members", { "v1/coordinates": 2 }],
       ["versions", { "v1/rollouts": 7, "v1/files": 7 }],
       ["map", { "v1/state": 7, "v1/zones": 4 }],
