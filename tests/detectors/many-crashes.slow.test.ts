@@ -94,7 +94,8 @@ describe("the crash of a member's watchers does not fail the member sooner than 
       });
       world.stall(ring[3]!, 2000);
       for (const node of ring.slice(0, 3)) world.crash(node);
-      world.run(6000);
+      // The shortest suspicion timeout. Later, a member that gossip has left without the refutation fails the suspect, as in SWIM.
+      world.run(4000);
       expect(new Set(failures.map(({ of }) => of)), `seed ${seed}`).toEqual(new Set([0, 1, 2]));
     }
   });

@@ -65,9 +65,10 @@ it("a stale list does not shorten the pause that a member survives", () => {
     const { world, nodes } = made;
     const minority = nodes.slice(35);
     world.partition(minority);
-    world.run(25_000);
+    world.run(40_000);
+    // A suspicion that is still running would end in a dead message, which has another rule.
     const isListedDead = (name: string) =>
-      minority.some(({ machine }) => machine.serf.member(name)?.status === "failed");
+      minority.every(({ machine }) => machine.serf.member(name)?.status === "failed");
     const paused = nodes.slice(0, 35).find(({ machine }) => isListedDead(machine.name))!;
     const wrong: string[] = [];
     world.onEvent = (node, event) => {

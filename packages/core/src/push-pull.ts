@@ -44,6 +44,8 @@ export class PushPuller {
   #exchangedAt = 0;
   /** When the latest ping, ack or nack arrived: ms. */
   #heardAt = 0;
+  /** When the latest silence ended: ms. */
+  #returnedAt = Number.NEGATIVE_INFINITY;
 
   constructor(shared: Shared, exchanges: Exchanges) {
     this.#s = shared;
@@ -90,9 +92,16 @@ export class PushPuller {
     const silentMs = now - this.#heardAt;
     this.#heardAt = now;
     if (silentMs < silentIntervals * config.probeIntervalMs || config.probeIntervalMs <= 0) return;
+    this.#returnedAt = now;
     const sender = members.all().find(({ endpoint }) => endpoint.address === address && endpoint.port === port);
     if (sender?.state === MemberState.alive) this.#preferredPeer = sender.endpoint;
     this.earlySyncNow();
+  }
+
+  /** Whether a silence lasts, or has ended within this time: ms. */
+  wasSilentWithin(ms: number): boolean {
+    const { now, config } = this.#s;
+    return now - this.#heardAt >= silentIntervals * config.probeIntervalMs || now - this.#returnedAt <= ms;
   }
 
   /** This process has not run for a probe interval or more. Peers may have declared it dead. */

@@ -6,7 +6,7 @@
  * confirm its suspicion instead:
  *
  *   a suspicion lacks confirmations              exchange lists with a member
- *   a list has the suspect as dead               ping the suspect for the shortest suspicion timeout
+ *   a list has the suspect as dead               ping the suspect for some seconds
  *   no answer, and a later list says the same    declare the suspect dead
  *
  * The later exchange shows that this node is not cut off, and delivers a refutation that gossip has lost.
@@ -17,6 +17,7 @@
 import type { Checks } from "./checks.ts";
 import type { Claims } from "./claims.ts";
 import type { Exchanges } from "./exchanges.ts";
+import { suspicionMinMs } from "./formulas.ts";
 import type { PushPuller } from "./push-pull.ts";
 import type { Shared } from "./shared.ts";
 import { checksBeforeDeath, type Suspicion, type Verification } from "./suspicion.ts";
@@ -24,7 +25,7 @@ import { TimerKind } from "./timers.ts";
 
 /** Time for the confirmations of this node's own suspicion, in probe intervals. */
 const confirmationIntervals = 2;
-/** Time after a verification in which a list may confirm its result, in probe intervals. */
+/** Time after a verification or a silence in which a list counts as the answer to it, in probe intervals. */
 const validIntervals = 3;
 /** Suspects at one time that are the sign of a partition: their least number, and their least share of the living members. */
 const partitionSuspects = 3;
@@ -78,16 +79,20 @@ export class SecondHandDeaths {
   /** A peer's list has a member as dead. The merge has applied that as a suspicion. */
   onListedDead(name: string, incarnation: number): void {
     const s = this.#s;
-    const { probeIntervalMs, probeTimeoutMs } = s.config;
+    const { suspicionMult, probeIntervalMs, probeTimeoutMs } = s.config;
     const suspicion = this.#claims.suspicionOf(name);
     if (!suspicion || s.members.get(name)!.incarnation > incarnation || probeIntervalMs <= 0) return;
     if (suspicion.verification) {
       this.#conclude(name, suspicion.verification);
       return;
     }
-    // The list may be stale or false, so a paused member keeps the time that a confirmed suspicion gives it.
-    const checks = s.options.guard?.isProtected(name) ? checksBeforeDeath : 0;
-    this.#begin(name, suspicion, Math.ceil(suspicion.minMs / probeTimeoutMs) + checks);
+    // A list may be stale or false, so a paused member keeps the time that a confirmed suspicion gives it. After a silence, however,
+    // this node is the stale side, and needs only the timeout of the smallest pool.
+    let lengthMs = suspicion.minMs;
+    if (s.options.guard?.isProtected(name)) lengthMs += checksBeforeDeath * probeTimeoutMs;
+    else if (this.#pushPuller.wasSilentWithin(validIntervals * probeIntervalMs))
+      lengthMs = suspicionMinMs(suspicionMult, 1, probeIntervalMs);
+    this.#begin(name, suspicion, Math.ceil(lengthMs / probeTimeoutMs));
   }
 
   onTimeout(name: string): void {

@@ -80,6 +80,8 @@ export class Transmissions implements Checker {
     if (event.type !== "evidence") return;
     const { type } = event.evidence;
     if (type === "left" && event.name === node.name) this.#leaves(node);
+    // A node may gossip its own verdict as a suspicion (`Swim.keepDeathPrivate`).
+    if (type === "dead" && event.evidence.from === node.name) this.#anew(node, event.name, MessageType.suspect);
     if (type === "suspected" || type === "confirmed") this.#anew(node, event.name, MessageType.suspect);
     else if (type === "dead" || type === "left") this.#anew(node, event.name, MessageType.dead);
     else if (type === "refuted" || type === "alive" || type === "moved")
