@@ -58,7 +58,6 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
   const show = async (member: string) => {
     await page.getByLabel("Member").first().selectOption(member);
     await Promise.all([page.waitForEvent("load"), page.getByRole("button", { name: "Show" }).click()]);
-    await page.getByText(`as ${member} sees it`).waitFor();
     await page.getByText(`Only the work of ${member}`).waitFor();
     sources.clear();
   };

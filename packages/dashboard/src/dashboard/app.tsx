@@ -115,7 +115,7 @@ function LinkSign(): JSX.Element {
 function Verdict(): JSX.Element {
   const dashboard = useDashboard();
   const { pool, link } = dashboard;
-  const { look, headline, detail } = verdictOf(pool, link.state, dashboard.now());
+  const { look, headline, detail } = verdictOf(pool, link.state, dashboard.now(), dashboard.isOfProgram);
   const counts = pool.count();
   return (
     <section class={`verdict ${look}`} aria-label="State of the pool">

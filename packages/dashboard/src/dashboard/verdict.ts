@@ -12,10 +12,10 @@ interface Verdict {
 }
 
 /** @param now by the agent's clock */
-export function verdictOf(pool: Pool, link: LinkState, now: number): Verdict {
+export function verdictOf(pool: Pool, link: LinkState, now: number, isOfProgram = false): Verdict {
   if (link.type === "lost") return lost(link, pool.self);
   if (link.type !== "live" || pool.members.length === 0)
-    return { look: "unknown", headline: "Connecting to the agent …", detail: "" };
+    return { look: "unknown", headline: `Connecting to the ${isOfProgram ? "program" : "agent"} …`, detail: "" };
   const { alive, failed, suspect, leaving } = pool.count();
   const all = pool.size;
   if (failed > 0) {
@@ -35,7 +35,8 @@ export function verdictOf(pool: Pool, link: LinkState, now: number): Verdict {
     return { look: "leaving", headline, detail: `Leaving: ${namesOf(pool.members, "leaving").text}.` };
   }
   if (all === 1) {
-    const detail = `Add a member with: hearsay agent -retry-join=${addressText(pool.members.find(({ status }) => status === "alive")!)}`;
+    const address = addressText(pool.members.find(({ status }) => status === "alive")!);
+    const detail = `Add a member with: ${isOfProgram ? `seeds: ["${address}"]` : `hearsay agent -retry-join=${address}`}`;
     return { look: "alive", headline: `${short(pool.self)} is alone in its pool`, detail };
   }
   const detail = "None has failed, none is suspected.";

@@ -28,7 +28,7 @@ const SWEEP_BYTES = 32 * 1024 * 1024;
 const ENTRY_BYTES = 256;
 const noBytes = new Uint8Array(0);
 /** Begins the names of other features' channels. Such a feature reports its losses itself, because it may have another copy. */
-const FEATURE_PREFIX = "hearsay:";
+export const FEATURE_PREFIX = "hearsay:";
 
 interface Subscribed {
   /** The name that the program uses. */
