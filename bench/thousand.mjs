@@ -2,9 +2,9 @@
 /**
  * A large pool on loopback, in four processes: first whole nodes of Hearsay, then Go's memberlist. Needs Linux and Go.
  *
- *   node bench/thousand.mjs [--n 1000] [--wave 40] [--watch 300] [--settle 45] [--limit 700]
+ *   node bench/thousand.mjs [--n 1000] [--wave 8] [--watch 300] [--settle 45] [--limit 1400]
  *
- * Members join through one seed in waves. The next wave starts when all list all, and the gossip has calmed down. `--watch` is the time in
+ * Members join through one seed in waves. The next wave starts when nearly all list all, and the gossip has calmed down. `--watch` is the time in
  * which Hearsay's wrong failures are counted, `--settle` the pause before the measurement at rest, `--limit` the time for the whole run:
  * seconds. A pool that runs out of time stops growing, and is measured at the size that it has.
  */
@@ -18,10 +18,10 @@ import { hearsay, Process, until } from "./hosts/processes.mjs";
 const { values: flags } = parseArgs({
   options: {
     n: { type: "string", default: "1000" },
-    wave: { type: "string", default: "40" },
+    wave: { type: "string", default: "8" },
     watch: { type: "string", default: "300" },
     settle: { type: "string", default: "45" },
-    limit: { type: "string", default: "700" },
+    limit: { type: "string", default: "1400" },
   },
 });
 const processes = 4;
@@ -71,13 +71,13 @@ async function measure(open, formedBy, watchS) {
   // The seed is the first member of the first process.
   await pool[0]?.run("start 1");
   for (let each = 0; each < perProcess && (each === 0 || seconds() < formedBy); ) {
-    if (each > 0) await timeUntil(async () => (await coresIn(250)) < calmCores, 3);
+    if (each > 0) await timeUntil(async () => (await coresIn(250)) < calmCores, 30);
     const count = Math.min(perWave, perProcess - each);
     await Promise.all(pool.map((one, i) => one.run(`start ${count - Number(i + each === 0)}`)));
     each += count;
     size = each * processes;
-    // memberlist can leave a few members unlisted until its next push/pull.
-    await timeUntil(async () => (await listed()) === size ** 2, 5, 100);
+    // A few members can stay unlisted until the next push/pull.
+    await timeUntil(async () => (await listed()) >= 0.999 * size ** 2, 30, 100);
     console.error(`${size} members after ${(seconds() - began).toFixed(0)} s`);
   }
   const formedAt = seconds();
@@ -90,7 +90,6 @@ async function measure(open, formedBy, watchS) {
 
   await sleep(settleS * 1000);
   const rest = {
-    "at rest: members missing in all lists together": size ** 2 - (await listed()),
     "at rest: CPU µs per node and second": ((await coresIn(restS * 1000)) * 1e6) / size,
     "at rest: resident memory of all processes, MB": sum(pool.map(({ residentMb }) => residentMb)),
   };
@@ -106,6 +105,7 @@ async function measure(open, formedBy, watchS) {
   joiner.child.kill("SIGKILL");
   const crashMs = await timeUntil(() => listers() <= 0);
   await sleep(Math.max(0, formedAt + watchS - seconds()) * 1000);
+  const missing = size ** 2 - (await listed());
   wrong += pool.flatMap(({ failures }) => failures).filter((name) => name !== joinerName).length;
   for (const { child } of pool) child.kill("SIGKILL");
   return {
@@ -115,6 +115,7 @@ async function measure(open, formedBy, watchS) {
     "one join: until all list it, ms": joinMs,
     "one crash: until all know, ms": crashMs,
     "after forming: wrong failures reported": wrong,
+    "at the end: members missing in all lists together": missing,
     "after forming: seconds observed": seconds() - formedAt,
   };
 }
@@ -130,6 +131,8 @@ await runMain(async () => {
     bind: `127.240.${i >> 8}.${i & 255}:7946`,
     seeds: i === 0 ? [] : ["127.240.0.0:7946"],
     compression: false,
+    // Early push/pulls, which memberlist lacks, suit a host for each member. Among 500 joining members they fill two cores.
+    config: { settleIntervalMs: 0 },
   });
   const ours = await measure(
     (first, length) =>

@@ -29,20 +29,22 @@ function print(/** @type {string} */ line) {
 
 const unstarted = JSON.parse(process.argv[2] ?? "[]");
 
-/** Starts the next members, one after the other. */
-async function start(/** @type {number} */ count) {
-  for (const options of unstarted.splice(0, count)) {
-    // The same members fail again and again.
-    const node = await createNode({ ...options, flapDamping: false });
-    for (const { name } of node.alive()) print(`joined ${name}`);
-    node.on("member-join", ({ name }) => print(`joined ${name}`));
-    node.on("member-failed", ({ name }) => print(`failed ${name}`));
-    node.on("user-event", ({ name }) => print(`heard ${name}`));
-    nodes.push(node);
-  }
+async function startOne(/** @type {object} */ options) {
+  // The same members fail again and again.
+  const node = await createNode({ ...options, flapDamping: false });
+  for (const { name } of node.alive()) print(`joined ${name}`);
+  node.on("member-join", ({ name }) => print(`joined ${name}`));
+  node.on("member-failed", ({ name }) => print(`failed ${name}`));
+  node.on("user-event", ({ name }) => print(`heard ${name}`));
+  nodes.push(node);
 }
 
-if (process.argv[3] !== "--paced") await start(unstarted.length);
+/** Starts the next members at the same time, so that their joins share packets. */
+async function start(/** @type {number} */ count) {
+  await Promise.all(unstarted.splice(0, count).map(startOne));
+}
+
+if (process.argv[3] !== "--paced") for (const options of unstarted) await startOne(options);
 print("ready");
 
 /** @returns {Promise<boolean>} whether the server has answered within a second */
