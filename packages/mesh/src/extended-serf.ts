@@ -104,7 +104,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     return this.#scope.table;
   }
 
-  takeKeepalives(): KeepaliveMachine | undefined {
+  takeKeepalives?(): KeepaliveMachine | undefined {
     return this.#scope.extensions.find(({ takeKeepalives }) => takeKeepalives)?.takeKeepalives?.();
   }
 
