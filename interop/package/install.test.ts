@@ -1,6 +1,7 @@
 /**
- * Tests the published package: packs it from a fresh clone of the last commit, installs it in empty folders, and runs it on the
- * oldest and newest supported versions of Node.js and in bundled programs. Also runs publint and attw.
+ * Tests the published package: packs it, installs it in empty folders, and runs it on the oldest and newest supported versions of
+ * Node.js and in bundled programs. Also runs publint and attw. With `FULL=true`, npm builds the package from a fresh clone of the
+ * last commit, and each bundler writes both formats.
  */
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -12,13 +13,14 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const work = mkdtempSync(join(tmpdir(), "hearsay install "));
 const clone = join(work, "clone");
+const isFull = process.env.FULL === "true";
 const limitMs = 600_000;
 const quiet = ["--no-audit", "--no-fund", "--loglevel=error"];
 const nodeBin = `node-${process.platform}-${process.arch}`;
 
 /** Versions of Node.js: the first of each supported range, a late one, and two that are too old. */
 const supported = ["20.19.0", "22.12.0", "26.10.0"];
-const tooOld = ["18.20.8", "22.11.0"];
+const tooOld = ["18.20.8", ...(isFull ? ["22.11.0"] : [])];
 const tools =
   "publint@0.3.25 @arethetypeswrong/cli@0.18.5 esbuild@0.28.2 rollup@4 @rollup/plugin-node-resolve@16 webpack@5";
 
@@ -27,9 +29,10 @@ let packedTypes: Record<string, string>;
 
 beforeAll(async () => {
   // Only the last commit: npm clones this clone again, with all that it contains.
-  await run(work, "git", "clone", "--quiet", "--depth=1", pathToFileURL(root).href, clone);
-  await run(clone, "npm", "pack", "--pack-destination", work);
-  packedTypes = declarations(clone);
+  if (isFull) await run(work, "git", "clone", "--quiet", "--depth=1", pathToFileURL(root).href, clone);
+  const source = isFull ? clone : root;
+  await run(source, "npm", "pack", "--pack-destination", work, ...(isFull ? [] : ["--ignore-scripts"]));
+  packedTypes = declarations(source);
   tarball = join(work, readdirSync(work).find((name) => name.endsWith(".tgz")) ?? "no tarball");
 }, limitMs);
 
@@ -38,7 +41,7 @@ afterAll(() => rmSync(work, { recursive: true, force: true }));
 describe.each([
   ["tarball", () => tarball],
   // npm builds the whole project for each of these.
-  ...(process.env.FULL === "true"
+  ...(isFull
     ? ([
         ["git address", () => `git+file://${encodeURI(clone)}`],
         ["folder", () => clone],
@@ -73,7 +76,7 @@ describe.each([
       const tsc = join(root, "node_modules/typescript-5.4/bin/tsc");
       // The declarations themselves are equal in all installations, so checking the tarball is enough.
       expect(declarations(join(folder, "node_modules/hearsay"))).toEqual(packedTypes);
-      const libraries = [kind === "tarball" ? "--skipDefaultLibCheck" : "--skipLibCheck"];
+      const libraries = [kind === "tarball" && resolution === "node16" ? "--skipDefaultLibCheck" : "--skipLibCheck"];
       expect(await run(folder, process.execPath, tsc, ...flags, ...libraries, ...files)).toBe("");
     } finally {
       rmSync(types);
@@ -99,9 +102,13 @@ describe("the tarball", () => {
     ["esbuild", "esm"],
     ["esbuild", "cjs"],
     ["rollup", "esm"],
-    ["rollup", "cjs"],
-    ["webpack", "esm"],
     ["webpack", "cjs"],
+    ...(isFull
+      ? ([
+          ["rollup", "cjs"],
+          ["webpack", "esm"],
+        ] as const)
+      : []),
   ] as const)("works in a program that %s bundles as %s", async (bundler, format) => {
     const out = join(folder, `${bundler}-${format}`);
     mkdirSync(out);

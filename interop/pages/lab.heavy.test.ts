@@ -12,6 +12,9 @@ const hearsay = fileURLToPath(new URL("../../packages/hearsay/bin/hearsay.mjs", 
 let server: ChildProcess;
 let url = "";
 
+/** Defines a test only with `FULL=true`. */
+const fullTest = (name: string, run: () => Promise<void>) => process.env.FULL === "true" && test(name, run);
+
 describe.skipIf(!hasChromium)("the lab", () => {
   beforeAll(async () => {
     server = spawn(process.execPath, [hearsay, "lab", "-port=0"], { stdio: ["ignore", "pipe", "inherit"] });
@@ -57,7 +60,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
-  test("the keyboard chooses a member and acts on it", async () => {
+  fullTest("the keyboard chooses a member and acts on it", async () => {
     await visiting({ colorScheme: "dark" }, async (visit) => {
       const ring = visit.page.getByRole("slider", { name: "Selected member" });
       await ring.focus();
@@ -72,7 +75,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
-  test("the mouse chooses a member, and cuts the network with a line", async () => {
+  fullTest("the mouse chooses a member, and cuts the network with a line", async () => {
     await visiting({}, async (visit) => {
       const box = (await visit.page.locator(".ring canvas").boundingBox())!;
       const at = (x: number, y: number) => [box.x + box.width * x, box.y + box.height * y] as const;
@@ -86,7 +89,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
-  test("time stops, goes on in steps, and goes back", async () => {
+  fullTest("time stops, goes on in steps, and goes back", async () => {
     await visiting({}, async (visit) => {
       const now = () => visit.page.getByRole("slider", { name: "Time since the start" }).inputValue().then(Number);
       await setSpeed(visit, "real time");
@@ -105,7 +108,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
-  test("the other protocols spread a rumour, or find a death", async () => {
+  fullTest("the other protocols spread a rumour, or find a death", async () => {
     await visiting({}, async (visit) => {
       await setSpeed(visit, "10 times faster");
       for (const mode of ["Push", "Pull", "Push-pull", "Heartbeats", "Master"]) {
@@ -119,7 +122,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
-  test("the command line repeats the session", async () => {
+  fullTest("the command line repeats the session", async () => {
     await visiting({}, async (visit) => {
       await setSpeed(visit, "real time");
       await press(visit, "Infect a member");
@@ -145,7 +148,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
-  test("settings repeat the last action in a new pool, and the session can be copied", async () => {
+  fullTest("settings repeat the last action in a new pool, and the session can be copied", async () => {
     await visiting({ reducedMotion: "reduce" }, async (visit) => {
       await setSpeed(visit, "real time");
       await press(visit, "Infect a member");
@@ -165,7 +168,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
-  test("a tour waits for its reader, with its picture, legend and text on one screen", async () => {
+  fullTest("a tour waits for its reader, with its picture, legend and text on one screen", async () => {
     await visiting({ viewport: { width: 1280, height: 800 } }, async (visit) => {
       const { page } = visit;
       await press(visit, "A crash, a pause, a lost machine");

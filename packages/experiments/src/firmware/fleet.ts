@@ -1,7 +1,7 @@
 /**
  * Distribution of a file to many devices that sleep most of the time: a model of `features/devices` with its chunk selection. A sleeping
  * device costs nothing but its memory, and no object is made for a transfer, so that one process holds 100,000 devices.
- * `tests/rollouts/firmware-model.slow.test.ts` holds the model against real devices.
+ * `tests/rollouts/firmware-model.full.test.ts` holds the model against real devices.
  *
  * - Each device is awake for a part of each period, and then checks in at the gateway. The times are spread evenly.
  * - Devices on mains power send the chunks that they have. A device knows which of them are awake.

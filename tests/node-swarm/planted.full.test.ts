@@ -276,7 +276,7 @@ test("a failing history is shrunk, and printed as a test that fails in the same 
   expect(printed).toEqual([small]);
 });
 
-test.each(process.env.FULL === "true" ? [1, 2, 3] : [2])("the seed %i has one history", async (seed) => {
+test.each([1, 2, 3])("the seed %i has one history", async (seed) => {
   const { digest } = await runHistory(drawHistory(seed));
   expect((await runHistory(drawHistory(seed))).digest).toBe(digest);
   expect((await runHistory({ ...drawHistory(seed), seed: seed + 1 })).digest).not.toBe(digest);
