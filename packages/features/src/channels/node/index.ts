@@ -185,7 +185,8 @@ export class ChannelsImplementation {
   async #subscribeAfterEnd(subscribed: Subscribed, name: string, start: SavedPosition): Promise<void> {
     const ended = this.#ending.get(name);
     if (ended === undefined) return this.#port.subscribe(name, start, undefined);
-    const begin = this.#settings.date().getTime();
+    // The next whole millisecond: unlike a resumed subscription, a new one must not begin early.
+    const begin = this.#settings.date().getTime() + 1;
     await ended;
     if (this.#subscribed.get(name) !== subscribed) {
       throw new NodeError(
