@@ -120,7 +120,10 @@ describe.skipIf(!canNetns || pm2 === undefined)("a deploy under PM2", () => {
     expect(await block()).toBe("1");
     for (let i = 0; i < RELOADS; i++) await reload(present);
     const ends = [logged("ready").length, logged("left").length];
-    expect(ends, `PM2 has killed or restarted a worker\n${describeStops()}`).toEqual([(RELOADS + 1) * WORKERS, RELOADS * WORKERS]);
+    expect(ends, `PM2 has killed or restarted a worker\n${describeStops()}`).toEqual([
+      (RELOADS + 1) * WORKERS,
+      RELOADS * WORKERS,
+    ]);
     expect(await block(), `counts are lost; the leaves:\n${logged("left").join("\n")}`).toBe("2");
     expect([logged("failed"), logged("member-failed"), repeatedHandlers()]).toEqual([[], [], []]);
     expect(logged("passed")).toEqual([]);

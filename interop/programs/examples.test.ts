@@ -10,7 +10,9 @@ const folder = fileURLToPath(new URL("../../examples/", import.meta.url));
 
 /** Output that shows that an example has worked. */
 const said: Record<string, RegExp> = {
-  "quickstart.mjs": /failed. Why\?\n\s+failed at[^\n]*had no ack[\s\S]*web-2 leaves. Its status: left/,
+  // A node that closes before it has read its watchers' first messages cannot announce its stop, and counts as crashed.
+  "quickstart.mjs":
+    /failed. Why\?\n\s+failed at[^\n]*(had no ack|connection refused)[\s\S]*web-2 leaves. Its status: left/,
   "events.mjs": /member-join[\s\S]*member-update[\s\S]*member-leave[\s\S]*member-failed/,
   "raw-pool.mjs": /by gossip: +disk-full, maintenance\nby push\/pull: disk-full, maintenance/,
   "queries.mjs":

@@ -40,9 +40,9 @@ const PATHS = new Set([
 /**
  * A request handler that serves the read-only [dashboard](../../../docs/dashboard.md#in-a-program) of a node. It works until the
  * node closes.
+ * @throws NodeError BAD_OPTION, UNSUPPORTED (a node of another version), CLOSED
  * @example
  * app.use("/admin/pool", createDashboard(node, { token: process.env.DASHBOARD_TOKEN }));
- * @throws NodeError BAD_OPTION, UNSUPPORTED (a node of another version), CLOSED
  */
 export function createDashboard(
   node: { readonly name: string; health(): object },
