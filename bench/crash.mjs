@@ -204,10 +204,13 @@ async function main() {
   const sizes = values.n.split(",").map(Number);
   const pools = [];
   for (const n of sizes) pools.push(await startPool(memberlist, n), await startPool(hearsay, n));
-  pools.push(await startPool(memberlist, 8, 4), await startPool(hearsay, 8, 4));
+  pools.push(await startPool(memberlist, 8, 4));
   pools.push(await startMixedPool(hearsay, serf));
   // The pools begin at different times, so that their victims do not start and end together.
-  const times = await Promise.all(pools.map((pool, i) => sleep(800 * i).then(() => pool(Number(values.repeat)))));
+  const run = (/** @type {Pool} */ pool) => pool(Number(values.repeat));
+  const times = await Promise.all(pools.map((pool, i) => sleep(800 * i).then(() => run(pool))));
+  // Four starts of Node.js at once would delay the other pools.
+  times.splice(-1, 0, await run(await startPool(hearsay, 8, 4)));
   const ms = times.map((list) => ({ median: Math.round(median(list)), worst: Math.round(Math.max(...list)) }));
   console.log("| pool | memberlist | Hearsay | ratio | memberlist, worst | Hearsay, worst |");
   console.log("| --- | ---: | ---: | ---: | ---: | ---: |");
