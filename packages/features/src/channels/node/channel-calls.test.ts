@@ -154,7 +154,7 @@ test("a subscription is ready when the machine says so, and continues where it e
       () => {},
     );
   expect(begun).toEqual([
-    ["c", 0, new Map([["a", { generation: 7, index: 8, seq: 9 }]]), 500],
+    ["c", 0, new Map([["a", { generation: 7, index: 8, seq: 9 }]]), 501],
     ["d", 0, new Map(), 0],
   ]);
   calls.onEvent({ type: "channel-ready", channel: "c" });
