@@ -41,10 +41,14 @@ function run(solo: Solo, ms: number, path?: "udp" | "tcp"): void {
 const exchanges = (solo: Solo) => solo.streams.splice(0).filter(({ kind }) => kind === "push-pull");
 
 describe("a member that is dead in a peer's list", () => {
-  it("is dead after 4 s of unanswered pings and a second list", () => {
+  it.each([
+    { ms: 6000, when: "for the shortest suspicion timeout", silentMs: 0 },
+    { ms: 4000, when: "for 4 s just after a silence", silentMs: 2000 },
+  ])("is dead after unanswered pings $when, and a second list", ({ ms, silentMs }) => {
     const solo = node();
+    solo.advance(silentMs);
     listDead(solo);
-    run(solo, 3950);
+    run(solo, ms - 50);
     listDead(solo);
     exchanges(solo);
     run(solo, 100);
@@ -65,7 +69,7 @@ describe("a member that is dead in a peer's list", () => {
   it("is pinged anew if the second list comes late, because this node may have been cut off", () => {
     const solo = node();
     listDead(solo);
-    run(solo, 7100);
+    run(solo, 9100);
     listDead(solo);
     expect(stateOf(solo)).toBe("suspect");
   });
@@ -132,4 +136,18 @@ describe("a node exchanges lists", () => {
     run(solo, 4000);
     expect(exchanges(solo)).toHaveLength(1);
   });
+});
+
+it.each([
+  { silentMs: 0, state: "suspect", listed: true },
+  { silentMs: 2000, state: "alive", listed: false },
+])("after $silentMs ms of silence, lists carry suspects in both directions: $listed", ({ silentMs, state, listed }) => {
+  const solo = node();
+  accuse(solo, MessageType.suspect, "n4");
+  solo.advance(silentMs);
+  const nodes = [{ ...aliveOf(3), name: "n3", state: MemberState.suspect }];
+  const list = { type: MessageType.pushPull, join: false, nodes, userState: new Uint8Array(0) };
+  const { bytes } = solo.swim.handleStreamRequest({ address: "127.0.0.2", port: 50_000 }, list, solo.now);
+  const reply = solo.codec.streamReader(false).push(bytes!);
+  expect([stateOf(solo), reply.nodes.some(({ name }) => name === "n4")]).toEqual([state, listed]);
 });

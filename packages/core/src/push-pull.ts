@@ -28,6 +28,8 @@ const earlySyncUnstretched = 500;
 const maxUnproductiveSyncs = 3;
 /** Time without a ping, ack or nack that counts as a silence, in probe intervals. A connected node gets an ack in each interval. */
 const silentIntervals = 2;
+/** Time after a silence in which this node counts as out of date, in probe intervals. */
+const returnIntervals = 3;
 
 export class PushPuller {
   readonly #s: Shared;
@@ -98,10 +100,15 @@ export class PushPuller {
     this.earlySyncNow();
   }
 
-  /** Whether a silence lasts, or has ended within this time: ms. */
-  wasSilentWithin(ms: number): boolean {
+  /** Whether a silence lasts, or has just ended. */
+  get wasSilent(): boolean {
     const { now, config } = this.#s;
-    return now - this.#heardAt >= silentIntervals * config.probeIntervalMs || now - this.#returnedAt <= ms;
+    const { probeIntervalMs } = config;
+    if (probeIntervalMs <= 0) return false;
+    return (
+      now - this.#heardAt >= silentIntervals * probeIntervalMs ||
+      now - this.#returnedAt <= returnIntervals * probeIntervalMs
+    );
   }
 
   /** This process has not run for a probe interval or more. Peers may have declared it dead. */

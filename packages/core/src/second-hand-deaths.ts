@@ -25,7 +25,7 @@ import { TimerKind } from "./timers.ts";
 
 /** Time for the confirmations of this node's own suspicion, in probe intervals. */
 const confirmationIntervals = 2;
-/** Time after a verification or a silence in which a list counts as the answer to it, in probe intervals. */
+/** Time after a verification in which a list may confirm its result, in probe intervals. */
 const validIntervals = 3;
 /** Suspects at one time that are the sign of a partition: their least number, and their least share of the living members. */
 const partitionSuspects = 3;
@@ -90,8 +90,7 @@ export class SecondHandDeaths {
     // this node is the stale side, and needs only the timeout of the smallest pool.
     let lengthMs = suspicion.minMs;
     if (s.options.guard?.isProtected(name)) lengthMs += checksBeforeDeath * probeTimeoutMs;
-    else if (this.#pushPuller.wasSilentWithin(validIntervals * probeIntervalMs))
-      lengthMs = suspicionMinMs(suspicionMult, 1, probeIntervalMs);
+    else if (this.#pushPuller.wasSilent) lengthMs = suspicionMinMs(suspicionMult, 1, probeIntervalMs);
     this.#begin(name, suspicion, Math.ceil(lengthMs / probeTimeoutMs));
   }
 
