@@ -1,6 +1,6 @@
 /** Deaths that a node learns from a peer's list, or after a partition (`second-hand-deaths.ts`). */
 import { describe, expect, it } from "vitest";
-import { MemberState, MessageType, type SwimOptions } from "../../packages/core/src/index.ts";
+import { MemberState, MessageType, type PushPull, type SwimOptions } from "../../packages/core/src/index.ts";
 import { aliveOf, Solo } from "../solo.ts";
 
 /** A node that knows n2 … n31. */
@@ -148,6 +148,6 @@ it.each([
   const nodes = [{ ...aliveOf(3), name: "n3", state: MemberState.suspect }];
   const list = { type: MessageType.pushPull, join: false, nodes, userState: new Uint8Array(0) };
   const { bytes } = solo.swim.handleStreamRequest({ address: "127.0.0.2", port: 50_000 }, list, solo.now);
-  const reply = solo.codec.streamReader(false).push(bytes!);
+  const reply = solo.codec.streamReader(false).push(bytes!) as PushPull;
   expect([stateOf(solo), reply.nodes.some(({ name }) => name === "n4")]).toEqual([state, listed]);
 });
