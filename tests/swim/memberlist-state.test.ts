@@ -95,6 +95,7 @@ class Harness {
       onOwnEntry: () => {},
       onAddressClash: () => {},
       onListedDead: () => {},
+      wasSilent: () => false,
     });
     const s = this.shared;
     s.incarnation = 1;
