@@ -19,7 +19,7 @@ export const parts = {
 
   memberlist: "bench/run.mjs cluster",
   rush: "bench/run.mjs rush",
-  thousand: "bench/thousand.mjs",
+  thousand: "bench/thousand.mjs --n 400 --watch 90 --settle 20",
   codec: "bench/run.mjs codec",
 
   channels: "bench/channels.mjs",
