@@ -1,4 +1,4 @@
-/** A program that serves the metrics that agents lack: those of requests, rate limits and Socket.IO. */
+/** A program that serves the metrics of requests, rate limits and Socket.IO, which agents lack. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -101,7 +101,7 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
   } else await find("frozen", () => headline("No connection to web-1"));
 
   if (isFull && workers > 1) {
-    // The primary gives a frozen worker one connection, which must not be that of the page's files.
+    // The primary gives a frozen worker one connection, which must not carry the page's files.
     for (let i = 0; i < workers; i++)
       await new Promise<unknown>((resolve) =>
         get(origin, { agent: false, timeout: 1000 }, resolve)

@@ -23,7 +23,7 @@ test("requests at the same time all get the answer of one member", async () => {
   expect(answers).toEqual(["wéb", "wéb", "wéb", "wéb"]);
 });
 
-test.each([[["a", "b"]], [[null]]])("no answer of %j passes for that of another member", async (members) => {
+test.each([[["a", "b"]], [[null]]])("the page of member c accepts no answer of %j", async (members) => {
   balance(members);
   expect(await new MemberPin("c").fetch("v1/self", {})).toBeUndefined();
 });
