@@ -1,41 +1,43 @@
 // @ts-check
 /**
- * A large pool on loopback, in four processes: first whole nodes of Hearsay, then Go's memberlist. Needs Linux and Go.
+ * A large pool on loopback, in four processes: first Go's memberlist, then whole nodes of Hearsay. Needs Linux and Go.
  *
- *   node bench/thousand.mjs [--n 1000] [--wave 8] [--watch 300] [--settle 45] [--limit 1400]
+ *   node bench/thousand.mjs [--n 1000] [--memberlist 1000] [--wave 8] [--watch 300] [--settle 20] [--limit 900]
  *
+ * `--n` is the size of both pools, unless `--memberlist` gives that pool another size.
  * Members join through one seed in waves. The next wave starts when nearly all list all, and the gossip has calmed down. `--watch` is the time in
- * which Hearsay's wrong failures are counted, `--settle` the pause before the measurement at rest, `--limit` the time for the whole run:
- * seconds. A pool that runs out of time stops growing, and is measured at the size that it has.
+ * which Hearsay's wrong failures are counted, `--settle` the pause before the measurement at rest, `--limit` the time for forming a pool:
+ * seconds. A pool that runs out of time, or fails a member wrongly, stops growing, and is measured at the size that it has.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { runMain, SetupError } from "../scripts/bootstrap.mjs";
 import { build } from "../scripts/build.mjs";
-import { memberlistProgram } from "./compare.mjs";
+import { median, memberlistProgram } from "./compare.mjs";
 import { hearsay, Process, until } from "./hosts/processes.mjs";
 
 const { values: flags } = parseArgs({
   options: {
     n: { type: "string", default: "1000" },
+    memberlist: { type: "string" },
     wave: { type: "string", default: "8" },
     watch: { type: "string", default: "300" },
-    settle: { type: "string", default: "45" },
-    limit: { type: "string", default: "1400" },
+    settle: { type: "string", default: "20" },
+    limit: { type: "string", default: "900" },
   },
 });
 const processes = 4;
-const perProcess = Number(flags.n) / processes;
 const perWave = Number(flags.wave) / processes;
 const settleS = Number(flags.settle);
 const restS = Math.min(20, settleS);
-/** Time of a pool's measurements after it has formed, with memberlist's wait for a crash: seconds. */
-const measuringS = settleS + restS + 40;
-/** The next wave waits until the pool uses less than this number of cores. */
-const calmCores = 1.2;
+/** Members that join the formed pool and are killed, one after another. */
+const trials = 3;
+/** The next wave or trial waits until the pool uses less than this number of cores. */
+const calmCores = 1.5;
 
 const seconds = () => performance.now() / 1000;
 const sum = (/** @type {number[]} */ values) => values.reduce((a, b) => a + b, 0);
+const typical = (/** @type {number[]} */ values) => (values.some(Number.isNaN) ? Number.NaN : median(values));
 const nameOf = (/** @type {number} */ i) => `node-${String(i).padStart(5, "0")}`;
 
 /** Milliseconds until a condition is met; NaN after the limit.
@@ -48,30 +50,32 @@ async function timeUntil(isMet, limitS = 30, everyMs = 5) {
 
 /**
  * Forms and measures one pool. Returns the figures by their titles.
+ * @param {number} perProcess members in each process
  * @param {(first: number, count: number) => Process} open starts a process whose members wait for the command `start`
- * @param {number} formedBy time after which no wave starts: seconds
  * @param {number} watchS shortest time in which wrong failures are counted
  */
-async function measure(open, formedBy, watchS) {
+async function measure(perProcess, open, watchS) {
   const pool = Array.from({ length: processes }, (_, i) => open(i * perProcess, perProcess));
-  const joiner = open(processes * perProcess, 1);
-  const joinerName = nameOf(processes * perProcess);
-  await until("the processes have started", () => [...pool, joiner].every(({ isReady }) => isReady));
+  const joiners = new Map(
+    Array.from({ length: trials }, (_, i) => processes * perProcess + i).map((i) => [nameOf(i), open(i, 1)]),
+  );
+  await until("the processes have started", () => [...pool, ...joiners.values()].every(({ isReady }) => isReady));
   const cpuS = () => sum(pool.map(({ cpuUs }) => cpuUs)) / 1e6;
   const coresIn = async (/** @type {number} */ ms) => {
     const [used, at] = [cpuS(), seconds()];
     await sleep(ms);
     return (cpuS() - used) / (seconds() - at);
   };
-  const takeFailures = () => sum(pool.map(({ failures }) => failures.splice(0).length));
+  const untilCalm = (/** @type {number} */ ms) => timeUntil(async () => (await coresIn(ms)) < calmCores, 20);
+  const wrongFailures = () => sum(pool.map(({ failures }) => failures.filter((name) => !joiners.has(name)).length));
   let size = 0;
   const listed = async () => sum(await Promise.all(pool.map((one) => one.run("alive"))));
 
   const [began, cpuBefore] = [seconds(), cpuS()];
   // The seed is the first member of the first process.
   await pool[0]?.run("start 1");
-  for (let each = 0; each < perProcess && (each === 0 || seconds() < formedBy); ) {
-    if (each > 0) await timeUntil(async () => (await coresIn(250)) < calmCores, 30);
+  for (let each = 0; each < perProcess && seconds() - began < Number(flags.limit) && wrongFailures() === 0; ) {
+    if (each > 0) await untilCalm(250);
     const count = Math.min(perWave, perProcess - each);
     await Promise.all(pool.map((one, i) => one.run(`start ${count - Number(i + each === 0)}`)));
     each += count;
@@ -85,7 +89,6 @@ async function measure(open, formedBy, watchS) {
     members: size,
     "forming: seconds": formedAt - began,
     "forming: CPU seconds": cpuS() - cpuBefore,
-    "forming: wrong failures reported": takeFailures(),
   };
 
   await sleep(settleS * 1000);
@@ -96,36 +99,40 @@ async function measure(open, formedBy, watchS) {
 
   void pool[0]?.run("say");
   const messageMs = await timeUntil(() => sum(pool.map(({ heard }) => heard)) >= size, 5);
-  await sleep(3000);
-  const listers = () => sum(pool.map(({ alive }) => alive.get(joinerName) ?? 0));
-  void joiner.run("start 1");
-  const joinMs = await timeUntil(() => listers() >= size, 10);
-  await sleep(5000);
-  let wrong = takeFailures();
-  joiner.child.kill("SIGKILL");
-  const crashMs = await timeUntil(() => listers() <= 0);
+  const [joinsMs, crashesMs] = /** @type {[number[], number[]]} */ ([[], []]);
+  for (const [name, joiner] of joiners) {
+    const listers = () => sum(pool.map(({ alive }) => alive.get(name) ?? 0));
+    await untilCalm(4000);
+    void joiner.run("start 1");
+    joinsMs.push(await timeUntil(() => listers() >= size, 10));
+    await sleep(4000);
+    await untilCalm(4000);
+    joiner.child.kill("SIGKILL");
+    crashesMs.push(await timeUntil(() => listers() <= 0, 60));
+    console.error(`join after ${joinsMs.at(-1)?.toFixed(0)} ms, crash after ${crashesMs.at(-1)?.toFixed(0)} ms`);
+  }
   await sleep(Math.max(0, formedAt + watchS - seconds()) * 1000);
   const missing = size ** 2 - (await listed());
-  wrong += pool.flatMap(({ failures }) => failures).filter((name) => name !== joinerName).length;
   for (const { child } of pool) child.kill("SIGKILL");
   return {
     ...forming,
     ...rest,
     "one message: until all have it, ms": messageMs,
-    "one join: until all list it, ms": joinMs,
-    "one crash: until all know, ms": crashMs,
-    "after forming: wrong failures reported": wrong,
+    "one join: until all list it, ms": typical(joinsMs),
+    "one crash: until all know, ms": typical(crashesMs),
+    "wrong failures reported": wrongFailures(),
     "at the end: members missing in all lists together": missing,
     "after forming: seconds observed": seconds() - formedAt,
   };
 }
 
 await runMain(async () => {
-  if (![perProcess, perWave].every((count) => Number.isInteger(count) && count > 0))
-    throw new SetupError(`--n and --wave must be multiples of ${processes}`);
+  const ownPerProcess = Number(flags.n) / processes;
+  const otherPerProcess = Number(flags.memberlist ?? flags.n) / processes;
+  if (![ownPerProcess, otherPerProcess, perWave].every((count) => Number.isInteger(count) && count > 0))
+    throw new SetupError(`--n, --memberlist and --wave must be multiples of ${processes}`);
   await build();
   const program = await memberlistProgram();
-  const [limitS, watchS] = [Number(flags.limit), Number(flags.watch)];
   const optionsOf = (/** @type {number} */ i) => ({
     name: nameOf(i),
     bind: `127.240.${i >> 8}.${i & 255}:7946`,
@@ -134,27 +141,28 @@ await runMain(async () => {
     // Early push/pulls, which memberlist lacks, suit a host for each member. Among 500 joining members they fill two cores.
     config: { settleIntervalMs: 0 },
   });
+  const line = [program, "members", "--paced", "--net=241", "--seed=127.241.0.0:7946"];
+  const theirs = await measure(
+    otherPerProcess,
+    (first, count) => new Process([...line, `--first=${first}`, `--n=${count}`]),
+    0,
+  );
   const ours = await measure(
+    ownPerProcess,
     (first, length) =>
       hearsay(
         Array.from({ length }, (_, i) => optionsOf(first + i)),
         undefined,
         ["--paced"],
       ),
-    limitS - Math.max(watchS, measuringS) - measuringS - 30,
-    watchS,
-  );
-  const common = ["members", "--paced", "--net=241", "--seed=127.241.0.0:7946"];
-  const theirs = await measure(
-    (first, count) => new Process([program, ...common, `--first=${first}`, `--n=${count}`]),
-    limitS - measuringS,
-    0,
+    Number(flags.watch),
   );
   console.log("|  | memberlist | Hearsay | ratio |\n| --- | ---: | ---: | ---: |");
   const shown = (/** @type {number} */ value) => (Number.isNaN(value) ? "not in time" : Math.round(value));
   for (const [title, own] of Object.entries(ours)) {
     const other = theirs[/** @type {keyof typeof theirs} */ (title)];
-    const hasRatio = other > 0 && own > 0 && !/members|failures|observed/.test(title);
+    const isComparable = ours.members === theirs.members || !/forming|memory/.test(title);
+    const hasRatio = isComparable && other > 0 && own > 0 && !/members|failures|observed/.test(title);
     console.log(`| ${title} | ${shown(other)} | ${shown(own)} | ${hasRatio ? (own / other).toFixed(2) : ""} |`);
   }
   process.exit(0);
