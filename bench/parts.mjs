@@ -12,7 +12,7 @@ export const parts = {
   "hosts-large": "bench/hosts-sim.mjs large",
   "hosts-pauses": "bench/hosts.mjs pauses",
   "hosts-faults": "bench/hosts-sim.mjs faults",
-  "hosts-loss": "bench/hosts-sim.mjs loss --only-on --seeds 4",
+  "hosts-loss": "bench/hosts-sim.mjs loss --only-on",
   "hosts-heavy-loss": "bench/hosts-sim.mjs loss --percent 20 --seeds 1",
   "hosts-rest": "bench/hosts.mjs rest",
   "hosts-agents": "bench/hosts.mjs agents",
