@@ -65,11 +65,12 @@ it("a stale list does not shorten the pause that a member survives", () => {
     const { world, nodes } = made;
     const minority = nodes.slice(35);
     world.partition(minority);
-    world.run(40_000);
-    // A suspicion that is still running would end in a dead message, which has another rule.
+    world.run(45_000);
     const isListedDead = (name: string) =>
       minority.every(({ machine }) => machine.serf.member(name)?.status === "failed");
     const paused = nodes.slice(0, 35).find(({ machine }) => isListedDead(machine.name))!;
+    // A dead message has another rule, so the gossip about this death must end before the partition does.
+    world.run(5000);
     const wrong: string[] = [];
     world.onEvent = (node, event) => {
       if (event.type === "member-failed" && event.member.name === paused.machine.name && !minority.includes(node))
