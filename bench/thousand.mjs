@@ -67,7 +67,10 @@ async function measure(perProcess, open, watchS) {
     return (cpuS() - used) / (seconds() - at);
   };
   const untilCalm = (/** @type {number} */ ms) => timeUntil(async () => (await coresIn(ms)) < calmCores, 20);
-  const wrongFailures = () => sum(pool.map(({ failures }) => failures.filter((name) => !joiners.has(name)).length));
+  const failuresOf = (/** @type {(name: string) => boolean} */ isMeant) =>
+    sum(pool.map(({ failures }) => failures.filter(isMeant).length));
+  let failuresBeforeKill = 0;
+  const wrongFailures = () => failuresBeforeKill + failuresOf((name) => !joiners.has(name));
   let size = 0;
   const listed = async () => sum(await Promise.all(pool.map((one) => one.run("alive"))));
 
@@ -107,8 +110,12 @@ async function measure(perProcess, open, watchS) {
     joinsMs.push(await timeUntil(() => listers() >= size, 10));
     await sleep(4000);
     await untilCalm(4000);
+    failuresBeforeKill += failuresOf((failed) => failed === name);
+    // A member that does not list the joiner would seem to know of the crash at once.
+    const isListed = listers() >= size;
     joiner.child.kill("SIGKILL");
-    crashesMs.push(await timeUntil(() => listers() <= 0, 60));
+    const crashMs = await timeUntil(() => listers() <= 0, 60);
+    crashesMs.push(isListed ? crashMs : Number.NaN);
     console.error(`join after ${joinsMs.at(-1)?.toFixed(0)} ms, crash after ${crashesMs.at(-1)?.toFixed(0)} ms`);
   }
   await sleep(Math.max(0, formedAt + watchS - seconds()) * 1000);
