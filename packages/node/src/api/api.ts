@@ -47,7 +47,7 @@ export interface Member {
   readonly phi?: number;
   /**
    * Random, and new after each restart: see the event `member-restart`. Missing until the member has answered this node, and for
-   * Serf agents and versions before 0.3.0.
+   * Serf agents.
    */
   readonly processId?: string;
   /** Status as in Serf. */

@@ -24,7 +24,7 @@ export interface Counter {
   /**
    * Deletes the counter on all members, with what they add before they learn of the deletion. The next `add` begins at 0.
    * Resolves to whether the counter existed. A member that returns after more than seven days brings the counter back.
-   * @throws NodeError OLD_MEMBER (a living member runs 0.1.0 and would continue to count), TOO_MANY_KEYS (a
+   * @throws NodeError OLD_MEMBER (a living member cannot delete counters), TOO_MANY_KEYS (a
    * deletion takes one shared key for seven days), UNSUPPORTED, LEFT, CLOSED, ABORTED
    */
   delete(options?: CallOptions): Promise<boolean>;

@@ -6,7 +6,7 @@ import type { CallOptions } from "@hearsay/node/api/api";
 export interface RequestOptions extends CallOptions {
   /** Time limit for the reply: ms. Default 10,000. */
   readonly timeoutMs?: number;
-  /** Short texts for the handler, such as `traceparent`: at most 1,024 bytes of JSON. Members of version 0.3.0 get none. */
+  /** Short texts for the handler, such as `traceparent`: at most 1,024 bytes of JSON. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 

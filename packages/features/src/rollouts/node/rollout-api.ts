@@ -129,11 +129,11 @@ export interface RolloutStatus {
   readonly atLeast: number;
   /** An aggregate whose mean must not exceed `most`. */
   readonly aggregate?: { readonly name: string; readonly most: number };
-  /** How long `apply` may take on each member: ms. Agents before 0.3.0 do not report it. */
+  /** How long `apply` may take on each member: ms. */
   readonly applyTimeoutMs?: number;
   /** Whether each version must be a published file. */
   readonly requireFiles?: boolean;
-  /** The members and devices that need attention now. Agents before 0.3.0 report neither these nor `warnings`. */
+  /** The members and devices that need attention now. */
   readonly findings?: RolloutFindings;
   /** The unhealthy, stuck and failed ones at the moment of the stop or rollback. */
   readonly causes?: RolloutFindings;
