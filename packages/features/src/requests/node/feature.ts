@@ -26,7 +26,7 @@ export const requestMetricSpecs: readonly MetricSpec<ReturnType<NodeRequests["nu
     type: "histogram",
     label: "handler",
     limits: durationLimits,
-    help: "Run time of this node's handlers. Names after the first 64 are summed as `others`.",
+    help: "Duration of this node's handlers, including waits for the event loop. Names after the first 64 are summed as `others`.",
     read: ({ times }) => Array.from(times, ([name, { durations }]) => [name, durations] as const),
   },
 ];

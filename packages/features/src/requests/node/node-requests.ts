@@ -33,7 +33,7 @@ interface Call {
 /** A request that this node handles. */
 interface Run {
   readonly job: Job;
-  /** Set when its handler begins. */
+  /** Set when the call of its handler has returned. */
   time: HandlerTime | undefined;
   startedAt: number;
 }
@@ -71,6 +71,9 @@ export function requestOptions(method: string, options: RequestOptions | undefin
   return { timeoutMs: wholeMs, signal, headers: encodeHeaders(headers) };
 }
 
+export const isThenable = (value: unknown): value is PromiseLike<unknown> =>
+  typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
+
 /** Groups open requests, and returns the number and the greatest age of each group. */
 function oldestOf<T, Key>(requests: Iterable<T>, describe: (request: T) => [key: Key, ageMs: number]) {
   const groups = new Map<Key, { open: number; oldestMs: number }>();
@@ -84,6 +87,8 @@ function oldestOf<T, Key>(requests: Iterable<T>, describe: (request: T) => [key:
 
 export class NodeRequests {
   readonly handlers = new Map<string, RequestHandler>();
+  /** The name under which the current call of a handler is timed. A handler that delegates the request sets the other handler's name. */
+  timedName = "";
   readonly #calls = new Map<number, Call>();
   readonly #jobs = new Map<string, Run>();
   readonly #counts = { replies: 0, handled: 0, errors: {} as Record<string, number> };
@@ -220,8 +225,12 @@ export class NodeRequests {
         this.#jobs.set(notice[1], { job: new Job(notice[3], notice[5]), time: undefined, startedAt: 0 });
       else Job.stop(this.#jobs.get(notice[1])?.job, new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
     }
+    // The return of one handler is the start of the next, which saves readings of the clock.
+    let now: number | undefined;
     // A request that arrives together with its cancellation, as after a pause, runs no handler.
-    for (const notice of notices) if (notice[0] === "run") withoutContext(() => this.#run(notice));
+    for (const notice of notices) {
+      if (notice[0] === "run") now = withoutContext(() => this.#run(notice, now ?? this.#now()));
+    }
   }
 
   #settle([, number, value, outcome]: Notice & { 0: "end" }): void {
@@ -241,31 +250,36 @@ export class NodeRequests {
     }
   }
 
-  /** Synchronous, because a suspended function would keep `value`, which is a view of a much larger buffer. */
-  #run([, key, value, , name]: Notice & { 0: "run" }): void {
+  /**
+   * Calls a handler, and returns the time after the call. The method is synchronous, because a suspended function would keep
+   * `value`, which is a view of a much larger buffer.
+   */
+  #run([, key, value, , name]: Notice & { 0: "run" }, startedAt: number): number {
     const handler = this.handlers.get(name);
     const run = this.#jobs.get(key)!;
     const { job } = run;
     if (!handler || Job.isStopped(job)) {
       this.#jobs.delete(key);
       this.#submit(["answer", key, emptyBytes, "no-handler"]);
-      return;
+      return startedAt;
     }
     this.#counts.handled++;
-    const time = this.#times.of(name);
-    run.time = time;
-    run.startedAt = this.#now();
+    this.timedName = name;
     let reply: unknown;
     let isPending = false;
     try {
       reply = handler(decodeValue(value), job);
-      isPending = typeof (reply as PromiseLike<unknown> | undefined)?.then === "function";
+      isPending = isThenable(reply);
     } catch (error) {
       reply = Promise.reject(error);
     }
+    const now = this.#now();
+    run.time = this.#times.of(this.timedName);
+    run.startedAt = startedAt;
     // A synchronous handler has ended: the later handlers of this task do not add to its duration.
-    if (!isPending) time.observe(run.startedAt, this.#now());
+    if (!isPending) run.time.observe(startedAt, now);
     void this.#reply(key, reply, isPending ? run : undefined);
+    return now;
   }
 
   /** @param run set if the handler is still running */

@@ -6,6 +6,7 @@ import type { ApiHost, ApiPart, Calls, Feature, Host, Service } from "@hearsay/n
 import { checkWantedTags } from "@hearsay/node/options/call-checks";
 import { pause } from "@hearsay/node/time/pause";
 import { requestsOf } from "../../requests/node/feature.ts";
+import { isThenable } from "../../requests/node/node-requests.ts";
 import { decodeValue } from "../../requests/node/value-codec.ts";
 import { DrainTag, hasDrained } from "../protocol/drain-tag.ts";
 import {
@@ -22,6 +23,8 @@ import type { RingApi } from "./ring-api.ts";
 const MAX_KEPT = 100;
 /** Interval at which the join is checked while requests wait for it: ms. */
 const JOIN_POLL_MS = 10;
+
+const replied = (value: unknown): OwnerReply => ({ outcome: "replied", value });
 
 type Drains = Service & Pick<RingHost, "announceDrain">;
 
@@ -75,14 +78,16 @@ export const ringFeature: Feature<Drains, Calls<Drains>> = {
       if (isKept) rings.set(text, ring);
       return ring;
     };
-    requests.handlers.set(ownerHandler, async (request, context): Promise<OwnerReply> => {
+    requests.handlers.set(ownerHandler, (request, context): OwnerReply | Promise<OwnerReply> => {
       const [tags, key, name, value] = request as OwnerRequest;
       const owner = ringOf(tags, rings.size < MAX_KEPT).owner(key)?.name;
       const handler = requests.handlers.get(name);
       if (owner !== host.name) return { outcome: "not-owner", owner };
-      return handler
-        ? { outcome: "replied", value: await handler(decodeValue(value), context) }
-        : { outcome: "no-handler" };
+      if (!handler) return { outcome: "no-handler" };
+      requests.timedName = name;
+      const reply = handler(decodeValue(value), context);
+      // With `await`, the duration of a synchronous handler would include the later handlers of this task.
+      return isThenable(reply) ? Promise.resolve(reply).then(replied) : replied(reply);
     });
     requests.handlers.set(drainedHandler, (ring, { from }) =>
       hasDrained(node.member(from)?.reservedTags ?? {}, String(ring)),
