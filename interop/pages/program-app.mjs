@@ -2,7 +2,7 @@
 /**
  * An Express application with Socket.IO and the dashboard below `/admin/pool`, for `program.ts`. `POST /fault/MEMBER/KIND` starts a fault.
  *
- *   node program-app.mjs WORKERS TOKEN [isolate]
+ *   node program-app.mjs WORKERS TOKEN [isolate] [rooms]
  *
  * With 0 workers it is one process. Each process prints a line of JSON when it listens.
  */
@@ -14,14 +14,15 @@ import { createDashboard } from "hearsay/dashboard";
 import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 
-const [workers, token = "", isolate] = process.argv.slice(2);
+const [workers, token = "", ...flags] = process.argv.slice(2);
+const isolate = flags.includes("isolate");
 
 if (cluster.isPrimary && workers !== "0") {
   const [seed] = await once(cluster.fork({ NAME: "web-1" }), "message");
   for (let i = 2; i <= Number(workers); i++) cluster.fork({ NAME: `web-${i}`, SEED: seed });
 } else {
   const { NAME: name = "web-1", SEED: seed } = process.env;
-  const node = await createNode({ name, bind: "127.0.0.1:0", seeds: seed ? [seed] : [], isolate: Boolean(isolate) });
+  const node = await createNode({ name, bind: "127.0.0.1:0", seeds: seed ? [seed] : [], isolate });
   const faults = new Set();
   const sleep = (/** @type {number} */ ms) => new Promise((resolve) => setTimeout(resolve, ms));
   node.handle("fault", (kind) => {
@@ -41,7 +42,7 @@ if (cluster.isPrimary && workers !== "0") {
     response.end();
   });
   const server = app.listen(0, "127.0.0.1");
-  const io = new Server(server, { adapter: createAdapter(node) });
+  const io = new Server(server, { adapter: createAdapter(node, flags.includes("rooms") ? { routing: "rooms" } : {}) });
   io.of("/").adapter.on("error", () => {});
   await once(server, "listening");
   setInterval(() => {

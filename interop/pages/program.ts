@@ -14,14 +14,15 @@ interface Story {
   /** 0: one process without `node:cluster`. */
   readonly workers: number;
   readonly isolate?: boolean;
+  readonly routing?: "rooms";
   /** Also opens every view, and waits until the frozen member's own page gives up. */
   readonly isFull?: boolean;
   readonly browser?: BrowserContextOptions;
 }
 
-async function startApp({ workers, isolate }: Story): Promise<string> {
+async function startApp({ workers, isolate, routing }: Story): Promise<string> {
   const program = fileURLToPath(new URL("program-app.mjs", import.meta.url));
-  const child = launch([process.execPath, program, String(workers), TOKEN, ...(isolate ? ["isolate"] : [])]);
+  const child = launch([process.execPath, program, String(workers), TOKEN, isolate ? "isolate" : "", routing ?? ""]);
   const listening: { pid: number; port: number }[] = [];
   let errors = "";
   child.stderr!.on("data", (data) => (errors += data));
@@ -50,7 +51,7 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
   const check = async (title: string) => {
     expect(await visit.findings(), title).toEqual([]);
     const folder = process.env.HEARSAY_SCREENSHOTS;
-    const name = `${workers}${story.isolate ? "-isolate" : ""}-${title}.png`;
+    const name = `${workers}${story.isolate ? "-isolate" : ""}${story.routing ? "-rooms" : ""}-${title}.png`;
     if (folder) await page.screenshot({ path: join(folder, name), fullPage: true });
   };
   /** The members that have sent data since the page was loaded. */

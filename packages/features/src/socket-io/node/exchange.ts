@@ -36,8 +36,9 @@ const POSITION_BYTES = MiB;
 const POSITION_MS = 60_000;
 /** Interval of `review`: ms. */
 export const REVIEW_MS = 250;
-/** Without routing: interval at which the links that have carried calls are checked: ms. */
+/** Interval at which the links that have carried calls are checked: ms. With routing, a check only shows a silent server. */
 const CHECK_MS = 1000;
+const ROUTED_CHECK_MS = 10_000;
 /** In a pause of this length, other members may declare this one failed: ms. */
 const LONG_PAUSE_MS = 3000;
 /** A closing server does not wait for calls of this age: ms. */
@@ -170,22 +171,22 @@ export class Exchange implements PeerEvents {
       const isDue = this.#log.totalBytes - bytes > POSITION_BYTES || now - at > POSITION_MS;
       if (seq < this.seq && isDue) this.tellPosition(peer);
     }
-    if (this.routes || now < this.#checkedAt + CHECK_MS) return;
+    if (now < this.#checkedAt + (this.routes ? ROUTED_CHECK_MS : CHECK_MS)) return;
     this.#checkedAt = now;
     void this.#checkLinks();
   }
 
-  /** Asks a peer that answers to pass this server's calls on to the peers that do not. */
+  /** Asks the peers to confirm the latest call. Without routing, a peer that answers passes the calls on to the silent peers. */
   async #checkLinks(): Promise<void> {
     const { peers, seq } = this;
     const turn = this.#checks++;
     const living = [...peers.all.values()].filter(({ status, hello }) => status === "alive" && hello);
-    if (living.length < 2) return;
-    const isReached = ({ subscription }: Peer) => subscription.reachedSeq >= seq;
+    const isReached = ({ subscription: { reachedSeq, told } }: Peer) => reachedSeq >= (this.routes ? told.seq : seq);
     const check = async (peer: Peer) => {
       if (await peers.request(peer, { is: "sync" }, SILENCE_MS)) peer.subscription.reachedSeq = seq;
     };
     await Promise.all(living.filter((peer) => !isReached(peer)).map(check));
+    if (this.routes) return;
     const helpers = living.filter(isReached);
     for (const peer of living) {
       // A link that was just lost is probably back soon, and then also carries the answers to questions.

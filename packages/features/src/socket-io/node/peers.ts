@@ -55,7 +55,7 @@ export class Subscription {
   watches = 0;
   /** The last position that the peer was told, with the log's `totalBytes` and the time. */
   told = { seq: 0, bytes: 0, at: 0 };
-  /** Without routing: the last call after which the peer has answered a check of the link. */
+  /** The last call after which the peer has answered a check of the link. */
   reachedSeq = 0;
 }
 
