@@ -1,10 +1,12 @@
 /** Lost messages and slow handlers show in the metrics, the log and `health()`. */
 
-import { type ChannelSubscription, type HearsayNode, metricsText, registerMetrics } from "hearsay";
+import { type ChannelSubscription, createNode, type HearsayNode, metricsText, registerMetrics } from "hearsay";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { Registry } from "prom-client";
 import { expect, onTestFinished, test, vi } from "vitest";
+import type { LinkActivity } from "../../packages/features/src/socket-io/node/metrics.ts";
 import { OldServers } from "../../packages/features/src/socket-io/node/old-servers.ts";
+import { Peers } from "../../packages/features/src/socket-io/node/peers.ts";
 import { startCluster } from "../../packages/features/src/socket-io/node/testing/cluster.ts";
 import { activityOf } from "../../packages/node/src/activity.ts";
 
@@ -105,6 +107,8 @@ test("a partition that outlasts the retention; without a logger, one process war
   expect(emitWarning.mock.calls).toEqual([
     [expect.stringContaining("no member kept"), expect.objectContaining({ code: "HEARSAY_MESSAGES_LOST" })],
   ]);
+  // A count in the only warning would understate the loss.
+  expect(emitWarning.mock.calls[0]![0]).toMatch(/^\D*node\.health\(\)\D*$/);
 });
 
 test("durations by handler, with bounded labels, also in a registry that is older than the first request", async () => {
@@ -136,6 +140,81 @@ test("durations by handler, with bounded labels, also in a registry that is olde
   expect(await registry.metrics()).toContain('hearsay_request_duration_seconds_count{node="b",handler="slow"} 1');
 });
 
+test("a ring's requests are timed under the names of the program's handlers", async () => {
+  const { pool, a, b } = await start();
+  const key = Array.from({ length: 100 }, (_, i) => `key-${i}`).find((one) => a.ring().owner(one)?.name === "b")!;
+  let finish = () => {};
+  b.handle("get", () => "value");
+  b.handle("put", () => new Promise((resolve) => (finish = () => resolve("stored"))));
+  b.handle("broken", () => JSON.parse("{"));
+  const replies = ["put", "get", "broken", "unknown"].map((name) =>
+    a
+      .ring()
+      .request(key, name, 1)
+      .catch(({ code }) => code),
+  );
+  await pool.advance("2s");
+  expect(activityOf(b)!.read().features.requests).toMatchObject({
+    handlers: [{ name: "put", open: 1 }, { name: "get", open: 0 }, { name: "broken" }, { name: "hearsay:ring" }],
+  });
+  finish();
+  expect(await pool.until(Promise.all(replies))).toEqual(["stored", "value", "HANDLER_FAILED", "NO_HANDLER"]);
+  expect(valuesOf(b, "request_duration")).toMatchObject({
+    "seconds_bucket put 1": 0,
+    "seconds_bucket put 2.5": 1,
+    "seconds_bucket get 0.001": 1,
+    "seconds_count broken": 1,
+  });
+});
+
+test.each(["member", "ring"])("a blocking handler adds no time to the other handlers of its batch: %s", async (way) => {
+  const realNow = performance.now.bind(performance);
+  let blockedMs = 0;
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => realNow() + blockedMs);
+  onTestFinished(() => clock.mockRestore());
+  await using node = await createNode({ name: "a", bind: "127.0.0.1:0" });
+  node.handle("quick", () => 0);
+  node.handle("blocking", () => (blockedMs += 60_000));
+  const caller = way === "ring" ? node.ring() : node;
+  await Promise.all(["quick", "blocking", "quick"].map((name) => caller.request("a", name, 1, { timeoutMs: 600_000 })));
+  expect(valuesOf(node, "request_duration")).toMatchObject({
+    "seconds_bucket quick 10": 2,
+    "seconds_bucket blocking 10": 0,
+    "seconds_count blocking": 1,
+  });
+});
+
+test.each([
+  { size: 2, routing: undefined },
+  { size: 3, routing: undefined },
+  { size: 2, routing: "rooms" },
+  { size: 3, routing: "rooms" },
+] as const)("Socket.IO: a frozen server of a living member shows as silent, %j", async (options) => {
+  const cluster = await startCluster(options);
+  const { pool, servers } = cluster;
+  const client = await cluster.client(1);
+  const silentAfterCall = async () => {
+    servers[0]!.emit("news", 1);
+    await pool.advance("15s");
+    const { links } = activityOf(pool.nodes[0]!)!.read().features["socket-io"] as { links: LinkActivity[] };
+    return links.filter(({ silentMs }) => silentMs > 1000).map(({ member, state }) => `${member} ${state}`);
+  };
+  expect(await silentAfterCall()).toEqual([]);
+  // As with `isolate` and a blocked main thread, the node receives frames, but the server does not read them.
+  const { onFrame } = Peers.prototype;
+  const unread: (() => void)[] = [];
+  const freeze = vi.spyOn(Peers.prototype, "onFrame").mockImplementation(function (this: Peers, from, kind, body) {
+    if (this.all.has("s1")) onFrame.call(this, from, kind, body);
+    else unread.push(onFrame.bind(this, from, kind, Buffer.from(body)));
+  });
+  onTestFinished(() => freeze.mockRestore());
+  expect(await silentAfterCall()).toEqual(["s1 up"]);
+  freeze.mockRestore();
+  for (const readFrame of unread) readFrame();
+  expect(await silentAfterCall()).toEqual([]);
+  expect(client.heard).toHaveLength(3);
+});
+
 test("Socket.IO: calls, recoveries, a silent server and lost calls", async () => {
   const cluster = await startCluster({ server: { connectionStateRecovery: {} } });
   const { pool, servers } = cluster;
@@ -155,7 +234,7 @@ test("Socket.IO: calls, recoveries, a silent server and lost calls", async () =>
   for (let i = 0; i < 20; i++) servers[0]!.emit("news", "x".repeat(1_000_000));
   await pool.advance("3s");
   expect(valuesOf(a, "socket_io").queue_bytes).toBeGreaterThan(10_000_000);
-  const { links } = activityOf(a)!.read().features["socket-io"] as { links: { member: string; silentMs: number }[] };
+  const { links } = activityOf(a)!.read().features["socket-io"] as { links: LinkActivity[] };
   expect(links.filter(({ silentMs }) => silentMs > 1000).map(({ member }) => member)).toEqual(["s2"]);
   await pool.advance("1m");
   pool.heal();

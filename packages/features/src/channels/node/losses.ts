@@ -26,6 +26,9 @@ export interface Loss {
   readonly kind: string;
 }
 
+const describe = ({ cause, from, kind, name }: Loss): string =>
+  `from ${from} in the ${kind} ${JSON.stringify(name)}: ${explanations[cause]}`;
+
 export class Losses {
   readonly #host: Pick<ApiHost, "node" | "logger">;
   #latest: Loss | undefined;
@@ -72,11 +75,11 @@ export class Losses {
     // The Socket.IO adapter has its own event and process warning.
     if (logger || this.#hasWarnedProcess || loss.kind !== "channel") return;
     this.#hasWarnedProcess = true;
-    warnOnce("HEARSAY_MESSAGES_LOST", this.#text(loss));
+    // The process warning is not repeated, so a count would understate the loss.
+    warnOnce("HEARSAY_MESSAGES_LOST", `messages were lost ${describe(loss)}. node.health() reports further losses`);
   };
 
-  #text({ cause, from, kind, name }: Loss): string {
-    const latest = `the latest from ${from} in the ${kind} ${JSON.stringify(name)}`;
-    return `messages were lost (${this.#count} so far), ${latest}: ${explanations[cause]}`;
+  #text(loss: Loss): string {
+    return `messages were lost (${this.#count} so far), the latest ${describe(loss)}`;
   }
 }
