@@ -116,7 +116,7 @@ esac
       for (const way of ["round-trip time", "tag role"]) {
         await page.getByRole("combobox", { name: "Place by" }).selectOption(way);
       }
-      for (const colour of ["health", "tag role"]) {
+      for (const colour of ["failure detector", "tag role"]) {
         await page.getByRole("combobox", { name: "Colour by" }).selectOption(colour);
       }
       await page.locator(".legend li").filter({ hasText: "db 4" }).waitFor();

@@ -30,7 +30,7 @@ export interface DashboardOptions {
   readonly path?: string;
 }
 
-/** The paths that a program serves. None sends to other members, opens storage, or shows messages, keys or settings. */
+/** The paths that a program serves. None sends to other members, opens storage, or shows messages, encryption keys or settings. */
 const PATHS = new Set([
   ...["/v1/members", "/v1/members/{name}", "/v1/self", "/v1/events", "/v1/coordinates", "/v1/zones"],
   ...["/v1/health", "/v1/stats/history", "/v1/activity"],

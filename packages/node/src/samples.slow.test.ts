@@ -70,7 +70,7 @@ const silent = { log() {}, error() {} };
 test("dashboard.md", async () => {
   const program = sample("dashboard.md", "createDashboard").replace("app.listen(3000", "const server = app.listen(0");
   const names = { express, createNode: create, createDashboard, process: { env: { DASHBOARD_TOKEN: "sesame" } } };
-  const { server } = await run<{ server: Server }>(program, names, "server");
+  const { server } = await run<{ server: Server }>(program, { ...names, console: silent }, "server");
   onTestFinished(() => void server.close());
   await expect.poll(() => server.listening).toBe(true);
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/admin/pool/v1/self`;

@@ -1,4 +1,4 @@
-/** What the agent itself has to report: that it is isolated, that a clock jumps, that packets cannot be sent. */
+/** The agent's own health warnings, such as isolation, a clock jump or lost messages. */
 import type { JSX } from "preact";
 import { useDashboard } from "./common/dashboard.ts";
 import { short } from "./common/text.ts";
@@ -15,10 +15,12 @@ interface Health {
 export function AgentHealth(): JSX.Element | null {
   const dashboard = useDashboard();
   const { link, pool } = dashboard;
-  const reasons = usePolled<Health>(dashboard, "v1/health", 5000).answer?.reasons ?? [];
-  if (link.state.type !== "live" || reasons.length === 0) return null;
+  const { answer, problem } = usePolled<Health>(dashboard, "v1/health", 5000);
+  const reasons = answer?.reasons ?? [];
+  if (link.state.type !== "live" || (reasons.length === 0 && problem === undefined)) return null;
   return (
     <section class="note" aria-label={`Health of ${pool.self}`}>
+      {problem !== undefined && <p>{`The health of ${short(pool.self)} is not known: ${problem}`}</p>}
       {reasons.map(({ code, message }) => (
         <p key={code + message}>
           <strong>{short(pool.self)}:</strong> {message}

@@ -34,7 +34,7 @@ test("the menus of the map have the twenty most frequent tags, and twenty keys",
   });
   await visiting(agent, async (browser) => {
     const [status, health, ...more] = options(browser, "Colour by");
-    expect([status, health]).toEqual(["status", "health"]);
+    expect([status, health]).toEqual(["status", "failure detector"]);
     const rest = Array.from({ length: 17 }, (_, i) => `tag t${String(i + 1).padStart(2, "0")}`);
     expect(more.slice(0, 20)).toEqual(["tag t00", "tag x", "tag y", ...rest]);
     expect(more.slice(20)).toEqual(Array.from({ length: 20 }, (_, i) => `state key k${i}`));

@@ -169,6 +169,25 @@ test("the page of a failed canary names its problem, although it answers probes"
   });
 });
 
+test("the page of a canary names the problem that caused the rollback", async () => {
+  const agent = new FakeAgent();
+  const causes = { count: 1, first: [{ name: "web-20", isDevice: false, state: "unhealthy", text: "no database" }] };
+  await replaceRollout(agent, { phase: "back", problems: [], causes });
+  await visiting(agent, async (browser) => {
+    await browser.visit("#members/web-20");
+    expect(textOf(browser, "article .note.failed")).toContain("unhealthy at the rollback: no database");
+  });
+});
+
+test("unknown health is not shown as good health", async () => {
+  const agent = new FakeAgent();
+  await visiting(agent, async (browser) => {
+    agent.refused.add("v1/health");
+    await browser.wait(5500);
+    expect(textOf(browser, '[aria-label="Health of web-1"]')).toBe("The health of web-1 is not known: this is off");
+  });
+});
+
 test("an update is listed with what it has changed, and one of a hidden tag not as new tags", async () => {
   const agent = new FakeAgent();
   await visiting(agent, async (browser) => {

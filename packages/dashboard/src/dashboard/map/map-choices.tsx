@@ -46,7 +46,7 @@ export function MapChoices({ pool, stateKeys, ...props }: MapChoicesProps): JSX.
         Colour by{" "}
         <select value={props.colourBy} onChange={(event) => props.onColourBy(event.currentTarget.value)}>
           <option value="status">status</option>
-          <option value="health">health</option>
+          <option value="health">failure detector</option>
           {tags.map(optionOf)}
           {keys.map((key) => (
             <option key={key} value={`state:${key}`}>

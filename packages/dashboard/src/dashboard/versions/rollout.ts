@@ -81,11 +81,14 @@ export const hasTrouble = (rollout: Rollout): boolean =>
     : (rollout.findings?.first ?? []).some(({ state }) => state === "unhealthy" || state === "stuck");
 
 /** Why a member needs attention in a roll-out. Undefined: it needs none, or the roll-out has more such members than it lists. */
-export function troubleOf({ findings, problems }: Rollout, name: string): string | undefined {
-  const finding = findings?.first.find((one) => one.name === name && !one.isDevice);
+export function troubleOf({ findings, problems, causes, phase }: Rollout, name: string): string | undefined {
+  const [finding, cause] = [findings, causes].map((all) =>
+    all?.first.find((one) => one.name === name && !one.isDevice),
+  );
   const problem = problems?.find(({ member }) => member === name)?.problem;
   if (finding) return `${finding.state}: ${finding.text}`;
-  return problem === undefined ? undefined : `unhealthy: ${problem}`;
+  if (problem !== undefined) return `unhealthy: ${problem}`;
+  return cause && `${cause.state} at the ${phase === "back" ? "rollback" : "stop"}: ${cause.text}`;
 }
 
 /** Members and devices of the present stage. */
