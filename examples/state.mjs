@@ -25,7 +25,7 @@ await two.shared.set("feature/search", { enabled: false });
 await hears(one.shared, ({ after }) => after?.enabled === false);
 console.log("the feature, as web-1 knows it:", one.shared.get("feature/search"));
 
-// Counters are exact, even if several members add at the same time.
+// Several members can add at the same time. Without a state file, a crash loses a member's latest additions.
 await Promise.all([one.counter("visits").add(2), two.counter("visits").add(40)]);
 await until(() => one.counter("visits").value() === 42n);
 console.log("visits:", one.counter("visits").value());
