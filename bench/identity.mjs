@@ -31,6 +31,7 @@ import { openEnvelope, Sealer } from "../packages/mesh/dist/envelope.js";
 import { encodeTags } from "../packages/serf/dist/index.js";
 import { createCodec } from "../packages/wire/dist/index.js";
 import { bundle } from "../tests/fuzz/instrument.mjs";
+import { median } from "./compare.mjs";
 
 const { values: flags } = parseArgs({
   options: {
@@ -55,26 +56,27 @@ if (flags.node) await serveNode(flags.node);
 else if (flags.crowd) await serveCrowd(flags.crowd);
 else await bench();
 
+/** @param {"off" | "enforce"} signedClaims */
+async function tagBytes(signedClaims) {
+  const node = await createNode({ bind: "127.0.0.1:0", signedClaims });
+  const { length } = encodeTags(node.members()[0]?.reservedTags ?? {});
+  await node.close();
+  return length;
+}
+
 async function bench() {
   console.log("| measure | `off` | `enforce` |\n| --- | ---: | ---: |");
-  const { publicKey } = newKeyPair();
-  const tagBytes = (/** @type {{ publicKey?: string }} */ { publicKey }) =>
-    encodeTags(publicKey ? withCapabilities({ hk: publicKey }, "scaipdwqkht") : withCapabilities({}, "scadwqkht"))
-      .length;
-  console.log(`| bytes of the reserved tags | ${tagBytes({})} | ${tagBytes({ publicKey })} |`);
+  console.log(`| bytes of the reserved tags | ${await tagBytes("off")} | ${await tagBytes("enforce")} |`);
   const rounds = Number(flags.rounds);
-  // In turns, so that a drift of the machine's speed affects both. Other programs only make a round slower.
-  const lowest = (/** @type {(mode: string) => number} */ measure) => {
-    /** @type {Record<string, number>} */
-    const ms = { off: Number.POSITIVE_INFINITY, enforce: Number.POSITIVE_INFINITY };
-    for (let i = 0; i < 2 * rounds; i++) {
-      const mode = i % 4 === 0 || i % 4 === 3 ? "off" : "enforce";
-      ms[mode] = Math.min(ms[mode] ?? 0, measure(mode));
-    }
-    return `${ms.off?.toFixed(4)} | ${ms.enforce?.toFixed(4)}`;
-  };
+  /** @type {Record<"off" | "enforce", number[]>} */
+  const ms = { off: [], enforce: [] };
+  // The modes alternate, so that a drift of the machine's speed affects both.
+  for (let i = 0; i < 2 * rounds; i++) {
+    const mode = i % 4 === 0 || i % 4 === 3 ? "off" : "enforce";
+    ms[mode].push(cpuAtRest(mode));
+  }
   const name = `at rest, ${flags.nodes} nodes: CPU ms per node and second`;
-  if (rounds > 0) console.log(`| ${name} | ${lowest(cpuAtRest)} |`);
+  if (rounds > 0) console.log(`| ${name} | ${median(ms.off).toFixed(4)} | ${median(ms.enforce).toFixed(4)} |`);
   const work = await restWork();
   console.log(
     `| at rest, simulated: branches of the code per node and second | ${work("off").toFixed(0)} | ${work("enforce").toFixed(0)} |`,

@@ -100,10 +100,17 @@ export const headlines = [
     other: "Redis",
   },
   {
-    title: "Socket.IO, broadcasts a second",
-    parts: ["socket-io"],
-    rows: /^broadcasts a second/,
+    title: "Socket.IO, broadcasts or messages to rooms a second",
+    parts: ["socket-io", "socket-io-rooms"],
+    rows: /^(broadcasts|messages) a second/,
     ours: "Hearsay",
     other: "Redis adapter",
+  },
+  {
+    title: "Rate limit, HTTP requests a second",
+    parts: ["rate-limit"],
+    rows: /^HTTP requests a second/,
+    ours: "Hearsay",
+    other: "`rate-limit-redis`",
   },
 ];

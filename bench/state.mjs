@@ -7,13 +7,13 @@
  *
  *   node --expose-gc bench/state.mjs [--owners 1000] [--keys 100] [--value 32] [--rounds 5]
  *
- * Times are CPU times of the whole process, with garbage collection. The best of several rounds counts, because other work on
- * the machine affects the caches. Prints Markdown.
+ * Times are CPU times of the whole process, with garbage collection. Each figure is the median of the rounds. Prints Markdown.
  */
 import { parseArgs } from "node:util";
 import { Rng } from "@hearsay/core";
 import { decodeStateMessage } from "../packages/features/dist/state/protocol/codec/decode.js";
 import { ReplicatedState } from "../packages/features/dist/state/protocol/replicated-state.js";
+import { median } from "./compare.mjs";
 
 /** @typedef {import("@hearsay/core").Endpoint} Endpoint */
 
@@ -84,25 +84,25 @@ function ownMaps() {
   const full = memory.made;
   const twin = filled(messages);
   const rows = [
-    best(
+    timed(
       `apply deltas of ${keyCount} writes: writes`,
       writes,
       () => holder(),
       (state) => take(state, messages),
     ),
-    best(
+    timed(
       `apply deltas of ${keyCount} writes: deltas`,
       ownerCount,
       () => holder(),
       (state) => take(state, messages),
     ),
-    best(
+    timed(
       "apply the same deltas again: writes",
       writes,
       () => full,
       (state) => take(state, messages),
     ),
-    best(
+    timed(
       "apply packets with one write: packets",
       ownerCount,
       () => holder(),
@@ -110,7 +110,7 @@ function ownMaps() {
         for (const packet of singles) state.handlePacket(somewhere, packet, 1000);
       },
     ),
-    best(
+    timed(
       "only decode deltas: writes",
       writes,
       () => undefined,
@@ -118,7 +118,7 @@ function ownMaps() {
         for (const message of messages) decodeStateMessage(message, 65_536);
       },
     ),
-    best(
+    timed(
       "encode all keys for a new member: writes",
       writes,
       () => newcomerQuestion(full),
@@ -127,7 +127,7 @@ function ownMaps() {
       },
     ),
     idleRound(full, twin),
-    best(
+    timed(
       "write an own key (with its hash): writes",
       10_000,
       () => full,
@@ -153,15 +153,15 @@ function sharedMap() {
   const full = memory.made;
   if (full.sharedEntries().length !== sharedCount) throw new Error("not all shared keys were taken");
   const rows = [
-    best("merge shared writes: writes", sharedCount, () => holder(), take),
-    best("merge the same shared writes again: writes", sharedCount, () => full, take),
-    best(
+    timed("merge shared writes: writes", sharedCount, () => holder(), take),
+    timed("merge the same shared writes again: writes", sharedCount, () => full, take),
+    timed(
       "save all shared keys: writes",
       sharedCount,
       () => full,
       (state) => state.saveShared(),
     ),
-    best(
+    timed(
       "write a shared key (with its hash): writes",
       10_000,
       () => full,
@@ -243,7 +243,7 @@ function idleRound(a, b) {
   let now = 10_000;
   const before = b.counters.idleRounds;
   const times = 2000;
-  const row = best(
+  const row = timed(
     "round without differences, both nodes: rounds",
     times,
     () => a,
@@ -260,15 +260,15 @@ function idleRound(a, b) {
 }
 
 /**
- * The best of several rounds, each with a new subject.
+ * Returns a table row with the median of several rounds, each with a new subject.
  * @template T
  * @param {string} what
  * @param {number} count
  * @param {() => T} prepare
  * @param {(subject: T) => unknown} run
  */
-function best(what, count, prepare, run) {
-  let least = Number.POSITIVE_INFINITY;
+function timed(what, count, prepare, run) {
+  const timesUs = [];
   for (let i = 0; i < rounds + 1; i++) {
     const subject = prepare();
     gc();
@@ -276,9 +276,10 @@ function best(what, count, prepare, run) {
     run(subject);
     const { user, system } = process.cpuUsage(start);
     // The first round includes the time to compile the code.
-    if (i > 0) least = Math.min(least, user + system);
+    if (i > 0) timesUs.push(user + system);
   }
-  return [what, number((count * 1e6) / least), (least / count).toFixed(2)];
+  const us = median(timesUs);
+  return [what, number((count * 1e6) / us), (us / count).toFixed(2)];
 }
 
 /**
