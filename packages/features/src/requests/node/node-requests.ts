@@ -100,6 +100,8 @@ export class NodeRequests {
   #lastCall = 0;
   /** The time of the first call among `#commands`. The others share it, which saves readings of the clock. */
   #calledAt: number | undefined;
+  /** The asynchronous handlers whose answers are among `#commands`. Their ends share one reading of the clock. */
+  readonly #answered: Run[] = [];
   readonly #times = new HandlerTimes();
 
   /** @param port undefined if the node has no extensions */
@@ -215,6 +217,10 @@ export class NodeRequests {
     const commands = this.#commands;
     this.#commands = [];
     this.#calledAt = undefined;
+    if (this.#answered.length > 0) {
+      const now = this.#now();
+      for (const { time, startedAt } of this.#answered.splice(0)) time?.observe(startedAt, now);
+    }
     this.#port!.submit(commands);
   };
 
@@ -290,7 +296,7 @@ export class NodeRequests {
       this.#submit(["answer", key, encodeLimited(describeThrown(error)), "threw"]);
     } finally {
       this.#jobs.delete(key);
-      run?.time?.observe(run.startedAt, this.#now());
+      if (run) this.#answered.push(run);
     }
   }
 
