@@ -167,22 +167,27 @@ test("a ring's requests are timed under the names of the program's handlers", as
   });
 });
 
-test.each(["member", "ring"])("a blocking handler adds no time to the other handlers of its batch: %s", async (way) => {
-  const realNow = performance.now.bind(performance);
-  let blockedMs = 0;
-  const clock = vi.spyOn(performance, "now").mockImplementation(() => realNow() + blockedMs);
-  onTestFinished(() => clock.mockRestore());
-  await using node = await createNode({ name: "a", bind: "127.0.0.1:0" });
-  node.handle("quick", () => 0);
-  node.handle("blocking", () => (blockedMs += 60_000));
-  const caller = way === "ring" ? node.ring() : node;
-  await Promise.all(["quick", "blocking", "quick"].map((name) => caller.request("a", name, 1, { timeoutMs: 600_000 })));
-  expect(valuesOf(node, "request_duration")).toMatchObject({
-    "seconds_bucket quick 10": 2,
-    "seconds_bucket blocking 10": 0,
-    "seconds_count blocking": 1,
-  });
-});
+test.each(["member", "ring"])(
+  "a blocking handler adds no time to later or earlier synchronous ones: %s",
+  async (way) => {
+    const realNow = performance.now.bind(performance);
+    let blockedMs = 0;
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => realNow() + blockedMs);
+    onTestFinished(() => clock.mockRestore());
+    await using node = await createNode({ name: "a", bind: "127.0.0.1:0" });
+    node.handle("quick", () => 0);
+    node.handle("blocking", () => (blockedMs += 60_000));
+    const caller = way === "ring" ? node.ring() : node;
+    await Promise.all(
+      ["quick", "blocking", "quick"].map((name) => caller.request("a", name, 1, { timeoutMs: 600_000 })),
+    );
+    expect(valuesOf(node, "request_duration")).toMatchObject({
+      "seconds_bucket quick 10": 2,
+      "seconds_bucket blocking 10": 0,
+      "seconds_count blocking": 1,
+    });
+  },
+);
 
 test.each([
   { size: 2, routing: undefined },
@@ -213,6 +218,20 @@ test.each([
   for (const readFrame of unread) readFrame();
   expect(await silentAfterCall()).toEqual([]);
   expect(client.heard).toHaveLength(3);
+});
+
+test("Socket.IO: with routing, only the links that carry calls are checked, every ten seconds", async () => {
+  const cluster = await startCluster({ size: 3, routing: "rooms" });
+  const { pool, servers } = cluster;
+  void (await cluster.client(1)).socket.join("room");
+  await pool.advance("2s");
+  const request = vi.spyOn(Peers.prototype, "request");
+  onTestFinished(() => request.mockRestore());
+  for (let second = 0; second < 20; second++) {
+    servers[0]!.to("room").emit("news", second);
+    await pool.advance("1s");
+  }
+  expect(request.mock.calls.map(([peer]) => peer.name)).toEqual(["s1", "s1"]);
 });
 
 test("Socket.IO: calls, recoveries, a silent server and lost calls", async () => {

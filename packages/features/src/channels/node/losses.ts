@@ -76,7 +76,10 @@ export class Losses {
     if (logger || this.#hasWarnedProcess || loss.kind !== "channel") return;
     this.#hasWarnedProcess = true;
     // The process warning is not repeated, so a count would understate the loss.
-    warnOnce("HEARSAY_MESSAGES_LOST", `messages were lost ${describe(loss)}. node.health() reports further losses`);
+    warnOnce(
+      "HEARSAY_MESSAGES_LOST",
+      `messages were lost, the first ${describe(loss)}. node.health() reports further losses`,
+    );
   };
 
   #text(loss: Loss): string {

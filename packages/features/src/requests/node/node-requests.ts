@@ -33,7 +33,7 @@ interface Call {
 /** A request that this node handles. */
 interface Run {
   readonly job: Job;
-  /** Set when the call of its handler has returned. */
+  /** Set when the handler has returned. */
   time: HandlerTime | undefined;
   startedAt: number;
 }
@@ -100,7 +100,7 @@ export class NodeRequests {
   #lastCall = 0;
   /** The time of the first call among `#commands`. The others share it, which saves readings of the clock. */
   #calledAt: number | undefined;
-  /** The asynchronous handlers whose answers are among `#commands`. Their ends share one reading of the clock. */
+  /** The asynchronous handlers whose answers are among `#commands`. `#flush` reads the clock once for all of them. */
   readonly #answered: Run[] = [];
   readonly #times = new HandlerTimes();
 

@@ -36,8 +36,9 @@ const POSITION_BYTES = MiB;
 const POSITION_MS = 60_000;
 /** Interval of `review`: ms. */
 export const REVIEW_MS = 250;
-/** Interval at which the links that have carried calls are checked: ms. With routing, a check only shows a silent server. */
+/** Interval at which the links that have carried calls are checked: ms. */
 const CHECK_MS = 1000;
+/** The interval with routing, where the only purpose of a check is to report a silent server: ms. */
 const ROUTED_CHECK_MS = 10_000;
 /** In a pause of this length, other members may declare this one failed: ms. */
 const LONG_PAUSE_MS = 3000;
