@@ -171,7 +171,10 @@ test("the page of a failed canary names its problem, although it answers probes"
 
 test("the page of a canary names the problem that caused the rollback", async () => {
   const agent = new FakeAgent();
-  const causes = { count: 1, first: [{ name: "web-20", isDevice: false, state: "unhealthy", text: "no database" }] };
+  const causes = {
+    count: 1,
+    first: [{ name: "web-20", isDevice: false, state: "unhealthy", text: "no database" }],
+  } as const;
   await replaceRollout(agent, { phase: "back", problems: [], causes });
   await visiting(agent, async (browser) => {
     await browser.visit("#members/web-20");
