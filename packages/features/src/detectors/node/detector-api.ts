@@ -29,7 +29,7 @@ export interface DetectorOptions {
   readonly crashGraceMs?: number;
   /**
    * Time for which a member's host must answer neither pings nor connections before it is reported as lost: ms, 200 to 60,000.
-   * `crashGraceMs` follows. With 500, all members know of a lost machine within a second. It costs about four packets a second,
+   * `crashGraceMs` follows. With 500, all members know of a lost machine in about a second. It costs about four packets a second,
    * and a longer freeze of a machine or its link is a failure. Only for members that set it. Default 0: off.
    */
   readonly hostGraceMs?: number;
