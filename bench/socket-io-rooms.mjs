@@ -3,7 +3,7 @@
  * Room traffic on eight Socket.IO servers: `hearsay/socket.io` with `routing: "rooms"`, beside Redis' plain and sharded adapters. Each of
  * 64 rooms has one client on each of two servers, and the runs of the three adapters alternate. Needs `redis-server` and `npm run build`.
  *
- *   node bench/socket-io-rooms.mjs [--runs 5] [--warm-up-ms 15000] [--ms 2000]
+ *   node bench/socket-io-rooms.mjs [--runs 15] [--warm-up-ms 15000] [--ms 2000]
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -18,7 +18,7 @@ import { median, medianRun } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
-    runs: { type: "string", default: "5" },
+    runs: { type: "string", default: "15" },
     "warm-up-ms": { type: "string", default: "15000" },
     ms: { type: "string", default: "2000" },
     serve: { type: "string" },
