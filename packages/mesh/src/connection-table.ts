@@ -208,10 +208,10 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     const { address, port } = this.#scope.peers.find(name)?.endpoint ?? {};
     const isSupported = this.supports(name);
     const hasMoved = address !== before?.endpoint.address || port !== before?.endpoint.port;
-    if (isSupported && !hasMoved && !pair.hasLeft) return;
-    if (!pair.link || hasMoved || this.#scope.serf.member(name)?.state !== "left" || isSupported)
-      this.#remove(pair, isSupported ? "lost" : "gone");
-    else if (!pair.hasLeft) this.#readToEnd(pair, now);
+    if (hasMoved) this.#remove(pair, isSupported ? "lost" : "gone");
+    else if (isSupported) this.#onAlive(pair, now);
+    else if (this.#scope.serf.member(name)?.state === "left") this.#onLeft(pair, now);
+    else this.#remove(pair, "gone");
   }
 
   /** The news of a restart may come after the new process has connected. */
@@ -369,6 +369,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     pair.accepted = undefined;
     pair.acceptedUntil = never;
     this.#open(pair, link);
+    if (!this.supports(pair.name)) this.#readToEnd(pair, scope.now);
     return true;
   }
 
@@ -505,6 +506,29 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   #retire(pair: Pair): void {
     pair.link!.isClosing = true;
     this.#wantWrite(pair);
+  }
+
+  #onLeft(pair: Pair, now: number): void {
+    if (pair.hasLeft) return;
+    if (pair.link) this.#readToEnd(pair, now);
+    // An accepted connection stays, because the peer may have written frames behind its confirmation.
+    else if (pair.accepted) this.#lose(pair, "gone");
+    else this.#remove(pair, "gone");
+  }
+
+  /**
+   * A refuted leave may have been that of the connected process's predecessor. Then the connection is closed like an idle one, which
+   * loses no frame. If the connected process has ended after all, its host answers with a reset.
+   */
+  #onAlive(pair: Pair, now: number): void {
+    if (!pair.hasLeft) return;
+    if (!this.#scope.extensions.some((one) => one.doubtsLeave?.(pair.name))) {
+      this.#remove(pair, "gone");
+      return;
+    }
+    pair.hasLeft = false;
+    this.#expectAnswer(pair, now);
+    this.#answerNow(pair, now);
   }
 
   #readToEnd(pair: Pair, now: number): void {

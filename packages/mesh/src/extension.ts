@@ -72,6 +72,8 @@ export interface Extension {
   onTurn?(now: number): void;
   /** Whether the connection to this peer must stay open although it is idle. */
   usesConnection?(name: string): boolean;
+  /** Whether the connected process would have announced its own leave on the connection, and has not. */
+  doubtsLeave?(name: string): boolean;
   /** Called whenever a timer of the scope is due, so also early. */
   handleTimeout?(now: number): void;
   nextDeadline?(): number;

@@ -58,8 +58,6 @@ test("hits are exact while two members at a time leave and return", async () => 
     const left = Promise.all(leaving.map((i) => pool.nodes[i]!.leave()));
     await hitAt(staying, 10);
     await pool.until(left);
-    // A leave that is still gossiped can reach a new member between the next process's join and its refutation (docs/rate-limit.md).
-    await pool.advance("1s");
     for (const i of leaving) {
       stores[i] = storeAt(await pool.restart(i));
       await hitAt([i, ...staying], 4);

@@ -177,6 +177,10 @@ export class Requests implements Extension {
     return this.#uses.has(name) || this.#closed.has(name);
   }
 
+  doubtsLeave(name: string): boolean {
+    return this.#revisionWith(name) >= closedRevision && !this.#closed.has(name);
+  }
+
   nextDeadline(): number {
     return this.#deadline;
   }
