@@ -79,3 +79,16 @@ test.each([
     expect([causesAt(a), idsAt(b)]).toEqual([[cause], [2]]);
   },
 );
+
+test("frames of both sides that are sent before the refutation arrive", () => {
+  const { pool, world, a, b, tellLeave } = setUp();
+  pool.send(a, b, 1);
+  world.run(100);
+  tellLeave(a);
+  pool.send(a, b, 2);
+  pool.send(b, a, 3);
+  world.run(50);
+  tellLeave(b);
+  world.run(1000);
+  expect([idsAt(a), idsAt(b), causesAt(a), causesAt(b)]).toEqual([[3], [1, 2], [], []]);
+});

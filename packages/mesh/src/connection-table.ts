@@ -160,7 +160,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   }
 
   send(to: string, parts: readonly Uint8Array[]): Frame | undefined {
-    if (!this.supports(to)) return undefined;
+    if (!this.supports(to) && !this.#isLeaveInDoubt(to)) return undefined;
     const frame = new QueuedFrame(parts);
     if (frame.length === 0 || frame.length > maxFrameBytes) throw new RangeError(`a frame of ${frame.length} bytes`);
     const cost = frame.length + frameCostBytes;
@@ -522,13 +522,18 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
    */
   #onAlive(pair: Pair, now: number): void {
     if (!pair.hasLeft) return;
-    if (!this.#scope.extensions.some((one) => one.doubtsLeave?.(pair.name))) {
+    if (!this.#isLeaveInDoubt(pair.name)) {
       this.#remove(pair, "gone");
       return;
     }
     pair.hasLeft = false;
     this.#expectAnswer(pair, now);
     this.#answerNow(pair, now);
+  }
+
+  /** While a leave is in doubt, frames for the peer wait in the queue. */
+  #isLeaveInDoubt(name: string): boolean {
+    return this.#pairs.get(name)?.hasLeft === true && this.#scope.extensions.some((one) => one.doubtsLeave?.(name));
   }
 
   #readToEnd(pair: Pair, now: number): void {
