@@ -517,7 +517,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   }
 
   /**
-   * A refuted leave may have been that of the connected process's predecessor. Then the connection is closed like an idle one, which
+   * The leave may have come from an earlier process with the same name. In that case the connection closes gracefully, and
    * loses no frame. If the connected process has ended after all, its host answers with a reset.
    */
   #onAlive(pair: Pair, now: number): void {
