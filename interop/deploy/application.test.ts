@@ -139,10 +139,6 @@ describe.skipIf(!canRunImage)("the containers of the application", () => {
     const only = container(network.hosts[0]!, "web");
     await only.start(pool, command, variables);
     expect(await only.ended).toBe(1);
-    await waitFor(
-      () => only.output.includes(message),
-      mendedMs,
-      () => only.output,
-    );
+    expect(only.output).toContain(message);
   });
 });

@@ -19,11 +19,11 @@ export const healthCheck: readonly string[] = ["sh", "-c", instruction("HEALTHCH
 export class Container implements Disposable {
   readonly host: Host;
   readonly #sandbox: Sandbox;
-  /** Resolves to the exit code. */
+  /** Resolves to the exit code, when `output` is complete. */
   ended: Promise<number> = Promise.resolve(0);
   output = "";
-  /** Process 1, as seen from outside. */
-  #init = 0;
+  /** The id of process 1, as seen from outside. Undefined unless the container runs. */
+  #pid: number | undefined;
 
   /** @param config content of a file in /etc/hearsay */
   constructor(host: Host, hostname: string, config: object = {}) {
@@ -45,7 +45,7 @@ export class Container implements Disposable {
   /** Lets the container resolve a name. */
   addHost(name: string, addresses: readonly string[]): void {
     this.#sandbox.write("etc/hosts", addresses.map((address) => `${address} ${name}\n`).join(""));
-    // Without it the C library returns only the first address.
+    // Without this line the C library returns only the first address.
     this.#sandbox.write("etc/host.conf", "multi on\n");
   }
 
@@ -54,17 +54,27 @@ export class Container implements Disposable {
     return this.start(pool, [...entrypoint, ...args], {});
   }
 
-  /** Starts a command as process 1. */
+  /** Starts a command as process 1. Resolves when the process exists or has ended: a short command fits between two polls. */
   async start(pool: Pool, command: readonly string[], env: Readonly<Record<string, string>>): Promise<void> {
     const starter = pool.run(this.#sandbox.line(command, { isInit: true, env }));
     for (const stream of [starter.stdout!, starter.stderr!]) stream.on("data", (text) => (this.output += text));
-    this.ended = once(starter, "exit").then(([code]) => code);
-    await waitFor(
-      () => childrenOf(starter.pid!).length > 0,
-      mendedMs,
-      () => this.output,
-    );
-    this.#init = childrenOf(starter.pid!)[0]!.pid;
+    let hasEnded = false;
+    this.ended = once(starter, "close").then(([code]) => {
+      hasEnded = true;
+      this.#pid = undefined;
+      return code;
+    });
+    const hasStarted = () => {
+      if (hasEnded) return true;
+      this.#pid = childrenOf(starter.pid!)[0]?.pid;
+      return this.#pid !== undefined;
+    };
+    await waitFor(hasStarted, mendedMs, () => this.output);
+  }
+
+  get #init(): number {
+    if (this.#pid === undefined) throw new Error(`the container is not running:\n${this.output}`);
+    return this.#pid;
   }
 
   /** Runs a command in the container, like `docker exec`. Rejects if it fails. */
@@ -73,7 +83,7 @@ export class Container implements Disposable {
     return (await promisify(execFile)(program!, args)).stdout;
   }
 
-  /** States of the processes whose parent is process 1, one letter each. `Z`: it has ended and was not removed. */
+  /** States of the processes whose parent is process 1, one letter each. `Z` is a zombie. */
   get childStates(): string {
     return childrenOf(this.#init)
       .map(({ state }) => state)
@@ -98,7 +108,7 @@ function childrenOf(parent: number): { readonly pid: number; readonly state: str
       const [, state, its] = /\) (\S) (\d+)/.exec(readFileSync(`/proc/${name}/stat`, "utf8")) ?? [];
       return state !== undefined && its === `${parent}` ? [{ pid: Number(name), state }] : [];
     } catch {
-      return []; // It has ended and was removed.
+      return []; // The process has ended and was reaped.
     }
   });
 }
