@@ -59,18 +59,27 @@ describe.each([0.2, 0.3])("loss %d", (loss) => {
   });
 });
 
-test("gives the simulator's packets, with and without nacks", () => {
-  const measured = [true, false].map((nacks) => {
-    const inputs = planInputs(size, { loss: 0.2, config: { nacks, buddy: false } });
-    const pool = settled(inputs);
-    const packets = () => pool.nodes.reduce((all, { traffic }) => all + traffic.packetsSent, 0);
-    const before = packets();
-    pool.world.run(60_000);
-    const rate = (packets() - before) / size / 60;
-    expect(Math.abs(rate / bandwidth(inputs).packetsPerSecond - 1)).toBeLessThan(0.2);
-    return rate;
-  });
-  expect(measured[0]!).toBeGreaterThan(measured[1]!);
+/** Packets that a member sends per second at 20 % loss. */
+function packetRates(config: Partial<PlanInputs["config"]>, seconds: number) {
+  const inputs = planInputs(size, { loss: 0.2, config: { ...config, buddy: false } });
+  const pool = settled(inputs);
+  const packets = () => pool.nodes.reduce((all, { traffic }) => all + traffic.packetsSent, 0);
+  const before = packets();
+  pool.world.run(1000 * seconds);
+  return { measured: (packets() - before) / size / seconds, planned: bandwidth(inputs).packetsPerSecond };
+}
+
+test.each([true, false])("gives the simulator's packets, nacks %s", (nacks) => {
+  const { measured, planned } = packetRates({ nacks }, 60);
+  expect(Math.abs(measured / planned - 1)).toBeLessThan(0.2);
+});
+
+test("gives the packets that nacks add", () => {
+  // At the default interval, gossip varies between seeds by several times the number of nacks. Rare gossip has a constant rate.
+  const config = { gossipIntervalMs: 5000, awarenessMaxMult: 1 };
+  const on = packetRates({ ...config, nacks: true }, 600);
+  const off = packetRates({ ...config, nacks: false }, 600);
+  expect(Math.abs((on.measured - off.measured) / (on.planned - off.planned) - 1)).toBeLessThan(0.4);
   const planned = [true, false].map((nacks) => bandwidth(planInputs(size, { loss: 0.2, config: { nacks } })));
   expect(planned[0]!.packetsPerSecond).toBeGreaterThan(planned[1]!.packetsPerSecond);
 });
