@@ -1,5 +1,5 @@
 /** A pool of three agents that are gateways, and a fleet of device processes, which install two versions: one works, the other does not. */
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "vitest";
@@ -91,7 +91,10 @@ async function run(pool: Pool, folder: string, options: FleetOptions): Promise<v
   const hasGood = () => names.every((name) => read(name, "good") === "2");
   if (options.isOneByOne) await until(async () => hasGood() && (await isOver("good", "complete")));
   await hearsay(["rollout", "start", "-stages=10%,100%", time, "bad", "2"]);
-  await until(() => names.some((name) => read(name, "bad") === "2"));
+  // A poll can miss the bad version, which is soon rolled back. The log stays.
+  await until(() =>
+    names.some((name) => existsSync(join(folder, name, "bad.log")) && read(name, "bad.log").endsWith("2 -> 1")),
+  );
   await until(() => hasGood() && names.every((name) => read(name, "bad") === "1"));
   await until(() => isOver("bad", "rolled back"));
   await until(() => isOver("good", "complete"));
