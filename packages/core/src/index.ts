@@ -19,6 +19,7 @@ export {
   suspicionMinMs,
   suspicionTotalMs,
 } from "./formulas.ts";
+export { Lateness } from "./lateness.ts";
 export type {
   ConnectionMachine,
   ConnectionOutput,

@@ -9,6 +9,7 @@
 import type { Codec, Transmit } from "./codec.ts";
 import type { DropReason } from "./drop-reason.ts";
 import type { Endpoint } from "./endpoint.ts";
+import type { Lateness } from "./lateness.ts";
 import type { StreamMessage } from "./messages.ts";
 
 /**
@@ -104,6 +105,8 @@ export interface KeepaliveMachine {
 
 export interface Machine<Event> {
   readonly codec: Codec;
+  /** The driver reports late wake-ups and unread packets to it. */
+  readonly lateness?: Lateness;
   /** Undefined until the machine has a use for a connection. */
   readonly connections?: ConnectionMachine | undefined;
   /** The driver runs the keepalives from now on, and the machine's deadlines leave them out. Undefined: the machine has none. */

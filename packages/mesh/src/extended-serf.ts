@@ -16,6 +16,7 @@ import {
   type Endpoint,
   emptyBytes,
   type KeepaliveMachine,
+  type Lateness,
   type Machine,
   type MemberStore,
   MessageType,
@@ -79,7 +80,14 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     for (const make of extensions) hooks = { ...scope.list.add(make(scope)).serfHooks?.(), ...hooks };
     this.isExtended = scope.extensions.some(({ letters }) => letters);
     const all = this.isExtended ? scope.tagsWith(tags) : tags;
-    this.serf = new Serf({ ...options, ...hooks, zone: scope.zone, tags: all, extensions: this.isExtended });
+    this.serf = new Serf({
+      ...options,
+      ...hooks,
+      zone: scope.zone,
+      lateness: scope.lateness,
+      tags: all,
+      extensions: this.isExtended,
+    });
     scope.announced = capabilitiesOf(all);
     scope.list.add(
       new Acceptance(this.swim, rng.fork("acceptance"), (cause) => scope.emit({ type: "acceptance", cause })),
@@ -98,6 +106,10 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
 
   get scope(): ZoneScope {
     return this.#scope;
+  }
+
+  get lateness(): Lateness {
+    return this.#scope.lateness;
   }
 
   get connections(): ConnectionMachine | undefined {

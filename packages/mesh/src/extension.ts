@@ -7,6 +7,7 @@ import type {
   DropReason,
   Endpoint,
   KeepaliveMachine,
+  Lateness,
   NameTable,
   Rng,
   StreamFailure,
@@ -179,6 +180,8 @@ export interface Scope {
   readonly maxBytes: number;
   /** Undefined over several zones. */
   readonly connections?: Connections;
+  /** How late this process is. */
+  readonly lateness: Lateness;
   /** To be forked. */
   readonly rng: Rng;
   /** The wall clock at `now` 0: ms since 1970. */

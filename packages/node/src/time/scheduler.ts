@@ -9,6 +9,7 @@
 
 import { withoutContext } from "../api/async-context.ts";
 import { Histogram, histogramLimits } from "./histogram.ts";
+import { TurnBudget } from "./turn-budget.ts";
 
 /** Source of time: two clocks and a single-shot timer. Tests replace it. */
 export interface TimeSource {
@@ -48,7 +49,7 @@ const STALL_MS = 100;
 /**
  * libuv reads at most 32 datagrams of a socket in one iteration. After a stall further iterations follow while packets arrive.
  */
-const FULL_TURN = 32;
+export const FULL_TURN = 32;
 /**
  * Longest time for reading the sockets after a stall: ms. A full receive buffer takes less; packets after that are new ones,
  * not the backlog.
@@ -107,11 +108,14 @@ export class TimerHandle {
  */
 export class Scheduler {
   readonly time: TimeSource;
+  readonly budget: TurnBudget;
   /** Number of packets and streams received. Shows when the backlog after a stall has been read. */
   inputs = 0;
   /** Number of times that the timer fired, and of those after a stall. */
   wakeUps = 0;
   stalls = 0;
+  /** How late the latest wake-up was: ms. */
+  lateMs = 0;
   /** How much later than planned the timer fired. */
   readonly loopDelay = new Histogram(histogramLimits.loopDelay);
   readonly #timers: TimerHandle[] = [];
@@ -133,6 +137,7 @@ export class Scheduler {
 
   constructor(time: TimeSource = systemTime) {
     this.time = time;
+    this.budget = new TurnBudget(time);
   }
 
   get size(): number {
@@ -249,6 +254,7 @@ export class Scheduler {
     this.#busy = true;
     const now = this.time.now();
     const due = this.#due;
+    this.lateMs = now - this.#expectedAt;
     // Deadlines that are due are cleared before any call: each timer is called once, whatever deadline it sets then.
     for (let row = 0; row < this.#timers.length; row++) {
       if (this.#at[row]! > now) continue;

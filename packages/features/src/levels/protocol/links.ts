@@ -12,7 +12,7 @@
  *
  * While the members of a zone get another region one after another, the hash keeps the data of the two regions apart.
  */
-import { type Endpoint, levelsMessageType, type Rng, wideRefusalType, type Zone } from "@hearsay/core";
+import { type Endpoint, type Lateness, levelsMessageType, type Rng, wideRefusalType, type Zone } from "@hearsay/core";
 import { capabilitiesOf } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
@@ -110,6 +110,10 @@ export class Links implements HandoverScope {
 
   get wallOffsetMs(): number {
     return this.#options.host.lower.scope.wallOffsetMs;
+  }
+
+  get lateness(): Lateness {
+    return this.#options.host.lower.scope.lateness;
   }
 
   wallAt(now: number): number {

@@ -2,7 +2,7 @@
  * Members of several zones with a scope of `links.ts`, whose messages arrive at once. The members `bridge.eu` and `bridge.us` reach
  * each other, all others only their zone. For tests only.
  */
-import { lanConfig, Rng } from "@hearsay/core";
+import { Lateness, lanConfig, Rng } from "@hearsay/core";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { ExtensionEvent } from "@hearsay/mesh/extension";
 import { createCodec } from "@hearsay/wire";
@@ -76,6 +76,7 @@ export class LinkedMember<T> {
       maxBytes: 1220,
       extensions: new ExtendedSerf({ ...options, codec: createCodec({}) }, extensions).scope.extensions,
       wallAt: (now: number) => zones.wallAt(now),
+      lateness: new Lateness(),
       run: (now: number, command: (now: number) => unknown) => command(now),
       send: (to: string, message: Uint8Array) => {
         if (message.length > scope.maxBytes) throw new Error(`a message of ${message.length} bytes fits no packet`);
