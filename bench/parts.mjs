@@ -33,6 +33,7 @@ export const parts = {
   "rate-limit-memory": "--expose-gc bench/rate-limit.mjs --memory",
 
   requests: "bench/requests.mjs",
+  overload: "bench/overload.mjs",
   events: "bench/events.mjs",
   "event-rate": "bench/event-rate.mjs",
   files: "bench/content-speed.mjs",
