@@ -114,6 +114,7 @@ describe("a paused process (not in the paper)", () => {
     const solo = new Solo({ settleIntervalMs: 1000 });
     for (let n = 2; n <= 6; n++) solo.meet(n);
     solo.advance(10_000);
+    for (const { id } of solo.streams) solo.swim.handleStreamEnd(id, "timeout", solo.now);
     solo.forget();
     solo.stall(5000);
     solo.advance(2100);

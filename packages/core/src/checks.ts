@@ -94,9 +94,9 @@ export class Checks {
   }
 
   #checkOf(name: string): Check {
-    const { now } = this.#s;
+    const { now, lateness } = this.#s;
     const known = this.#checks.get(name);
-    if (known && now - known.startedAt < sameCheckMs) return known;
+    if (known && now - known.startedAt < sameCheckMs + 2 * lateness.allowanceMs(now)) return known;
     this.#forget(name);
     if (this.#checks.size >= maxChecked) this.#forget(this.#checks.keys().next().value!);
     const check = {

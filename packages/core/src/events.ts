@@ -58,10 +58,10 @@ export type SwimEvent =
       readonly payload: Uint8Array | null;
     }
   /**
-   * A probe was answered only over TCP. `relays` is the number of members that also sent a ping, without success. With 0, a
-   * single lost packet can be the cause. Otherwise, UDP to the member is blocked.
+   * A probe was answered only over TCP. `relays` is the number of members that also sent a ping, without success.
+   * `isBlocked`: neither packet loss nor lateness explains this (`blocked-packets.ts`).
    */
-  | { readonly type: "stream-only"; readonly member: MemberView; readonly relays: number }
+  | { readonly type: "stream-only"; readonly member: MemberView; readonly relays: number; readonly isBlocked: boolean }
   /**
    * Another member suspects this node, or has declared it dead (`dead`). This node has refuted that already. `from` is "" if
    * unknown.

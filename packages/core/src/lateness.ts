@@ -87,6 +87,11 @@ export class Lateness {
     return now - dueAt > toleranceMs && now - dueAt > this.allowanceMs(dueAt);
   }
 
+  /** Whether an answer that was due at `dueAt` may be unread. For waits of a fixed length. */
+  isBehind(dueAt: number, now: number, toleranceMs: number): boolean {
+    return this.hasUnread || now - dueAt > toleranceMs;
+  }
+
   /** Whether an answer that was due at `dueAt` may be unread. For waits that include `allowanceMs`. */
   mayBeUnread(dueAt: number, now: number, toleranceMs: number): boolean {
     return this.hasUnread || this.isPause(dueAt, now, toleranceMs);

@@ -25,12 +25,16 @@
  * connection, 0.05 s and 0.15 s. In pools of up to 10 members, step 4 comes another 4 to 24 s later. A refusal does not shorten
  * that time, because a process that restarts refuses connections, too.
  */
+
+import { BlockedPackets } from "./blocked-packets.ts";
 import type { Claims } from "./claims.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { streamDelayMs } from "./formulas.ts";
+import { minStallMs } from "./lateness.ts";
 import { type Member, viewOf } from "./member.ts";
 import { type IndirectPing, MemberState, MessageType, type Ping, type Suspect } from "./messages.ts";
+import { Patience, readMs } from "./patience.ts";
 import { RoundTrips } from "./round-trips.ts";
 import type { Shared } from "./shared.ts";
 import { TimerKind } from "./timers.ts";
@@ -40,6 +44,8 @@ import { TimerKind } from "./timers.ts";
  * confirmation, and more packets.
  */
 const verifiers = 3;
+/** Long turns in which a probe waits for the direct ack alone: one for each direction. More pings would add to the load. */
+const directTurns = 2;
 
 interface ActiveProbe {
   readonly seqNo: number;
@@ -59,6 +65,10 @@ interface ActiveProbe {
   relays: string[];
   /** Time from the ping to the ack over TCP: ms; undefined without one. */
   streamAckMs: number | undefined;
+  /** The ack over TCP has shown that the member is behind with its packets, or too slow for the relays' time limit. */
+  peerState: "unread" | "slow" | undefined;
+  /** Set at the first stall during the probe. Its round-trip time is then no measurement of the network. */
+  patience: Patience | undefined;
   /** The member's host has refused the connection: no process listens there. */
   refused: boolean;
 }
@@ -69,6 +79,7 @@ export class Prober {
   readonly #exchanges: Exchanges;
   /** Members of other zones have other round-trip times. */
   readonly #roundTrips = { inside: new RoundTrips(), outside: new RoundTrips() };
+  readonly #blocked = new BlockedPackets();
   #active: ActiveProbe | undefined;
   /** When the next probe is due: ms. */
   #tickAt = 0;
@@ -102,7 +113,10 @@ export class Prober {
 
   #next(): Member | undefined {
     const s = this.#s;
-    const onForget = (name: string) => this.#claims.onForget(name);
+    const onForget = (name: string) => {
+      this.#claims.onForget(name);
+      this.#blocked.clear(name);
+    };
     for (let looked = 0; looked < s.members.length; looked++) {
       const member = s.members.nextToProbe(s.name, s.rng.probe, s.now, s.config.gossipToTheDeadMs, onForget);
       if (!member || !s.peers.skipsProbe(member, s.rng.probe, s.now)) return member;
@@ -130,7 +144,8 @@ export class Prober {
     if (!probe || probe.seqNo !== seqNo) return false;
     const s = this.#s;
     const elapsedMs = s.now - probe.startedAt;
-    if (probe.direct) {
+    this.#blocked.clear(probe.name);
+    if (probe.direct && !probe.patience) {
       this.#roundTripsOf(probe.name).add(elapsedMs);
       s.events.push({
         type: "ping-complete",
@@ -138,7 +153,7 @@ export class Prober {
         rttMs: elapsedMs,
         payload: payload ? payload.slice() : null,
       });
-    } else {
+    } else if (!probe.direct) {
       const own = from.address === probe.endpoint.address && from.port === probe.endpoint.port;
       const base = { at: s.now, incarnation: probe.incarnation, seqNo, elapsedMs };
       s.evidence(
@@ -192,12 +207,15 @@ export class Prober {
     if (!probe) return;
     const s = this.#s;
     const canStream = s.config.streamPings && s.members.get(probe.name)!.vsn[1]! >= 3;
-    const leftMs = probe.startedAt + probe.lengthMs - s.now;
+    const leftMs = s.timers.get(TimerKind.probeEnd)! - s.now;
     if (!canStream || leftMs <= 0) return;
-    this.#exchanges.ping(probe.endpoint, probe.name, probe.seqNo, leftMs, (reason) => {
+    const sentAt = s.now;
+    this.#exchanges.ping(probe.endpoint, probe.name, probe.seqNo, leftMs, (reason, hasUnread) => {
       const elapsedMs = s.now - probe.startedAt;
       if (reason === undefined) {
         probe.streamAckMs = elapsedMs;
+        if (hasUnread) probe.peerState = "unread";
+        else if (s.now - sentAt > s.config.probeTimeoutMs / 2) probe.peerState = "slow";
         return;
       }
       const { incarnation } = probe;
@@ -211,11 +229,12 @@ export class Prober {
    * more delays, but not before the answer of a distant member is due.
    */
   #onRefused(probe: ActiveProbe): void {
-    const { timers, now, config } = this.#s;
+    const { timers, now, config, lateness } = this.#s;
     probe.refused = true;
     timers.clear(TimerKind.probeTimeout);
     this.onTimeout();
-    const endAt = Math.max(now + 2 * this.#streamDelayMs(probe.name), probe.startedAt + config.probeTimeoutMs);
+    const roundTripMs = this.#streamDelayMs(probe.name) + lateness.allowanceMs(now);
+    const endAt = Math.max(now + 2 * roundTripMs, probe.startedAt + config.probeTimeoutMs);
     timers.set(TimerKind.probeEnd, 0, Math.min(timers.get(TimerKind.probeEnd)!, endAt));
   }
 
@@ -237,8 +256,15 @@ export class Prober {
     if (probe.streamAckMs !== undefined) {
       const base = { at: s.now, incarnation: probe.incarnation, elapsedMs: probe.streamAckMs };
       s.evidence(probe.name, { type: "stream-ping-ack", reason: "", ...base });
-      s.events.push({ type: "stream-only", member: viewOf(s.members.get(probe.name)!), relays: probe.relays.length });
+      const member = viewOf(s.members.get(probe.name)!);
+      s.events.push({ type: "stream-only", member, relays: probe.relays.length, isBlocked: this.#isBlocked(probe) });
       this.#succeed(probe);
+      return;
+    }
+    if (s.lateness.hasUnread) {
+      // The ack may be unread. If reading does not catch up, the probe has no result.
+      if (s.lateness.unreadMs(s.now) < probe.lengthMs) s.timers.set(TimerKind.probeEnd, 0, s.now + minStallMs);
+      else this.#finish();
       return;
     }
     this.#finish();
@@ -263,6 +289,11 @@ export class Prober {
     this.#claims.applySuspect(probe.incarnation, probe.name, s.name, undefined);
   }
 
+  #isBlocked({ name, startedAt, peerState, relays }: ActiveProbe): boolean {
+    if (peerState === "unread" || this.#s.lateness.hadUnreadSince(startedAt)) return false;
+    return this.#blocked.add(name, peerState === "slow" ? 1 : 1 + relays.length);
+  }
+
   /** The ping could not be sent: sends the other pings now. */
   onSendFailure(to: Endpoint, error: string): void {
     const probe = this.#active;
@@ -274,7 +305,19 @@ export class Prober {
     this.onStreamDelay();
   }
 
-  /** Ends the running probe without a result, after a stall of this process: an ack may be unread. */
+  /** Gives the running probe more time, after a long turn of the event loop. */
+  extend(lateMs: number): void {
+    const probe = this.#active;
+    if (!probe) return;
+    const { timers, now } = this.#s;
+    probe.patience ??= new Patience();
+    timers.postpone(TimerKind.probeEnd, probe.patience.onStall(lateMs, timers.get(TimerKind.probeEnd)!, now));
+    if (probe.patience.stalls > directTurns) return;
+    timers.postpone(TimerKind.probeTimeout, lateMs + readMs);
+    timers.postpone(TimerKind.probeStream, lateMs + readMs);
+  }
+
+  /** Ends the running probe without a result, after a pause of this process: an ack may be unread. */
   abandon(): void {
     if (this.#active) this.#finish();
   }
@@ -298,6 +341,8 @@ export class Prober {
       nacksReceived: 0,
       relays: [],
       streamAckMs: undefined,
+      peerState: undefined,
+      patience: undefined,
       refused: false,
     };
     this.#active = probe;

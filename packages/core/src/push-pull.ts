@@ -44,6 +44,8 @@ export class PushPuller {
   /** Whether the random delay after the start has passed. */
   #staggered = false;
   #exchangedAt = 0;
+  /** A busy node starts no early sync before this time: ms. One exchange runs at a time, and a pause of its length follows. */
+  #freeAt = 0;
   /** When the latest ping, ack or nack arrived: ms. */
   #heardAt = 0;
   /** When the latest silence ended: ms. */
@@ -111,8 +113,9 @@ export class PushPuller {
     );
   }
 
-  /** This process has not run for a probe interval or more. Peers may have declared it dead. */
+  /** This process has not read its packets for a probe interval or more. Peers may have declared it dead. */
   onLongStall(): void {
+    if (this.#s.leaving) return;
     this.#heardAt = this.#s.now;
     this.earlySyncSoon();
   }
@@ -134,6 +137,11 @@ export class PushPuller {
   }
 
   onEarlySync(): void {
+    const { now, timers, config, lateness } = this.#s;
+    if (now < this.#freeAt && lateness.ms(now) >= config.probeTimeoutMs) {
+      timers.set(TimerKind.earlySync, 0, Math.min(this.#freeAt, now + config.settleIntervalMs));
+      return;
+    }
     const hint = this.#preferredPeer;
     this.#preferredPeer = undefined;
     this.#exchange(hint);
@@ -180,7 +188,11 @@ export class PushPuller {
     if (s.leaving) return;
     const to = hint ?? this.#randomPeer();
     if (!to) return;
+    const began = s.now;
+    // The time limit applies to connecting, and again to the reply.
+    this.#freeAt = began + 2 * s.config.streamTimeoutMs;
     this.#exchanges.pushPull(to, false, (_error, result) => {
+      this.#freeAt = s.now + (result ? Math.min(s.now - began, s.config.streamTimeoutMs) : 0);
       if (!result || result.refused !== undefined || (result.learned === 0 && !result.disagreed))
         this.#unproductiveSyncs++;
       else this.#unproductiveSyncs = 0;

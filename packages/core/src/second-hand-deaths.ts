@@ -121,7 +121,7 @@ export class SecondHandDeaths {
     const { probeIntervalMs, probeTimeoutMs, streamPings } = s.config;
     verification.pingsLeft--;
     this.#checks.ping(name);
-    this.#wait(name, probeTimeoutMs);
+    this.#wait(name, probeTimeoutMs + (verification.pingsLeft === 0 ? s.lateness.allowanceMs(s.now) : 0));
     const { endpoint, vsn } = s.members.get(name)!;
     if (!streamPings || vsn[1]! < 3 || verification.pingsLeft % 2 === 1) return;
     this.#exchanges.ping(endpoint, name, s.nextSeqNo(), probeIntervalMs, (failure) => {

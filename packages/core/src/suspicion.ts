@@ -3,7 +3,9 @@
  * further member that suspects it independently shortens the timeout, down to `minMs` (Lifeguard section IV-B, LHA-Suspicion;
  * memberlist suspicion.go). `claims.ts` sets the timer.
  */
+
 import { suspicionTotalMs } from "./formulas.ts";
+import { Patience } from "./patience.ts";
 
 /** Pings of this node that a protected member leaves unanswered before it is declared dead. See `ClaimGuard.isProtected`. */
 export const checksBeforeDeath = 3;
@@ -30,6 +32,7 @@ export class Suspicion {
   /** Pings that the member still gets before it is declared dead. */
   checksLeft = 0;
   verification: Verification | undefined;
+  readonly patience = new Patience();
   #extendedMs = 0;
   #heldUntil = 0;
 

@@ -19,8 +19,9 @@ const Readiness = { question: 0, no: 1, yes: 2 } as const;
 
 /** Longest wait for the data: ms. */
 export const firstSyncLimitMs = 10_000;
-/** Interval between two requests: ms. */
+/** Interval between two requests: ms. It grows with the wait, because more requests do not make a busy member faster. */
 const askEveryMs = 50;
+const slowestAskMs = 500;
 /** After this time without all data of a member, another one is tried: ms. */
 const changeAfterMs = 3000;
 /** Pause after a member has not answered a stream, which it does if it does not know this node yet: ms. */
@@ -131,7 +132,8 @@ export class FirstSync implements Extension {
     const hasAll = living.length > 0 && others.length === 0 && this.#source === undefined;
     if (isSettled && hasAll && now >= this.#since + allStartingMs) return true;
     if (now >= this.#since + firstSyncLimitMs) return !this.#hadPeers;
-    this.#askAt = now + askEveryMs;
+    const pauseMs = Math.min(Math.max(askEveryMs, (now - this.#since - allStartingMs) / 4), slowestAskMs);
+    this.#askAt = Math.min(now + pauseMs, this.#since + firstSyncLimitMs);
     for (const data of this.#data) data.askFetch?.();
     if (!this.#source?.isReady) this.#ask([others, others, living], now);
     return undefined;

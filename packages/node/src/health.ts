@@ -28,6 +28,8 @@ export interface HealthFacts {
   readonly joinProblem?: string | undefined;
   /** The node waits for the shared keys and counters of its pool. */
   readonly isSyncing?: boolean;
+  /** How late the node is, if its lateness lasts. */
+  readonly latenessMs?: number | undefined;
 }
 
 /** The facts that a node counts. */
@@ -50,6 +52,7 @@ export function judge(facts: HealthFacts): Health {
     ...(facts.reasons ?? []),
     ...memberReasons(facts),
     ...queueReasons(facts),
+    ...latenessReasons(facts),
   ]);
 }
 
@@ -100,6 +103,14 @@ function memberReasons({ others: { alive, failed } }: HealthFacts): HealthReason
   if (failed <= alive + 1) return [];
   const message = `${failed} of ${failed + alive + 1} members have failed: a partition may have cut this node off; check the network`;
   return [{ code: "minority", severity: "warning", message }];
+}
+
+function latenessReasons({ latenessMs }: HealthFacts): HealthReason[] {
+  if (latenessMs === undefined) return [];
+  const message =
+    `the event loop is busy: this node's timers and packets wait up to ${Math.round(latenessMs)} ms; ` +
+    "shorten the program's synchronous work, give the process more CPU time, or set isolate";
+  return [{ code: "late", severity: "warning", message }];
 }
 
 /** After many joins at once, a queue holds a message for each member for some seconds. */

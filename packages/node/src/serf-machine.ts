@@ -110,6 +110,7 @@ export function makeEngine(parts: Parts, machine: PoolMachine, hooks: PoolHooks)
     features,
     logger,
     probeTimeoutMs: settings.config.probeTimeoutMs,
+    lateness: machine.lateness,
     isEncrypted: hasKey,
     members: () => machine.serf.members(),
     now: () => engine.driver.now(),

@@ -1,4 +1,4 @@
-import type { Evidence, MemberView, SwimEvent } from "@hearsay/core";
+import { type Evidence, Lateness, type MemberView, type SwimEvent } from "@hearsay/core";
 import { beforeEach, expect, test } from "vitest";
 import type { DropReport } from "../log/drop-log.ts";
 import { features } from "../testing/all-features.ts";
@@ -6,6 +6,7 @@ import { recordingLogger } from "../testing/recording-logger.ts";
 import { Conditions } from "./conditions.ts";
 
 let now: number;
+let lateness: Lateness;
 let conditions: Conditions;
 let warnings: () => string[];
 let reports: DropReport[];
@@ -13,6 +14,7 @@ let isAddressOutdated: boolean;
 
 beforeEach(() => {
   now = 0;
+  lateness = new Lateness();
   reports = [];
   isAddressOutdated = false;
   const { logger, lines } = recordingLogger();
@@ -21,6 +23,7 @@ beforeEach(() => {
     features,
     address: { address: "10.0.0.9", port: 7946 },
     probeTimeoutMs: 500,
+    lateness,
     logger,
     isEncrypted: () => true,
     members: () => [],
@@ -31,31 +34,29 @@ beforeEach(() => {
 });
 
 const member = (name: string) => ({ name, endpoint: { address: "10.0.0.1", port: 7946 } }) as MemberView;
-const streamOnly = (name: string, relays: number): SwimEvent => ({ type: "stream-only", member: member(name), relays });
-const acked = (name: string): SwimEvent => ({ type: "ping-complete", member: member(name), rttMs: 1, payload: null });
+const streamOnly = (name: string, isBlocked: boolean): SwimEvent => ({
+  type: "stream-only",
+  member: member(name),
+  relays: 3,
+  isBlocked,
+});
 const evidence = (name: string, one: Omit<Evidence, "at" | "incarnation">): SwimEvent => ({
   type: "evidence",
   name,
   evidence: { at: now, incarnation: 1, ...one } as Evidence,
 });
 
-test("blocked UDP: reported at once if indirect pings failed too", () => {
-  conditions.onEvent(streamOnly("a", 3));
+test("blocked UDP: reported only if neither loss nor lateness explains the probe", () => {
+  conditions.onEvent(streamOnly("b", false));
+  conditions.onEvent(streamOnly("a", true));
   expect(warnings()).toEqual([
     "a (10.0.0.1:7946) answers over TCP but not over UDP: open UDP port 7946 in both directions",
   ]);
 });
 
-test("blocked UDP: without a third member, only reported after two probes", () => {
-  for (const event of [streamOnly("a", 0), acked("a"), streamOnly("a", 0)]) conditions.onEvent(event);
-  expect(warnings()).toEqual([]);
-  conditions.onEvent(streamOnly("a", 0));
-  expect(warnings()).toHaveLength(1);
-});
-
 test("blocked UDP: not reported while acks go to an address that the host has lost", () => {
   isAddressOutdated = true;
-  for (let i = 0; i < 3; i++) conditions.onEvent(streamOnly("a", 3));
+  for (let i = 0; i < 3; i++) conditions.onEvent(streamOnly("a", true));
   expect(warnings()).toEqual([]);
 });
 
@@ -72,15 +73,15 @@ test("warnings that peers can cause are limited to one a minute, whatever their 
   expect([about("refused: another version"), about("b advertises"), about("name conflict")]).toEqual([2, 2, 4]);
 });
 
-const pause = (lateMs: number) => conditions.onEvent(evidence("me", { type: "stalled", lateMs } as never));
+const pause = (lateMs: number) => lateness.noteWakeUp(lateMs, now);
 const accuse = (from: string, dead = false) => conditions.onEvent({ type: "accused", at: now, from, dead });
 
 test.each([
   [false, 12_000, /^b suspected this node to have failed: this process was paused for 12\.0 s .* has refuted it$/],
   [true, 12_000, /^b declared this node failed: this process was paused for 12\.0 s/],
   // Too short to delay an ack beyond its timeout.
-  [false, 400, /its pings had no answer in time; .*UDP port 7946/],
-  [false, undefined, /its pings had no answer in time; .*UDP port 7946/],
+  [false, 400, /its pings had no answer in time; check the load of both machines/],
+  [false, undefined, /its pings had no answer in time; check the load of both machines/],
 ])("this node was suspected (dead: %s) after a pause of %s ms", (dead, pausedMs, expected) => {
   now = 100_000;
   if (pausedMs !== undefined) pause(pausedMs);

@@ -3,7 +3,7 @@
  * events. Logs a warning with the remedy for each.
  */
 
-import { type Endpoint, formatEndpoint, type SwimEvent } from "@hearsay/core";
+import { type Endpoint, formatEndpoint, type Lateness, type SwimEvent } from "@hearsay/core";
 import type { MeshEvent } from "@hearsay/mesh/types";
 import type { NodeSettings } from "../api/settings.ts";
 import { ConditionLog, duration } from "../log/condition-log.ts";
@@ -20,6 +20,7 @@ const PAUSE_EXPLAINS_MS = 60_000;
 export interface ConditionsOptions extends DropLogOptions {
   /** Time within which members expect an ack: ms. A shorter pause of this process causes no suspicion. */
   readonly probeTimeoutMs: number;
+  readonly lateness: Lateness;
   /** Their events and drops are logged too. Default: none. */
   readonly features?: readonly FeatureTables[];
   /** The settings that the features review, and the clock for that: ms since 1970. Default: no review. */
@@ -36,10 +37,6 @@ export class Conditions {
   readonly #drops: DropLog;
   readonly #featureLog: FeatureLog;
   readonly #startedAt: number;
-  /** The member whose last probe was answered over TCP only, while no other member could send an indirect ping. */
-  #tcpOnlyMember: string | undefined;
-  /** The longest recent pause of this process. */
-  #pause: { readonly endedAt: number; readonly ms: number } | undefined;
   /** When the features review the settings next: monotonic ms. */
   #reviewAt = 0;
 
@@ -70,19 +67,15 @@ export class Conditions {
   onEvent(event: MeshEvent | SwimEvent): void {
     for (const feature of this.#options.features ?? []) feature.log?.(event, this.#featureLog);
     switch (event.type) {
-      case "ping-complete":
-        if (event.member.name === this.#tcpOnlyMember) this.#tcpOnlyMember = undefined;
-        break;
       case "stream-only":
-        this.#onStreamOnly(event.member.name, event.member.endpoint, event.relays);
+        if (event.isBlocked) this.#onBlocked(event.member.name, event.member.endpoint);
         break;
       case "accused":
         this.#onAccused(event.from, event.dead, event.at);
         break;
       case "evidence": {
         const { name, evidence } = event;
-        if (evidence.type === "stalled") this.#onPause(evidence.lateMs, evidence.at);
-        else if (evidence.type === "ping-unanswered" && evidence.sendError !== undefined) {
+        if (evidence.type === "ping-unanswered" && evidence.sendError !== undefined) {
           this.#log.warn(
             "send-failed",
             name,
@@ -130,15 +123,10 @@ export class Conditions {
     }
   }
 
-  #onStreamOnly(name: string, endpoint: Endpoint, relays: number): void {
+  #onBlocked(name: string, endpoint: Endpoint): void {
     // With an outdated address this node receives no acks, because they are sent to the advertised address. Replies on a stream
     // still arrive.
     if (this.#options.isAddressOutdated()) return;
-    // Without a third member, a single lost packet has the same effect: only two probes in a row count.
-    if (relays === 0 && this.#tcpOnlyMember !== name) {
-      this.#tcpOnlyMember = name;
-      return;
-    }
     const at = formatEndpoint(endpoint);
     this.#log.warn(
       "udp-blocked",
@@ -148,24 +136,15 @@ export class Conditions {
     );
   }
 
-  #onPause(ms: number, at: number): void {
-    if (this.#recentPause(at) > ms) return;
-    this.#pause = { endedAt: at, ms };
-  }
-
-  #recentPause(now: number): number {
-    return this.#pause !== undefined && now - this.#pause.endedAt <= PAUSE_EXPLAINS_MS ? this.#pause.ms : 0;
-  }
-
   #onAccused(from: string, dead: boolean, at: number): void {
-    const { address, probeTimeoutMs } = this.#options;
-    const pausedMs = this.#recentPause(at);
+    const { lateness, probeTimeoutMs } = this.#options;
+    const pausedMs = Math.max(lateness.longestSince(at - PAUSE_EXPLAINS_MS), lateness.unreadMs(at));
     const isPause = pausedMs >= probeTimeoutMs;
     // The suspicion may concern an earlier process with this name.
     if (!isPause && (from === "" || at - this.#startedAt < NEW_MS)) return;
     const cause = isPause
       ? `this process was paused for ${duration(pausedMs)} (a busy event loop, swapping, or a suspended machine)`
-      : `its pings had no answer in time; check the load of this machine, and UDP port ${address.port} between the two`;
+      : "its pings had no answer in time; check the load of both machines, and the network between them";
     this.#log.warn(
       "accused",
       "",

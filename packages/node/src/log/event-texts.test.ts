@@ -1,6 +1,6 @@
 /** Tests what is logged for each event of the protocol machine, and the warnings about conditions. */
 
-import type { SwimEvent } from "@hearsay/core";
+import { Lateness, type SwimEvent } from "@hearsay/core";
 import type { MeshEvent } from "@hearsay/mesh/types";
 import { expect, test } from "vitest";
 import { Conditions } from "../engine/conditions.ts";
@@ -60,7 +60,7 @@ const evidence = (one: object) => ({ type: "evidence", name: "web-1", evidence: 
 const conflict = { type: "conflict", held: member("web-1"), address: "2001:db8::1", port: 7 };
 
 const conditions: readonly object[] = [
-  { type: "stream-only", member: member("web-1"), relays: 1 },
+  { type: "stream-only", member: member("web-1"), relays: 1, isBlocked: true },
   { type: "clock-ahead", writer: "web-1", aheadMs: 119_960, wallMs: 0 },
   { type: "clock-refused", name: "web-1", endpoint: member("web-1").endpoint, aheadMs: 120_000 },
   { type: "clock-slow", name: "web-1", behindMs: 40_000 },
@@ -84,6 +84,7 @@ test("log lines", async () => {
     features,
     address: { address: "10.0.0.9", port: 7946 },
     probeTimeoutMs: 500,
+    lateness: new Lateness(),
     logger,
     isEncrypted: () => true,
     members: () => [member("web-1")],

@@ -45,6 +45,9 @@ const measureNames = [
   "recentlyLeft",
   /** Time since the last successful push/pull, or since the start: ms. */
   "exchangeAgeMs",
+  /** See `Lateness.ms`; and 1 if the lateness lasts, else 0. */
+  "latenessMs",
+  "latenessLasts",
   /** Age of the oldest broadcast in each queue: ms. */
   "memberQueueAgeMs",
   "intentQueueAgeMs",
@@ -74,6 +77,7 @@ export type PoolMeasures = Pick<
   | (typeof eventCountNames)[number]
   | "suspects"
   | "exchangeAgeMs"
+  | "latenessMs"
   | "memberQueueAgeMs"
   | "probeRtt"
   | "loopDelay"
@@ -108,6 +112,7 @@ export function poolMeasuresOf(swim: Swim, events: EventCounts, loopDelay: Histo
     ...events.counts,
     suspects: swim.suspectCount,
     exchangeAgeMs: now - swim.exchangedAt,
+    latenessMs: swim.lateness.ms(now),
     memberQueueAgeMs: swim.queueAgeMs("member", now),
     probeRtt: events.probeRtt,
     loopDelay,
@@ -122,6 +127,7 @@ export function measuresOf({ machine, events, beacons, loopDelay }: MeasuredPart
   const { lost = 0, bytesSent = 0, bytesReceived = 0, queuedBytes = 0 } = table?.counters ?? {};
   return {
     ...poolMeasuresOf(swim, events, loopDelay, now),
+    latenessLasts: Number(swim.lateness.lasts(now)),
     connections: table?.size ?? 0,
     connectionsLost: lost,
     connectionQueueBytes: queuedBytes,

@@ -82,6 +82,12 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
       help: "How late the protocol's timer fired. All nodes in a thread share this timer.",
       read: ({ measures }) => measures.loopDelay,
     },
+    {
+      name: "hearsay_lateness_seconds",
+      type: "gauge",
+      help: "The longest delay of a timer in the last 10 s, or the time for which packets have waited unread.",
+      read: ({ measures }) => measures.latenessMs / 1000,
+    },
     counter("hearsay_packets_sent_total", "packetsSent", "UDP packets sent."),
     counter("hearsay_packets_received_total", "packetsReceived", "UDP packets received."),
     counter("hearsay_sent_bytes_total", "bytesSent", "Bytes of the UDP packets sent."),

@@ -4,7 +4,7 @@
  *
  * A claim may name a false address. Its subject then gets no question, so each further address in a claim gets one, too.
  */
-import type { Endpoint } from "@hearsay/core";
+import { type Endpoint, Lateness } from "@hearsay/core";
 import { TokenBucket } from "@hearsay/serf";
 import type { ClaimAge } from "./signed-claim.ts";
 
@@ -41,6 +41,7 @@ interface Challenge {
 
 export class Challenges {
   readonly #open = new Map<string, Challenge>();
+  readonly #lateness: Lateness;
   readonly #newNonce: () => Uint8Array;
   readonly #ask: (to: Endpoint, name: string, nonce: Uint8Array) => void;
   readonly #onSilent: (name: string, isRefused: boolean) => void;
@@ -55,7 +56,9 @@ export class Challenges {
     newNonce: () => Uint8Array,
     ask: (to: Endpoint, name: string, nonce: Uint8Array) => void,
     onSilent: (name: string, isRefused: boolean) => void,
+    lateness = new Lateness(),
   ) {
+    this.#lateness = lateness;
     this.#newNonce = newNonce;
     this.#ask = ask;
     this.#onSilent = onSilent;
@@ -133,9 +136,13 @@ export class Challenges {
     for (const [name, challenge] of this.#open) {
       if (now < challenge.nextAt) continue;
       // An answer may be unread after a pause, so the questions begin anew.
-      if (now - challenge.nextAt > pausedMs) [challenge.startedAt, challenge.asked] = [now, 0];
+      if (this.#lateness.isPause(challenge.nextAt, now, pausedMs)) [challenge.startedAt, challenge.asked] = [now, 0];
       const { to, nonce, startedAt, source } = challenge;
       if (now >= startedAt + giveUpAfterMs) {
+        if (this.#lateness.hasUnread || now < startedAt + giveUpAfterMs + this.#lateness.allowanceMs(now)) {
+          challenge.nextAt = now + pausedMs;
+          continue;
+        }
         this.drop(name);
         this.#onSilent(name, challenge.isRefused === true);
         continue;

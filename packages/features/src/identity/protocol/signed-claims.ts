@@ -69,6 +69,7 @@ export class SignedClaims extends KnownKeys implements ClaimGuard {
       () => settings.signer.randomBytes(nonceBytes),
       (to, name, nonce) => this.#send(to, { type: "challenge", nonce, name }),
       (name, isRefused) => this.#onSilent(name, isRefused),
+      context.lateness,
     );
     this.#gossip = new RapidGossip<SignedClaim>(
       {

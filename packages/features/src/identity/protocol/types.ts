@@ -1,5 +1,5 @@
 /** Settings, views and events of signed claims, and what they need from their node. */
-import type { Alive, Dead, Endpoint, MemberView, Rng, Zone } from "@hearsay/core";
+import type { Alive, Dead, Endpoint, Lateness, MemberView, Rng, Zone } from "@hearsay/core";
 import type { RefusalReason } from "@hearsay/mesh/types";
 import type { Signer } from "./signer.ts";
 import type { KnownKey, TrustSettings } from "./trust.ts";
@@ -47,6 +47,7 @@ export type ReleaseOutcome = "released" | "unknown" | "listed" | "alive";
 export interface ClaimContext {
   readonly name: string;
   readonly rng: Rng;
+  readonly lateness?: Lateness;
   readonly zone: Zone;
   /** Names of the living members with a capability; default: those that sign their claims. */
   living(capability?: string): readonly string[];

@@ -33,6 +33,8 @@ export interface ProcessEvent {
 const types = [processMessageType];
 /** Pause before a question is repeated: ms. It doubles up to the longest one, unless the member's return is held back. */
 const firstPauseMs = 100;
+/** Longest first pause, in a pool whose answers are slow: ms. */
+const slowPauseMs = 3000;
 const longestPauseMs = 30_000;
 /** Longest time for which a return is held back: ms. */
 const holdMs = 2000;
@@ -48,6 +50,7 @@ interface Question {
   hint: number | undefined;
   pauseMs: number;
   askAt: number;
+  readonly openedAt: number;
 }
 
 /** The return of a failed or left member whose keys this node holds. It waits until the keys are known to be its own, or are hidden. */
@@ -81,6 +84,8 @@ export class Processes implements Extension {
   #signatures: TokenBucket | undefined;
   /** Whether a member has known an earlier process of this node. */
   #hasRestarted = false;
+  /** Moving average of the time from a question to its answer: ms. */
+  #answerMs = 0;
   /** When the next of `#waiting` may be asked: ms. */
   #freeAt = Number.NEGATIVE_INFINITY;
   #askAt = Number.POSITIVE_INFINITY;
@@ -212,7 +217,13 @@ export class Processes implements Extension {
 
   #open(name: string, now: number): void {
     this.#waiting.delete(name);
-    this.#questions.set(name, { nonce: this.#random(), hint: undefined, pauseMs: firstPauseMs, askAt: now });
+    this.#questions.set(name, {
+      nonce: this.#random(),
+      hint: undefined,
+      pauseMs: firstPauseMs,
+      askAt: now,
+      openedAt: now,
+    });
     this.#askAt = now;
   }
 
@@ -220,7 +231,10 @@ export class Processes implements Extension {
     const held = this.#held.get(name);
     const claim = held?.claim;
     if (claim && now >= held.until) this.#release(held, now);
-    question.askAt = now + question.pauseMs;
+    const { lateness } = this.#scope;
+    // A question is not repeated before answers usually arrive.
+    const expectedMs = Math.min(2 * this.#answerMs + lateness.allowanceMs(now) + lateness.unreadMs(now), slowPauseMs);
+    question.askAt = now + Math.max(question.pauseMs, claim ? 0 : expectedMs);
     if (!claim) question.pauseMs = Math.min(2 * question.pauseMs, longestPauseMs);
     if (!claim && !this.#scope.peers.find(name)?.alive) return void this.#questions.delete(name);
     const to = claim ? { address: addressText(claim.addr!), port: claim.port } : name;
@@ -270,6 +284,7 @@ export class Processes implements Extension {
     const question = this.#questions.get(name);
     if (question?.nonce !== message.nonce) return void this.#onHint(from, message.id, now);
     if (attestor?.mustProve(name) && attestor.judge(name, message.proof, () => encode(message)) === "refused") return;
+    this.#answerMs += (Math.min(now - question.openedAt, slowPauseMs) - this.#answerMs) / 8;
     if (message.kind === Kind.answerToRestarted && !this.#hasRestarted) {
       this.#hasRestarted = true;
       this.#askAll(now);

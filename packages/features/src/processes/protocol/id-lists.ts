@@ -51,7 +51,7 @@ export class IdLists {
     if (able.length <= maxQuestions) return false;
     this.#scope.open({
       to: peers.find(able[this.#rng.below(able.length)]!)!.endpoint,
-      timeoutMs,
+      timeoutMs: timeoutMs + 2 * this.#scope.lateness.allowanceMs(now),
       payload: () => encodeIdList(this.ids),
       onEnd: (reply, at) => {
         const hasGrown = reply !== undefined && this.merge(reply, at) > 0;

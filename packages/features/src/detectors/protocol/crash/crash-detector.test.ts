@@ -1,4 +1,4 @@
-import { Rng } from "@hearsay/core";
+import { Lateness, Rng } from "@hearsay/core";
 import { CapablePeers } from "@hearsay/mesh/capable-peers";
 import { OwnZone } from "@hearsay/mesh/own-zone";
 import { expect, test } from "vitest";
@@ -23,6 +23,7 @@ test.each([
     detector: {
       graceMs: 250,
       answerMs: 50,
+      lateness: new Lateness(),
       subject: () => ({ endpoint, incarnation: given.refused }),
       poolSize: () => 10,
       check() {},

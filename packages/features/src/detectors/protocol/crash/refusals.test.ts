@@ -1,3 +1,4 @@
+import { Lateness } from "@hearsay/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import type { ObserverReport } from "./messages.ts";
 import { Refusals, type Subject } from "./refusals.ts";
@@ -18,6 +19,7 @@ function setUp() {
   const refusals = new Refusals("me", {
     graceMs: 250,
     answerMs: 50,
+    lateness: new Lateness(),
     subject: () => state.subject,
     poolSize: () => state.size,
     check: (name) => checks.push(name),

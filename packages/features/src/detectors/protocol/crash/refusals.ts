@@ -15,7 +15,7 @@
  *
  * A second instance decides about silent hosts in the same way: the report of a silence takes the place of a refusal.
  */
-import type { Endpoint } from "@hearsay/core";
+import type { Endpoint, Lateness } from "@hearsay/core";
 import { maxObservers, type ObserverReport } from "./messages.ts";
 
 /** A member as the failure detector sees it. */
@@ -29,6 +29,7 @@ export interface Judge {
   readonly graceMs: number;
   /** Shortest time that this node waits for an answer: ms. */
   readonly answerMs: number;
+  readonly lateness: Lateness;
   /** A living or suspected member; undefined for others. */
   subject(name: string): Subject | undefined;
   /** Number of living and suspected members of any kind, this node included. */
@@ -239,15 +240,15 @@ export class Refusals {
   #decide(one: Case, now: number): void {
     const { name, incarnation } = one;
     const judge = this.#judge;
-    if (!one.isPostponed && now - Math.min(one.judgeAt, one.repeatAt) > pingEveryMs) {
-      // This process was paused, and an answer may be unread. It is read before the next timer fires.
+    if (!one.isPostponed && judge.lateness.isBehind(Math.min(one.judgeAt, one.repeatAt), now, pingEveryMs)) {
+      // This process is late, so the member gets the time for an answer again.
       one.isPostponed = true;
-      one.judgeAt = now + judge.answerMs;
+      one.judgeAt = now + judge.answerMs + judge.lateness.allowanceMs(now);
       one.repeatAt = now + pingEveryMs;
       judge.check(name);
       return;
     }
-    if (!one.isRead) {
+    if (!one.isRead || judge.lateness.hasUnread) {
       // Between two timers the process reads its sockets.
       one.isRead = true;
       one.judgeAt = now + readMs;

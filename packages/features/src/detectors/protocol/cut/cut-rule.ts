@@ -15,6 +15,7 @@
  * reports expire, and the wait for unstable subjects is limited: a subject that some members reach and others do not stays in the
  * pool, and does not prevent the removal of others.
  */
+import { Lateness } from "@hearsay/core";
 import { mostObservers, thresholdsOf } from "./thresholds.ts";
 
 interface Reported {
@@ -72,6 +73,7 @@ interface Case {
 const nothing: Review = { news: [], removed: [], cleared: [] };
 
 export class CutRule {
+  readonly #lateness: Lateness;
   readonly #times: CutTimes;
   readonly #observersOf: (subject: string) => readonly string[];
   /** Key: name of the subject. */
@@ -82,7 +84,8 @@ export class CutRule {
   #next = Number.POSITIVE_INFINITY;
 
   /** @param observersOf names of the members that can observe the subject */
-  constructor(times: CutTimes, observersOf: (subject: string) => readonly string[]) {
+  constructor(times: CutTimes, observersOf: (subject: string) => readonly string[], lateness = new Lateness()) {
+    this.#lateness = lateness;
     this.#times = times;
     this.#observersOf = observersOf;
   }
@@ -152,7 +155,7 @@ export class CutRule {
   review(now: number): Review {
     if (now < this.#next) return nothing;
     // After a pause of this process, refutations may be unread: the wait begins anew.
-    const wasPaused = now - this.#next > this.#times.settleMs / 2;
+    const wasPaused = this.#lateness.mayBeUnread(this.#next, now, this.#times.settleMs / 2);
     const cleared = this.#expire(now);
     if (wasPaused) {
       this.#grewAt = now;

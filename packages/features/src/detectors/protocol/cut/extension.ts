@@ -18,6 +18,7 @@ export class CutExtension extends CutDetector implements Extension {
       name,
       peers,
       maxBytes,
+      lateness: scope.lateness,
       rng: scope.rng.fork("extension-cuts"),
       send: (to, message) => scope.send(to, message),
       actions: {

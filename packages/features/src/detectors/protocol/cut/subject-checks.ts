@@ -3,6 +3,7 @@
  * node does not reach the member, unless three pings in a row are answered before. So single lost packets and short pauses have no
  * effect, and a member that loses most packets fails as surely as one that has crashed.
  */
+import { Lateness } from "@hearsay/core";
 
 const failuresNeeded = 8;
 const failuresForDoubt = 3;
@@ -35,6 +36,7 @@ interface CheckContext {
 
 export class SubjectChecks {
   readonly #answerMs: number;
+  readonly #lateness: Lateness;
   readonly #context: CheckContext;
   /** Key: name of the member. */
   readonly #checks = new Map<string, Check>();
@@ -45,7 +47,8 @@ export class SubjectChecks {
    * @param answerMs time for the answer to a ping
    * @param firstSeqNo random, so that other programs cannot guess the numbers
    */
-  constructor(answerMs: number, firstSeqNo: number, context: CheckContext) {
+  constructor(answerMs: number, firstSeqNo: number, context: CheckContext, lateness = new Lateness()) {
+    this.#lateness = lateness;
     this.#answerMs = answerMs;
     this.#lastSeqNo = firstSeqNo;
     this.#context = context;
@@ -101,7 +104,7 @@ export class SubjectChecks {
 
   #onDue(name: string, check: Check, now: number): void {
     // After a pause of this process the answer may be unread: the ping does not count.
-    const wasPaused = now - check.dueAt > this.#answerMs / 2;
+    const wasPaused = this.#lateness.mayBeUnread(check.dueAt, now, this.#answerMs / 2);
     if (!check.isAnswered && !wasPaused) {
       check.failures++;
       check.answersInRow = 0;
@@ -118,7 +121,7 @@ export class SubjectChecks {
     this.#lastSeqNo = (this.#lastSeqNo + 1) >>> 0;
     check.seqNo = this.#lastSeqNo;
     check.isAnswered = false;
-    this.#setDue(check, now + this.#answerMs);
+    this.#setDue(check, now + this.#answerMs + this.#lateness.allowanceMs(now));
     this.#context.ping(name, check.seqNo);
   }
 

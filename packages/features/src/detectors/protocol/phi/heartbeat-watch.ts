@@ -13,7 +13,7 @@
  * the local link is broken, this node is isolated, or its messages are not processed in time (the slow processes of the
  * Lifeguard paper). Meanwhile this node suspects no member and leaves that to others (`isReceivingNothing`).
  */
-import { type Endpoint, Fifo } from "@hearsay/core";
+import { type Endpoint, Fifo, Lateness } from "@hearsay/core";
 import type { Peer } from "../../../state/protocol/peers.ts";
 import type { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
 import type { PeerStatus, StateEvent } from "../../../state/protocol/types.ts";
@@ -41,6 +41,7 @@ export class HeartbeatWatch {
   readonly state: ReplicatedState;
   readonly #detector: PhiDetector;
   /** Acceptable pause set by the user. Undefined: derived from the heartbeat interval. */
+  readonly #lateness: Lateness;
   readonly #pauseMs: number | undefined;
   /** Live members whose heartbeats have arrived, with the generation of the last one. */
   readonly #members = new Map<string, number>();
@@ -58,7 +59,12 @@ export class HeartbeatWatch {
    * Throws a RangeError for a setting out of range.
    * @param settings of the detector, except `expectedIntervalMs`, which follows from the state's configuration
    */
-  constructor(state: ReplicatedState, settings: Partial<Omit<PhiSettings, "expectedIntervalMs">> = {}) {
+  constructor(
+    state: ReplicatedState,
+    settings: Partial<Omit<PhiSettings, "expectedIntervalMs">> = {},
+    lateness = new Lateness(),
+  ) {
+    this.#lateness = lateness;
     this.state = state;
     this.#detector = new PhiDetector(settings);
     this.#pauseMs = settings.acceptablePauseMs;
@@ -201,8 +207,10 @@ export class HeartbeatWatch {
   /** Detects stalls of this process. Called first by each method that is given a time. */
   #detectStall(now: number): void {
     const sinceMs = now - this.#calledAt;
+    const lateness = this.#lateness;
+    const isBehind = sinceMs > lateMs ? lateness.isBehind(this.latestDeadline(0), now, lateMs) : lateness.hasUnread;
     // The first call has no earlier call to compare with.
-    if (Number.isFinite(sinceMs) && sinceMs > lateMs && now - this.latestDeadline(0) > lateMs) {
+    if (Number.isFinite(sinceMs) && sinceMs > 0 && isBehind) {
       // Count the whole interval since the last call, since the start of the stall is not known.
       this.#detector.localPause(sinceMs, now);
       if (this.#suspects.size > 0) this.#sweepBy(now);

@@ -1,0 +1,91 @@
+/**
+ * The failure detector's reaction to its own lateness (`lateness.ts`). Acks and refutations may be unread, so verdicts wait. Gossip,
+ * probes and push/pull continue, however late each wake-up is.
+ */
+import type { Claims } from "./claims.ts";
+import { minStallMs } from "./lateness.ts";
+import type { Prober } from "./probe.ts";
+import type { PushPuller } from "./push-pull.ts";
+import type { Shared } from "./shared.ts";
+import type { TimerKey } from "./timer-heap.ts";
+import { TimerKind } from "./timers.ts";
+
+/** A call that is later than its deadline by more than this share of the probe timeout may have left acks unread. */
+const toleranceShare = 0.5;
+/** The timers that take a missing packet as evidence against a member. The end of a probe has a rule of its own. */
+const verdicts: readonly TimerKind[] = [TimerKind.suspicion, TimerKind.verification, TimerKind.move, TimerKind.reclaim];
+/** Short waits for an ack, which do not run during a stall. */
+const shortWaits = [TimerKind.relay, TimerKind.verification, TimerKind.move, TimerKind.reclaim];
+const routines = [TimerKind.gossip, TimerKind.pushPull, TimerKind.earlySync, TimerKind.reconnect, TimerKind.leave];
+
+export class Stalls {
+  readonly #s: Shared;
+  readonly #claims: Claims;
+  readonly #prober: Prober;
+  readonly #pushPuller: PushPuller;
+  /** The time up to which stalls are handled: ms. */
+  #handledUntil = Number.NEGATIVE_INFINITY;
+  /** The start of the present stall, until the event loop has turned. A program can give commands while it blocks the loop. */
+  #beganAt: number | undefined;
+
+  constructor(shared: Shared, claims: Claims, prober: Prober, pushPuller: PushPuller) {
+    this.#s = shared;
+    this.#claims = claims;
+    this.#prober = prober;
+    this.#pushPuller = pushPuller;
+  }
+
+  /** A call has come after the next deadline. Drivers may delay a wake-up until `latest`: that is no stall. */
+  onLateCall(latest: number): void {
+    const s = this.#s;
+    const overdueMs = s.now - Math.max(latest, this.#handledUntil);
+    if (overdueMs <= s.config.probeTimeoutMs * toleranceShare) s.lateness.noteWakeUp(overdueMs, s.now);
+    else this.#onStall(Math.max(s.timers.next, this.#handledUntil));
+  }
+
+  /** The event loop has delivered a packet or a timeout. */
+  onTurn(): void {
+    const { lateness, config, now } = this.#s;
+    this.#beganAt = undefined;
+    // A suspicion of this node may wait among the unread packets. A push/pull overtakes them.
+    if (lateness.hasUnread && lateness.unreadMs(now) >= config.probeIntervalMs) this.#pushPuller.onLongStall();
+  }
+
+  /** Sets a due timer again if its verdict could be wrong because of unread packets. Returns whether it did. */
+  defers(kind: TimerKind, key: TimerKey): boolean {
+    const { lateness, timers, now } = this.#s;
+    if (!lateness.hasUnread || !verdicts.includes(kind)) return false;
+    timers.set(kind, key, now + minStallMs);
+    return true;
+  }
+
+  #onStall(dueAt: number): void {
+    const s = this.#s;
+    const lateMs = s.now - dueAt;
+    const beganAt = this.#beganAt ?? dueAt;
+    const isPause = s.lateness.isPause(beganAt, s.now, 0);
+    this.#beganAt = beganAt;
+    this.#handledUntil = s.now;
+    s.lateness.noteWakeUp(s.now - beganAt, s.now);
+    s.counters.stalls++;
+    s.awareness.apply(Math.max(1, Math.floor(lateMs / Math.max(1, s.config.probeIntervalMs))));
+    if (isPause) this.#prober.abandon();
+    else this.#prober.extend(lateMs);
+    this.#claims.extendSuspicions(lateMs, isPause);
+    for (const kind of shortWaits) s.timers.postpone(kind, lateMs);
+    if (isPause && beganAt === dueAt) this.#spreadTimers();
+    s.evidence(s.name, { type: "stalled", at: s.now, incarnation: s.incarnation, lateMs });
+    if (lateMs >= s.config.probeIntervalMs) this.#pushPuller.onLongStall();
+  }
+
+  /** After a pause, overdue timers are set again, most of them with jitter, instead of all firing at this moment. */
+  #spreadTimers(): void {
+    const { timers, config, rng, now } = this.#s;
+    const isOverdue = (kind: TimerKind) => (timers.get(kind) ?? Number.POSITIVE_INFINITY) <= now;
+    if (isOverdue(TimerKind.probe)) timers.set(TimerKind.probe, 0, now + config.probeIntervalMs);
+    for (const kind of routines.filter(isOverdue))
+      timers.set(kind, 0, now + rng.jitter.float() * config.gossipIntervalMs);
+    if (timers.get(TimerKind.reclaim) !== undefined)
+      timers.set(TimerKind.reclaim, 0, now + config.probeTimeoutMs + config.gossipIntervalMs);
+  }
+}
