@@ -52,7 +52,7 @@ export interface TestDisk {
   paths(): string[];
 }
 
-/** Faults of the UDP packets from and to one node. TCP connections pass. */
+/** Faults of the traffic from and to one node. Only `bytesPerSecond` affects TCP connections. */
 export interface TestLink {
   /** Larger packets are lost: bytes, with the 28 of the IP and UDP headers. */
   readonly mtu?: number;
@@ -60,6 +60,8 @@ export interface TestLink {
   readonly blocksUdp?: boolean;
   /** Share of the packets that are lost: 0 to 1. */
   readonly loss?: number;
+  /** Bandwidth in each direction, for UDP and TCP together: at least 1,000. A packet that would wait over a second is lost. */
+  readonly bytesPerSecond?: number;
 }
 
 /**
@@ -83,7 +85,9 @@ export interface TestPool extends AsyncDisposable {
   until<T>(promise: PromiseLike<T>, limit?: number | string): Promise<T>;
   /** Splits the network: only nodes of the same group reach each other. Nodes in no group form one more group. */
   partition(...groups: readonly (readonly number[])[]): void;
-  /** Ends all partitions, and the faults of `setLink`. */
+  /** Cuts the path between two nodes, for UDP and TCP in both directions. Both still reach all other nodes. */
+  cut(a: number, b: number): void;
+  /** Ends all partitions and cuts, and the faults of `setLink`. */
   heal(): void;
   /** Replaces the faults of a node's link. `{}` ends them. */
   setLink(node: number, link: TestLink): void;
@@ -92,6 +96,11 @@ export interface TestPool extends AsyncDisposable {
    * but send nothing until the pause ends.
    */
   pause(node: number | Device, duration: number | string): void;
+  /**
+   * Makes each turn of a node's event loop last this long, as in a busy program: the node reads its sockets, runs its timers and sends once
+   * per turn. Nodes are not in phase with each other. The setting survives restarts; 0 removes it after the running turn.
+   */
+  setTurn(node: number, duration: number | string): void;
   /** Sets a wall clock ahead of the pool's time, or with a minus sign behind it. The clock stays wrong across restarts. */
   setClock(node: number | Device, offset: number | string): void;
   /** @throws NodeError UNSUPPORTED without `disk: "memory"` */

@@ -114,6 +114,57 @@ test("a link loses its share of the packets", async () => {
   expect(b.stats().packetsReceived / a.stats().packetsSent).toBeCloseTo(0.75, 1);
 });
 
+/** Three nodes that answer requests, and the time of one request. */
+async function answeringPool() {
+  const pool = await createTestPool(3);
+  for (const node of pool.nodes) node.handle("ask", () => "ok");
+  const requestMs = async (from: number, to: number, bytes = 1) => {
+    const start = pool.now();
+    await pool.until(pool.nodes[from]!.request(`node-${to}`, "ask", new Uint8Array(bytes), { timeoutMs: 10_000 }));
+    return pool.now() - start;
+  };
+  return { pool, requestMs };
+}
+
+test("connections share the bandwidth of a link in each direction, and probes still pass", async () => {
+  const { pool, requestMs } = await answeringPool();
+  const failures = pool.nodes.map(failuresAt);
+  pool.setLink(1, { bytesPerSecond: 25_000 });
+  const seconds = async (from: number, to: number) => Math.round((await requestMs(from, to, 50_000)) / 1000);
+  expect(await Promise.all([seconds(0, 1), seconds(2, 1), seconds(0, 2)])).toEqual([4, 4, 0]);
+  expect(await Promise.all([seconds(0, 1), seconds(1, 2)])).toEqual([2, 2]);
+  pool.heal();
+  expect(await requestMs(0, 1, 50_000)).toBeLessThan(50);
+  expect(failures.flat()).toEqual([]);
+});
+
+test("a cut separates two nodes only, across a restart and until `heal`", async () => {
+  const { pool, requestMs } = await answeringPool();
+  pool.cut(0, 1);
+  await expect(requestMs(1, 0)).rejects.toThrow();
+  await pool.restart(0);
+  await expect(requestMs(0, 1)).rejects.toThrow();
+  await Promise.all([requestMs(0, 2), requestMs(2, 1)]);
+  pool.heal();
+  await pool.advance("30s");
+  await requestMs(0, 1);
+});
+
+test("nodes with slow turns answer once per turn, each in its own phase", async () => {
+  const { pool, requestMs } = await answeringPool();
+  const phases: number[] = [];
+  for (const node of [1, 2]) pool.setTurn(node, "300ms");
+  for (const node of [1, 2]) {
+    await requestMs(0, node);
+    for (let i = 0; i < 5; i++) expect(await requestMs(0, node)).toBeCloseTo(300, -1);
+    phases.push(pool.now() % 300);
+  }
+  expect(phases[0]).not.toBe(phases[1]);
+  pool.setTurn(1, 0);
+  await pool.advance("300ms");
+  expect(await requestMs(0, 1)).toBeLessThan(10);
+});
+
 test("a crash refuses connections and a power cut does not, so it is noticed later", async () => {
   const noticedMs = async (powerCut: boolean) => {
     const pool = await createTestPool(3);
@@ -135,6 +186,11 @@ test("faults refuse what they cannot do", async () => {
   expect(() => pool.setLink(0, { loss: 5 })).toThrow("link.loss: 5");
   expect(() => pool.setLink(0, { mtu: 1 })).toThrow("link.mtu: 1");
   expect(() => pool.setLink(0, { udp: false } as never)).toThrow("udp");
+  expect(() => pool.setLink(0, { bytesPerSecond: 0 })).toThrow("link.bytesPerSecond: 0 is out of range");
+  expect(() => pool.cut(0, 0)).toThrow("node: 0 cannot be cut from itself");
+  expect(() => pool.cut(0, 1)).toThrow("node: 1 is no node of this pool");
+  expect(() => pool.setTurn(0, -1)).toThrow("duration: -1 is no duration");
+  expect(() => pool.setTurn(0, 0.2)).toThrow("duration: 0.2 is too short for a turn");
   expect(() => pool.disk(0)).toThrow('give createTestPool the option disk: "memory"');
   await expect(pool.add({ stateFile: "/state" })).rejects.toThrow('needs the option disk: "memory"');
   await expect(createTestPool({ nodes: 1, disk: true as never })).rejects.toThrow('is neither "real" nor "memory"');

@@ -48,7 +48,8 @@ export class SimulatedDriver<E> implements MachineDriver<E> {
     const start = (_: Machine, now: number) => {
       this.#node = this.#world.find(endpoint)!;
       // A bridge opens its second port later, maybe during a partition.
-      this.#node.partition = this.#world.find({ ...endpoint, port: memberPort })!.partition;
+      this.#node.host = this.#world.find({ ...endpoint, port: memberPort })!;
+      this.#node.partition = this.#node.host.partition;
       this.#node.onEvent = (event) => this.#events.push(event as E);
       this.#node.onDrained = () => this.#time.callProgram(() => this.#deliver());
       machine.start(now);

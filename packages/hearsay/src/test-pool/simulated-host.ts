@@ -20,6 +20,9 @@ export class SimulatedHost implements TimeSource {
   clockOffsetMs = 0;
   /** No timer fires before this virtual time: ms. */
   pausedUntil = 0;
+  /** Length of each turn of the event loop: ms. 0: turns take no time. */
+  turnMs = 0;
+  isInSlowTurn = false;
   readonly #time: VirtualTime;
   #killed = new AbortController();
 

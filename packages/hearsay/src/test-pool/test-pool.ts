@@ -33,6 +33,8 @@ const SEEDS = 3;
 const FIRST_DEVICE = 10_000;
 /** Longest virtual time in which all nodes of a new pool must know each other: ms. */
 const START_MS = 60_000;
+/** Time for each of the two phases at the end of a slow turn, first sockets and then timers: ms. */
+const PHASE_MS = 0.001;
 
 const unusable: readonly string[] = [
   "bind",
@@ -88,12 +90,14 @@ export class MemoryPool implements TestPool {
   /** The machines with a faulty link. */
   readonly #byAddress = new Map<string, SimulatedHost>();
   readonly #devices = new Map<Device, SimulatedHost>();
+  readonly #turnOffsets: Rng;
   #deviceCount = 0;
 
   constructor(seed: number, advanceTimers: TestPoolOptions["advanceTimers"], hasDisks: boolean) {
     this.world = new World({ seed });
     this.#time = new VirtualTime(this.world, advanceTimers);
     this.#hasDisks = hasDisks;
+    this.#turnOffsets = new Rng(seed).fork("turns");
     const keys = new Rng(seed).fork("keys");
     const losses = new Rng(seed).fork("losses");
     // A key that follows from the seed must not reach the real disk.
@@ -148,6 +152,13 @@ export class MemoryPool implements TestPool {
     this.world.partition(...groups.map((group) => group.flatMap((index) => this.#placesOf(this.#hostOf(index)))));
   }
 
+  cut(a: number, b: number): void {
+    const [one, other] = [this.#placeOf(a), this.#placeOf(b)];
+    if (a === b) throw optionError("node", b, "cannot be cut from itself; want two different nodes");
+    this.world.network.cut(one, other);
+    this.world.network.cut(other, one);
+  }
+
   heal(): void {
     this.world.heal();
     this.#byAddress.clear();
@@ -155,9 +166,15 @@ export class MemoryPool implements TestPool {
 
   setLink(node: number, link: TestLink): void {
     const host = this.#hostOf(node);
-    const { mtu = 68, loss = 0 } = checkNames("link", link, ["mtu", "blocksUdp", "loss"]);
+    const {
+      mtu = 68,
+      loss = 0,
+      bytesPerSecond = 1000,
+    } = checkNames("link", link, ["mtu", "blocksUdp", "loss", "bytesPerSecond"]);
     checkSetting("link.mtu", mtu, [68, 65_535, true]);
     checkSetting("link.loss", loss, [0, 1]);
+    checkSetting("link.bytesPerSecond", bytesPerSecond, [1000, Number.MAX_SAFE_INTEGER]);
+    this.world.network.setBandwidth(this.#placeOf(node), link.bytesPerSecond);
     host.link = { ...link };
     this.#byAddress.set(endpointOf(node).address, host);
   }
@@ -170,6 +187,14 @@ export class MemoryPool implements TestPool {
       this.world.stall(place, ms);
       this.world.block(place, ms);
     }
+  }
+
+  setTurn(node: number, duration: number | string): void {
+    const host = this.#hostOf(node);
+    const ms = msOf("duration", duration);
+    if (ms > 0 && ms < 1) throw optionError("duration", duration, "is too short for a turn; want 0, or at least 1 ms");
+    host.turnMs = ms;
+    if (!host.isInSlowTurn) this.#beginTurn(host, ms * (1 - this.#turnOffsets.float()));
   }
 
   setClock(node: number | Device, offset: number | string): void {
@@ -250,6 +275,18 @@ export class MemoryPool implements TestPool {
     return index;
   }
 
+  #beginTurn(host: SimulatedHost, ms: number): void {
+    const { world } = this;
+    host.isInSlowTurn = ms > 0;
+    if (ms === 0) return;
+    host.pausedUntil = Math.max(host.pausedUntil, world.now + ms + PHASE_MS);
+    for (const place of this.#placesOf(host)) {
+      world.block(place, ms);
+      world.holdTimers(place, ms + PHASE_MS);
+    }
+    world.at(world.now + ms + 2 * PHASE_MS, () => this.#beginTurn(host, host.turnMs));
+  }
+
   #newDisk(): MemoryDisk | undefined {
     return this.#hasDisks ? new MemoryDisk(() => this.now()) : undefined;
   }
@@ -320,6 +357,10 @@ export class MemoryPool implements TestPool {
     const host = typeof node === "number" ? this.#hosts[node] : this.#devices.get(node);
     if (host) return host;
     throw optionError("node", node, `is no node of this pool; want 0 to ${this.nodes.length - 1}`);
+  }
+
+  #placeOf(node: number) {
+    return this.#placesOf(this.#hostOf(node))[0]!;
   }
 
   /** The node, and its member in the pool of the bridges if it has one. */

@@ -107,7 +107,16 @@ export class Connection<M extends Machine<E>, E> {
     const { generation } = to;
     const delay = this.delay(this.from, to, payload.length);
     if (delay === Number.POSITIVE_INFINITY) return;
-    this.host.at(this.now + delay, () => this.#arrive(to, generation, payload));
+    this.host.at(this.now + delay, () => {
+      this.#transfer(this.from, to, payload.length, () => this.#arrive(to, generation, payload));
+    });
+  }
+
+  /** Calls `done` when the bytes have passed the slow links of their path, unless the exchange ends before. */
+  #transfer(from: SimNode<M, E>, to: SimNode<M, E>, bytes: number, done: () => void): void {
+    const segment = bytes > 0 && this.host.network.queueSegment(from, to, bytes, this.now);
+    if (segment) this.after(segment.at - this.now, () => this.#transfer(from, to, bytes - segment.length, done));
+    else done();
   }
 
   /** Delivers the written bytes, even if the sender has ended meanwhile. */
@@ -133,7 +142,7 @@ export class Connection<M extends Machine<E>, E> {
     const bytes = answer?.length ?? 0;
     this.count(to, this.from, bytes);
     this.after(this.delay(to, this.from, bytes), () => {
-      this.whenFree(this.from, () => this.answered(answer));
+      this.#transfer(to, this.from, bytes, () => this.whenFree(this.from, () => this.answered(answer)));
     });
   }
 

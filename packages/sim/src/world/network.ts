@@ -41,6 +41,19 @@ export interface NetworkDrops {
 const rtoMs = 200;
 /** Links are keyed by `from * linkFactor + to`: the most nodes that a world can have. */
 const linkFactor = 0x10_0000;
+/** A packet that would wait longer for a slow link is dropped: ms. */
+const maxQueueMs = 1000;
+/** TCP's maximum segment size on Ethernet: bytes. */
+const minSegmentBytes = 1460;
+/** Faster links carry larger segments, which saves events. */
+const segmentsPerSecond = 200;
+
+/** One direction of a host's slow link. */
+interface Lane {
+  readonly bytesPerSecond: number;
+  /** World ms. */
+  freeAt: number;
+}
 
 export class Network {
   readonly drops: NetworkDrops = { lost: 0, cut: 0, queue: 0, inbox: 0, nobody: 0 };
@@ -55,6 +68,7 @@ export class Network {
   /** Links cut in one direction, and links with their own loss rate, by `from * linkFactor + to`. */
   readonly #cutLinks = new Set<number>();
   readonly #linkLoss = new Map<number, number>();
+  readonly #slowLinks = new Map<Place, { readonly up: Lane; readonly down: Lane }>();
   /** True while no node or link has a partition, cut or loss of its own: `route` then skips these checks. */
   #isUniform = true;
 
@@ -105,10 +119,35 @@ export class Network {
     this.#isUniform = false;
   }
 
-  /** Removes all cuts, partitions, firewalls and loss rates of single links and nodes; global conditions stay. */
+  /** Limits each direction of a host's link, for packets and streams together. Undefined removes the limit. */
+  setBandwidth(host: Place, bytesPerSecond: number | undefined): void {
+    if (bytesPerSecond === undefined) this.#slowLinks.delete(host);
+    else this.#slowLinks.set(host, { up: { bytesPerSecond, freeAt: 0 }, down: { bytesPerSecond, freeAt: 0 } });
+  }
+
+  /**
+   * Queues the next segment of a stream's `bytes` on the slow links of its path; undefined if there are none. A stream queues one
+   * segment at a time, so streams and packets share a link fairly.
+   */
+  queueSegment(from: Place, to: Place, bytes: number, now: number): { length: number; at: number } | undefined {
+    const lanes = this.#lanes(from, to);
+    if (lanes.length === 0) return undefined;
+    const bytesPerSecond = Math.min(...lanes.map((lane) => lane.bytesPerSecond));
+    const length = Math.min(bytes, Math.max(minSegmentBytes, Math.floor(bytesPerSecond / segmentsPerSecond)));
+    return { length, at: occupy(lanes, length, now) };
+  }
+
+  #lanes(from: Place, to: Place): Lane[] {
+    return [this.#slowLinks.get(from.host)?.up, this.#slowLinks.get(to.host)?.down].filter(
+      (lane) => lane !== undefined,
+    );
+  }
+
+  /** Removes all cuts, partitions, firewalls, bandwidths and loss rates of single links and nodes; global conditions stay. */
   heal(nodes: readonly Place[]): void {
     this.#cutLinks.clear();
     this.#linkLoss.clear();
+    this.#slowLinks.clear();
     for (const node of nodes) {
       node.partition = 0;
       node.ingressLoss = 0;
@@ -123,7 +162,7 @@ export class Network {
   open(from: Place, to: Place): boolean {
     if (this.#isUniform) return true;
     if (from.partition !== to.partition) return false;
-    return this.#cutLinks.size === 0 || !this.#cutLinks.has(from.index * linkFactor + to.index);
+    return this.#cutLinks.size === 0 || !this.#cutLinks.has(from.host.index * linkFactor + to.host.index);
   }
 
   /** Decides how many copies of a packet arrive (0, 1 or 2), and sets their times in `arrivals`. */
@@ -146,6 +185,14 @@ export class Network {
     if (this.#isLost(from, to, now)) {
       this.drops.lost++;
       return 0;
+    }
+    if (this.#slowLinks.size > 0) {
+      const lanes = this.#lanes(from, to);
+      if (lanes.some((lane) => lane.freeAt > now + maxQueueMs)) {
+        this.drops.queue++;
+        return 0;
+      }
+      leaves = occupy(lanes, bytes, leaves);
     }
     this.arrivals[0] = leaves + this.#delay(from, to);
     if (reorder !== undefined && this.#rng.float() < reorder.share) this.arrivals[0] += this.#rng.float() * reorder.ms;
@@ -223,6 +270,12 @@ export class Network {
   #exponential(meanMs: number): number {
     return -meanMs * Math.log(1 - this.#rng.float());
   }
+}
+
+/** Appends bytes to the queue of each lane. Returns when they have passed all lanes: world ms. */
+function occupy(lanes: readonly Lane[], bytes: number, now: number): number {
+  for (const lane of lanes) lane.freeAt = Math.max(now, lane.freeAt) + (bytes * 1000) / lane.bytesPerSecond;
+  return Math.max(now, ...lanes.map((lane) => lane.freeAt));
 }
 
 function checkConditions(conditions: NetworkConditions): void {

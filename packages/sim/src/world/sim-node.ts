@@ -93,6 +93,8 @@ export class Place {
   // Set through `World` and `Network`.
 
   endpoint: Endpoint;
+  /** The first node on the same host. Its cut links and its bandwidth apply to this node, too. */
+  host: Place = this;
   /** Whether the process runs. */
   alive = true;
   /**

@@ -75,6 +75,8 @@ export class World<M extends Machine<E>, E> {
   readonly #machines: M[] = [];
   /** By node: whether it runs, is neither stalled nor blocked, and has the world's time. Every packet reads it. */
   readonly #isPlain: boolean[] = [];
+  /** By node: the time of `holdTimers`. */
+  readonly #timersHeldUntil = new Map<number, number>();
   #now = 0;
   #serial = 0;
 
@@ -204,6 +206,7 @@ export class World<M extends Machine<E>, E> {
     node.inboxOpensAt = Number.NEGATIVE_INFINITY;
     node.outboxOpensAt = Number.NEGATIVE_INFINITY;
     node.held = false;
+    this.#timersHeldUntil.delete(node.index);
     this.#clocks.lastClockMs[node.index] = Number.NEGATIVE_INFINITY;
     this.#setMachine(node);
     this.act(node, start);
@@ -231,6 +234,11 @@ export class World<M extends Machine<E>, E> {
     node.hold(this.#now);
     node.blockedUntil = Math.max(node.blockedUntil, this.#now + ms);
     this.#updateIsPlain(node);
+  }
+
+  /** Delays the node's timers for `ms`, while messages pass. */
+  holdTimers(node: SimNode<M, E>, ms: number): void {
+    this.#timersHeldUntil.set(node.index, this.#now + ms);
   }
 
   /**
@@ -456,6 +464,11 @@ export class World<M extends Machine<E>, E> {
     // The machine's deadline has moved to a later time since it was scheduled.
     if (deadline - offset > this.#now) {
       this.#wakes.set(node, deadline - offset, ++this.#serial);
+      return;
+    }
+    const heldUntil = this.#timersHeldUntil.get(node);
+    if (heldUntil !== undefined && heldUntil > this.#now) {
+      this.#wakes.set(node, heldUntil, ++this.#serial);
       return;
     }
     // Subtracting and adding the clock offset may have rounded the time to just below the deadline.
