@@ -77,9 +77,9 @@ class Pair {
   usedAt: number;
   wroteAt = never;
   answerAt = never;
-  /** When the peer counts as silent, and whether it has had a last second since. */
+  /** Since when the connection owes bytes, and when that is checked. A connection can be dead although the peer's packets arrive. */
+  owedSince = 0;
   silentAt = never;
-  isOverdue = false;
   /** When the progress of a partly received batch or frame is checked. */
   checkAt = never;
   /** Whether the last attempt to connect has met the limit of connections, here or at the peer. */
@@ -266,6 +266,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     const pair = this.#pairs.get(link.peer)!;
     const source = this.#scope.peers.find(link.peer)!.endpoint;
     this.counters.bytesReceived += bytes.length;
+    this.#scope.silences.end(link.peer);
     this.#scope.run(now, () => {
       const result = link.read(bytes);
       if (typeof result === "string") {
@@ -347,6 +348,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     });
     pair.dial = { id, isWritten: false };
     this.#dials++;
+    scope.silences.expect(pair.name, scope.now);
   }
 
   #onItem(link: Link, kind: number, content: Uint8Array): boolean {
@@ -429,6 +431,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
       link.isFull = !out.write(link.id, length);
       this.counters.bytesSent += length;
       pair.answerAt = never;
+      if (end > 0 && !link.isDone) this.#scope.silences.expect(pair.name, now + answerMs);
       if (end > 0 && pair.silentAt === never) this.#expectAnswer(pair, now);
       if (queue.bytes === 0) break;
     }
@@ -446,7 +449,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
 
   #expectAnswer(pair: Pair, now: number): void {
     pair.silentAt = this.#wake(now + connectionLimits.silenceMs);
-    pair.isOverdue = false;
+    pair.owedSince = now;
   }
 
   // Timers and ends
@@ -460,10 +463,9 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     }
     if (now >= pair.checkAt) this.#checkProgress(pair, now);
     if (now >= pair.silentAt) {
-      // After a pause of this process, timers fire before its sockets are read.
       pair.silentAt = now + answerMs;
-      if (pair.isOverdue) this.#onEnd(pair.link!);
-      pair.isOverdue = true;
+      const silentMs = this.#scope.silences.waitedMs(pair.owedSince + answerMs, now);
+      if (Math.ceil(silentMs) >= connectionLimits.silenceMs) this.#onEnd(pair.link!);
     }
     if (now >= pair.answerAt) this.#wantWrite(pair);
     else this.#wake(pair.answerAt);
@@ -488,6 +490,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     if (this.isPaused(link.id)) {
       // This node reads no answers for now, and shows the peer that it is only slow.
       pair.silentAt = never;
+      this.#scope.silences.end(pair.name);
       this.#answerNow(pair, now);
     } else if (link.countStalls() * answerMs >= connectionLimits.silenceMs) {
       this.#scope.drop("stream-truncated", this.#scope.peers.find(pair.name)!.endpoint);

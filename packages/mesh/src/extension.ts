@@ -20,6 +20,7 @@ import type { CapablePeer, CapablePeers } from "./capable-peers.ts";
 import type { Connections, Disconnection } from "./connections/contract.ts";
 import type { OwnZone } from "./own-zone.ts";
 import type { WideScope } from "./scope-names.ts";
+import type { Silences } from "./silences.ts";
 import type { ExtensionDropReason } from "./types.ts";
 
 /** Makes an extension. The extensions before it in the list exist already; `scope.serf` does not. */
@@ -210,6 +211,8 @@ export interface Scope {
 export interface ZoneScope extends Scope {
   readonly zone: OwnZone;
   readonly connections: Connections;
+  /** The peers that owe an answer. The main thread reads them by `NodePort.silentMs`. */
+  readonly silences: Silences;
   /** To be used only within a call of the scope. */
   readonly serf: Serf;
   readonly config: SwimConfig;

@@ -1,0 +1,45 @@
+/**
+ * The table of silent peers: since when each peer owes this node an answer, and has made no progress. A wait for a peer subtracts
+ * `silentMs` from its limit, so that all calls and features together wait only once. All times are monotonic ms.
+ *
+ * Connections enter their dials and writes; a feature enters the questions that a peer answers at once. Any message of an extension
+ * and any byte of a connection is progress.
+ */
+import type { Lateness } from "@hearsay/core";
+
+export class Silences {
+  readonly #lateness: Lateness;
+  readonly #since = new Map<string, number>();
+
+  constructor(lateness: Lateness) {
+    this.#lateness = lateness;
+  }
+
+  /** The peers that owe an answer. */
+  names(): Iterable<string> {
+    return this.#since.keys();
+  }
+
+  /** A living peer owes an answer from this time on, which may lie ahead. */
+  expect(name: string, at: number): void {
+    if (at < (this.#since.get(name) ?? Number.POSITIVE_INFINITY)) this.#since.set(name, at);
+  }
+
+  /** The peer has made progress, or is gone. */
+  end(name: string): void {
+    this.#since.delete(name);
+  }
+
+  /** For how long the peer has been silent. 0 if it owes no answer. */
+  silentMs(name: string, now: number): number {
+    const since = this.#since.get(name);
+    return since === undefined ? 0 : this.waitedMs(since, now);
+  }
+
+  /** The length of a wait, without the part that this node's own lateness explains. */
+  waitedMs(since: number, now: number): number {
+    const lateness = this.#lateness;
+    const ownMs = Math.max(lateness.longestSince(since), lateness.allowanceMs(now), lateness.unreadMs(now));
+    return Math.max(0, now - since - ownMs);
+  }
+}
