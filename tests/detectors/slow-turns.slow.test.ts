@@ -61,12 +61,15 @@ test.each([
   [3, 0],
   [3, 300],
   [5, 800],
-])("%i members with turns of %i ms get no advice about ports in an hour of 1 %% loss", async (size, turnMs) => {
-  const { pool, portAdvice, failed } = await slowPool(size, turnMs);
-  for (const index of pool.nodes.keys()) pool.setLink(index, { loss: 0.005 });
-  await pool.advance("1h");
-  expect([...failed, ...portAdvice()]).toEqual([]);
-});
+])(
+  "%i members with turns of %i ms get no advice about ports in an hour with one percent of loss",
+  async (size, turnMs) => {
+    const { pool, portAdvice, failed } = await slowPool(size, turnMs);
+    for (const index of pool.nodes.keys()) pool.setLink(index, { loss: 0.005 });
+    await pool.advance("1h");
+    expect([...failed, ...portAdvice()]).toEqual([]);
+  },
+);
 
 test.each([2, 3, 8])("blocked UDP is logged in a pool of %i", async (size) => {
   const { pool, portAdvice } = await slowPool(size, 0);
