@@ -150,6 +150,11 @@ export class HeartbeatWatch {
     return this.#detector.size >= minMembers && now - this.#heardAt > silentHeartbeats * this.#intervalMs;
   }
 
+  /** Whether stalls repeat. Stalls do not count as silence, so phi may then never rise. */
+  isBusy(now: number): boolean {
+    return this.#lateness.usualMs(now) > lateMs;
+  }
+
   /**
    * Returns the members that have become suspected, or are no longer suspected, since the last call. Evaluates all
    * members only when one may have passed its threshold.
