@@ -109,6 +109,12 @@ export interface Machine<Event> {
   readonly lateness?: Lateness;
   /** Undefined until the machine has a use for a connection. */
   readonly connections?: ConnectionMachine | undefined;
+  /**
+   * Lets a driver poll less. A driver that uses it asks once after each input and command.
+   * @returns a time if that call has concerned only the connections and their users: their next deadline. The machine then has no new
+   * packet or stream, and no other deadline has moved. Undefined: the driver polls everything
+   */
+  takeFrameDeadline?(): number | undefined;
   /** The driver runs the keepalives from now on, and the machine's deadlines leave them out. Undefined: the machine has none. */
   takeKeepalives?(): KeepaliveMachine | undefined;
   /** Adds this node as the first member, and sets the timers. To be called once. */

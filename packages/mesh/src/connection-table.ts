@@ -248,7 +248,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   }
 
   write(out: ConnectionOutput, now: number): void {
-    this.#scope.run(now, () => {
+    this.#scope.runFrames(now, () => {
       this.#wantsTurn = false;
       if (this.#scope.isRunning) {
         for (const extension of this.#scope.list.framers) extension.onTurn?.(now);
@@ -267,7 +267,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     const source = this.#scope.peers.find(link.peer)!.endpoint;
     this.counters.bytesReceived += bytes.length;
     this.#scope.silences.end(link.peer);
-    this.#scope.run(now, () => {
+    this.#scope.runFrames(now, () => {
       const result = link.read(bytes);
       if (typeof result === "string") {
         this.#scope.drop(result, source);

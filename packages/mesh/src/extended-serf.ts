@@ -127,9 +127,9 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
 
   /** See `Scope.run`. */
   run<T>(now: number, command: (now: number) => T): T {
-    this.#enter(now);
+    this.#scope.enter(now);
     const result = command(now);
-    this.#drain();
+    this.drain();
     return result;
   }
 
@@ -139,7 +139,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
    */
   setWallClock(wallMs: number, now: number): void {
     this.#scope.wallOffsetMs = wallMs - now;
-    this.#enter(now);
+    this.#scope.enter(now);
   }
 
   // Commands of Serf
@@ -237,28 +237,28 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   setHealthy(healthy: boolean): void {
     this.#scope.isHealthy = healthy;
     this.serf.setHealthy(healthy);
-    this.#drain();
+    this.drain();
   }
 
   // Input
 
   handlePacket(from: Endpoint, bytes: Uint8Array, now: number): void {
-    this.#enter(now, from, true);
+    this.#scope.enter(now, from, true);
     this.serf.handlePacket(from, bytes, now);
-    this.#drain();
+    this.drain();
   }
 
   handleTimeout(now: number): void {
-    this.#enter(now);
+    this.#scope.enter(now);
     this.serf.handleTimeout(now);
     // First read the detector's events, so that the extensions send nothing to failed members.
-    this.#drain();
+    this.drain();
     if (this.#hasLeft) return;
     this.#learnZone(now);
     const { list, handoff } = this.#scope;
     list.handleTimeout(now);
     if (handoff && now >= handoff.nextDeadline()) handoff.handleTimeout(now);
-    this.#drain();
+    this.drain();
   }
 
   handleSendFailure(to: Endpoint, now: number, error?: string): void {
@@ -270,12 +270,12 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   }
 
   handleStreamRequest(from: Endpoint, message: StreamMessage, now: number): StreamReply {
-    this.#enter(now, from);
+    this.#scope.enter(now, from);
     const mayBeOurs = this.isExtended && !this.#hasLeft && message.type === MessageType.user;
     const reply =
       (mayBeOurs && this.#scope.handleRequest(message.payload, from, now)) ||
       this.serf.handleStreamRequest(from, message, now);
-    this.#drain();
+    this.drain();
     return reply;
   }
 
@@ -306,6 +306,10 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
 
   // Output
 
+  takeFrameDeadline(): number | undefined {
+    return this.#scope.takeFrameDeadline();
+  }
+
   pollTransmit(out: Transmit): boolean {
     if (this.serf.pollTransmit(out)) {
       this.#isDrained = false;
@@ -313,7 +317,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     }
     // Building packets may finish broadcasts that a caller waits for.
     const isQuiet = this.#isDrained && !this.#readSerf();
-    if (!isQuiet) this.#drain();
+    if (!isQuiet) this.drain();
     this.#isDrained = false;
     return !isQuiet && this.serf.pollTransmit(out);
   }
@@ -361,12 +365,8 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     return this.#hasLeft ? ofSerf : Math.min(ofSerf, ofExtensions, this.#scope.handoff?.nextDeadline() ?? ofSerf);
   }
 
-  #enter(now: number, source?: Endpoint, isPacket = false): void {
-    this.#scope.now = now;
-    this.#scope.list.onInput(now, source, isPacket);
-  }
-
-  #drain(): void {
+  /** Ends a call: passes on its events and messages. Only for the scope. */
+  drain(): void {
     const scope = this.#scope;
     this.#readSerf();
     if (scope.handoff && !this.#hasLeft) {

@@ -118,6 +118,14 @@ export class ExtensionList {
     }
   }
 
+  /** `review` and `flush` for the extensions that use connections. */
+  drainFramers(now: number, send: (packet: Packet) => void): void {
+    for (const extension of this.framers) {
+      extension.review?.(now);
+      for (let packet: Packet | undefined; (packet = extension.pollPacket?.()); ) send(packet);
+    }
+  }
+
   /** In the order of the message types. */
   drops(): Record<string, number> {
     const drops: Record<string, number> = {};

@@ -42,7 +42,10 @@ export interface Extension {
   /** First bytes of the messages for `onMessage`, and of those for `onRequest`. */
   readonly types?: readonly number[];
   readonly streamTypes?: readonly number[];
-  /** First bytes of the frames for `onFrame`. */
+  /**
+   * First bytes of the frames for `onFrame`. Such an extension changes Serf and other extensions only through its scope, never through a
+   * reference that it has kept: see `ZoneScope.runFrames`.
+   */
   readonly frameTypes?: readonly number[];
   /** Whether the messages for `onMessage` travel by connection where packets do not arrive (`packet-detour.ts`). */
   readonly mayDetour?: boolean;
@@ -238,6 +241,11 @@ export interface ZoneScope extends Scope {
   /** Traffic of all extensions by packet, envelopes included. */
   readonly traffic: Record<"packetsSent" | "bytesSent" | "packetsReceived" | "bytesReceived", number>;
   readonly extensions: readonly Extension[];
+  /**
+   * `run` for the connections and the extensions with `frameTypes`. It skips Serf and all other extensions, with their `onInput` and
+   * `review`, unless the command reaches them through this scope, sends a packet or uses a stream. It must be the driver's whole command.
+   */
+  runFrames<T>(now: number, command: (now: number) => T): T;
   /** Updates this node's tags after `Extension.letters` has changed. */
   announce(): void;
   /** Returns the number of the stream. */

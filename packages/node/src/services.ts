@@ -1,5 +1,6 @@
 /** Opens the services of a node's features: one for each feature and scope. */
 
+import type { Extension } from "@hearsay/mesh/extension";
 import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { Scope } from "./api/serf-api.ts";
 import { type Host, type NodeScope, ownName, type Service, scopesOf } from "./feature.ts";
@@ -73,6 +74,11 @@ function zoneScope({ machine, commands, logger }: CommonHost): NodeScope {
     name,
     logger,
     find: (type) => scope.find(type),
-    run: (type, command) => commands.run((now) => scope.run(now, () => command(scope.get(type), now))),
+    run: (type, command) =>
+      commands.run((now) => {
+        const extension = scope.get(type);
+        const run = () => command(extension, now);
+        return (extension as Extension).frameTypes ? scope.runFrames(now, run) : scope.run(now, run);
+      }),
   };
 }

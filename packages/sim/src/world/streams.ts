@@ -30,17 +30,21 @@ export class Streams<M extends Machine<E>, E> {
     };
   }
 
-  /** Opens, closes, answers and writes the streams of a machine, as it requests. */
+  /** Opens, closes and answers the streams of a machine, as it requests. */
   drain(index: number, machine: M, nodes: readonly SimNode<M, E>[]): void {
     for (let request: StreamRequest | undefined; (request = machine.pollStream()); ) this.#open(nodes[index]!, request);
     if (this.#opened.size > 0 || this.#handshakes.size > 0)
       for (let id: number | undefined; (id = machine.pollStreamClose?.()) !== undefined; ) this.#close(index, id);
     if (this.#late.size > 0)
       for (let answer: StreamAnswer | undefined; (answer = machine.pollStreamAnswer?.()); ) this.answer(index, answer);
-    if (machine.connections?.hasOutput && !this.#writing.has(machine)) {
-      this.#writing.add(machine);
-      this.#host.at(this.#host.now(), () => this.#write(nodes[index]!, machine));
-    }
+  }
+
+  /** Lets the machine write its frames at the end of this turn. */
+  writeSoon(node: SimNode<M, E>): void {
+    const { machine } = node;
+    if (this.#writing.has(machine)) return;
+    this.#writing.add(machine);
+    this.#host.at(this.#host.now(), () => this.#write(node, machine));
   }
 
   #write(node: SimNode<M, E>, machine: M): void {

@@ -485,14 +485,19 @@ export class World<M extends Machine<E>, E> {
   #drain(node: number): void {
     const machine = this.#machines[node]!;
     const out = this.#out;
-    while (machine.pollTransmit(out)) this.#send(node, out.to, this.fidelity.take(out), out.length);
-    this.#streams.drain(node, machine, this.nodes);
+    const frameDeadline = machine.takeFrameDeadline?.();
+    const mustPoll = frameDeadline === undefined || frameDeadline - this.#offset(node) < this.#wakes.timeOf(node);
+    if (mustPoll) {
+      while (machine.pollTransmit(out)) this.#send(node, out.to, this.fidelity.take(out), out.length);
+      this.#streams.drain(node, machine, this.nodes);
+    }
+    if (machine.connections?.hasOutput) this.#streams.writeSoon(this.nodes[node]!);
     for (let event = machine.pollEvent(); event !== undefined; event = machine.pollEvent()) {
       this.onEvent?.(this.nodes[node]!, event, this.#now);
       if (this.#clocks.anyListener) this.nodes[node]!.onEvent?.(event, this.#now);
     }
     if (this.#clocks.anyListener) this.nodes[node]!.onDrained?.();
-    this.#reschedule(node);
+    if (mustPoll) this.#reschedule(node);
   }
 
   /** Schedules the machine's next deadline. Moving a queue entry costs less than waking a machine too early. */

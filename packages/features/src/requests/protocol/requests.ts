@@ -218,10 +218,10 @@ export class Requests implements Extension {
   }
 
   #refusal(to: string): Outcome | undefined {
-    const { name, connections, serf } = this.#scope;
+    const { name, connections } = this.#scope;
     if (this.#closed.has(to)) return "leaving";
     if (to === name || connections.supports(to)) return this.#calls.size < MAX_OPEN ? undefined : "full";
-    const status = serf.member(to)?.status;
+    const status = this.#scope.serf.member(to)?.status;
     if (status === undefined) return "unknown";
     return status === "alive" ? "old" : "gone";
   }
