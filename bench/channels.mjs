@@ -3,9 +3,10 @@
  * Channels beside the publish/subscribe of Redis or NATS: one publisher, and a process for each subscriber. The runs of the systems
  * alternate. Needs `npm run build`, and the servers on the PATH.
  *
- *   node bench/channels.mjs [--with redis,nats] [--subscribers 2] [--encrypt] [--runs 5] [--ms 800] [--only TEXT]
+ *   node bench/channels.mjs [--with redis,node-redis,nats] [--subscribers 2] [--encrypt] [--runs 5] [--ms 800] [--only TEXT]
  *
- * The clients of the servers write each command at once, as ioredis does by default, and await the server's answer. `--encrypt` applies
+ * `node-redis` is Redis through the `redis` package, as programs use it. The other clients are minimal: they write each command at once,
+ * as ioredis does by default. All await the server's answer. `--encrypt` applies
  * only to channels. A rate counts the time until the last subscriber has the last message.
  */
 import { fork, spawn } from "node:child_process";
@@ -18,7 +19,7 @@ import { median, medianRun } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
-    with: { type: "string", default: "redis" },
+    with: { type: "string", default: "redis,node-redis" },
     subscribers: { type: "string", default: "2" },
     encrypt: { type: "boolean", default: false },
     runs: { type: "string", default: "5" },
@@ -59,6 +60,7 @@ const servers = {
  *  @param {number} port
  *  @param {(payload: Uint8Array) => void} [onMessage] */
 async function client(kind, port, onMessage) {
+  if (kind === "node-redis") return packageClient(port, onMessage);
   const server = servers[kind] ?? process.exit(64);
   const socket = connect({ host, port, noDelay: true });
   await once(socket, "connect");
@@ -91,6 +93,19 @@ async function client(kind, port, onMessage) {
   const lineEnd = Buffer.from("\r\n");
   return (/** @type {Uint8Array} */ payload) =>
     call(Buffer.concat([Buffer.from(server.head(payload.length)), payload, lineEnd]));
+}
+
+/** @param {number} port
+ *  @param {(payload: Uint8Array) => void} [onMessage] */
+async function packageClient(port, onMessage) {
+  const { createClient } = await import("redis");
+  const redis = createClient({ socket: { host, port, reconnectStrategy: false } });
+  // A failure also rejects `connect` or `publish`.
+  await redis.on("error", () => {}).connect();
+  if (onMessage) await redis.subscribe("bench", onMessage, true);
+  return async (/** @type {Uint8Array} */ payload) => {
+    await redis.publish("bench", /** @type {Buffer} */ (payload));
+  };
 }
 
 /** @param {{ name: string, seed: string, ports: Record<string, number> }} role */
@@ -127,7 +142,8 @@ async function startServer(/** @type {string} */ kind) {
   await once(probe, "listening");
   const { port } = /** @type {import("node:net").AddressInfo} */ (probe.address());
   await once(probe.close(), "close");
-  const child = spawn(...(servers[kind] ?? process.exit(64)).start(port), { stdio: "ignore" });
+  const server = servers[kind === "node-redis" ? "redis" : kind] ?? process.exit(64);
+  const child = spawn(...server.start(port), { stdio: "ignore" });
   process.on("exit", () => child.kill("SIGKILL"));
   for (let tries = 0; ; tries++) {
     try {
