@@ -87,7 +87,11 @@ export class Reader {
 
   /** An integer from 0 to `max` (at most 2⁵³−1), in any form; nil is 0. Other values fail with "field-range". */
   uint(max: number): number {
-    return this.int(0, max);
+    // Most values are a positive fixint.
+    const code = this.offset < this.end ? this.bytes[this.offset]! : 0xc1;
+    if (code > 0x7f || code > max) return this.int(0, max);
+    this.offset++;
+    return code;
   }
 
   /** An integer from `min` to `max` (safe integers), in any form; nil is 0. Other values fail with "field-range". */

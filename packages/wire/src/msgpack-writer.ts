@@ -165,7 +165,7 @@ export class Writer {
 
   /** One unchanged byte, such as a message type. */
   byte(value: number): this {
-    this.reserve(1);
+    if (this.bytesWritten === this.buffer.length) this.reserve(1);
     this.buffer[this.bytesWritten++] = value;
     return this;
   }
