@@ -81,8 +81,8 @@ export interface Service {
   readonly reasons?: readonly HealthReason[];
   /** Receives the events of all features in its scope. */
   onEvent?(event: ExtensionEvent): void;
-  /** Called after the machines of its scope were drained. */
-  drained?(): void;
+  /** Called after the machines of its scope were drained. `onlyFrames`: only extensions with `frameTypes` have run. */
+  drained?(onlyFrames: boolean): void;
   /** Called before the protocol machine starts. An error ends the start. */
   restore?(): Promise<void>;
   /** Called when the protocol machine has started. */

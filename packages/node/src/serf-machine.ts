@@ -99,9 +99,9 @@ export function makeEngine(parts: Parts, machine: PoolMachine, hooks: PoolHooks)
       conditions.onEvent(event);
       hooks.onEvent(event);
     },
-    onDrained: () => {
-      hooks.onDrained?.();
-      conditions.onDrained(hooks.drops);
+    onDrained: (onlyFrames) => {
+      hooks.onDrained?.(onlyFrames);
+      if (!onlyFrames) conditions.onDrained(hooks.drops);
     },
     ...(recorder ? { remembered: recorder.poolFor(machine.serf) } : {}),
   });

@@ -23,6 +23,7 @@ export class SimulatedDriver<E> implements MachineDriver<E> {
   #node: SimNode<Machine, unknown> | undefined;
   #isDelivering = false;
   #deliverAgain = false;
+  #onlyFrames = true;
   #isClosed = false;
 
   constructor(world: SimulatedWorld, time: VirtualTime, endpoint: Endpoint, options: Options<E>) {
@@ -51,7 +52,7 @@ export class SimulatedDriver<E> implements MachineDriver<E> {
       this.#node.host = this.#world.find({ ...endpoint, port: memberPort })!;
       this.#node.partition = this.#node.host.partition;
       this.#node.onEvent = (event) => this.#events.push(event as E);
-      this.#node.onDrained = () => this.#time.callProgram(() => this.#deliver());
+      this.#node.onDrained = (onlyFrames) => this.#time.callProgram(() => this.#deliver(onlyFrames));
       machine.start(now);
     };
     const earlier = this.#world.find(endpoint);
@@ -76,7 +77,8 @@ export class SimulatedDriver<E> implements MachineDriver<E> {
   }
 
   /** Passes on the machine's events. Those that a listener causes follow after it has returned, as with sockets. */
-  #deliver(): void {
+  #deliver(onlyFrames: boolean): void {
+    this.#onlyFrames &&= onlyFrames;
     this.#deliverAgain = true;
     if (this.#isDelivering) return;
     this.#isDelivering = true;
@@ -85,8 +87,9 @@ export class SimulatedDriver<E> implements MachineDriver<E> {
       this.#deliverAgain = false;
       if (this.#events.length > 0) this.#time.requestTurn();
       for (let event: E | undefined; !this.#isClosed && (event = this.#events.shift()) !== undefined; ) onEvent(event);
-      if (!this.#deliverAgain) onDrained?.();
+      if (!this.#deliverAgain) onDrained?.(this.#onlyFrames);
     }
     this.#isDelivering = false;
+    this.#onlyFrames = true;
   }
 }

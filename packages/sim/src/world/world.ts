@@ -496,7 +496,7 @@ export class World<M extends Machine<E>, E> {
       this.onEvent?.(this.nodes[node]!, event, this.#now);
       if (this.#clocks.anyListener) this.nodes[node]!.onEvent?.(event, this.#now);
     }
-    if (this.#clocks.anyListener) this.nodes[node]!.onDrained?.();
+    if (this.#clocks.anyListener) this.nodes[node]!.onDrained?.(!mustPoll);
     if (mustPoll) this.#reschedule(node);
   }
 
