@@ -56,6 +56,15 @@ export class Network implements AsyncDisposable {
     for (const each of this.hosts) nft(each, `add rule inet cut input numgen random mod ${packets} 0 drop`);
   }
 
+  /** Limits the bandwidth of a host's link in each direction. A packet that would wait over a second is dropped. Undefined: no limit. */
+  setBandwidth(of: Host, bytesPerSecond: number | undefined): void {
+    const queue = bytesPerSecond ? `tbf rate ${bytesPerSecond}bps burst 4k latency 1s` : "noqueue";
+    const shape = ({ namespace }: Host, device: string) =>
+      execFileSync("tc", `-n ${namespace} qdisc replace dev ${device} root ${queue}`.split(" "));
+    shape(of, "eth0");
+    shape(this.hub, `cable${this.hosts.indexOf(of) + 1}`);
+  }
+
   /** A host answers each segment of an open TCP connection with a reset, until `heal`. */
   resetConnections(of: Host): void {
     nft(of, "add rule inet cut input tcp flags & (syn | rst) == 0 reject with tcp reset");

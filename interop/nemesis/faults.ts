@@ -38,6 +38,11 @@ const processFaults: Record<string, Fault> = {
     await wait(ms);
     members[i]!.signal("SIGCONT");
   },
+  async busy({ members, wait }, i, j, ms) {
+    await members[i]!.ask({ do: "turn", ms: j % 2 === 0 ? 800 : 200 });
+    await wait(ms);
+    await members[i]!.ask({ do: "turn", ms: 0 });
+  },
 };
 
 const onNetwork =
@@ -58,12 +63,18 @@ const cut = (isCut: (from: number, to: number, i: number, j: number) => boolean)
 const networkFaults: Record<string, Fault> = {
   alone: cut((from, to, i) => from === i || to === i),
   split: cut((from, to, i, j) => [i, j].includes(from) !== [i, j].includes(to)),
+  // A cut pair: both members still reach all others.
   link: cut((from, to, i, j) => [i, j].includes(from) && [i, j].includes(to)),
   deaf: cut((_, to, i) => to === i),
   mute: cut((from, _, i) => from === i),
   loss: onNetwork((network) => network.loseOneIn(20)),
   reset: onNetwork((network, i) => network.resetConnections(network.hosts[i]!), 1 / 10),
   nat: onNetwork((network, i) => network.forgetConnections(network.hosts[i]!), 1 / 2),
+  async thin({ network, wait }, i, j, ms) {
+    network.setBandwidth(network.hosts[i]!, j % 2 === 0 ? 32_000 : 125_000);
+    await wait(ms);
+    network.setBandwidth(network.hosts[i]!, undefined);
+  },
 };
 
 export const faultKinds = Object.keys({ ...processFaults, ...networkFaults });

@@ -14,6 +14,7 @@ export interface MemberJob extends Setting {
 export type Command =
   | { readonly do: "sees-all" | "block" | "measure" | "view" | "rest" | "leave" }
   | { readonly do: "deploying"; readonly isDeploying: boolean }
+  | { readonly do: "turn"; readonly ms: number }
   | { readonly do: "burst"; readonly leaver: string }
   | { readonly do: "install" | "use" | "remove"; readonly key: string };
 
@@ -40,6 +41,7 @@ for (const change of ["join", "failed", "leave", "suspect", "restart"] as const)
 
 const workload = new Workload(node, library, job, record);
 let isReady = false;
+let slowTurns: NodeJS.Timeout | undefined;
 // A leave can end the subscriptions before they are ready.
 workload.ready.then(() => (isReady = true), ignore);
 await node.state.set(`born ${job.process}`, true);
@@ -72,6 +74,10 @@ async function obey(command: Command): Promise<boolean> {
     case "burst":
       await workload.burst(command.leaver);
       break;
+    case "turn":
+      clearInterval(slowTurns);
+      if (command.ms > 0) slowTurns = setInterval(block, 1, command.ms);
+      break;
     case "measure":
       measure();
       break;
@@ -86,6 +92,11 @@ async function obey(command: Command): Promise<boolean> {
       await workload.call({ op: "leave", limitMs: 11_500 }, () => node.leave());
   }
   return true;
+}
+
+/** Blocks the event loop without using the CPU. */
+function block(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
 function measure(): void {
