@@ -74,6 +74,8 @@ interface ActiveProbe {
 }
 
 export class Prober {
+  /** The member that the next probe goes to, out of turn. */
+  wanted: string | undefined;
   readonly #s: Shared;
   readonly #claims: Claims;
   readonly #exchanges: Exchanges;
@@ -113,6 +115,9 @@ export class Prober {
 
   #next(): Member | undefined {
     const s = this.#s;
+    const wanted = this.wanted === undefined ? undefined : s.members.get(this.wanted);
+    this.wanted = undefined;
+    if (wanted?.state === MemberState.alive) return wanted;
     const onForget = (name: string) => {
       this.#claims.onForget(name);
       this.#blocked.clear(name);

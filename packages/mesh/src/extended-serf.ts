@@ -411,6 +411,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
         if (this.isExtended && !scope.find(PacketDetour)) scope.detour.onSerfEvent(event, now);
         break;
       case "ping-complete":
+        scope.silences.end(event.member.name);
         this.#zoneFinder?.onPing(event.member.name, event.rttMs);
         break;
       case "member-reap": {

@@ -2,8 +2,8 @@
  * The table of silent peers: since when each peer owes this node an answer, and has made no progress. A wait for a peer subtracts
  * `silentMs` from its limit, so that all calls and features together wait only once. All times are monotonic ms.
  *
- * Connections enter their dials and writes; a feature enters the questions that a peer answers at once. Any message of an extension
- * and any byte of a connection is progress.
+ * Connections enter their dials and writes; a feature enters the questions that a peer answers at once. Any message of an extension,
+ * any byte of a connection and the direct ack of a probe are progress.
  */
 import type { Lateness } from "@hearsay/core";
 
