@@ -30,6 +30,10 @@ export class WideChannel extends Channel<ZoneLink> {
     return true;
   }
 
+  protected override get needsBridge(): boolean {
+    return !this.zones.isBridge && this.zones.bridges.every((name) => this.announcements.handshakes.has(name));
+  }
+
   /** Only bridges know whether other zones have messages. */
   protected override get compares(): boolean {
     return true;
@@ -130,7 +134,7 @@ export class WideChannel extends Channel<ZoneLink> {
       const heldInZone = sendWindow.heldBy(this.subscribers.living);
       sendWindow.confirm(Math.min(heldInZone, zones.passed(this.senders.own, now)));
     }
-    if (this.#isRefused && zones.refusing.length > 0 && !this.announcements.isWaiting(now)) this.#refuse(now);
+    if (this.#isRefused && zones.refusing.length > 0 && !this.announcements.isWaiting(now, true)) this.#refuse(now);
     super.settle(now);
   }
 

@@ -12,6 +12,8 @@ export class Announcements {
   readonly #context: ChannelContext;
   /** Until then the channel waits for the answers in the directory: ms. Infinity: it does not wait. */
   #waitUntil = Number.POSITIVE_INFINITY;
+  /** When the wait for a handshake is checked: ms. */
+  #checkAt = Number.POSITIVE_INFINITY;
 
   constructor(channel: string, context: ChannelContext) {
     this.#channel = channel;
@@ -19,7 +21,7 @@ export class Announcements {
   }
 
   get nextDeadline(): number {
-    return Math.min(this.#waitUntil, this.handshakes.nextDeadline);
+    return Math.min(this.#waitUntil, this.#checkAt, this.handshakes.nextDeadline);
   }
 
   /** Whether all living members have said whether they subscribe. */
@@ -27,10 +29,21 @@ export class Announcements {
     return this.handshakes.isDone && this.#context.directory?.isComplete !== false;
   }
 
-  /** Whether the channel waits for the answer of a member, or for the node's join. */
-  isWaiting(now: number): boolean {
+  /**
+   * Whether the channel waits for the answer of a member, or for the node's join.
+   * @param needsBridge no bridge has answered. Any member may be one, so `Delays` does not shorten the wait
+   */
+  isWaiting(now: number, needsBridge: boolean): boolean {
+    this.#checkAt = Number.POSITIVE_INFINITY;
     const awaitsDirectory = this.#waitUntil < Number.POSITIVE_INFINITY;
-    return awaitsDirectory || this.handshakes.isWaiting(now) || this.#context.isJoining();
+    if (awaitsDirectory || this.#context.isJoining()) return true;
+    if (!this.handshakes.isWaiting(now)) return false;
+    if (needsBridge) return true;
+    for (const name of this.handshakes.unanswered) {
+      this.#checkAt = this.#context.delays.waitFor(name, now) ?? Number.POSITIVE_INFINITY;
+      if (Number.isFinite(this.#checkAt)) return true;
+    }
+    return false;
   }
 
   /** Greets the members that the directory does not cover. */
@@ -63,6 +76,7 @@ export class Announcements {
   /** Returns the members that are greeted now. */
   handleTimeout(now: number): ReturnType<Handshakes["take"]> {
     if (now >= this.#waitUntil) this.onAnswered();
+    if (now >= this.#checkAt) this.#checkAt = Number.POSITIVE_INFINITY;
     return now >= this.handshakes.nextDeadline ? this.handshakes.take(this.#context.isAlive, now) : [];
   }
 

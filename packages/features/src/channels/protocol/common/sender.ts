@@ -2,6 +2,7 @@
  * The messages of one sender, as one subscriber receives them: a log for each of its processes. The messages of a process are
  * delivered before the messages of the next process.
  */
+import type { Margin } from "../peers/margin.ts";
 import { isSameProcess, maxLogs } from "../peers/messages.ts";
 import { type Certainty, type LogPlace, type Retention, SenderLog } from "./sender-log.ts";
 import type { ReceivedMessage } from "./types.ts";
@@ -32,8 +33,10 @@ export class Sender {
   named: { readonly at: number; readonly log: SenderLog | undefined } | undefined;
   /** Whether it belongs to another zone. */
   isFar = false;
-  /** When it first answered a greeting so late that the start it named may be wrong: ms. */
-  lateAt: number | undefined;
+  /** Whether it has answered the last greeting so late that the start it named may be wrong. */
+  isLate = false;
+  /** Set at the first such answer. */
+  margin: Margin | undefined;
   /** Messages that were published before this time are from before the subscription: ms. */
   since = Number.NEGATIVE_INFINITY;
   /** By generation, the oldest first. */

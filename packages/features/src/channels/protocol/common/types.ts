@@ -1,6 +1,8 @@
 /** Types that the parts of a channel share. */
-import type { Rng, Zone } from "@hearsay/core";
+import type { Lateness, Rng, Zone } from "@hearsay/core";
 import type { Connections } from "@hearsay/mesh/connections/contract";
+import type { Silences } from "@hearsay/mesh/silences";
+import type { Delays } from "../peers/delays.ts";
 import type { Directory } from "../peers/directory.ts";
 import { type ChannelMessage, datedRevision } from "../peers/messages.ts";
 import type { Transport } from "../peers/transport.ts";
@@ -79,6 +81,9 @@ export interface ChannelPeers {
   isListed?(name: string): boolean;
   /** The revision of the protocol that a member speaks. Undefined: it is not known, as over several zones. */
   revisionOf?(name: string): number | undefined;
+  /** Default for each: one that only these channels use. */
+  readonly lateness?: Lateness;
+  readonly silences?: Silences;
   /** Called at the first need. Undefined: all messages are packets. */
   readonly connections?: () => Connections;
   /** This node's zone. Undefined: random subscribers are chosen among all. */
@@ -129,6 +134,8 @@ export interface ChannelContext {
   /** Undefined over several zones. */
   readonly directory: Directory | undefined;
   readonly transport: Transport;
+  readonly delays: Delays;
+  readonly lateness: Lateness;
   /** Whether all channels together keep more than their limit, and cannot drop it. */
   isTight(): boolean;
   isAlive(name: string): boolean;

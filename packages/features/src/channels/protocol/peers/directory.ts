@@ -4,8 +4,10 @@
  * a channel keeps no lists: it answers that it needs none, and asks for all of them at its first use.
  */
 import { Fifo } from "@hearsay/core";
-import { answerMs, greetEveryMs, greetLaterMs, lateMs, lateWaitMs } from "./handshakes.ts";
+import type { Delays } from "./delays.ts";
+import { answerMs, greetEveryMs, greetLaterMs, lateMs } from "./handshakes.ts";
 import { type List, type Listed, listOverhead, type Start } from "./list-messages.ts";
+import { Margin } from "./margin.ts";
 import { maxSubscriptions, OwnList } from "./own-list.ts";
 import { frameBytes, type Transport } from "./transport.ts";
 
@@ -34,10 +36,12 @@ interface DirectoryHost {
   startOf(channel: string, since: number, now: number): Start | undefined;
   /** By how much this node's subscription is announced as older than it is: ms. */
   marginMs(channel: string): number;
+  /** See `Starts.toleratedMs`. */
+  toleratedMs(channel: string, sentAt: number): number;
   /** A subscription of another member has begun or ended. */
   onListing(channel: string, name: string, isListed: boolean, now: number): void;
   onStart(from: string, start: Start, answer: Answer, now: number): void;
-  /** All living members have answered the announcement of this subscription. */
+  /** All living members have answered the announcement of this subscription, or have used up their time. */
   onAnnounced(channel: string, now: number): void;
   /** `isComplete` has become true. */
   onComplete(now: number): void;
@@ -78,8 +82,8 @@ class Peer {
   /** Lists sent since its last answer, and when the next one is due: ms. */
   tries = 0;
   sendAt = 0;
-  /** When it first answered late: ms. */
-  lateAt: number | undefined;
+  /** Set while its answers are late. */
+  margin: Margin | undefined;
   failedAt: number | undefined;
   /** This node's clock minus its clock, judged by the list with the shortest delay, and when that was last checked: ms. */
   offsetMs = Number.POSITIVE_INFINITY;
@@ -94,6 +98,7 @@ export class Directory {
   nextDeadline = Number.POSITIVE_INFINITY;
   readonly #host: DirectoryHost;
   readonly #transport: Transport;
+  readonly #delays: Delays;
   readonly #own = new OwnList();
   readonly #peers = new Map<string, Peer>();
   /** Living members that get a list until they answer. */
@@ -106,9 +111,10 @@ export class Directory {
   #isChanged = false;
   #listings = 0;
 
-  constructor(host: DirectoryHost, transport: Transport) {
+  constructor(host: DirectoryHost, transport: Transport, delays: Delays) {
     this.#host = host;
     this.#transport = transport;
+    this.#delays = delays;
   }
 
   /** Whether the subscriptions of all living members are known. */
@@ -224,6 +230,7 @@ export class Directory {
     // The clock of a suspended machine has stood still.
     if (peer.failedAt !== undefined) peer.offsetMs = Number.POSITIVE_INFINITY;
     peer.failedAt = undefined;
+    peer.margin = undefined;
     peer.tries = 0;
     this.ask(name, now);
   }
@@ -362,13 +369,13 @@ export class Directory {
       if (base === peer.cursor) [peer.cursor, peer.sendAt] = [upTo, now];
       return;
     }
-    // A member that was paused has taken the subscriptions for younger than they are. The next copy corrects that.
-    peer.lateAt = now - sentAt < lateMs ? undefined : (peer.lateAt ?? now);
-    if (peer.lateAt !== undefined && now < peer.lateAt + lateWaitMs) {
-      peer.sendAt = Math.min(peer.sendAt, now + greetEveryMs);
+    if (upTo < peer.cursor) return;
+    if (this.#isLate(peer, sentAt, starts, now)) {
+      if (upTo === peer.cursor && !peer.isAsked) return;
+      peer.margin ??= new Margin();
+      if (peer.margin.onLateAnswer(sentAt, now)) peer.sendAt = peer.margin.since;
       return;
     }
-    if (upTo < peer.cursor) return;
     const answer = { generation: opens, knownAt: peer.generationAt, isFirst: peer.isFirst };
     for (const start of starts)
       if ((this.#own.versionOf(start.channel) ?? upTo + 1) <= upTo) this.#host.onStart(peer.name, start, answer, now);
@@ -378,10 +385,21 @@ export class Directory {
       peer.answers = [...earlier, { ...answer, version: upTo }];
     }
     // An answer to a repeated list does not double the lists in flight.
-    if (upTo > peer.cursor || upTo === this.#own.latest) peer.tries = 0;
+    if (upTo > peer.cursor || upTo === this.#own.latest) {
+      peer.tries = 0;
+      peer.margin = undefined;
+      this.#delays.onAnswer(peer.name, now);
+    }
     peer.sendAt = peer.tries === 0 ? now + (upTo < this.#own.latest ? 0 : greetEveryMs) : peer.sendAt;
     peer.cursor = upTo;
     peer.isAsked = false;
+  }
+
+  /** Whether the member may have read the list so late that a start skips messages. */
+  #isLate({ margin }: Peer, sentAt: number, starts: readonly Start[], now: number): boolean {
+    const delayMs = now - sentAt - (margin && sentAt >= margin.since ? margin.ms : 0);
+    const maySkip = ({ channel, last }: Start) => last > 0 && delayMs > this.#host.toleratedMs(channel, sentAt);
+    return delayMs >= lateMs || starts.some(maySkip);
   }
 
   /** Has a list sent to a member if it lacks changes or owes an answer. */
@@ -414,10 +432,12 @@ export class Directory {
       has: [peer.generation, peer.version],
       upTo,
       changes: changes.map(({ channel, version, ageMs }) => {
-        return { channel, version, ageMs: ageMs === undefined ? undefined : ageMs + this.#host.marginMs(channel) };
+        const marginMs = this.#host.marginMs(channel) + (peer.margin?.ms ?? 0);
+        return { channel, version, ageMs: ageMs === undefined ? undefined : ageMs + marginMs };
       }),
     };
     transport.send(peer.name, list, isLong);
+    this.#delays.onQuestion(peer.name, now);
     peer.sendAt = now + (++peer.tries * greetEveryMs <= answerMs ? greetEveryMs : greetLaterMs);
   }
 
@@ -428,7 +448,12 @@ export class Directory {
   #checkAnnounced(now: number): void {
     if (this.#isChanged) return;
     for (let first = this.#announcing.first; first; first = this.#announcing.first) {
-      for (const { cursor } of this.#due) if (cursor < first.version) return;
+      for (const { name, cursor } of this.#due) {
+        const checkAt = cursor < first.version ? this.#delays.waitFor(name, now) : undefined;
+        if (checkAt === undefined) continue;
+        this.nextDeadline = Math.min(this.nextDeadline, checkAt);
+        return;
+      }
       this.#announcing.shift();
       if (this.#own.versionOf(first.channel) === first.version) this.#host.onAnnounced(first.channel, now);
     }

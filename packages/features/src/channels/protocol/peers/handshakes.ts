@@ -8,11 +8,9 @@ export const answerMs = 3000;
 /** Time between two greetings of a member that has not answered, during that time and after it: ms. */
 export const greetEveryMs = 300;
 export const greetLaterMs = 5000;
-/**
- * A member that answers later than this was probably paused, and has taken the beginning of the subscription for later than it was. It
- * is greeted again: ms. After the second time, its answers are accepted: the network is that slow.
- */
+/** A member that answers later than this was probably paused, and is asked again (`margin.ts`): ms. */
 export const lateMs = 1000;
+/** Time in which a further answer can correct a start: ms. */
 export const lateWaitMs = 2000;
 
 export class Handshakes {
@@ -32,6 +30,10 @@ export class Handshakes {
   /** Whether all members have answered or failed. */
   get isDone(): boolean {
     return (this.#unanswered?.size ?? 0) === 0;
+  }
+
+  get unanswered(): Iterable<string> {
+    return this.#unanswered ?? [];
   }
 
   /** Whether the channel waits for a member that has not answered. */

@@ -20,6 +20,7 @@ import type { Zones } from "../common/zones.ts";
 import type { Answer } from "../peers/directory.ts";
 import { greetEveryMs, lateMs, lateWaitMs } from "../peers/handshakes.ts";
 import type { Start } from "../peers/list-messages.ts";
+import { Margin } from "../peers/margin.ts";
 import { datedRevision, type Holdings, type Position, type Positions } from "../peers/messages.ts";
 import { holdMs, Inquiries, type Inquiry } from "./inquiries.ts";
 
@@ -102,6 +103,17 @@ export class Starts {
   /** By how much the subscription is announced as older than it is to a member that has not answered before it was ready: ms. */
   get marginMs(): number {
     return this.#isContinued ? 0 : Math.max(0, (this.since ?? 0) + earlyMs - this.#owedFrom);
+  }
+
+  /** A sender must not take the subscription's beginning for later than this: ms. */
+  get #latestSince(): number {
+    return this.#isContinued ? this.since! + earlyMs : this.#owedFrom;
+  }
+
+  /** The longest delay of an announcement, sent at this time, that costs the subscription no message: ms. */
+  toleratedMs(sentAt: number): number {
+    if (this.since === undefined) return Number.POSITIVE_INFINITY;
+    return this.#latestSince - this.since + (sentAt > this.#readyAt ? this.marginMs : 0);
   }
 
   /** The age of the subscription for a hello: ms. */
@@ -214,13 +226,11 @@ export class Starts {
     const sender = this.#parts.senders.obtain(from);
     // A bridge asks for all kept messages, so that an exact start does not matter to it.
     const { isBridge } = this.#parts.zones;
-    if (now - helloAgeMs < Math.max(this.#owedFrom, this.since! + lateMs) || isBridge) {
-      sender.lateAt = undefined;
-      return false;
-    }
-    sender.lateAt ??= now;
-    if (now >= sender.lateAt + lateWaitMs) return false;
-    sender.waitsUntil = sender.lateAt + lateWaitMs;
+    sender.isLate = now - helloAgeMs > this.#latestSince && !isBridge;
+    if (!sender.isLate) return false;
+    sender.margin ??= new Margin();
+    sender.margin.onLateAnswer(this.since! + helloAgeMs - this.marginMs - sender.margin.ms, now);
+    sender.waitsUntil = now + startMs;
     return true;
   }
 

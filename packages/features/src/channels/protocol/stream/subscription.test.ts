@@ -87,7 +87,7 @@ const data = (sender: string, index: number, generation = 1, first = 1): Data =>
   records: [{ seq: index, isEnd: true, bytes: new Uint8Array(1) }],
 });
 
-test("a member whose answer took a second is greeted again a second later, and believed after two seconds", () => {
+test("a member is greeted again until an answer is too quick to name a late start", () => {
   const outcome = (...answers: [now: number, ageMs: number | undefined][]) => {
     const { subscription, handshakes } = setUp();
     handshakes.add("a", 0);
@@ -96,14 +96,14 @@ test("a member whose answer took a second is greeted again a second later, and b
       handshakes.has("a"),
     ]);
   };
-  expect(outcome([999, 500])).toEqual([[true, false]]);
-  expect(outcome([1000, 500], [2999, 500], [3000, 500])).toEqual([
+  expect([outcome([250, 500]), outcome([251, 500])]).toEqual([[[true, false]], [[false, true]]]);
+  expect(outcome([1000, 500], [3000, 500], [5000, 5500])).toEqual([
     [false, true],
     [false, true],
     [true, false],
   ]);
   // An answer to a later greeting is in time. Earlier versions do not say which one they answer.
-  expect([outcome([1000, 500], [2100, 1700]), outcome([5000, undefined])]).toEqual([
+  expect([outcome([1000, 500], [2100, 2500]), outcome([5000, undefined])]).toEqual([
     [
       [false, true],
       [true, false],
