@@ -36,11 +36,11 @@ test("system errors of sockets and files", () => {
       EAFNOSUPPORT
       EAFNOSUPPORT
     EACCES
-      BIND_FAILED 10.0.0.1:7946 (UDP) is not allowed for this user (EACCES); use a port above 1023
+      BIND_FAILED 10.0.0.1:7946 (UDP) is reserved, or not allowed for this user (EACCES); use another port above 1023
       forbidden by the firewall
       this user may not (EACCES)
     EPERM
-      BIND_FAILED 10.0.0.1:7946 (UDP) is not allowed for this user (EPERM); use a port above 1023
+      BIND_FAILED 10.0.0.1:7946 (UDP) is reserved, or not allowed for this user (EPERM); use another port above 1023
       forbidden by the firewall
       this user may not (EPERM)
     EINVAL

@@ -204,7 +204,7 @@ export function bindError(error: unknown, where: string, transport: "UDP" | "TCP
     case "EPERM":
       return new NodeError(
         "BIND_FAILED",
-        `bind: ${where} (${transport}) is not allowed for this user (${code}); use a port above 1023`,
+        `bind: ${where} (${transport}) is reserved, or not allowed for this user (${code}); use another port above 1023`,
         details,
       );
     default:

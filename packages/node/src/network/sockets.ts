@@ -12,8 +12,11 @@ import { EarlyConnections } from "./early-connections.ts";
  */
 const RECEIVE_BUFFER_BYTES = 2 * 1024 * 1024;
 const SMALLEST_RECEIVE_BUFFER_BYTES = 64 * 1024;
-/** Number of free UDP ports that are tried for one that is also free for TCP. */
-const FREE_PORT_TRIES = 50;
+/**
+ * Number of free UDP ports that are tried for one that is also free for TCP. Windows assigns ports in sequence, and reserves
+ * adjacent blocks of 100 TCP ports, which answer EACCES.
+ */
+const FREE_PORT_TRIES = 2000;
 /**
  * Connections waiting to be accepted; the system may allow fewer. All members of a pool may join through one seed at the same
  * time.
@@ -47,7 +50,8 @@ export async function openSockets(address: string, port: number, signal?: AbortS
       return { udp, tcp, early, address, port: bound, family };
     } catch (error) {
       await new Promise<void>((resolve) => udp.close(() => resolve()));
-      const taken = port === 0 && tries < FREE_PORT_TRIES && systemCode(error) === "EADDRINUSE";
+      const code = systemCode(error);
+      const taken = port === 0 && tries < FREE_PORT_TRIES && (code === "EADDRINUSE" || code === "EACCES");
       if (!taken) throw bindError(error, formatEndpoint({ address, port: bound }), "TCP");
     }
   }

@@ -1,14 +1,14 @@
 /** A range of ports in the option `bind`: several processes on a host start with equal options, and each takes the first free port. */
 
 import { hostname } from "node:os";
-import { NodeError, optionError } from "../api/errors.ts";
+import { NodeError, optionError, systemCode } from "../api/errors.ts";
 import type { PoolOptions } from "../api/options-api.ts";
 import { parseTarget, splitRange } from "../network/target.ts";
 import { checkAdvertise } from "./address-options.ts";
 
 /**
  * Calls `start` with the options for each port of the range, until the port is free. Without a range the options are unchanged.
- * @throws NodeError BAD_OPTION, ADDRESS_IN_USE, and the errors of `start`
+ * @throws NodeError BAD_OPTION, ADDRESS_IN_USE, BIND_FAILED, and the errors of `start`
  */
 export async function onFreePort<O extends PoolOptions, T>(options: O, start: (options: O) => Promise<T>): Promise<T> {
   if (typeof options?.bind !== "string") return start(options);
@@ -23,13 +23,21 @@ export async function onFreePort<O extends PoolOptions, T>(options: O, start: (o
   const widen = (list: readonly string[] | undefined) =>
     Array.isArray(list) ? list.map((seed) => withPorts(seed, `${first}-${last}`)) : list;
   const wide = typeof seeds === "function" ? async () => widen(await seeds()) : widen(seeds);
+  let reserved = 0;
   for (let port = first; ; port++) {
     try {
       return await start({ ...options, seeds: wide, bind: `${host}:${port}`, name: name ?? `${hostname()}:${port}` });
     } catch (cause) {
-      if (!(cause instanceof NodeError) || cause.code !== "ADDRESS_IN_USE") throw cause;
-      const text = `bind: all ports of ${bind} are in use; widen the range`;
-      if (port === last) throw new NodeError("ADDRESS_IN_USE", text, { cause, option: "bind" });
+      if (!(cause instanceof NodeError)) throw cause;
+      if (cause.code === "BIND_FAILED" && systemCode(cause.cause) === "EACCES") reserved++;
+      else if (cause.code !== "ADDRESS_IN_USE") throw cause;
+      if (port !== last) continue;
+      const isRefused = reserved === last - first + 1;
+      const problem = isRefused
+        ? "reserved, or not allowed for this user (EACCES); use another range above 1023"
+        : `in use${reserved > 0 ? " or reserved" : ""}; widen the range`;
+      const text = `bind: all ports of ${bind} are ${problem}`;
+      throw new NodeError(isRefused ? "BIND_FAILED" : "ADDRESS_IN_USE", text, { cause, option: "bind" });
     }
   }
 }
