@@ -12,6 +12,9 @@ import { restoreManifest } from "./manifest.mjs";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
 
+/** Replaces the backslashes of a Windows path. @param {string} path */
+export const withSlashes = (path) => path.replaceAll("\\", "/");
+
 /** A failure that is printed as one line, without a stack. */
 export class SetupError extends Error {}
 

@@ -56,7 +56,7 @@ function allBuilt() {
  */
 function fingerprint() {
   const files = readdirSync(root).filter((name) => /^tsconfig.*\.json$/.test(name));
-  files.push("scripts/build.mjs", "scripts/bundle.mjs", "scripts/client-types.mjs", "scripts/option-types.mjs");
+  files.push(...["build", "bundle", "client-types", "licences", "option-types"].map((name) => `scripts/${name}.mjs`));
   for (const name of packages()) {
     const own = readdirSync(join(root, "packages", name)).filter((file) => /\.(json|html|svg|mjs)$/.test(file));
     files.push(...own.map((file) => `packages/${name}/${file}`));
