@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { needsLinux } from "../../../tests/needs.ts";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const json = (path: string) => JSON.parse(readFileSync(join(root, path), "utf8"));
@@ -42,7 +43,7 @@ test.skipIf(!built)("a command ends when the reader of its output closes the pip
   expect([(await exited)[0], await errors]).toEqual([0, ""]);
 });
 
-test.skipIf(!built || !existsSync("/dev/full"))("a command whose output cannot be written reports it", () => {
+test.skipIf(!built)("a command whose output cannot be written reports it", needsLinux("/dev/full"), () => {
   const program = join(root, "packages/hearsay/bin/hearsay.mjs");
   const full = openSync("/dev/full", "w");
   const child = spawnSync(process.execPath, [program, "help"], { stdio: ["ignore", full, "pipe"], encoding: "utf8" });

@@ -2,6 +2,7 @@
 
 import { connect } from "node:net";
 import { afterEach, expect, test } from "vitest";
+import { needsLinux } from "../../../tests/needs.ts";
 import { createMemberlist } from "./memberlist.ts";
 import { allowedSource } from "./network/address-ranges.ts";
 import { until } from "./testing/fake-machine.ts";
@@ -11,7 +12,9 @@ import { at, Nodes, variants } from "./testing/variants.ts";
 const nodes = new Nodes(variants[0]!);
 afterEach(() => nodes.close());
 
-test("a node with address ranges keeps out a member that the rest of the pool knows", async () => {
+const needsAddresses = needsLinux("several loopback addresses");
+
+test("a node with address ranges keeps out a member that the rest of the pool knows", needsAddresses, async () => {
   const bind = "127.0.0.1:0";
   const open = await nodes.start("open", { bind });
   const outside = await nodes.start("outside", { bind: "127.0.0.2:0", seeds: [at(open)] });
@@ -35,16 +38,20 @@ test("a node with address ranges keeps out a member that the rest of the pool kn
   expect(strict.members().map(({ name }) => name)).toEqual(["open", "strict"]);
 });
 
-test("members connect although the system would choose a source address outside the ranges", async () => {
-  // Linux chooses 127.0.0.1.
-  const cidrsAllowed = ["127.47.21.0/24"];
-  const a = await nodes.start("a", { bind: "127.47.21.1:0", cidrsAllowed });
-  const b = await nodes.start("b", { bind: "127.47.21.2:0", cidrsAllowed });
-  expect(await b.join([at(a)])).toEqual({ contacted: 1, failures: [] });
-  a.handle("hello", () => "reply");
-  expect(await b.request("a", "hello")).toBe("reply");
-  expect([a, b].map((node) => node.stats().drops["address-not-allowed"])).toEqual([undefined, undefined]);
-});
+test(
+  "members connect although the system would choose a source address outside the ranges",
+  needsAddresses,
+  async () => {
+    // Linux chooses 127.0.0.1.
+    const cidrsAllowed = ["127.47.21.0/24"];
+    const a = await nodes.start("a", { bind: "127.47.21.1:0", cidrsAllowed });
+    const b = await nodes.start("b", { bind: "127.47.21.2:0", cidrsAllowed });
+    expect(await b.join([at(a)])).toEqual({ contacted: 1, failures: [] });
+    a.handle("hello", () => "reply");
+    expect(await b.request("a", "hello")).toBe("reply");
+    expect([a, b].map((node) => node.stats().drops["address-not-allowed"])).toEqual([undefined, undefined]);
+  },
+);
 
 const ranges = ["10.0.0.0/8", "127.0.0.0/8", "fd00::/8", "fe80::/10"];
 

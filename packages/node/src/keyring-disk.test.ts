@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, expect, test } from "vitest";
+import { needsShell } from "../../../tests/needs.ts";
 import { writeKeyringFile } from "./keys/keyring-file.ts";
 
 /** The program of a separate process. */
@@ -16,6 +17,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test.skipIf(!existsSync(built))(
   "if the disk has space for a part of the new file only, the old file is unchanged",
+  needsShell,
   () => {
     const path = join(folder, "keys.json");
     writeKeyringFile(path, [new Uint8Array(32).fill(1)]);

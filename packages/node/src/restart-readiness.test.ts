@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { createNode } from "hearsay/node";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { loopback } from "../../../tests/loopback.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-restart-"));
 const nodes: HearsayNode[] = [];
@@ -15,7 +16,7 @@ afterEach(async () => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 async function start(name: string, options: NodeOptions = {}): Promise<HearsayNode> {
-  const node = await createNode({ name, bind: "127.71.10.1:0", profile: "local", ...options });
+  const node = await createNode({ name, bind: `${loopback}:0`, profile: "local", ...options });
   nodes.push(node);
   return node;
 }

@@ -1,12 +1,10 @@
 /** Agents with real nodes and sockets, on loopback. */
 import { afterEach, expect, test } from "vitest";
-import { freePort } from "../../../../tests/loopback.ts";
+import { freePort, loopback } from "../../../../tests/loopback.ts";
 import { type AgentConfig, DEFAULT_CONFIG, program } from "../../test/composed.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { Agent } from "./agent.ts";
 
-/** An address of these tests alone: `freePort` would find ports of 127.0.0.1 that another process takes at once. */
-const HOST = "127.61.5.1";
 const agents: Agent[] = [];
 afterEach(async () => {
   await Promise.all(agents.splice(0).map((agent) => agent.close()));
@@ -19,15 +17,21 @@ async function start(config: Partial<AgentConfig>, keys: readonly string[] = [])
   };
   const log = new AgentLog({ level: "INFO", format: "text", write });
   log.open();
-  const whole = { ...DEFAULT_CONFIG, bind: `${HOST}:0`, rpcAddr: `${HOST}:0`, profile: "local" as const, ...config };
+  const whole = {
+    ...DEFAULT_CONFIG,
+    bind: `${loopback}:0`,
+    rpcAddr: `${loopback}:0`,
+    profile: "local" as const,
+    ...config,
+  };
   const agent = await Agent.start(whole, keys, log, program);
   agents.push(agent);
   return [agent, () => text];
 }
 
 test("-retry-join with its own address in the list continues until another member answers", async () => {
-  const [own, other] = [await freePort(HOST), await freePort(HOST)];
-  const list = [`${HOST}:${own}`, `${HOST}:${other}`];
+  const [own, other] = [await freePort(), await freePort()];
+  const list = [`${loopback}:${own}`, `${loopback}:${other}`];
   const [a, log] = await start({ nodeName: "a", bind: list[0]!, retryJoin: list, retryIntervalMs: 50 });
   // Two exchanges for each attempt. The log repeats its line only once a minute.
   await expect.poll(() => a.node.stats().streamsSent).toBeGreaterThan(4);
@@ -40,7 +44,7 @@ test("-retry-join with its own address in the list continues until another membe
 });
 
 test("-retry-join with only its own address ends after -retry-max", async () => {
-  const address = `${HOST}:${await freePort(HOST)}`;
+  const address = `${loopback}:${await freePort()}`;
   const [agent] = await start({ bind: address, retryJoin: [address], retryIntervalMs: 10, retryMaxAttempts: 1 });
   expect(await agent.ended).toEqual({
     type: "failed",
@@ -51,7 +55,7 @@ test("-retry-join with only its own address ends after -retry-max", async () => 
 test("an encrypted pool, and an agent without a key", async () => {
   const [a] = await start({ nodeName: "a" }, [Buffer.alloc(32, 1).toString("base64")]);
   const [b, log] = await start({ nodeName: "b" });
-  const address = `${HOST}:${a.node.port}`;
+  const address = `${loopback}:${a.node.port}`;
   const error = "that pool is encrypted and this agent has no key (-encrypt)";
   expect(await b.join([address], false)).toEqual({ contacted: 0, failures: [{ address, error }] });
   expect(log()).toContain(`error joining ${address}: ${error}`);
@@ -70,7 +74,7 @@ test("the address chosen for a wildcard is logged, a given one is not", async ()
   const [a, log] = await start({ bind: "0.0.0.0:0" });
   const address = `${a.node.address}:${a.node.port}`;
   expect(log()).toContain(`agent: advertising ${address} (set -advertise to choose another)`);
-  const [, given] = await start({ bind: "0.0.0.0:0", advertise: HOST });
+  const [, given] = await start({ bind: "0.0.0.0:0", advertise: loopback });
   expect(given()).not.toContain("advertising");
   const [, bound] = await start({});
   expect(bound()).not.toContain("advertising");

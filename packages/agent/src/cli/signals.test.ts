@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { needsUnix } from "../../../../tests/needs.ts";
 import { Signals } from "./signals.ts";
 
 const names = ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1"] as const;
@@ -28,20 +29,17 @@ test("signals are received in order, each once, also those that came before the 
   expect(listeners()).toEqual(before);
 });
 
-test.skipIf(process.platform === "win32")(
-  "USR1 prints the counters each time, and `next` does not return it",
-  async () => {
-    const before = listeners();
-    let dumps = 0;
-    {
-      using signals = new Signals(() => dumps++);
-      const next = signals.next();
-      process.emit("SIGUSR1");
-      process.emit("SIGUSR1");
-      expect(dumps).toBe(2);
-      process.emit("SIGHUP");
-      expect(await next).toBe("hangup");
-    }
-    expect(listeners()).toEqual(before);
-  },
-);
+test("USR1 prints the counters each time, and `next` does not return it", needsUnix("signals"), async () => {
+  const before = listeners();
+  let dumps = 0;
+  {
+    using signals = new Signals(() => dumps++);
+    const next = signals.next();
+    process.emit("SIGUSR1");
+    process.emit("SIGUSR1");
+    expect(dumps).toBe(2);
+    process.emit("SIGHUP");
+    expect(await next).toBe("hangup");
+  }
+  expect(listeners()).toEqual(before);
+});

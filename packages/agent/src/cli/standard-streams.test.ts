@@ -5,13 +5,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { needs } from "../../../../tests/needs.ts";
 
 const built = fileURLToPath(new URL("../../dist/cli/standard-streams.js", import.meta.url));
 /** That of util-linux, which gives a command a terminal of its own. */
 const hasScript = process.platform === "linux" && spawnSync("script", ["--version"]).status === 0;
 
-test.skipIf(!hasScript || !existsSync(built))(
+test.skipIf(!existsSync(built))(
   "a process whose terminal was closed ends with its exit code",
+  needs("Linux (script of util-linux)", hasScript),
   async () => {
     const folder = mkdtempSync(join(tmpdir(), "hearsay-terminal-"));
     const status = join(folder, "status");

@@ -1,5 +1,6 @@
 /** Words of the command line that are not UTF-8: payloads arrive as typed, all else is refused. */
 import { expect, test } from "vitest";
+import { needsUnix } from "../../../../tests/needs.ts";
 import { AGENT_SPEC, COMMAND_SPECS } from "../../test/composed.ts";
 import { exactWords, isText, refuseBytes, wordBytes } from "./typed-words.ts";
 
@@ -16,7 +17,7 @@ const typed = (...words: readonly Buffer[]) => {
   );
 };
 
-test.runIf(process.platform !== "win32")("bytes survive", () => {
+test("bytes survive", needsUnix("arguments as bytes"), () => {
   const payloads = [
     Buffer.from("café"),
     Buffer.from("café", "latin1"),
@@ -31,7 +32,7 @@ test.runIf(process.platform !== "win32")("bytes survive", () => {
   expect(words.map(isText)).toEqual([true, true, false, false, true, true, true]);
 });
 
-test.runIf(process.platform !== "win32")("characters of each length between wrong bytes", () => {
+test("characters of each length between wrong bytes", needsUnix("arguments as bytes"), () => {
   const word = Buffer.concat(["é", "€", "😀", "a"].flatMap((letter) => [Buffer.from(letter), Buffer.of(0xe9)]));
   const [exact] = typed(word);
   expect(exact).toBe("é\udce9€\udce9😀\udce9a\udce9");
@@ -40,12 +41,12 @@ test.runIf(process.platform !== "win32")("characters of each length between wron
   expect(exactWords(["caf\ufffd"], Buffer.from("node\0caf\xe9", "latin1"))).toEqual(["caf\udce9"]);
 });
 
-test.runIf(process.platform !== "win32")("where the bytes are not known, doubtful words are refused", () => {
+test("where the bytes are not known, doubtful words are refused", needsUnix("arguments as bytes"), () => {
   expect(() => exactWords(["caf\ufffd"], Buffer.from("node\0another\0"))).toThrow("is not UTF-8");
   expect(exactWords(["café"], Buffer.alloc(0))).toEqual(["café"]);
 });
 
-test.runIf(process.platform !== "win32")("only a payload may be any bytes", () => {
+test("only a payload may be any bytes", needsUnix("arguments as bytes"), () => {
   const words = typed(Buffer.from("deploy"), Buffer.from([0x63, 0xe9]));
   expect(() => refuseBytes(EVENT, words, words)).not.toThrow();
   expect(() => refuseBytes(EVENT, words, [...words].reverse())).toThrow('"c\\xe9" is not UTF-8');

@@ -4,13 +4,15 @@ import { existsSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { needsLinux } from "../../../../tests/needs.ts";
 
 /** For a process of its own. */
 const built = fileURLToPath(new URL("../../dist/discovery/", import.meta.url));
 const loopback = Object.entries(networkInterfaces()).find(([, all]) => all?.some(({ internal }) => internal))?.[0];
 
-test.skipIf(process.platform !== "linux" || !existsSync(built) || loopback === undefined)(
+test.skipIf(!existsSync(built) || loopback === undefined)(
   "discovery goes on with the interfaces that it knows",
+  needsLinux("netlink sockets"),
   () => {
     const script = `
     import { closeSync, openSync } from "node:fs";

@@ -3,11 +3,12 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { needsShell } from "../../../../tests/needs.ts";
 
 /** For a process of its own. */
 const built = fileURLToPath(new URL("../../dist/handlers/run-script.js", import.meta.url));
 
-test.skipIf(process.platform === "win32" || !existsSync(built))("the run fails, and the next one does not", () => {
+test.skipIf(!existsSync(built))("the run fails, and the next one does not", needsShell, () => {
   const script = `
     import { closeSync, openSync } from "node:fs";
     import { runScript } from ${JSON.stringify(built)};

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import timers from "node:timers/promises";
 import { afterAll, expect, test, vi } from "vitest";
+import { needsShell } from "../../../../tests/needs.ts";
 import { endProcessGroup } from "./end-process-group.ts";
 import { runScript } from "./run-script.ts";
 
@@ -48,7 +49,7 @@ const endGrace = async () => {
 
 const contentOf = (file: string) => (existsSync(file) ? readFileSync(file, "utf8") : "");
 
-test("environment, input, output and exit code", async () => {
+test("environment, input, output and exit code", needsShell, async () => {
   expect(await run('echo "$OWN $0 $#"; cat; exit 3', "in\n")).toEqual({
     exitCode: 3,
     output: "x /bin/sh 0\nin\n",
@@ -57,27 +58,31 @@ test("environment, input, output and exit code", async () => {
   });
 });
 
-test("stdout and stderr in the order written, and both can be opened by name, as the input can", async () => {
-  const { output } = await run(
-    "cat /dev/stdin; for i in 1 2 3; do echo o$i; echo e$i >&2; done; echo x > /dev/stderr; echo y >/dev/stdout",
-    "in\n",
-  );
-  expect(output).toBe("in\no1\ne1\no2\ne2\no3\ne3\nx\ny\n");
-});
+test(
+  "stdout and stderr in the order written, and both can be opened by name, as the input can",
+  needsShell,
+  async () => {
+    const { output } = await run(
+      "cat /dev/stdin; for i in 1 2 3; do echo o$i; echo e$i >&2; done; echo x > /dev/stderr; echo y >/dev/stdout",
+      "in\n",
+    );
+    expect(output).toBe("in\no1\ne1\no2\ne2\no3\ne3\nx\ny\n");
+  },
+);
 
-test("keeps the last 8192 bytes of any output", async () => {
+test("keeps the last 8192 bytes of any output", needsShell, async () => {
   const { output, written } = await run("i=0; while [ $i -lt 3000 ]; do echo line-$i; i=$((i+1)); done");
   const all = Array.from({ length: 3000 }, (_, i) => `line-${i}\n`).join("");
   expect(written).toBe(all.length);
   expect(output).toBe(all.slice(-8192));
 });
 
-test("a command need not read its input", async () => {
+test("a command need not read its input", needsShell, async () => {
   expect(await run("echo done", "x".repeat(500_000))).toMatchObject({ exitCode: 0, output: "done\n" });
-  expect(await run("wc -c", "x".repeat(500_000))).toMatchObject({ exitCode: 0, output: "500000\n" });
+  expect(await run("wc -c | tr -d ' '", "x".repeat(500_000))).toMatchObject({ exitCode: 0, output: "500000\n" });
 });
 
-test("commands that a shell cannot run, and those that are killed, have exit codes", async () => {
+test("commands that a shell cannot run, and those that are killed, have exit codes", needsShell, async () => {
   expect((await run("/nowhere/at/all")).exitCode).toBe(127);
   expect((await run("'")).exitCode).toBe(2);
   expect(await run("kill -9 $$")).toMatchObject({ exitCode: 137, output: "" });
@@ -87,21 +92,18 @@ test("a command that cannot be passed to a process is an error", async () => {
   await expect(run("echo \0")).rejects.toThrow("null bytes");
 });
 
-test.skipIf(process.platform === "win32")(
-  "on Windows cmd gets the command, the same environment and the input",
-  async () => {
-    const { platform, env } = process;
-    writeFileSync(join(directory, "cmd"), '#!/bin/sh\necho "$1"; exec /bin/sh -c "$2"\n', { mode: 0o755 });
-    vi.stubEnv("PATH", `${directory}:${env.PATH}`);
-    Object.defineProperty(process, "platform", { value: "win32" });
-    try {
-      expect(await run('echo "$OWN"; cat; exit 3', "in\n")).toMatchObject({ exitCode: 3, output: "/C\nx\nin\n" });
-    } finally {
-      Object.defineProperty(process, "platform", { value: platform });
-      vi.unstubAllEnvs();
-    }
-  },
-);
+test("on Windows cmd gets the command, the same environment and the input", needsShell, async () => {
+  const { platform, env } = process;
+  writeFileSync(join(directory, "cmd"), '#!/bin/sh\necho "$1"; exec /bin/sh -c "$2"\n', { mode: 0o755 });
+  vi.stubEnv("PATH", `${directory}:${env.PATH}`);
+  Object.defineProperty(process, "platform", { value: "win32" });
+  try {
+    expect(await run('echo "$OWN"; cat; exit 3', "in\n")).toMatchObject({ exitCode: 3, output: "/C\nx\nin\n" });
+  } finally {
+    Object.defineProperty(process, "platform", { value: platform });
+    vi.unstubAllEnvs();
+  }
+});
 
 /** Creates a file, and shell code that waits until it is removed, by the test or with the directory. */
 const gate = (name: string) => {
@@ -110,7 +112,7 @@ const gate = (name: string) => {
   return { wait: `while [ -e ${file} ]; do sleep 0.02; done`, open: () => rmSync(file) };
 };
 
-test("a background process that keeps the output open does not delay the result, and goes on", async () => {
+test("a background process that keeps the output open does not delay the result, and goes on", needsShell, async () => {
   const file = join(directory, "left-behind");
   const { wait, open } = gate("left-behind-waits");
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
@@ -129,7 +131,7 @@ test("a background process that keeps the output open does not delay the result,
   ran.abandon!();
 });
 
-test("the signal ends the waiting, but not the command", async () => {
+test("the signal ends the waiting, but not the command", needsShell, async () => {
   const file = join(directory, "goes-on");
   const { wait, open } = gate("goes-on-waits");
   const controller = new AbortController();
@@ -150,7 +152,7 @@ const isRunning = (pid: number) => {
   }
 };
 
-test.skipIf(process.platform === "win32")("a command that takes too long is ended with its children", async () => {
+test("a command that takes too long is ended with its children", needsShell, async () => {
   const file = join(directory, "pids");
   const { wait } = gate("never-opens");
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
@@ -171,7 +173,7 @@ test.skipIf(process.platform === "win32")("a command that takes too long is ende
   }
 });
 
-test.skipIf(process.platform === "win32")("on Windows taskkill ends the command with its children", async () => {
+test("on Windows taskkill ends the command with its children", needsShell, async () => {
   const { platform, env } = process;
   const file = join(directory, "killed");
   writeFileSync(join(directory, "taskkill"), `#!/bin/sh\necho "$@" > ${file}\n`, { mode: 0o755 });
@@ -186,7 +188,7 @@ test.skipIf(process.platform === "win32")("on Windows taskkill ends the command 
   await expect.poll(() => contentOf(file)).toBe("/pid 4711 /T /F\n");
 });
 
-test.skipIf(process.platform === "win32")("processes that ignore SIGTERM are killed", async () => {
+test("processes that ignore SIGTERM are killed", needsShell, async () => {
   const child = spawn("/bin/sh", ["-c", 'trap "" TERM; echo ready; while :; do sleep 0.05; done'], { detached: true });
   const exited = once(child, "exit");
   await once(child.stdout, "data");
@@ -194,7 +196,7 @@ test.skipIf(process.platform === "win32")("processes that ignore SIGTERM are kil
   expect(await exited).toEqual([null, "SIGKILL"]);
 });
 
-test.skipIf(process.platform === "win32")("a command has 5 s after SIGTERM", async () => {
+test("a command has 5 s after SIGTERM", needsShell, async () => {
   vi.useFakeTimers({ toFake: ["performance"] });
   const wait = vi.spyOn(timers, "setTimeout").mockImplementation(async (ms) => void vi.advanceTimersByTime(ms!));
   syncBuiltinESMExports();

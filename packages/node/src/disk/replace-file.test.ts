@@ -14,6 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
+import { needs } from "../../../../tests/needs.ts";
 import { windowsDisk } from "../testing/windows-files.ts";
 import { type Disk, realDisk } from "./disk.ts";
 import { replaceFile, replaceFileSync } from "./replace-file.ts";
@@ -92,7 +93,7 @@ describe.each([
     }
   });
 
-  test.skipIf(process.getuid?.() !== 0)("owner and group are kept", async () => {
+  test("owner and group are kept", needs("root (chown)", process.getuid?.() === 0), async () => {
     writeFileSync(path, "");
     chownSync(path, 1234, 2345);
     await replace(path, ["2"]);

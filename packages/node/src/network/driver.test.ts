@@ -484,10 +484,12 @@ describe("accepted streams", () => {
   });
 
   test("an address with most of the streams does not keep out another one", async () => {
-    const a = await rig({ maxInboundStreams: 3 });
+    // On every system, the wildcard is reachable from two addresses: 127.0.0.1 and ::1.
+    const both = await rig({ maxInboundStreams: 3 }, "::");
+    const a = { ...both, at: { ...both.at, address: "127.0.0.1" } };
     const greedy = [client(a.at), client(a.at), client(a.at)];
     await until(() => a.driver.inbound.open === 3);
-    const other = connect({ port: a.at.port, host: a.at.address, localAddress: "127.0.0.2" });
+    const other = connect({ port: a.at.port, host: "::1" });
     await until(() => greedy.some(({ gone }) => gone) && a.driver.inbound.accepted === 4);
     expect(other.closed).toBe(false);
     const fourth = client(a.at);

@@ -4,6 +4,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  realpathSync,
   rmSync,
   symlinkSync,
   truncateSync,
@@ -16,7 +17,7 @@ import { realDisk } from "../disk/disk.ts";
 import { errorText } from "../testing/plain-text.ts";
 import { checkFile, MAX_FILE_BYTES, openFile } from "./read-file.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "hearsay-read-file-"));
+const folder = mkdtempSync(join(realpathSync(tmpdir()), "hearsay-read-file-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const options = { rejoinAfterLeave: false };
 const member = "alive: b 10.0.0.1:7946\n";

@@ -1,6 +1,7 @@
 /** Channels among real agents, by the command line: the transcripts in docs/commands.md. */
 import { readFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
+import { loopback } from "../../../../../tests/loopback.ts";
 import { agent, cli, endAgents, ok, signal } from "../../../../agent/test/running-agents.ts";
 
 afterEach(endAgents);
@@ -21,8 +22,8 @@ function transcripts(): readonly Typed[] {
 }
 
 test("messages of two agents reach a listener as documented", async () => {
-  const first = await agent("-node=web-1", "-bind=127.62.3.1:0");
-  const second = await agent("-node=web-2", "-bind=127.62.3.2:0", `-join=${first.gossip}`);
+  const first = await agent("-node=web-1", `-bind=${loopback}:0`);
+  const second = await agent("-node=web-2", `-bind=${loopback}:0`, `-join=${first.gossip}`);
   await expect.poll(() => ok("alive", `-rpc-addr=${first.rpc}`)).toContain("web-2");
   const at = ([command, verb, ...words]: readonly string[]) => {
     const isSecond = words[0]?.startsWith("-rpc-addr=");

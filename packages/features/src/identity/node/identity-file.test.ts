@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemPlatform } from "@hearsay/node/platform/platform";
 import { afterAll, describe, expect, test } from "vitest";
+import { needsUnix } from "../../../../../tests/needs.ts";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 import { createSigner, newKeyPair } from "./ed25519.ts";
 import { openIdentity } from "./identity-file.ts";
@@ -25,7 +26,7 @@ describe("the identity file", () => {
     expect(third.verify(bytes, first.sign(bytes), first.publicKey)).toBe(true);
   });
 
-  test.skipIf(!posix)("that other users can read causes a warning", async () => {
+  test("that other users can read causes a warning", needsUnix("file modes"), async () => {
     const path = join(folder, "open.json");
     await openIdentity(path, 1, undefined, systemPlatform());
     chmodSync(path, 0o644);

@@ -3,6 +3,7 @@ import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
 import { NodeError, type RolloutOptions } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { needsShell } from "../../../../../tests/needs.ts";
 import { startNode } from "../../../../agent/test/pool.ts";
 import { withoutWaits } from "../../../../agent/test/sleeps.ts";
 import { commandOptions, takePart } from "./rollout-handlers.ts";
@@ -16,13 +17,13 @@ const print =
   'echo "$HEARSAY_ROLLOUT $HEARSAY_ROLLOUT_NAME $SERF_SELF_NAME $HEARSAY_VERSION<$HEARSAY_BEFORE $HEARSAY_FILE"';
 const versionOf = (options: RolloutOptions) => (options.version as () => Promise<string>)();
 
-test("standard error is no part of the version, but of an error", async () => {
+test("standard error is no part of the version, but of an error", needsShell, async () => {
   const version = (command: string) => versionOf(commandOptions(() => "me", "app", command, signal));
   expect(await version("echo 'it'\\''s a warning' >&2; echo 1; echo another > /dev/stderr")).toBe("1");
   await expect(version("echo missing >&2; echo half; exit 2")).rejects.toThrow(/^exit status 2: missing half$/);
 });
 
-test("its variables; the version is what it prints", async () => {
+test("its variables; the version is what it prints", needsShell, async () => {
   let name = "me";
   const options = commandOptions(() => name, "app", print, signal);
   expect(await versionOf(options)).toBe("version app me <");
@@ -31,7 +32,7 @@ test("its variables; the version is what it prints", async () => {
   expect(await options.apply("2", given as never)).toBe("apply app renamed 2<1 /f");
 });
 
-test("its time limits: a minute, and that of the roll-out for an installation", async () => {
+test("its time limits: a minute, and that of the roll-out for an installation", needsShell, async () => {
   const run = vi.spyOn(await import("@hearsay/agent/handlers/run-script"), "runScript");
   try {
     const options = commandOptions(() => "me", "app", "true", signal);
@@ -44,7 +45,7 @@ test("its time limits: a minute, and that of the roll-out for an installation", 
   }
 });
 
-test("its exit status says whether the version works", async () => {
+test("its exit status says whether the version works", needsShell, async () => {
   const command = (check: string) => `[ $HEARSAY_ROLLOUT = check ] || exit 0; ${check}`;
   const health = async (check: string) => commandOptions(() => "me", "app", command(check), signal).isHealthy!();
   expect(await health("echo fine")).toBe(true);
