@@ -3,17 +3,22 @@
  * is a local socket in the folder: the system closes it when its process ends, also by a crash, and the next node then takes its place.
  *
  * The socket gets its name `lock` only when it accepts connections. So a refused connection proves that the owner has ended.
+ *
+ * On Windows, Node.js has no sockets in folders. There the lock is a named pipe, whose name follows from the folder's path.
  */
-import { randomBytes } from "node:crypto";
-import { type FileHandle, link, open, rename, rm } from "node:fs/promises";
+import { createHash, randomBytes } from "node:crypto";
+import { type FileHandle, link, open, realpath, rename, rm, symlink } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { systemCode } from "../api/errors.ts";
+import { warnOnce } from "../log/process-warning.ts";
 
 /** Name of the lock in its folder. */
 export const lockName = "lock";
 /** Attempts to replace the lock of an ended process. Each one fails only if another node does the same at that moment. */
 const attempts = 5;
+/** Longest path of a socket on macOS and BSD (`sun_path`). Node.js may silently truncate a longer path. */
+const maxSocketPathBytes = 103;
 
 export class FolderLock {
   readonly #place: Place;
@@ -26,16 +31,18 @@ export class FolderLock {
   }
 
   /**
-   * Resolves to undefined if another node has the folder.
+   * Resolves to undefined if another node has the folder. Emits a process warning if the folder cannot be locked.
    * @throws the system's error if the folder cannot be opened
    */
-  static async take(folder: string): Promise<FolderLock | undefined> {
-    const place = await Place.open(folder);
+  static async take(folder: string, platform: string = process.platform): Promise<FolderLock | undefined> {
+    const place = await Place.open(folder, platform);
     const path = place.path(lockName);
     const own = place.path(newName());
-    const server = await listen(own).catch(() => undefined);
+    let server: Server | undefined;
     try {
-      for (let attempt = 0; server !== undefined && attempt < attempts; attempt++) {
+      if (platform === "win32") return new FolderLock(place, await listen(await pipeOf(folder)));
+      server = await withShortPath(own, listen);
+      for (let attempt = 0; attempt < attempts; attempt++) {
         const isTaken = await link(own, path).then(
           () => false,
           (error: unknown) => {
@@ -46,21 +53,23 @@ export class FolderLock {
         if (!isTaken) return new FolderLock(place, server);
         if (!(await removeStale(place, path))) break;
       }
-    } catch {
+    } catch (error) {
+      if (platform === "win32" && systemCode(error) === "EADDRINUSE") return undefined;
       await end(server);
+      const text = `${folder} cannot be locked (${systemCode(error)}); make sure that no other node uses this folder`;
+      warnOnce("HEARSAY_FOLDER_NOT_LOCKED", text);
       return new FolderLock(place, undefined);
     } finally {
       await rm(own, { force: true }).catch(() => {});
     }
-    if (server === undefined) return new FolderLock(place, undefined);
     await end(server);
     await place.close();
     return undefined;
   }
 
-  /** Whether a node had this folder and its process has ended. False if the folder was never locked. */
+  /** Whether a node had this folder and its process has ended. False if the folder was never locked, and on Windows. */
   static async isAbandoned(folder: string): Promise<boolean> {
-    const place = await Place.open(folder).catch(() => undefined);
+    const place = await Place.open(folder, process.platform).catch(() => undefined);
     const state = place && (await stateOf(place.path(lockName)));
     await place?.close();
     return state === "ended";
@@ -83,8 +92,8 @@ class Place {
     this.#handle = handle;
   }
 
-  static async open(folder: string): Promise<Place> {
-    return new Place(folder, process.platform === "linux" ? await open(folder, "r") : undefined);
+  static async open(folder: string, platform: string): Promise<Place> {
+    return new Place(folder, platform === "linux" ? await open(folder, "r") : undefined);
   }
 
   path(name: string): string {
@@ -113,16 +122,31 @@ async function removeStale(place: Place, path: string): Promise<boolean> {
   return !lives;
 }
 
-function stateOf(path: string): Promise<"lives" | "ended" | "missing"> {
-  return new Promise((resolve) => {
-    const socket = connect(path);
+async function pipeOf(folder: string): Promise<string> {
+  const hash = createHash("sha256").update(await realpath(folder));
+  return `\\\\.\\pipe\\hearsay-${hash.digest("hex")}`;
+}
+
+/** Calls `use` with a path that fits a socket address. A long path gets a symbolic link in /tmp, because TMPDIR can be long, too. */
+async function withShortPath<T>(path: string, use: (path: string) => Promise<T>): Promise<T> {
+  if (Buffer.byteLength(path) <= maxSocketPathBytes) return use(path);
+  const alias = `/tmp/hearsay-${newName()}`;
+  await symlink(await realpath(dirname(path)), alias);
+  return use(join(alias, basename(path))).finally(() => rm(alias).catch(() => {}));
+}
+
+async function stateOf(path: string): Promise<"lives" | "ended" | "missing"> {
+  const code = await withShortPath(path, probe).catch(systemCode);
+  // For an ordinary file, Linux answers ECONNREFUSED and macOS ENOTSOCK.
+  return code === "ECONNREFUSED" || code === "ENOTSOCK" ? "ended" : code === "ENOENT" ? "missing" : "lives";
+}
+
+function probe(path: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const socket = connect(path).on("error", reject);
     socket.on("connect", () => {
       socket.destroy();
-      resolve("lives");
-    });
-    socket.on("error", (error) => {
-      const code = systemCode(error);
-      resolve(code === "ECONNREFUSED" ? "ended" : code === "ENOENT" ? "missing" : "lives");
+      resolve();
     });
   });
 }
