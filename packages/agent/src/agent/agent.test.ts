@@ -4,6 +4,8 @@ import { freePort, loopback } from "../../../../tests/loopback.ts";
 import { type AgentConfig, DEFAULT_CONFIG, program } from "../../test/composed.ts";
 import { AgentLog } from "../log/agent-log.ts";
 import { Agent } from "./agent.ts";
+// The agent loads the node lazily. Without this import, the time limit of the first test would include compiling the node.
+import "hearsay/node";
 
 const agents: Agent[] = [];
 afterEach(async () => {
