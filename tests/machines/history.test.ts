@@ -7,7 +7,10 @@ import type { ExtendedPoolOptions } from "@hearsay/sim";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, it } from "vitest";
 import { identities } from "../identities.ts";
+import { fixedSeeds } from "../seeds.ts";
 import { BusyPool } from "./busy-pool.ts";
+
+fixedSeeds();
 
 /** The type of an event, and its subject. */
 function summary(event: ExtendedEvent): string {

@@ -114,7 +114,7 @@ test("messageBytes is the exact length of a message from encode and encodeInto",
       expect(plain.encode(message).length).toBe(said);
       expect(plain.encodeInto(message, plain.scratch, 3)).toBe(3 + said);
     }),
-    { seed: 1, numRuns: 3000 },
+    { numRuns: 3000 },
   );
 });
 
@@ -125,7 +125,7 @@ test("messageBytes is exact for user messages and acks of 64 KiB and more", () =
         expect(plain.encode(message).length).toBe(plain.messageBytes(message));
       }
     }),
-    { seed: 1, numRuns: 30 },
+    { numRuns: 30 },
   );
 });
 
@@ -139,7 +139,7 @@ describe.each(settings)("%s", (name, options) => {
         const total = messages.reduce((sum, message) => sum + codec.messageBytes(message), 0);
         expect(sealAll(codec, parts, crc).length).toBe(codec.packetBytes(messages.length, total, crc));
       }),
-      { seed: 2, numRuns: 300 },
+      { numRuns: 300 },
     );
   });
 
@@ -173,7 +173,7 @@ describe.each(settings)("%s", (name, options) => {
       fc.property(streamMessage, fc.boolean(), (message, initiator) => {
         expect(codec.encodeStream(message, initiator).length).toBe(codec.streamBytes(message, initiator));
       }),
-      { seed: 3, numRuns: 500 },
+      { numRuns: 500 },
     );
   });
 });

@@ -3,11 +3,14 @@
  * `npm test -- lab/history -u` writes the new one.
  */
 import { expect, it } from "vitest";
+import { fixedSeeds } from "../../../../tests/seeds.ts";
 import { epidemicModes } from "../spread/epidemic.ts";
 import type { LabAction } from "./action.ts";
 import { hearsayModel } from "./hearsay-model.ts";
 import { Session } from "./session.ts";
 import { defaultSettings, type LabMode, type LabSettings } from "./settings.ts";
+
+fixedSeeds();
 
 const actions: readonly (readonly [LabAction, ms: number])[] = [
   [{ type: "infect", member: 3 }, 2000],

@@ -3,7 +3,10 @@
  * `npm test -- strategies/history -u` writes the new ones.
  */
 import { expect, test } from "vitest";
+import { fixedSeeds } from "../../../../tests/seeds.ts";
 import { type Cluster, createCluster, type StrategyName, strategyNames } from "./cluster.ts";
+
+fixedSeeds();
 
 const troubles: readonly (readonly [what: string, ms: number, begin: (pool: Cluster) => void])[] = [
   ["nothing happens", 10_000, () => {}],

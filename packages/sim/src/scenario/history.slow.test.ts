@@ -3,9 +3,12 @@
  * intended, `npm test -- scenario/history -u` writes the new ones.
  */
 import { expect, test } from "vitest";
+import { fixedSeeds } from "../../../../tests/seeds.ts";
 import { forms, parseScenario } from "./parse.ts";
 import { ScenarioResult } from "./result.ts";
 import { runScenario } from "./run.ts";
+
+fixedSeeds();
 
 const commands = (layer: string) => `nodes 12 layer ${layer} seed 5 profile local
 config suspicion-mult 4

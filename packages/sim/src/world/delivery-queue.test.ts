@@ -60,7 +60,7 @@ it("returns entries in the order of a sorted list", () => {
       while (naive.length > 0) pop();
       expect(queue.first).toBeUndefined();
     }),
-    { seed: 1, numRuns: 300 },
+    { numRuns: 300 },
   );
 });
 

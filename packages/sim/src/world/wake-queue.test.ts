@@ -37,7 +37,7 @@ it("always has the same first entry as a sorted list", () => {
       const wanted = [...naive.values()].sort((a, b) => a.time - b.time || a.serial - b.serial);
       expect(order).toEqual(wanted.map(({ node }) => node));
     }),
-    { seed: 1, numRuns: 200 },
+    { numRuns: 200 },
   );
 });
 

@@ -282,7 +282,7 @@ describe("dropping counters", () => {
         expect(received(compacted)).toEqual(received(open));
         expect(compacted.checksums()).toEqual(open.checksums());
       }),
-      { seed: 1, numRuns: 200 },
+      { numRuns: 200 },
     );
   });
 });

@@ -154,8 +154,5 @@ test("messages are decoded as they were encoded, and no bytes make the decoder t
     ]);
   }
   expect(decode(encode({ kind: Kind.tried, nonce: 7 }).subarray(0, 5))).toBeUndefined();
-  fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 30 }), (bytes) => void decode(bytes)),
-    { seed: 1 },
-  );
+  fc.assert(fc.property(fc.uint8Array({ maxLength: 30 }), (bytes) => void decode(bytes)));
 });

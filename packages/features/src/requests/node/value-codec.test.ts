@@ -19,7 +19,7 @@ test("values with bytes at any depth, and strings that look like marks, arrive u
   }));
   fc.assert(
     fc.property(value, (one) => void expect(copy(one)).toEqual(one)),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 
