@@ -1,10 +1,10 @@
 /**
- * The reports of all experiments, of small runs, as they are recorded in `registry.txt`. If a change of the protocol or of a
- * measurement is intended, `npm test -- experiments/src/registry -u` writes the new ones.
+ * Small runs of all experiments. `registry.txt` records the parts of their reports that are the same for every seed: the layout, the
+ * settings, the theory and the verdicts. After an intended change, `npm test -- experiments/src/registry -u` writes the new ones.
  */
 
 import { type Experiment, type Setting, type Settings, settingsOf } from "@hearsay/sim/report/experiment";
-import { type Plot, Report } from "@hearsay/sim/report/report";
+import { type Plot, Report, type Table } from "@hearsay/sim/report/report";
 import { reportText } from "@hearsay/sim/report/report-text";
 import { expect, it } from "vitest";
 import { experiments } from "./registry.ts";
@@ -72,15 +72,66 @@ function settingsFrom({ settings }: Experiment, text: string): Settings {
   );
 }
 
-const short = (value: number) => String(Number(value.toPrecision(4)));
+/** The recorded columns of each experiment, by their keys. */
+const recorded: Readonly<Record<string, string>> = {
+  spread: "nodes mode fanout recurrence formula gossipNodes gossipIntervalMs broadcast",
+  copies: "nodes loss way missing",
+  detect: "detector nodes lossPercent slow missed suspectTheoryS deadTheoryS everyoneTheoryS failTheoryPercent",
+  strategies: "strategy nodes crashes incomplete loss fault",
+  lifeguard: "configuration slow",
+  asymmetric: "fault detector faulty healthyRemoved",
+  churn: "rate",
+  partition: "sidePercent splitS runs disagreed",
+  zones: "peers data missing",
+  levels: "what missing",
+  regions: "peers",
+  restart: "stop batch falseDeaths wronglyDead disagreed",
+  overload: "variant atS",
+  state: "nodes keys fullEveryS map log mode rumours incomplete",
+  "state-partition": "splitS runs unequal wrong missing resurrected",
+  aggregate: "condition round epoch",
+  counter: "trouble exact",
+  views: "failedPercent unreached",
+  firmware: "image",
+};
 
-function plotLines({ name, title, x, y, series }: Plot): string[] {
+/** Columns in which the second row, with the optimisation that the experiment measures, must be below the first. */
+const savings: Readonly<Record<string, readonly string[]>> = {
+  copies: ["copies", "burstCopies", "burstBytes"],
+  zones: ["restKib"],
+  regions: ["restKib", "eventKib"],
+  firmware: ["installed"],
+};
+
+function tableLines({ name, title, columns, rows }: Table, keys: readonly string[]): string[] {
+  expect(rows.length, name).toBeGreaterThan(0);
+  const shown = columns.filter(({ key }) => keys.includes(key));
+  const short = (value: unknown) => (typeof value === "number" ? Number(value.toPrecision(4)) : value);
   return [
-    `Picture ${name}: ${title}; ${[x, y].map((axis) => `${axis.title} (${axis.scale ?? "linear"})`).join(", ")}`,
-    ...series.map(
-      (one) => `  ${one.name}, ${one.kind}: ${one.points.map((point) => point.map(short).join(" ")).join(", ")}`,
+    `Table ${name}: ${title}`,
+    `  ${columns.map((column) => column.title).join(" | ")}`,
+    ...(shown.length > 0 ? rows : []).map(
+      (row) => `  ${shown.map(({ key }) => `${key}=${short(row[key])}`).join(", ")}`,
     ),
   ];
+}
+
+function plotLine({ name, title, x, y }: Plot): string {
+  return `Picture ${name}: ${title}; ${[x, y].map((axis) => `${axis.title} (${axis.scale ?? "linear"})`).join(", ")}`;
+}
+
+function checkMeasurements(report: Report): void {
+  const { experiment, failures, tables, plots } = report;
+  // The run of state-partition has a limit of 100 ms, which no pool meets.
+  const expected =
+    experiment === "state-partition" ? [expect.stringMatching(/all the same after .* s, not 0\.1$/)] : [];
+  expect(failures, experiment).toEqual(expected);
+  expect(reportText(report)).not.toMatch(/NaN|Infinity|undefined/);
+  const coordinates = plots.flatMap(({ series }) => series.flatMap(({ points }) => points.flat()));
+  expect(coordinates.every(Number.isFinite), experiment).toBe(true);
+  const [before, after] = tables[0]!.rows;
+  for (const key of savings[experiment] ?? [])
+    expect(after![key], `${experiment} ${key}`).toBeLessThan(Number(before![key]));
 }
 
 const withoutNumber = (text: string) => text.replace(/ \d+$/, "");
@@ -94,15 +145,25 @@ function run(experiment: Experiment, report: Report, settings: Settings): string
     done = share;
     if (withoutNumber(doing) !== withoutNumber(parts.at(-1) ?? "")) parts.push(doing);
   }
-  return `Progress to ${Math.round(100 * done)} %: ${parts.join("; ")}`;
+  return `Progress: ${parts.join("; ")}`;
 }
 
 it("small runs give the recorded reports", async () => {
   const lines = experiments.flatMap((experiment) =>
     small[experiment.name]!.flatMap((text) => {
       const report = new Report(experiment.name, 1, {});
-      const progress = run(experiment, report, settingsOf(experiment, settingsFrom(experiment, text)));
-      return [reportText(report), ...report.plots.flatMap(plotLines), progress, ""];
+      const unread = new Set<string | symbol>(Object.keys(settingsFrom(experiment, text)));
+      const settings = new Proxy(settingsOf(experiment, settingsFrom(experiment, text)), {
+        get(target, name) {
+          unread.delete(name);
+          return Reflect.get(target, name);
+        },
+      });
+      const progress = run(experiment, report, settings);
+      expect([...unread], `settings that ${experiment.name} ignores`).toEqual([]);
+      checkMeasurements(report);
+      const tables = report.tables.flatMap((table) => tableLines(table, recorded[experiment.name]!.split(" ")));
+      return [`# ${experiment.name}`, ...tables, ...report.plots.map(plotLine), progress, ""];
     }),
   );
   await expect(lines.join("\n")).toMatchFileSnapshot("registry.txt");

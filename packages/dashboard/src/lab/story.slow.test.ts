@@ -1,6 +1,6 @@
 /**
- * The lab as a visitor reads it, as it is recorded in `story.txt`: its sentences, its figures, and what the ring shows. If a difference
- * is intended, `npm test -- lab/story -u` writes the new one.
+ * The lab as a visitor reads it, recorded in `story.txt` without the measured figures: its sentences, its tables, and what the ring
+ * shows. If a difference is intended, `npm test -- lab/story -u` writes the new one.
  */
 
 import { h } from "preact";
@@ -9,31 +9,52 @@ import { all, Browser, fire } from "../../test/browser.ts";
 import { startSimulator } from "../../test/simulator.ts";
 import { App } from "./app.tsx";
 
+/** Removes the parts of a page that depend on the seed: times, positions on a time axis, and counts of members. */
+function withoutFigures(lines: readonly string[]): string[] {
+  return lines
+    .filter((line) => !/text-anchor=middle|role=status/.test(line))
+    .map((line) =>
+      line
+        .replace(/\b(d|points|left)=[-\d.,% A-Z]+(?=[\],])/g, "$1=…")
+        .replace(/\b(max|value)=\d{5,}/g, "$1=…")
+        .replace(/\d[\d.]* ?m?s\b/g, "<time>")
+        .replace(/\d+ of (\d+)/g, "<count> of $1"),
+    );
+}
+
 test("the lab", async () => {
   const lines: string[] = [];
   const browser = new Browser(new Date(2026, 2, 1, 12));
   let left: string[] = [];
   await startSimulator();
   vi.spyOn(Math, "random").mockReturnValue(0.4);
-  const note = (title: string, part = "main") => lines.push("", `# ${title}`, ...browser.lines(part));
   const draw = (title: string) => lines.push("", `# ${title}`, ...browser.drawn());
   /** Notes the sentences and figures of the moment. */
   const say = (title: string) => {
     const parts = ["What happens", "Measured and expected"].flatMap((label) => browser.labelled(label));
-    lines.push("", `# ${title}`, ...parts);
+    lines.push("", `# ${title}`, ...withoutFigures(parts));
+  };
+  const until = async (holds: () => boolean) => {
+    for (let ms = 0; !holds(); ms += 50) {
+      expect(ms, String(holds)).toBeLessThan(10_000);
+      await browser.wait(50);
+    }
   };
   try {
     await browser.show(h(App, {}));
-    note("At the start", "page");
+    lines.push("# At the start", ...browser.lines("page"));
     await browser.enter("Members", "1");
-    await browser.press("Infect a member");
+    const ring = browser.role("slider");
+    fire(ring, "keydown", { key: "Home" });
     await browser.wait(100);
-    draw("A rumour spreads");
+    await browser.press("Infect 0");
+    fire(ring, "keydown", { key: "Escape" });
+    // The head of a moving message.
+    await until(() => browser.drawn().some((line) => /arc \S+ \S+ 2\.6 /.test(line)));
     await browser.enter("Speed", "1");
     await browser.wait(3000);
     say("It has reached all");
 
-    const ring = browser.role("slider");
     const chosen = [];
     for (const key of [
       "ArrowDown",
@@ -53,11 +74,12 @@ test("the lab", async () => {
     }
     lines.push("", "# Keys on the ring", ...chosen);
     await browser.press("Pause 1");
-    await browser.wait(3000);
-    draw("A paused member is suspected");
+    await until(() => browser.labelled("What happens").join().includes("9 members suspect member 1"));
     say("The suspicion");
     // Without moving messages.
     await browser.setMedia("(prefers-reduced-motion: reduce)", true);
+    await browser.wait(100);
+    draw("A paused member is suspected");
     await browser.press("Kill 1");
     await browser.enter("Speed", "10");
     await browser.wait(2000);
@@ -76,7 +98,7 @@ test("the lab", async () => {
     draw("The two sides");
     await browser.press("Heal");
     await browser.wait(2000);
-    note("After a while");
+    lines.push("", "# After a while", ...withoutFigures(browser.lines("main")));
 
     for (const mode of ["Push", "Pull", "Push-pull", "Heartbeats", "Master"]) {
       await browser.enter(mode, true);

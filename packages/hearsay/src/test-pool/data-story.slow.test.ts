@@ -2,44 +2,24 @@
  * Replicated data, health, phi and event streams, as an application sees them, recorded in `data-story.txt`. If a difference is
  * intended, `npm test -- story -u` writes the new one.
  */
-import { inspect } from "node:util";
 import { expect, test } from "vitest";
 import type { HearsayNode } from "../index.ts";
 import { createTestPool } from "./test-pool.ts";
-
-/** Numbers with four digits, so that the text is short. */
-const short = (value: unknown): unknown =>
-  typeof value === "number"
-    ? Number(value.toPrecision(4))
-    : Array.isArray(value)
-      ? value.map(short)
-      : typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
-        ? Object.fromEntries(Object.entries(value).map(([name, part]) => [name, short(part)]))
-        : value;
+import { Story, show } from "./testing/story.ts";
 
 test("data, health and streams", async () => {
-  const lines: string[] = [];
-  const note = (what: string, value: unknown) =>
-    lines.push(`${what}: ${inspect(short(value), { depth: 9, breakLength: 130, compact: 4, sorted: true })}`);
+  const story = new Story();
   const state = { maxValueBytes: 200, maxKeysPerOwner: 6 };
   const pool = await createTestPool({
     nodes: ["a", "b", "c"].map((name) => ({ name, state, detector: "phi" as const, userEventSizeLimit: 70 })),
     seed: 8,
   });
   const [a, b, c] = pool.nodes as [HearsayNode, HearsayNode, HearsayNode];
-  /** Notes the result of a call, or its error. */
-  const call = async (what: string, act: () => unknown) => {
-    try {
-      note(what, await pool.until(Promise.resolve(act())));
-    } catch (error) {
-      const { code, message } = error as { readonly code?: string; readonly message: string };
-      lines.push(`${what}: ${code}, ${message}`);
-    }
-  };
+  const call = story.caller(pool);
   /** Notes what a stream yields, until the end of the test. */
   const ending = new AbortController();
   const follow = async (what: string, items: AsyncIterable<unknown>) => {
-    for await (const item of items) note(what, item);
+    for await (const item of items) story.note(`${what}: ${show(item)}`);
   };
   const { signal } = ending;
   const followed = [
@@ -59,7 +39,8 @@ test("data, health and streams", async () => {
   await call("keys of an unknown member", () => a.state.of("nobody").entries());
   await call("own keys", () => [a.state.count(), a.state.get("k/1"), b.state.get("k/1")]);
   await call("deleted", async () => [await b.state.delete("k/1"), await b.state.delete("k/1")]);
-  await call("shared", () => Promise.all([a, b, c].map((node, i) => node.shared.set("leader", i))));
+  // Two concurrent writers: with a third, the order of arrival would decide which values a sees.
+  await call("shared", () => Promise.all([a, c].map((node, i) => node.shared.set("leader", i))));
   await pool.advance("3s");
   await call("one value at all", () => [a, b, c].map((node) => [node.shared.get("leader"), node.shared.count()]));
   await call("after its time", () => a.state.of("b").get("k/2"));
@@ -75,7 +56,11 @@ test("data, health and streams", async () => {
   parts[1]!.close();
   await call("a closed aggregate", () => [parts[1]!.read(), b.aggregates()]);
 
-  await call("phi", () => [a.phi("b"), a.phi("nobody"), a.phi("a")]);
+  await call("phi: below the threshold, of an unknown member, of this node", () => [
+    a.phi("b")! < 8,
+    a.phi("nobody"),
+    a.phi("a"),
+  ]);
   await call("health", () => a.health());
   await call("unhealthy", () => [a.setHealthy(false), a.health()]);
   await pool.advance("20s");
@@ -89,11 +74,12 @@ test("data, health and streams", async () => {
   await pool.advance("1s");
   await call("phi of a silent member", () => a.phi("b"));
   await pool.advance("20s");
-  await call("why", () => [a.why("b")?.summary, a.why("b")?.evidence.map(({ type }) => type)]);
+  expect(a.why("b")?.summary).toMatch(/^failed at .*connection refused \(observed by .*dead \(incarnation 1\)$/);
+  expect(a.why("b")?.evidence.map(({ type }) => type)).toEqual(expect.arrayContaining(["refused", "dead"]));
   await call("data of a failed member", () => [a.state.of("b").count(), a.counter("n").value()]);
   ending.abort();
   await Promise.all(followed);
   await pool.close();
   await call("after the end", () => a.state.set("k", 1));
-  await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot("data-story.txt");
+  await expect(story.text()).toMatchFileSnapshot("data-story.txt");
 });

@@ -3,49 +3,34 @@
  * `npm test -- story -u` writes the new text.
  */
 
-import { inspect } from "node:util";
 import { expect, test } from "vitest";
-import type { HearsayNode, Logger } from "../index.ts";
+import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
+import { Story, show } from "./testing/story.ts";
 
 test("three zones in two regions", async () => {
-  const lines: string[] = [];
-  let now = () => 0;
-  const note = (text: string) => lines.push(`${(now() / 1000).toFixed(1)} ${text}`);
-  const show = (value: unknown) => inspect(value, { depth: 9, breakLength: 130, compact: 4, sorted: true });
-  const logger = (name: string): Logger => {
-    const at = (level: string) => (_: object, text: string) => void note(`${name} ${level}: ${text}`);
-    return { trace() {}, debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
-  };
+  const story = new Story();
+  // Omits the contacts with seeds and the debug lines of the upper pool, which depend on timing.
+  const kept = /^(?!.*(seed|debug: levels))/;
   const zone = (name: string, count: number, region: string, options: TestNodeOptions = {}): TestNodeOptions[] =>
     Array.from({ length: count }, (_, i) => ({
       name: `${name}-${i}`,
       tags: { zone: name },
       levels: { bridges: 1, region },
-      ...(i === 1 ? { logger: logger(`${name}-${i}`) } : {}),
+      ...(i === 1 ? { logger: story.logger(`${name}-${i}`) } : {}),
       ...options,
     }));
   const nodes = [...zone("eu", 3, "europe"), ...zone("uk", 2, "europe"), ...zone("us", 2, "america")];
   const pool = await createTestPool({ nodes, seed: 4 });
-  const startedAt = pool.now();
-  now = () => pool.now() - startedAt;
   const [eu0, eu1, eu2, uk0, uk1, us0, us1] = pool.nodes as [HearsayNode, ...HearsayNode[]] & HearsayNode[];
   for (const event of ["remote-failed", "remote-returned", "zone-lost", "zone-returned"] as const)
-    eu1!.on(event, (about: object) => note(`eu-1 gets ${event} ${show(about)}`));
+    eu1!.on(event, (about: object) => story.note(`eu-1 gets ${event} ${show(about)}`));
   for (const node of [eu1!, uk1!, us1!]) {
-    node.on("user-event", ({ name, zone: from }) => note(`${node.name} gets the event ${name} of ${from}`));
-    node.on("shared-change", ({ key, after }) => note(`${node.name} gets the key ${key}: ${show(after)}`));
+    node.on("user-event", ({ name, zone: from }) => story.note(`${node.name} gets the event ${name} of ${from}`));
+    node.on("shared-change", ({ key, after }) => story.note(`${node.name} gets the key ${key}: ${show(after)}`));
   }
-  /** Notes the result of a call, or its error. */
-  const call = async (what: string, act: () => unknown) => {
-    try {
-      note(`${what}: ${show(await pool.until(Promise.resolve(act()), "2m"))}`);
-    } catch (error) {
-      const { code, message } = error as { readonly code?: string; readonly message: string };
-      note(`${what}: ${code}, ${message}`);
-    }
-  };
+  const call = story.caller(pool);
 
   await pool.advance("12s");
   await call("zones", () => eu1!.zones());
@@ -66,7 +51,7 @@ test("three zones in two regions", async () => {
   await call("deleted key", () => uk0!.shared.delete("k-all", { scope: "all" }));
   await call("deleted counter", () => uk0!.counter("visits", { scope: "region" }).delete());
 
-  lines.push("\n# Faults");
+  story.section("Faults", kept);
   pool.crash(5);
   await pool.advance("8s");
   pool.crash(6);
@@ -87,12 +72,13 @@ test("three zones in two regions", async () => {
   await call("drops", () => eu1!.stats().drops);
   expect(us0!.name).toBe("us-0");
 
-  lines.push("\n# Wrong settings");
-  await call("another region", () =>
-    pool.add({ ...zone("uk", 1, "america")[0]!, name: "uk-9", logger: logger("uk-9") }),
+  story.section("Wrong settings", kept);
+  await call(
+    "another region",
+    async () => (await pool.add({ ...zone("uk", 1, "america")[0]!, name: "uk-9", logger: story.logger("uk-9") })).name,
   );
   await pool.advance("6s");
   await call("change of the zone", () => uk1!.setTags({ zone: "us" }));
   await pool.close();
-  await expect(`${lines.join("\n").trim()}\n`).toMatchFileSnapshot("levels-story.txt");
+  await expect(story.text()).toMatchFileSnapshot("levels-story.txt");
 });

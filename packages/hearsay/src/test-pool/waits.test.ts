@@ -149,13 +149,9 @@ test("a join of many silent addresses contacts 16 at a time", async () => {
   const targets = Array.from({ length: 40 }, (_, i) => `10.77.0.${i + 1}`);
   const began = pool.now();
   const result = await pool.until(pool.nodes[0]!.join(targets), "10m");
-  expect([result.contacted, result.failures.length, pool.now() - began]).toMatchInlineSnapshot(`
-    [
-      0,
-      40,
-      30000,
-    ]
-  `);
+  expect([result.contacted, result.failures.length]).toEqual([0, 40]);
+  // Each batch waits for the stream timeout of 10 s.
+  expect(pool.now() - began).toBeCloseTo(Math.ceil(40 / 16) * 10_000);
   await pool.close();
 });
 

@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { settingsOf } from "../report/experiment.ts";
 import { Report } from "../report/report.ts";
-import { reportText } from "../report/report-text.ts";
 import { type PlanInputs, planInputs } from "./inputs.ts";
 import { verification } from "./verify.ts";
 
@@ -17,6 +16,13 @@ function verified(inputs: PlanInputs, seed: number, steps = Number.POSITIVE_INFI
 
 const row = (report: Report, quantity: string) =>
   report.tables[0]!.rows.find((one) => String(one.quantity).startsWith(quantity))!;
+
+/** The planner's tolerance of 20 % applies to the true value. A sample estimates that value within three standard errors. */
+function expectAsPredicted(report: Report, quantity: string): void {
+  const { measured, predicted, standardError } = row(report, quantity);
+  const limit = 0.2 * Number(predicted) + 3 * Number(standardError);
+  expect(Math.abs(Number(measured) - Number(predicted)), quantity).toBeLessThanOrEqual(limit);
+}
 
 describe("a pool of 100", () => {
   const inputs = planInputs(100);
@@ -36,9 +42,14 @@ describe("a pool of 100", () => {
     expect(Math.abs(Number(row(report, quantity).differencePercent))).toBeLessThanOrEqual(20);
   });
 
+  test.each(["crash: first suspicion", "crash: first declares", "crash: all know"])("%s: as predicted", (quantity) => {
+    expectAsPredicted(report, quantity);
+  });
+
   /** If a difference is intended, `npm test -- plan/verify -u` writes the new one. */
-  test("has the recorded predictions and measurements", async () => {
-    await expect(reportText(report)).toMatchFileSnapshot("verify.txt");
+  test("has the recorded predictions", async () => {
+    const lines = report.tables[0]!.rows.map(({ quantity, predicted, unit }) => `${quantity}: ${predicted} ${unit}\n`);
+    await expect(lines.join("")).toMatchFileSnapshot("verify.txt");
   });
 
   test("larger differences have an explanation", () => {
