@@ -7,11 +7,14 @@
  *   const b = await pool.hearsay({ join: a });
  *   await waitFor(async () => sees(await serfMembers(b), { [a.name]: "alive", [b.name]: "alive" }));
  */
-import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, execFile } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { findPeers } from "../scripts/peers.mjs";
+import { checkChildren, launch, mayEnd } from "./children.ts";
 import type { Host } from "./network.ts";
+
+export { launch, mayEnd };
 
 /** `npm test` passes the result of its own search in the environment. A direct vitest run has to search. */
 const peers =
@@ -165,7 +168,13 @@ export class Agent {
       throw new Error(`${this.name} ended with ${signal ?? code}, not with 1:\n${this.output}`);
   }
 
+  /** Declares the end of the agent as expected. Any other end fails the test, except by `kill`, `terminate` and `leave`. */
+  mayEnd(): void {
+    mayEnd(this.#child);
+  }
+
   async leave(): Promise<void> {
+    this.mayEnd();
     await runCli(this.kind, ["leave", `-rpc-addr=${this.rpc}`], this.host);
     await this.exited;
   }
@@ -219,7 +228,7 @@ export class Pool implements AsyncDisposable {
     return { name: `${this.#label}-${kind}-${number}`, address: `${this.#subnet}.${number}` };
   }
 
-  /** Starts any other program. It is killed with the pool. */
+  /** Starts any other program. It is killed with the pool. An earlier end fails the test, see `mayEnd`. */
   run(line: readonly string[]): ChildProcess {
     const child = launch(line);
     this.#programs.push(child);
@@ -346,6 +355,7 @@ export async function waitFor(
 ): Promise<number> {
   const started = performance.now();
   for (;;) {
+    checkChildren();
     const asked = performance.now();
     if (await predicate()) return performance.now() - started;
     if (performance.now() - started > ms) throw new Error(`not within ${ms} ms. ${explain()}`);
@@ -356,26 +366,4 @@ export async function waitFor(
 
 export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
-// --- processes -------------------------------------------------------------------------------------------------------
-
-const started = new Set<ChildProcess>();
-process.on("exit", () => {
-  for (const child of started) child.kill("SIGKILL");
-});
-// If vitest is killed, its workers keep running unless they exit by themselves.
-process.on("disconnect", () => process.exit(1));
-/** With `setpriv`, the kernel kills the child when this process ends for any reason. */
-const withParent =
-  spawnSync("setpriv", ["--pdeathsig", "KILL", "true"]).status === 0 ? ["setpriv", "--pdeathsig", "KILL"] : [];
-
-/** Starts a program that is killed when this process ends. Its stdin, stdout and stderr are pipes. */
-export function launch(line: readonly string[]): ChildProcess {
-  const [command, ...args] = [...withParent, ...line];
-  const child = spawn(command!, args, { stdio: ["pipe", "pipe", "pipe"] });
-  started.add(child);
-  child.on("close", () => started.delete(child));
-  child.on("error", () => started.delete(child));
-  return child;
 }

@@ -15,6 +15,9 @@ import { fileURLToPath } from "node:url";
 
 const program = fileURLToPath(new URL("member.mjs", import.meta.url));
 
+/** Set when the process of a member has ended unexpectedly. @type {Error | undefined} */
+let crash;
+
 export class Member {
   /** @type {string[]} */
   lines = [];
@@ -64,8 +67,10 @@ export class Member {
 
   #start() {
     const child = fork(program, [JSON.stringify(this.options)], { stdio: "inherit" });
-    child.on("exit", (code) => {
-      if (code) throw new Error(`${this.options.name} has ended with ${code}`);
+    child.on("exit", (code, signal) => {
+      if (child.killed) return;
+      crash = new Error(`${this.options.name} has ended with ${signal ?? code}`);
+      throw crash;
     });
     child.on("message", (/** @type {Report} */ report) => {
       if (report.type === "started") this.address = report.address;
@@ -85,6 +90,7 @@ export class Member {
 /** Waits for a condition. @param {() => boolean} condition @param {number} [limitMs] */
 export async function until(condition, limitMs = 3_600_000) {
   for (const end = performance.now() + limitMs; !condition(); ) {
+    if (crash) throw crash;
     if (performance.now() > end) throw new Error(`not so within ${limitMs / 1000} s: ${condition}`);
     await sleep(20);
   }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Agent, canNetns, hearsayMembers, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
+import { type Agent, canNetns, hearsayMembers, mayEnd, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
 import { Network } from "../network.ts";
 
 const page = readFileSync(fileURLToPath(new URL("../../docs/sidecar.md", import.meta.url)), "utf8");
@@ -79,7 +79,7 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
     const upTag = async () => (await hearsayMembers(other)).find(({ name }) => name === agent.name)?.tags.up;
     const program = pool.run([...agent.host!.enter, "sh", file("run.sh", example("Shell")), "cat"]);
     await waitFor(async () => (await upTag()) === "yes");
-    program.stdin!.end();
+    mayEnd(program).stdin!.end();
     await waitFor(async () => (await upTag()) === undefined);
   });
 });

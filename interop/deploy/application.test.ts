@@ -137,8 +137,7 @@ describe.skipIf(!canRunImage)("the containers of the application", () => {
     await using network = new Network(1);
     await using pool = new Pool("application");
     const only = container(network.hosts[0]!, "web");
-    await only.start(pool, command, variables);
-    expect(await only.ended).toBe(1);
+    expect(await only.runToEnd(pool, command, variables)).toBe(1);
     expect(only.output).toContain(message);
   });
 });

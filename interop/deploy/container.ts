@@ -1,11 +1,11 @@
 /** Runs the images of `deploy` without a container engine: its command as process 1 of a PID namespace, in a sandbox. */
-import { execFile } from "node:child_process";
+import { type ChildProcess, execFile } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { canNetns, mendedMs, type Pool, waitFor } from "../harness.ts";
+import { canNetns, mayEnd, mendedMs, type Pool, waitFor } from "../harness.ts";
 import type { Host } from "../network.ts";
 import { execLine, Sandbox } from "./sandbox.ts";
 
@@ -24,6 +24,7 @@ export class Container implements Disposable {
   output = "";
   /** The id of process 1, as seen from outside. Undefined unless the container runs. */
   #pid: number | undefined;
+  #starter: ChildProcess | undefined;
 
   /** @param config content of a file in /etc/hearsay */
   constructor(host: Host, hostname: string, config: object = {}) {
@@ -57,6 +58,7 @@ export class Container implements Disposable {
   /** Starts a command as process 1. Resolves when the process exists or has ended: a short command fits between two polls. */
   async start(pool: Pool, command: readonly string[], env: Readonly<Record<string, string>>): Promise<void> {
     const starter = pool.run(this.#sandbox.line(command, { isInit: true, env }));
+    this.#starter = starter;
     for (const stream of [starter.stdout!, starter.stderr!]) stream.on("data", (text) => (this.output += text));
     let hasEnded = false;
     this.ended = once(starter, "close").then(([code]) => {
@@ -70,6 +72,14 @@ export class Container implements Disposable {
       return this.#pid !== undefined;
     };
     await waitFor(hasStarted, mendedMs, () => this.output);
+  }
+
+  /** Runs a command that ends by itself as process 1. Resolves to its exit code. */
+  async runToEnd(pool: Pool, command: readonly string[], env: Readonly<Record<string, string>>): Promise<number> {
+    const started = this.start(pool, command, env);
+    if (this.#starter) mayEnd(this.#starter);
+    await started;
+    return this.ended;
   }
 
   get #init(): number {
@@ -93,6 +103,7 @@ export class Container implements Disposable {
   /** @param signal default: that of the image, which `docker stop` and Kubernetes send */
   stop(signal = instruction("STOPSIGNAL")): void {
     process.kill(this.#init, signal);
+    mayEnd(this.#starter!);
   }
 
   [Symbol.dispose](): void {

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Agent, canNetns, mendedMs, Pool, runCli, statusOf, waitFor } from "../harness.ts";
+import { type Agent, canNetns, mayEnd, mendedMs, Pool, runCli, statusOf, waitFor } from "../harness.ts";
 import { type Host, Network } from "../network.ts";
 import { Sandbox } from "./sandbox.ts";
 
@@ -146,7 +146,7 @@ describe.skipIf(!canNetns || !hasSystemd)("the systemd unit", () => {
   test("with wrong settings: ends with the exit code after which systemd does not restart it", async () => {
     using service = new Service(pool, network.hosts[1]!, "service", { node_nam: "service" });
     const child = await service.start('exec "$@"');
-    const [code] = await once(child, "exit");
+    const [code] = await once(mayEnd(child), "exit");
     expect(`${code}`).toBe(unit.RestartPreventExitStatus);
     expect(service.output).toContain("unknown key");
   });

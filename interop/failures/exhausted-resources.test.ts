@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { connectClient, type FeatureClient } from "../../packages/agent/test/feature-client.ts";
+import { mayEnd, watch } from "../children.ts";
 import { canNetns, mendedMs, Pool, program, waitFor } from "../harness.ts";
 
 /** Unit in which the disk allocates space. On a full disk, a file can still grow within its last page. */
@@ -43,7 +44,7 @@ afterAll(async () => {
 });
 
 function start([command, ...args]: readonly string[], stdout: "pipe" | "ignore"): ChildProcess {
-  const child = spawn(command!, args, { stdio: ["ignore", stdout, "ignore"] });
+  const child = watch(spawn(command!, args, { stdio: ["ignore", stdout, "pipe"] }));
   own.push(child);
   return child;
 }
@@ -73,6 +74,8 @@ async function connected(): Promise<FeatureClient> {
 async function killAgent(client: FeatureClient): Promise<void> {
   await client.close();
   const pid = Number(readFileSync(join(folder, "pid"), "utf8"));
+  // The reader of its log ends with the agent.
+  for (const child of own) if (child !== holder) mayEnd(child);
   process.kill(pid, "SIGKILL");
   await waitFor(() => !readdirSync("/proc").includes(`${pid}`));
 }

@@ -52,6 +52,7 @@ describe.skipIf(!hasSerf).concurrent("the end of a member", () => {
       { agent: agents[5]!, cli: "serf" },
     ] as const;
     for (const { agent, cli } of leavers) {
+      agent.mayEnd();
       await runCli(cli, ["leave", `-rpc-addr=${agent.rpc}`]);
       expect((await agent.exited).code).toBe(0);
       states[agent.name] = "left";

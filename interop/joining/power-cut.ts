@@ -156,6 +156,8 @@ class Machines implements AsyncDisposable {
   #startOne(machine: Machine, flags: readonly string[] = []): void {
     const { kind, options } = machine;
     machine.agent = new Agent(kind, { ...options, flags: [...options.flags!, ...flags] });
+    // An agent can refuse to start without a network. The supervisor restarts it.
+    machine.agent.mayEnd();
   }
 
   #isComplete(machine: Machine, pool: readonly Machine[]): boolean {

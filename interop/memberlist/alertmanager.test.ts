@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { alertmanager, canNetns, mendedMs, Pool, waitFor } from "../harness.ts";
+import { alertmanager, canNetns, mayEnd, mendedMs, Pool, waitFor } from "../harness.ts";
 import { type Host, Network } from "../network.ts";
 
 /**
@@ -108,7 +108,7 @@ describe.skipIf(!alertmanager || !canNetns)("Alertmanager", () => {
     await untilListed(second, own, second);
     await until(async () => (await api(second, "silences")).includes("before the join"));
 
-    member.stdin!.end();
+    mayEnd(member).stdin!.end();
     await until(() => member.exitCode === 0);
     await untilListed(second, second);
   });

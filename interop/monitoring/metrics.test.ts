@@ -15,7 +15,7 @@ import { agentMetricSpecs } from "../../packages/agent/src/metrics/agent-metrics
 import { nodeMetricSpecs } from "../../packages/node/src/metrics/node-metrics.ts";
 import { features } from "../../packages/node/src/testing/all-features.ts";
 import { freePort } from "../../tests/loopback.ts";
-import { type Agent, launch, mendedMs, Pool, prometheus, runCli, sleep, waitFor } from "../harness.ts";
+import { type Agent, launch, mayEnd, mendedMs, Pool, prometheus, runCli, sleep, waitFor } from "../harness.ts";
 import { startProgram } from "./program.ts";
 
 const seconds = Number(process.env.HEARSAY_SCRAPE_SECONDS ?? 15);
@@ -49,10 +49,14 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
         "-region=europe",
         `-retry-join-wan=${seed?.address ?? address}`,
       );
-      return pool.hearsay({ name, address, flags, ...(seed ? { join: seed } : {}) });
+      // With this profile, `-join` ends the agent if the seed needs more than a second.
+      if (seed) flags.push(`-retry-join=${seed.gossip}`, "-retry-interval=1s");
+      return pool.hearsay({ name, address, flags });
     };
     const first = await start();
     agents = [first, ...(await Promise.all([1, 2, 3, 4].map(() => start(first))))];
+    // An agent answers RPC before it listens for HTTP.
+    await waitFor(() => agents.every(({ output }) => output.includes("HTTP API at")));
     const isComplete = async () => {
       const pages = await Promise.all(agents.map((agent) => page(agent)));
       return pages.every((text) => text.includes(`\nhearsay_members{status="alive"} ${agents.length}\n`));
@@ -201,7 +205,7 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
   });
 
   test("promtool has no complaint", async () => {
-    const child = launch([join(dirname(prometheus!), "promtool"), "check", "metrics"]);
+    const child = mayEnd(launch([join(dirname(prometheus!), "promtool"), "check", "metrics"]));
     let output = "";
     for (const stream of [child.stdout!, child.stderr!]) stream.on("data", (data) => (output += data));
     child.stdin!.end(await page(agents[0]!));

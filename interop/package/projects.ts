@@ -1,4 +1,5 @@
 /** Projects of users in a temporary folder. They have the tarball of the current build, and packages from the cache of peers. */
+
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -8,6 +9,7 @@ import { afterAll, beforeAll, onTestFinished } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
 import { findFramework } from "../../scripts/peers.mjs";
 import { loopback } from "../../tests/loopback.ts";
+import { mayEnd, watch } from "../children.ts";
 
 export const hasFrameworks = findFramework("nestjs") !== undefined && findFramework("jest-29") !== undefined;
 
@@ -110,9 +112,10 @@ export interface Server {
 
 /** Starts a server of an example, and waits until it has printed its URL. Its processes end with the test. */
 export async function serve(cwd: string, args: readonly string[], variables = {}): Promise<Server> {
-  const child = spawn(process.execPath, args, { cwd, env: { ...env, ...variables }, detached: true });
+  const child = watch(spawn(process.execPath, args, { cwd, env: { ...env, ...variables }, detached: true }));
   const closed = once(child, "close");
   onTestFinished(async () => {
+    mayEnd(child);
     if (child.exitCode === null && child.signalCode === null) process.kill(-child.pid!, "SIGKILL");
     await closed;
   });

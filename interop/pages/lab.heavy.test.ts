@@ -1,5 +1,6 @@
 /** The lab in a real browser: every action, view and protocol. `tours.slow.test.ts` of the lab checks each step of each tour. */
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+
+import { type ChildProcess, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,6 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { hasChromium, Visit } from "../browser.ts";
+import { launch, waitFor } from "../harness.ts";
 
 const hearsay = fileURLToPath(new URL("../../packages/hearsay/bin/hearsay.mjs", import.meta.url));
 let server: ChildProcess;
@@ -17,14 +19,15 @@ const fullTest = (name: string, run: () => Promise<void>) => process.env.FULL ==
 
 describe.skipIf(!hasChromium)("the lab", () => {
   beforeAll(async () => {
-    server = spawn(process.execPath, [hearsay, "lab", "-port=0"], { stdio: ["ignore", "pipe", "inherit"] });
-    const [line] = await once(server.stdout!, "data");
-    url = /http:\S+/.exec(String(line))![0];
+    server = launch([process.execPath, hearsay, "lab", "-port=0"]);
+    let output = "";
+    server.stdout!.on("data", (text) => (output += text));
+    await waitFor(() => /http:\S+\s/.test(output));
+    url = /http:\S+/.exec(output)![0];
   });
 
   afterAll(async () => {
-    server.kill("SIGTERM");
-    await once(server, "exit");
+    if (server.kill("SIGTERM")) await once(server, "exit");
   });
 
   /** Ends with the checks that hold for every view. */

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, test } from "vitest";
-import { mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
+import { mayEnd, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
 
 const run = promisify(execFile);
 const work = mkdtempSync(join(tmpdir(), "hearsay-runtimes-"));
@@ -79,6 +79,7 @@ describe.each(runtimes)("$name", ({ from, line: [binary, ...words] }) => {
   test.concurrent("runs the library, also in a worker thread, and ends without an error", async ({ expect }) => {
     await using pool = new Pool("runtime");
     const program = start(pool, join(work, "program.mjs"));
+    mayEnd(program.child);
     expect(await program.ended, program.output).toBe(0);
     expect(program.output).toBe("a pong\ndone\n");
   });

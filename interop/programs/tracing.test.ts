@@ -1,9 +1,10 @@
 /** The example of docs/tracing.md, with the real OpenTelemetry SDK in three processes. */
-import { spawn } from "node:child_process";
+
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
+import { launch } from "../children.ts";
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
@@ -11,11 +12,9 @@ test("a request and the request of its handler form one trace", async () => {
   const lines: Record<string, unknown>[] = [];
   async function start(...args: string[]): Promise<string> {
     const before = lines.length;
-    const child = spawn(process.execPath, [pathOf("traced-member.mjs"), ...args], {
-      stdio: ["ignore", "pipe", "inherit"],
-    });
+    const child = launch([process.execPath, pathOf("traced-member.mjs"), ...args]);
     onTestFinished(() => void child.kill());
-    createInterface(child.stdout).on("line", (line) => lines.push(JSON.parse(line)));
+    createInterface(child.stdout!).on("line", (line) => lines.push(JSON.parse(line)));
     await expect.poll(() => lines.length).toBeGreaterThan(before);
     return `127.0.0.1:${lines[before]!.port}`;
   }

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { mendedMs, Pool, program, waitFor } from "../harness.ts";
+import { mayEnd, mendedMs, Pool, program, waitFor } from "../harness.ts";
 
 const root = mkdtempSync(join(tmpdir(), "hearsay-pages-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -36,6 +36,8 @@ function terminal(pool: Pool) {
       "-c",
       `cd '${folder}'; export PATH="$PWD:$PATH" SERF_RPC_ADDR=${address}:7373 HEARSAY_ENCRYPT_KEY=${key}\n${own}`,
     ]);
+    // Agents and devices run until the end of the test. The tests check the exit codes of all other scripts.
+    if (own === script) mayEnd(child);
     const result = { output: "", code: new Promise((resolve) => child.on("close", resolve)) };
     for (const stream of [child.stdout!, child.stderr!]) {
       stream.on("data", (text) => {

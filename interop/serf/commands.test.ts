@@ -9,6 +9,7 @@ import {
   hasSerf,
   type Kind,
   launch,
+  mayEnd,
   mendedMs,
   Pool,
   patient,
@@ -30,7 +31,7 @@ interface Outcome {
 }
 
 function start(cli: Kind, args: readonly string[]) {
-  const child = launch([...program(cli), ...args]);
+  const child = mayEnd(launch([...program(cli), ...args]));
   let [out, err] = ["", ""];
   child.stdout!.setEncoding("latin1").on("data", (text: string) => (out += text));
   child.stderr!.setEncoding("latin1").on("data", (text: string) => (err += text));

@@ -118,6 +118,7 @@ describe.skipIf(!hasSerf)("our command line against Serf's agents", () => {
     await untilAllSee([a, b], alive);
     const d = await pool.serf({ join: a });
     await untilAllSee([a, b, d], { ...alive, [d.name]: "alive" });
+    d.mayEnd();
     expect(await runCli("hearsay", ["leave", `-rpc-addr=${d.rpc}`])).toBe("Graceful leave complete\n");
     expect(await d.exited).toMatchObject({ code: 0 });
     await untilAllSee([a, b], { ...alive, [d.name]: "left" });
@@ -460,6 +461,7 @@ describe.skipIf(!hasSerf)("both command lines against our agent", () => {
       const args = ["members", `-rpc-addr=${a.rpc}`, ...flags];
       expect(ordered(await runCli("hearsay", args))).toBe(ordered(await runCli("serf", args)));
     }
+    a.mayEnd();
     await runCli("serf", ["leave", `-rpc-addr=${a.rpc}`]);
     expect(await a.exited).toMatchObject({ code: 0 });
     await untilAllSee([b], { [a.name]: "left", [b.name]: "alive" });
