@@ -5,14 +5,15 @@
  *
  * @typedef {{
  *   name: string, bind: string, advertise?: string, seeds: string[], folder: string, uploadRate?: number, publish?: string,
- *   fetch?: string,
- * }} MemberOptions
+ *   fetch?: string, blockUntil?: string,
+ * }} MemberOptions `blockUntil`: after its first chunk, the member blocks until this file exists
  * @typedef {{ type: "started", address: string } | { type: "log", line: string } | { type: "progress", bytes: number }
  *   | { type: "member-failed", name: string } | { type: "complete", path: string } | { type: "failed", code: string, message: string }} Report
  */
+import { existsSync } from "node:fs";
 import { createNode } from "../../packages/hearsay/dist/index.js";
 
-const { publish, fetch, folder, uploadRate, ...options } = /** @type {MemberOptions} */ (
+const { publish, fetch, folder, uploadRate, blockUntil, ...options } = /** @type {MemberOptions} */ (
   JSON.parse(process.argv[2] ?? "{}")
 );
 const report = (/** @type {Report} */ message) => void (process.connected && process.send?.(message));
@@ -22,7 +23,11 @@ const logger = { trace() {}, debug() {}, info() {}, warn: log, error: log };
 process.on("disconnect", () => process.exit());
 const files = { folder, ...(uploadRate === undefined ? {} : { uploadRate }) };
 const node = await createNode({ ...options, files, logger });
-node.on("file-progress", ({ bytes }) => report({ type: "progress", bytes }));
+node.on("file-progress", ({ bytes }) => {
+  report({ type: "progress", bytes });
+  while (blockUntil && bytes > 0 && !existsSync(blockUntil))
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+});
 node.on("member-failed", ({ name }) => report({ type: "member-failed", name }));
 process.on("message", () => void reportEnd(fetched("image")));
 report({ type: "started", address: `${node.address}:${node.port}` });

@@ -1,5 +1,5 @@
 /** Slow HTTP clients do not disturb gossip. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
@@ -9,7 +9,6 @@ import { type Agent, all, hearsayMembers, Pool, patient, sees, waitFor } from ".
 const CLIENTS = 500;
 const authorization = "Bearer secret";
 
-const openFiles = ({ pid }: Agent) => readdirSync(`/proc/${pid}/fd`).length;
 const residentMiB = ({ pid }: Agent) =>
   Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]) / 1024;
 
@@ -37,10 +36,14 @@ describe.skipIf(process.platform !== "linux")("an agent with HTTP", () => {
     const every = [agent, ...others];
     const agree = async () => (await Promise.all(every.map(hearsayMembers))).every((list) => sees(list, all(every)));
     await waitFor(agree);
-    const [filesBefore, memoryBefore] = [openFiles(agent), residentMiB(agent)];
+    const memoryBefore = residentMiB(agent);
     const sockets = Array.from({ length: CLIENTS }, () => ask(agent, "/v1/events"));
     try {
-      await waitFor(() => openFiles(agent) >= filesBefore + CLIENTS);
+      const accepted = "HTTP/1.1 200";
+      // Lets each paused socket fill its buffer.
+      for (const socket of sockets) socket.read(0);
+      await waitFor(() => sockets.every((socket) => socket.readableLength >= accepted.length));
+      for (const socket of sockets) expect(String(socket.read(accepted.length))).toBe(accepted);
       const [host, port] = others[0]!.rpc.split(":") as [string, string];
       await using sender = await RpcClient.connect({ host, port: Number(port) });
       for (let i = 0; i < 40; i++) {

@@ -1,6 +1,6 @@
 /** Files among processes that are killed, that send damaged data, and whose disk is full. `bench/content.mjs` measures large pools. */
 import { spawnSync } from "node:child_process";
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test } from "vitest";
@@ -63,12 +63,14 @@ afterAll(() => void (hasDisk && spawnSync("umount", ["-l", disk])));
 
 test.skipIf(!hasDisk)("a full disk is reported, and harms no other member", async () => {
   const { source, seeds } = await published(8, { uploadRate: 3_000_000 });
-  const member = start("full", { seeds, folder: join(disk, "files"), fetch: "image" });
+  const blockUntil = join(folder, "disk-is-full");
+  const member = start("full", { seeds, blockUntil, folder: join(disk, "files"), fetch: "image" });
   await until(() => member.bytes > 0);
   const filler = join(disk, "filler");
   expect(() => {
     for (;;) appendFileSync(filler, Buffer.alloc(100_000));
   }).toThrow("ENOSPC");
+  writeFileSync(blockUntil, "");
   const other = start("other", { seeds, fetch: "image" });
   await until(() => member.failure !== undefined);
   expect(member.failure).toMatchObject({ code: "FILE_STORAGE", message: expect.stringContaining("disk is full") });

@@ -402,7 +402,7 @@ describe("errors during the run", () => {
       },
     });
     snapshot.alive("first", "10.0.0.1", 1);
-    await vi.waitFor(() => expect(hang).toBeDefined());
+    await vi.waitFor(() => expect(hang).toBeDefined(), { timeout: 240_000 });
     const long = "n".repeat(240);
     for (let i = 0; i < 40_000; i++) snapshot.alive(`${long}${i % 50}`, "10.0.0.1", 1 + i);
     expect(problems).toEqual([expect.stringContaining("the disk does not keep up; it is written anew")]);

@@ -1,5 +1,5 @@
 import { createServer, type Server } from "node:net";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { TestHost } from "../../../test/host.ts";
 import { changeMembers } from "../../../test/members.ts";
 import { encode } from "../messages.ts";
@@ -126,11 +126,18 @@ describe("with a server that is not an agent", () => {
 
   test("silence", async () => {
     const port = await answering(undefined);
-    const started = performance.now();
-    await expect(RpcClient.connect({ host: "127.0.0.1", port, timeoutMs: 50 })).rejects.toMatchObject({
-      code: "TIMED_OUT",
-    });
-    // The default is ten seconds.
-    expect(performance.now() - started).toBeLessThan(9000);
+    const requested = new Promise((resolve) =>
+      servers.at(-1)!.on("connection", (socket) => socket.once("data", resolve)),
+    );
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const failed = vi.fn();
+    const ended = RpcClient.connect({ host: "127.0.0.1", port, timeoutMs: 50 }).catch(failed);
+    await requested;
+    await vi.advanceTimersByTimeAsync(49);
+    expect(failed).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(1);
+    await ended;
+    expect(failed.mock.calls).toMatchObject([[{ code: "TIMED_OUT" }]]);
   });
 });

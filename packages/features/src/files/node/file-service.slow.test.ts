@@ -261,11 +261,11 @@ test("unfinished files count, too, and stopped ones make way", async () => {
   await vi.waitFor(async () => expect(await bytes("one")).toBe(3 * 256 * 1024), { timeout: 60_000 });
   const two = b.fetch("two", "1", false, undefined);
   two.catch(() => {});
-  await vi.waitFor(async () => expect((await b.list()).find(({ name }) => name === "two")!.state).toBe("fetching"));
+  await expect.poll(async () => (await b.list()).find(({ name }) => name === "two")!.state).toBe("fetching");
   await expect(b.fetch("three", "1", false, undefined)).rejects.toMatchObject({ code: "FILE_STORAGE" });
   expect(await bytes("one")).toBe(3 * 256 * 1024);
   controller.abort();
-  await vi.waitFor(async () => expect((await b.list()).find(({ name }) => name === "one")!.state).toBe("paused"));
+  await expect.poll(async () => (await b.list()).find(({ name }) => name === "one")!.state).toBe("paused");
   pool.meddle = (_from, _to, reply) => reply;
   await b.fetch("three", "1", false, undefined);
   expect(await bytes("one")).toBe(0);
@@ -347,10 +347,12 @@ test("a chunk counts as an upload until it was sent", async () => {
   expect(replies).toEqual(["ok", "ok", "busy", "busy"]);
   sent();
   await pool.sending;
-  await vi.waitFor(async () => {
-    await ask(4);
-    expect(replies.at(-1)).toBe("ok");
-  });
+  await expect
+    .poll(async () => {
+      await ask(4);
+      return replies.at(-1);
+    })
+    .toBe("ok");
 });
 
 test("a chunk that cannot be read at present is not lost", async () => {
