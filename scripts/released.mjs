@@ -18,6 +18,10 @@ export const firstRelease = "c10617d9398edac7e957c702ff54d5348968130a";
 export const secondRelease = "860c2624dd37dfa859056dd55f59e426233a7e5d";
 /** The third release. */
 export const thirdRelease = "58864f3954928d241ea0ede5642f98fd238f3e4e";
+/** The fourth release. */
+export const fourthRelease = "86f8fd08cafe7fb0492a3958805126590a9bf39c";
+/** All releases, oldest first. */
+export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease];
 
 /**
  * Returns the path of the built checkout, at once if it is cached. Throws SetupError.
@@ -30,7 +34,7 @@ export async function released(commit = firstRelease) {
 
 /** Builds all releases. A failure is left to the tests that need the release: they try again and report it. */
 export async function buildReleases() {
-  await Promise.allSettled([firstRelease, secondRelease, thirdRelease].map((commit) => released(commit)));
+  await Promise.allSettled(releases.map((commit) => released(commit)));
 }
 
 /**

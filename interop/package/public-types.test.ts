@@ -4,12 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { released, secondRelease, thirdRelease } from "../../scripts/released.mjs";
+import { fourthRelease, released, secondRelease, thirdRelease } from "../../scripts/released.mjs";
 import { breaksBetween } from "./declarations.ts";
 
 test.each([
   ["0.2.0", secondRelease, ["index", "client", "sim", "testing"]],
   ["0.3.0", thirdRelease, ["index", "client", "sim", "testing", "rate-limit", "socket.io"]],
+  ["0.4.0", fourthRelease, ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard"]],
 ])("the entry points keep the types of %s", async (_version, commit, entries) => {
   const checkout = await released(commit);
   const files = entries.map((entry) => `dist/${entry}.d.cts`);

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { findPm2 } from "../../scripts/peers.mjs";
-import { released, thirdRelease } from "../../scripts/released.mjs";
+import { fourthRelease, released, thirdRelease } from "../../scripts/released.mjs";
 import { canNetns, Pool, waitFor } from "../harness.ts";
 import { type Host, Network } from "../network.ts";
 
@@ -113,21 +113,25 @@ async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
 }
 
 describe.skipIf(!canNetns || pm2 === undefined)("a deploy under PM2", () => {
-  test(`${RELOADS} reloads fail no ring request, run no handler twice, and free no blocked client`, async () => {
+  test.each([
+    [`${RELOADS} reloads`, RELOADS, undefined],
+    ["the reload from 0.4.0", 1, fourthRelease],
+  ])("%s: no ring request fails, no handler runs twice, and no blocked client passes", async (_, reloads, release) => {
+    const first = release ? join(await released(release), "dist") : present;
     await using network = new Network(2);
     await using pool = new Pool("deploy");
-    const { logged, describeStops, reload, block, repeatedHandlers } = await deploy(pool, network, present);
+    const { logged, describeStops, reload, block, repeatedHandlers } = await deploy(pool, network, first);
     expect(await block()).toBe("1");
-    for (let i = 0; i < RELOADS; i++) await reload(present);
+    for (let i = 0; i < reloads; i++) await reload(present);
     const ends = [logged("ready").length, logged("left").length];
     expect(ends, `PM2 has killed or restarted a worker\n${describeStops()}`).toEqual([
-      (RELOADS + 1) * WORKERS,
-      RELOADS * WORKERS,
+      (reloads + 1) * WORKERS,
+      reloads * WORKERS,
     ]);
     expect(await block(), `counts are lost; the leaves:\n${logged("left").join("\n")}`).toBe("2");
     expect([logged("failed"), logged("member-failed"), repeatedHandlers()]).toEqual([[], [], []]);
     expect(logged("passed")).toEqual([]);
-    expect(Math.min(logged("ran").length, logged("hits").length)).toBeGreaterThan(RELOADS * WORKERS);
+    expect(Math.min(logged("ran").length, logged("hits").length)).toBeGreaterThan(reloads * WORKERS);
   });
 
   test("the reload from 0.3.0 has only the faults of 0.3.0, and the next one has none", async () => {

@@ -18,8 +18,15 @@ beforeAll(async () => {
 }, timeout);
 
 async function start(command: "start" | "dev"): Promise<Server> {
-  const args = [next, command, "--hostname", loopback, "--port", String(await freePort())];
-  return serve(folder, args, command === "start" ? { NEXT_MANUAL_SIG_HANDLE: "true" } : {});
+  const args = [
+    command === "start" ? "run-next.js" : next,
+    command,
+    "--hostname",
+    loopback,
+    "--port",
+    String(await freePort()),
+  ];
+  return serve(folder, args, {});
 }
 
 const newsOf = async ({ url }: Server) => /News of [^<]+/.exec(await (await fetch(url)).text())![0];

@@ -1,6 +1,6 @@
 /** Socket.IO servers as processes of the built package. `long/socket-io.ts` has the long form. */
 import { test } from "vitest";
-import { released, thirdRelease } from "../../scripts/released.mjs";
+import { fourthRelease, released, thirdRelease } from "../../scripts/released.mjs";
 import { runFaults } from "./socket-io-faults.ts";
 
 test.each([undefined, "rooms"] as const)(
@@ -13,3 +13,16 @@ test.each([undefined, "rooms"] as const)(
 test("no broadcast is lost or doubled in an upgrade from 0.3.0", async () => {
   await runFaults({ crashes: 0, pauseMs: 0, routing: "rooms", upgradeFrom: await released(thirdRelease) });
 });
+
+test.each([undefined, "rooms"] as const)(
+  "no broadcast is lost or doubled in an upgrade from 0.4.0, with routing %s",
+  async (routing) => {
+    await runFaults({
+      crashes: 0,
+      pauseMs: 0,
+      routing,
+      oldRouting: routing,
+      upgradeFrom: await released(fourthRelease),
+    });
+  },
+);

@@ -18,10 +18,12 @@ interface Faults {
   readonly routing?: "rooms" | undefined;
   /** The folder of a built release, which the servers run until their first restart. */
   readonly upgradeFrom?: string;
+  /** The routing of the servers of that release. */
+  readonly oldRouting?: "rooms" | undefined;
 }
 
 /** Returns the time from each crash to the result of `fetchSockets`, in ms, and the number of broadcasts that clients have received. */
-export async function runFaults({ crashes, pauseMs, routing, upgradeFrom }: Faults) {
+export async function runFaults({ crashes, pauseMs, routing, upgradeFrom, oldRouting }: Faults) {
   const addresses = [await closedAddress(), await closedAddress(), await closedAddress()];
   const problems: string[] = [];
   /** By process: its last tick that any client has received. */
@@ -29,7 +31,7 @@ export async function runFaults({ crashes, pauseMs, routing, upgradeFrom }: Faul
   let received = 0;
 
   async function start(i: number, checkout = current) {
-    const options = JSON.stringify(checkout === current ? { routing } : {});
+    const options = JSON.stringify({ routing: checkout === current ? routing : oldRouting });
     const child = launch([process.execPath, program, checkout, options, `s${i}`, addresses[i]!, ...addresses]);
     createInterface(child.stderr!).on("line", (line) => problems.push(`s${i}: ${line}`));
     latest.set(child.pid!, 0);

@@ -4,9 +4,9 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { type ChannelMessage, createNode, type HearsayNode, type NodeOptions } from "hearsay";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { releasedLibrary, secondRelease, thirdRelease } from "../../scripts/released.mjs";
+import { fourthRelease, releasedLibrary, secondRelease, thirdRelease } from "../../scripts/released.mjs";
 
-it("a channel connects this version with the second release, beside the first one, which has no channels", async () => {
+it("a channel connects this version with 0.2.0 and 0.4.0, beside 0.1.0, which has no channels", async () => {
   const nodes: HearsayNode[] = [];
   const start = async (create: typeof createNode, name: string) => {
     const seeds = nodes.slice(0, 1).map(({ port }) => `127.0.0.1:${port}`);
@@ -15,20 +15,21 @@ it("a channel connects this version with the second release, beside the first on
   try {
     const users = [await start(createNode, "a"), await start(createNode, "b")];
     users.push(await start((await releasedLibrary(secondRelease)).createNode, "c"));
+    users.push(await start((await releasedLibrary(fourthRelease)).createNode, "d"));
     await start((await releasedLibrary()).createNode, "first");
-    for (const node of users) await expect.poll(() => node.members()).toHaveLength(4);
+    for (const node of users) await expect.poll(() => node.members()).toHaveLength(5);
     const subscriptions = users.map((node) => node.channel<string>("x").subscribe());
     await Promise.all(subscriptions.map(({ ready }) => ready));
-    expect(await users[0]!.channel("x").subscribers()).toEqual(["a", "b", "c"]);
+    expect(await users[0]!.channel("x").subscribers()).toEqual(["a", "b", "c", "d"]);
     const texts = Array.from({ length: 300 }, (_, i) => `${i}`.repeat(i % 50 === 0 ? 3000 : 1));
     await Promise.all(users.flatMap((node) => texts.map((text) => node.channel("x").publish(text))));
     for (const subscription of subscriptions) {
-      const got: Record<string, string[]> = { a: [], b: [], c: [] };
-      for (let i = 0; i < 3 * texts.length; i++) {
+      const got: Record<string, string[]> = { a: [], b: [], c: [], d: [] };
+      for (let i = 0; i < users.length * texts.length; i++) {
         const { from, value } = (await subscription.next()).value;
         got[from]!.push(value);
       }
-      expect(got).toEqual({ a: texts, b: texts, c: texts });
+      expect(got).toEqual({ a: texts, b: texts, c: texts, d: texts });
     }
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
@@ -38,6 +39,7 @@ it("a channel connects this version with the second release, beside the first on
 describe.each([
   ["0.2.0", secondRelease],
   ["0.3.0", thirdRelease],
+  ["0.4.0", fourthRelease],
 ])("beside members of %s", (_, release) => {
   async function start(isOld: boolean, options: NodeOptions): Promise<HearsayNode> {
     const create = isOld ? (await releasedLibrary(release)).createNode : createNode;
@@ -56,8 +58,6 @@ describe.each([
     return () => got.map(({ value, missed }) => `${value.trim()}${missed > 0 ? ` -${missed}` : ""}`);
   }
 
-  const long = { timeout: 30_000 };
-
   it.each([false, true])(
     "a sender restarts twice, and a late subscription gets only new messages (old sender: %s)",
     async (isOld) => {
@@ -66,9 +66,9 @@ describe.each([
       const [kept, late] = [await listen(keeper, "zone"), await start(false, { name: "late", seeds })];
       let sender = await start(isOld, { name: "sender", seeds });
       const publish = async (text: string) => {
-        await expect.poll(() => sender.members().filter(({ status }) => status === "alive"), long).toHaveLength(3);
+        await expect.poll(() => sender.members().filter(({ status }) => status === "alive")).toHaveLength(3);
         await sender.channel("x").publish(text.padEnd(5000));
-        await expect.poll(kept, long).toContain(text);
+        await expect.poll(kept).toContain(text);
       };
       const restart = async () => {
         const bind = `127.0.0.1:${sender.port}`;
@@ -81,7 +81,7 @@ describe.each([
       const got = await listen(late, "zone");
       await restart();
       await publish("new");
-      await expect.poll(got, long).toEqual(["new"]);
+      await expect.poll(got).toEqual(["new"]);
       expect(kept()).toEqual(["old", "between", "new"]);
     },
   );
@@ -91,16 +91,16 @@ describe.each([
       return { name, tags: { zone }, levels: { bind: "127.0.0.1:0", seeds: wan }, ...more };
     };
     const eu = await start(false, zoned("a", "eu"));
-    await expect.poll(async () => (await eu.zones()).bridges, long).toHaveLength(1);
+    await expect.poll(async () => (await eu.zones()).bridges).toHaveLength(1);
     const { address, port } = (await eu.zones()).bridges[0]!;
     const us = await start(true, zoned("b", "us", {}, [`${address}:${port}`]));
     const nodes = [eu, us];
     nodes.push(await start(true, zoned("c", "eu", { seeds: [`127.0.0.1:${eu.port}`] })));
     nodes.push(await start(false, zoned("d", "us", { seeds: [`127.0.0.1:${us.port}`] })));
-    for (const node of nodes) await expect.poll(async () => (await node.zones()).memberCount, long).toBe(4);
+    for (const node of nodes) await expect.poll(async () => (await node.zones()).memberCount).toBe(4);
     const readers = await Promise.all(nodes.map((node) => listen(node, "all")));
     await Promise.all(nodes.map((node) => node.channel("x", { scope: "all" }).publish(node.name.padEnd(5000))));
-    for (const got of readers) await expect.poll(() => got().sort(), long).toEqual(["a", "b", "c", "d"]);
+    for (const got of readers) await expect.poll(() => got().sort()).toEqual(["a", "b", "c", "d"]);
   });
 });
 

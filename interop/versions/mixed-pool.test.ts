@@ -7,7 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNode } from "hearsay";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { firstRelease, released, releasedLibrary, secondRelease, thirdRelease } from "../../scripts/released.mjs";
+import {
+  firstRelease,
+  fourthRelease,
+  released,
+  releasedLibrary,
+  secondRelease,
+  thirdRelease,
+} from "../../scripts/released.mjs";
 import { type Agent, mendedMs, Pool, runCli, waitFor } from "../harness.ts";
 import { agentParticipant, answeringFlags, nodeParticipant, type Participant } from "../participant.ts";
 
@@ -39,8 +46,9 @@ describe("members of all releases and of the current version", () => {
   let old: Participant[];
   let ofSecondRelease: Participant;
   let ofThirdRelease: Participant;
+  let ofFourthRelease: Participant;
   let today: Participant[];
-  const everyone = () => [...old, ofSecondRelease, ofThirdRelease, ...today];
+  const everyone = () => [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease, ...today];
 
   beforeAll(async () => {
     const checkout = await released();
@@ -59,6 +67,9 @@ describe("members of all releases and of the current version", () => {
     ];
     ofSecondRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: secondCheckout }));
     ofThirdRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: thirdCheckout }));
+    ofFourthRelease = await agentParticipant(
+      await pool.hearsay({ ...options, checkout: await released(fourthRelease) }),
+    );
     today = [
       await agentParticipant(await pool.hearsay(options)),
       await agentParticipant(await pool.hearsay(options)),
@@ -145,6 +156,7 @@ describe("members of all releases and of the current version", () => {
 describe.each([
   ["0.1.0", firstRelease],
   ["0.3.0", thirdRelease],
+  ["0.4.0", fourthRelease],
 ])("three agents of %s, upgraded one by one", (_version, commit) => {
   it("keep names, members, shared keys and counters", async () => {
     const checkout = await released(commit);

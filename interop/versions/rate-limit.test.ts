@@ -1,10 +1,10 @@
-/** One rate limit on servers of 0.3.0 and of the current version. */
+/** One rate limit on servers of a release and of the current version. */
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import * as present from "hearsay";
 import * as presentStores from "hearsay/rate-limit";
 import { expect, onTestFinished, test } from "vitest";
-import { released, thirdRelease } from "../../scripts/released.mjs";
+import { fourthRelease, released, thirdRelease } from "../../scripts/released.mjs";
 import { loopback } from "../../tests/loopback.ts";
 import { waitFor } from "../harness.ts";
 
@@ -12,8 +12,12 @@ type Library = typeof present & typeof presentStores;
 
 const keys = Array.from({ length: 60 }, (_, i) => `client-${i}`);
 
-test("both versions share each count, and a member of 0.3.0 owns keys only with a store", async () => {
-  const load = createRequire(join(await released(thirdRelease), "package.json"));
+const hit = async (store: presentStores.ExpressStore, group = "") => [
+  ...new Set(await Promise.all(keys.map(async (key) => (await store.increment(group + key)).totalHits))),
+];
+
+async function poolWith(release: string) {
+  const load = createRequire(join(await released(release), "package.json"));
   const old: Library = { ...load("./dist/index.cjs"), ...load("./dist/rate-limit.cjs") };
   const current: Library = { ...present, ...presentStores };
   const nodes: present.HearsayNode[] = [];
@@ -30,10 +34,14 @@ test("both versions share each count, and a member of 0.3.0 owns keys only with 
     };
     return { node, openStore };
   };
-  const hit = async (store: presentStores.ExpressStore, group = "") => [
-    ...new Set(await Promise.all(keys.map(async (key) => (await store.increment(group + key)).totalHits))),
-  ];
+  return { old, current, start };
+}
 
+test.each([
+  ["0.3.0", thirdRelease],
+  ["0.4.0", fourthRelease],
+])("both versions share each count, and a member of %s owns keys only with a store", async (_, release) => {
+  const { old, current, start } = await poolWith(release);
   const oldStore = (await start(old, "old")).openStore();
   expect(await hit(oldStore)).toEqual([1]);
   const [a, b] = [(await start(current, "a")).openStore(), (await start(current, "b")).openStore()];
@@ -56,4 +64,18 @@ test("both versions share each count, and a member of 0.3.0 owns keys only with 
   const lateStore = late.openStore();
   await waitFor(async () => (await countInTurn([a, lateStore, b])) === "1 2 3");
   expect(await countInTurn([b, lateStore, a])).toBe("1 2 3");
+});
+
+test.each([
+  ["old", "current"],
+  ["current", "old"],
+] as const)("beside 0.4.0, the counts of a leaving %s server move to the %s one", async (from, to) => {
+  const pool = await poolWith(fourthRelease);
+  const [leaver, stayer] = [await pool.start(pool[from], from), await pool.start(pool[to], to)];
+  const [first, second] = [leaver.openStore(), stayer.openStore()];
+  let round = 0;
+  await waitFor(async () => `${await hit(first, `${++round} `)} ${await hit(second, `${round} `)}` === "1 2");
+  expect([await hit(first), await hit(second)]).toEqual([[1], [2]]);
+  await leaver.node.leave();
+  expect(await hit(second)).toEqual([3]);
 });

@@ -1,8 +1,14 @@
 /** The short form of `long/rolling-restart.ts`. */
 import { it } from "vitest";
-import { released, secondRelease } from "../../scripts/released.mjs";
+import { fourthRelease, released, secondRelease } from "../../scripts/released.mjs";
 import { rollingRestart } from "./rolling-restart.ts";
 
-it("an upgrade and a rolling restart that wait for /readyz lose no shared key and no count", async () => {
-  await rollingRestart(2, await released(secondRelease));
-});
+it.each([
+  ["0.2.0", secondRelease],
+  ["0.4.0", fourthRelease],
+])(
+  "an upgrade from %s and a rolling restart that wait for /readyz lose no shared key and no count",
+  async (_, commit) => {
+    await rollingRestart(2, await released(commit));
+  },
+);

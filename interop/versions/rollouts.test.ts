@@ -1,21 +1,28 @@
-/** Signed roll-outs with agents and devices of the second release, which check no signatures. */
+/** Signed roll-outs with agents and devices of the releases. Version 0.2.0 checks no signatures. */
 import { describe, expect, it } from "vitest";
-import { released, secondRelease } from "../../scripts/released.mjs";
+import { fourthRelease, released, secondRelease } from "../../scripts/released.mjs";
 import { mendedMs, patient, waitFor } from "../harness.ts";
 import { reported, Site } from "../rollouts/rollout-site.ts";
 
-describe.concurrent("with the second release", () => {
-  it("its agents and devices take part, and continue with their files after an upgrade", async () => {
-    const checkout = await released(secondRelease);
+describe.concurrent("with a release", () => {
+  it.each([
+    ["0.2.0", secondRelease],
+    ["0.4.0", fourthRelease],
+  ])("agents and devices of %s take part, and continue with their files after an upgrade", async (_, commit) => {
+    const checkout = await released(commit);
     await using site = await Site.open("-devices");
-    const [old, guarded] = await Promise.all([site.agent({ checkout }), site.agent({ flags: [site.operator] })]);
-    const stop = site.device("old-device", site.desk, [], checkout);
+    const checksSignatures = commit !== secondRelease;
+    const flags = checksSignatures ? [site.operator] : [];
+    const [old, guarded] = await Promise.all([site.agent({ checkout, flags }), site.agent({ flags: [site.operator] })]);
+    const stop = site.device("old-device", site.desk, flags, checkout);
     site.device("new-device", site.desk, [site.operator]);
     await site.untilCounted([old, guarded], 2);
     await site.publish("2");
     await site.hearsay("rollout start", ["-require-files", "-stages=100%", "-for=1s", "app", "2"]);
     const { warnings } = await site.until(() => true);
-    expect(warnings).toEqual([expect.stringMatching(new RegExp(`version before 0.3.0.*: ${old.name}$`))]);
+    expect(warnings).toEqual(
+      checksSignatures ? [] : [expect.stringMatching(new RegExp(`version before 0.3.0.*: ${old.name}$`))],
+    );
     expect(reported(await site.until(({ phase }) => phase === "complete"))).toEqual(["2", "2", "2", "2"]);
 
     await Promise.all([old.kill(), stop()]);
@@ -27,7 +34,7 @@ describe.concurrent("with the second release", () => {
     expect(upgraded.output).not.toMatch(/cannot be read|damaged/);
   });
 
-  it("a device with operators applies nothing behind its gateway, and says why", async () => {
+  it("a device with operators applies nothing behind a gateway of 0.2.0, and says why", async () => {
     await using site = await Site.open();
     const gateway = await site.pool.hearsay({
       checkout: await released(secondRelease),
