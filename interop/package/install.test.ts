@@ -1,7 +1,7 @@
 /**
  * Tests the published package: packs it, installs it in empty folders, and runs it on the oldest and newest supported versions of
- * Node.js and in bundled programs. Also runs publint and attw. With `FULL=true`, npm builds the package from a fresh clone of the
- * last commit, and each bundler writes both formats.
+ * Node.js and in bundled programs. Also runs publint and attw. npm also builds and installs the package from a fresh clone of the
+ * last commit. With `FULL=true`, the tarball comes from that clone, npm installs its git address too, and each bundler writes both formats.
  */
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -29,7 +29,7 @@ let packedTypes: Record<string, string>;
 
 beforeAll(async () => {
   // Only the last commit: npm clones this clone again, with all that it contains.
-  if (isFull) await run(work, "git", "clone", "--quiet", "--depth=1", pathToFileURL(root).href, clone);
+  await run(work, "git", "clone", "--quiet", "--depth=1", pathToFileURL(root).href, clone);
   const source = isFull ? clone : root;
   await run(source, "npm", "pack", "--pack-destination", work, ...(isFull ? [] : ["--ignore-scripts"]));
   packedTypes = declarations(source);
@@ -41,12 +41,8 @@ afterAll(() => rmSync(work, { recursive: true, force: true }));
 describe.each([
   ["tarball", () => tarball],
   // npm builds the whole project for each of these.
-  ...(isFull
-    ? ([
-        ["git address", () => `git+file://${encodeURI(clone)}`],
-        ["folder", () => clone],
-      ] as const)
-    : []),
+  ["folder", () => clone],
+  ...(isFull ? ([["git address", () => `git+file://${encodeURI(clone)}`]] as const) : []),
 ] as const)("installed from a %s", (kind, source) => {
   const folder = join(work, `from a ${kind}`);
 
@@ -63,7 +59,10 @@ describe.each([
   });
 
   test("gives the command to npx", async () => {
-    expect(await run(folder, "npx", "hearsay", "version")).toMatch(/^Hearsay v\d+\.\d+\.\d+\n/);
+    // After a failed installation, npx must not fetch a package of this name.
+    expect(await run(folder, "npx", "--offline", "--no", "--", "hearsay", "version")).toMatch(
+      /^Hearsay v\d+\.\d+\.\d+\n/,
+    );
   });
 
   test.each(["node16", "node10"])("has types for TypeScript 5.4, resolved as %s", async (resolution) => {
@@ -75,7 +74,8 @@ describe.each([
       const flags = ["--noEmit", "--strict", "--target", "es2022", "--moduleResolution", resolution, ...modules];
       const tsc = join(root, "node_modules/typescript-5.4/bin/tsc");
       // The declarations themselves are equal in all installations, so checking the tarball is enough.
-      expect(declarations(join(folder, "node_modules/hearsay"))).toEqual(packedTypes);
+      // A tarball of the working tree can differ from the last commit.
+      if (isFull || kind === "tarball") expect(declarations(join(folder, "node_modules/hearsay"))).toEqual(packedTypes);
       const libraries = [kind === "tarball" && resolution === "node16" ? "--skipDefaultLibCheck" : "--skipLibCheck"];
       expect(await run(folder, process.execPath, tsc, ...flags, ...libraries, ...files)).toBe("");
     } finally {

@@ -214,11 +214,7 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
   });
 
   const seeds = range(Number(process.env.SEEDS ?? (isFull ? 20 : 1)));
-  test.each(
-    seeds.flatMap((seed) =>
-      (isFull ? [false, true] : [routing === undefined]).map((hasFaults) => ({ seed, hasFaults })),
-    ),
-  )(
+  test.each(seeds.flatMap((seed) => [false, true].map((hasFaults) => ({ seed, hasFaults }))))(
     "random moves and restarts lose, double and reorder nothing: seed $seed, faults $hasFaults",
     async ({ seed, hasFaults }) => {
       const rng = new Rng(seed);

@@ -1,9 +1,10 @@
 /**
  * A pool of Serf agents and agents of all releases, upgraded one by one. The hosts have a private and a public network, and the seeds
  * are on the public one, so each upgraded agent has to find out from the older ones that its private address works.
+ * Without `FULL=true`, only the last two releases take part.
  */
 import { expect, it } from "vitest";
-import { firstRelease, released, secondRelease, thirdRelease } from "../../scripts/released.mjs";
+import { released, releases } from "../../scripts/released.mjs";
 import {
   type Agent,
   all,
@@ -21,8 +22,9 @@ import { key, networks, Site } from "./sample-pool.ts";
 it.skipIf(!hasSerf || !canNetns)(
   "an upgrade gives no warning, changes no address and leaves every member ready",
   async () => {
-    const checkouts = [await released(firstRelease), await released(secondRelease), await released(thirdRelease)];
-    await using site = new Site(5);
+    const commits = process.env.FULL === "true" ? releases : releases.slice(-2);
+    const checkouts = await Promise.all(commits.map((commit) => released(commit)));
+    await using site = new Site(2 + checkouts.length);
     await using pool = new Pool("upgrade");
     networks.privateBesidePublic(site);
     const optionsOf = (index: number, seed?: number) => ({
@@ -47,7 +49,7 @@ it.skipIf(!hasSerf || !canNetns)(
     const healthOf = async ({ rpc, host }: Agent) =>
       JSON.parse(await runCli("hearsay", ["health", "-format=json", `-rpc-addr=${rpc}`], host));
     // Each agent joins through the next older one, and the last one through the remaining Serf agent.
-    for (const index of [1, 2, 3, 4]) {
+    for (let index = 1; index < agents.length; index++) {
       await agents[index]!.leave();
       const agent = await pool.hearsay(optionsOf(index, (index + 1) % agents.length));
       agents[index] = agent;
