@@ -156,12 +156,17 @@ describe("no failure follows from", () => {
     expect(failures).toEqual([]);
   });
 
+  // Keepalives go to the watchers in turns, so the spared watcher is the first, second or last to miss one.
   it.each([0, 1, 2])("a pause while only watcher %i of three can connect", (spared) => {
-    const { world, nodes, failures } = pool(4);
-    for (const node of nodes.slice(0, 3)) if (node.index !== spared) world.network.cut(node, nodes[3]!);
-    world.stall(nodes[3]!, 2000);
-    world.run(3000);
-    expect(failures).toEqual([]);
+    for (const hostGraceMs of [500, 800, 1000]) {
+      for (const seed of [1, 2, 3]) {
+        const { world, nodes, failures } = pool(4, { seed, extensions: () => ({ hostGraceMs }) });
+        for (const node of nodes.slice(0, 3)) if (node.index !== spared) world.network.cut(node, nodes[3]!);
+        world.stall(nodes[3]!, 2000);
+        world.run(3000);
+        expect(failures, `grace time ${hostGraceMs} ms, seed ${seed}`).toEqual([]);
+      }
+    }
   });
 
   it("a pause behind a firewall that has begun to reject new connections", () => {
