@@ -135,7 +135,8 @@ describe("missing confirmers (stricter than memberlist)", () => {
 
 describe("parts that can be switched off, for comparisons", () => {
   it("buddy system off: a suspect is pinged like any member, and learns of the suspicion by gossip", () => {
-    const solo = new Solo({ buddy: false });
+    // No peer answers, so probes slow down. The suspicion has to outlast two rounds of them.
+    const solo = new Solo({ buddy: false, suspicionMult: 100 });
     for (let n = 2; n <= 4; n++) solo.meet(n);
     solo.receive({ type: 3, incarnation: 1, node: "n3", from: "n4" });
     // Longer than the gossip of the suspicion, and shorter than its timeout.

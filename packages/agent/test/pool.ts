@@ -4,6 +4,7 @@
  */
 import type { ChannelSubscription, HearsayNode, QueryCall, StateValue } from "hearsay";
 import { createTestPool, type TestNodeOptions, type TestPool } from "../../hearsay/src/test-pool/index.ts";
+import type { MemoryPool } from "../../hearsay/src/test-pool/test-pool.ts";
 
 /** A name, or the options of a node. The first node has the address 10.0.0.1, the second 10.0.0.2, and so on. */
 export type MemberOptions = string | (TestNodeOptions & { readonly hasFailed?: true });
@@ -98,6 +99,11 @@ export class AgentPool implements AsyncDisposable {
       [...this.world.nodes.keys()].filter((other) => other !== silent),
       [silent],
     );
+  }
+
+  /** Gives all packets the same delay, so that a response cannot overtake its ack. */
+  keepPacketOrder(): void {
+    (this.world as MemoryPool).world.network.set({ latency: { kind: "constant", ms: 0.5 } });
   }
 
   /** Lets a member answer all queries with this name. */

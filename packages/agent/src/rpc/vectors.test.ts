@@ -109,6 +109,7 @@ const STORIES: Readonly<Record<string, Story>> = {
       // Time stands still until the client has made its last attempt to answer a query: the third and the fifth.
       const { pool } = hosts.get("n2")!;
       pool.queryMs = 500;
+      pool.keepPacketOrder();
       let attempts = 0;
       const count = () => void ([3, 5].includes(++attempts) && pool.settle());
       hosts.get("n1")!.node.prependListener("query", (query) => {

@@ -22,9 +22,15 @@ test("a run ends when its real time is over", () => {
 test("a run ends when the story reaches a milestone, and the next one goes on from there", () => {
   const session = new Session({ ...defaultSettings, members: 20 });
   session.act({ type: "kill", member: 7 });
-  const runs = Array.from({ length: 12 }, () => passed(0, session));
-  const ended = runs.filter((ms) => ms < 1600);
-  // First suspicion, first verdict, half, 99 % and all.
-  expect(ended.length).toBeGreaterThanOrEqual(3);
+  const killedAt = session.now;
+  const reached = () => Object.keys(session.story!.milestones).length;
+  for (let run = 0; run < 40 && session.story!.milestones.all === undefined; run++) {
+    const known = Object.keys(session.story!.milestones);
+    const ms = passed(0, session);
+    if (reached() === known.length) expect(ms).toBe(1600);
+    // A run ends with the step of 100 ms in which a milestone falls.
+    for (const [name, afterMs] of Object.entries(session.story!.milestones))
+      if (!known.includes(name)) expect(session.now - killedAt - afterMs, name).toBeLessThanOrEqual(100);
+  }
   expect(session.story!.milestones.all).toBeDefined();
 });

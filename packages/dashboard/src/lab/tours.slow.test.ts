@@ -120,8 +120,11 @@ test("every step stops at the state that it describes", async () => {
 
 test("a step ends at the same moment if it is watched, skipped or repeated; after the tour, time runs again", async () => {
   await browser.press("A death and its detection");
-  await arrival();
-  await browser.press("Next");
+  // The fourth step lasts for a whole suspicion, so it cannot end before it is skipped.
+  for (let step = 1; step < 4; step++) {
+    await arrival();
+    await browser.press("Next");
+  }
   const watched = [await arrival(), frame().now];
   await browser.press("Next");
   await browser.press("Back");

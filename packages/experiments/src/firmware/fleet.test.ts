@@ -13,7 +13,7 @@ test("a device that replaces another one is new: it has no chunks, and has sent 
   const { complete, replaced } = fleet;
   expect(complete).toBeGreaterThan(40);
   let seen = 0;
-  for (let i = 0; i < 600 && seen < 3; i++) {
+  for (let i = 0; i < 36_000 && seen < 3; i++) {
     fleet.run(1000);
     const device = before.findIndex((id, at) => fleet.idOf(at) !== id);
     if (device < 0) continue;
@@ -24,5 +24,5 @@ test("a device that replaces another one is new: it has no chunks, and has sent 
     expect(fleet.received[device]).toBeLessThan(300_000);
   }
   expect(fleet.replaced - replaced).toBe(seen);
-  expect(seen).toBeGreaterThan(0);
+  expect(seen).toBe(3);
 });

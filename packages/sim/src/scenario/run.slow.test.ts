@@ -71,9 +71,10 @@ loss 7 <> 0..6,8..11 100%\nuntil dead 7 within 60s\nloss 7 <> 0..6,8..11 off\nun
   });
 
   test("conditions for all packets: loss, bursts, duplicates, reordering, bandwidth", () => {
-    holds(`nodes 12 seed 1\nlatency uniform 1ms 5ms\nloss 5%\nbursts every 10s for 200ms losing 90%
+    // One burst can outlast all transmissions of a broadcast, so the bursts end before it.
+    holds(`nodes 12 seed 1\nconfig retransmit-mult 8\nlatency uniform 1ms 5ms\nloss 5%\nbursts every 10s for 200ms losing 90%
 duplicates 10%\nreorder 20% by 20ms\nbandwidth 50kB/s queue 16kB\nwarm\nadvance 30s
-broadcast from 4\nuntil heard within 10s\nloss off\nbursts off\nreorder off\nduplicates off\nbandwidth off
+bursts off\nbroadcast from 4\nuntil heard within 10s\nloss off\nreorder off\nduplicates off\nbandwidth off
 until agreed within 60s`);
     expect(run("nodes 12\nwarm\nloss 100%\nadvance 60s\nexpect agreed").failures).toHaveLength(1);
   });
@@ -263,7 +264,10 @@ test("traffic is counted between two traffic commands", () => {
 });
 
 test("a wait has a resolution of 10 ms, its events have exact times", () => {
-  const text = holds("nodes 3\nlatency constant 7ms\nwarm\nbroadcast from 0\nuntil heard within 5s");
+  // The sender waits for at most a twentieth of the gossip interval: 1 ms.
+  const text = holds(
+    "nodes 3\nconfig gossip-interval 20ms\nlatency constant 7ms\nwarm\nbroadcast from 0\nuntil heard within 5s",
+  );
   expect(text).toMatch(/ 0\.00[789] +broadcast 1 heard by 1,2\n/);
   expect(text).toContain("after 0.01 s");
 });

@@ -317,6 +317,7 @@ function fill({ host, node, pool }: CliStand): void {
   showReading(node);
   showWriteTime(node, TIME);
 
+  pool.keepPacketOrder();
   pool.answer("n2", "uptime", "3 days\n");
   const place = (x: number) => ({ vec: [x, 0, 0, 0, 0, 0, 0, 0], error: 0.1, adjustment: 0, height: 0.001 });
   showCoordinates(node, { n1: place(0), n2: place(0.01), n3: place(0.05) });

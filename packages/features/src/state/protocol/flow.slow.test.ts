@@ -234,7 +234,8 @@ describe("a pool with flow control", () => {
   });
 
   it("counts rates that answer no request, and ignores them", () => {
-    const [answerer, asker, node] = [0, 1, 2].map(() => alone({ flow: { startRate: 2 } }));
+    // Exchanges without overflow would raise the rate, too.
+    const [answerer, asker, node] = [0, 1, 2].map(() => alone({ flow: { startRate: 2, easyExchanges: 1000 } }));
     const out = { buffer: new Uint8Array(2000), length: 0, to: endpointOf(0) };
     for (let k = 0; k < 20; k++) asker!.set(`k${k}`, bytes("v"), 0);
     asker!.setPeer(nameOf(1), endpointOf(1), "alive", 0);

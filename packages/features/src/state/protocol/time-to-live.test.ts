@@ -27,7 +27,8 @@ describe("a key with a time to live", () => {
     expect(net.nodes[1]!.entries("node-0")).toEqual([]);
     const ends = net.events[1]!.filter((event) => event.type === "node-change" && event.after === null);
     expect(ends).toHaveLength(1);
-    // The hidden key does not make members differ.
+    // The hidden key does not make members differ. Packet loss would delay the anti-entropy of the other maps without a bound.
+    net.loss = 0;
     net.until(() => net.isEqual(), 10_000);
   });
 
