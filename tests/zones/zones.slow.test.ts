@@ -153,10 +153,14 @@ it("replicated data sends less to other zones, and still reaches all members", (
       expect(machine.counterInstances.value("visits")).toBe(60n);
       expect(machine.state.getShared("key")).toBeDefined();
     }
-    return one.restFor(20_000) - idle;
+    return { idle, added: one.restFor(20_000) - idle };
   });
-  // Zones send a fixed number of messages, whatever their size.
-  expect(zoned).toBeLessThan(flat! / 3);
+  // docs/zones.md: a zone of any size opens 2 rounds a second for keys, and 8 for counters.
+  const expected = 2 * 20 * (2 + 8);
+  // Standard deviation of the difference of two Poisson counts. Idle packets come in pairs of ping and ack.
+  const deviation = Math.sqrt(expected + 4 * zoned!.idle);
+  expect(zoned!.added).toBeLessThan(expected + 4 * deviation);
+  expect(flat!.added).toBeGreaterThan(expected + 4 * deviation);
 });
 
 it("an aggregate has the mean of all zones", () => {

@@ -19,9 +19,9 @@ function peersIn(zones: number) {
 it("a zone chooses the given number of peers in other zones, whatever the number of zones", () => {
   for (const zones of [2, 10]) {
     const { zone, draw } = peersIn(zones);
-    const outside = Array.from({ length: 5000 }, () => draw(3, 6)).filter((name) => !zone.has(name));
-    // 6 of the 3 * 50 choices of a zone.
-    expect(outside.length / 5000).toBeCloseTo(6 / 150, 2);
+    const outside = Array.from({ length: 25_000 }, () => draw(3, 6)).filter((name) => !zone.has(name));
+    // 6 of the 3 * 50 choices of a zone. The tolerance of 0.005 is four standard errors of 25,000 draws.
+    expect(outside.length / 25_000).toBeCloseTo(6 / 150, 2);
     expect(new Set(outside.map((name) => name.split("-")[0])).size).toBe(zones - 1);
   }
 });

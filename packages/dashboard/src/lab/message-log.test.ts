@@ -11,14 +11,18 @@ const senders = (log: MessageLog) => [...log.take()].filter((_, at) => at % mess
 test.each([200, 2000])("the messages of %i members that send in order start in all quarters of the ring", (members) => {
   const rng = new Rng(1);
   vi.spyOn(Math, "random").mockImplementation(() => rng.below(2 ** 30) / 2 ** 30);
-  const log = new MessageLog();
-  for (let i = 0; i < 3 * members; i++) log.add(Math.floor(i / 3), 0, Content.rumour, 0, 1);
-  const taken = senders(log);
-  expect(taken).toHaveLength(160);
+  const samples = Array.from({ length: 10 }, () => {
+    const log = new MessageLog();
+    for (let i = 0; i < 3 * members; i++) log.add(Math.floor(i / 3), 0, Content.rumour, 0, 1);
+    return senders(log);
+  });
+  for (const taken of samples) expect(taken).toHaveLength(160);
   // The page drops the first messages if it has too many, so each half must be a fair sample.
-  for (const half of [taken.slice(0, 80), taken.slice(80)]) {
+  for (const start of [0, 80]) {
+    const half = samples.flatMap((taken) => taken.slice(start, start + 80));
     const quarters = [0, 1, 2, 3].map((quarter) => half.filter((from) => Math.floor((4 * from) / members) === quarter));
-    expect(Math.min(...quarters.map(({ length }) => length))).toBeGreaterThan(10);
+    // Four standard deviations below the mean of the binomial distribution.
+    expect(Math.min(...quarters.map(({ length }) => length))).toBeGreaterThan(200 - 4 * Math.sqrt(800 * 0.25 * 0.75));
   }
 });
 

@@ -23,13 +23,15 @@ function stages(rollout: DeviceRollout, minutes: number): (number | "back")[] {
 }
 
 it("gives a good image to all devices, a tenth of the copies from the publisher, and none from devices on battery", () => {
-  const rollout = start(0);
+  // The publisher sends some dozens of copies until the devices on mains power take over. A small fleet would measure only those.
+  const count = 2000;
+  const rollout = start(0, { count });
   const { fleet } = rollout;
   expect(new Set(stages(rollout, 300))).toEqual(new Set([0, 1]));
-  expect(rollout.updated).toBeGreaterThan(0.97 * 500);
+  expect(rollout.updated).toBeGreaterThan(0.97 * count);
   expect(rollout.marks!.isComplete).toBe(true);
-  expect(fleet.publisher.chunkBytes).toBeLessThan(0.1 * 500 * 3_000_000);
-  for (let device = 0; device < 500; device++) {
+  expect(fleet.publisher.chunkBytes).toBeLessThan(0.1 * count * 3_000_000);
+  for (let device = 0; device < count; device++) {
     if (!fleet.isPowered(device)) expect(fleet.sent[device]).toBeLessThan(0.05 * 3_000_000);
   }
 });

@@ -80,7 +80,9 @@ test("without a gateway a device tries again while it is awake", async () => {
   await pool.until(() => device.isAwake, "11m");
   await pool.advance("50s");
   expect(device.stats().lastContact).toBeUndefined();
-  expect(warnings.length).toBe(3);
+  // An attempt fails after 5 s, and the next one follows after 7 to 13 s.
+  expect(warnings.length).toBeGreaterThanOrEqual(1 + Math.floor(45 / 18));
+  expect(warnings.length).toBeLessThanOrEqual(1 + Math.floor(45 / 12));
   expect(new Set(warnings)).toEqual(
     new Set([expect.stringMatching(/^no gateway answers; tried .*:7946 \(gateways are agents/)]),
   );

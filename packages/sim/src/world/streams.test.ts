@@ -190,10 +190,13 @@ describe("loss", () => {
       const began = world.now;
       a.machine.log.length = 0;
       world.act(a, (machine) => machine.dial(b.endpoint, "question", { timeoutMs: 60_000 }));
-      expect(world.runUntil(() => a.machine.log.length === 2, 120_000)).toBeDefined();
+      world.runUntil(() => a.machine.log.length === 2, 120_000);
+      if (a.machine.log.at(-1)?.includes("timeout")) continue;
       expect(a.machine.log[1]).toMatch(/told yes$/);
       times.push(Math.round(world.now - began));
     }
+    // A stream times out if all six handshakes of its minute lose a segment: 400 * 0.36^6 = 0.9 streams on average.
+    expect(400 - times.length).toBeLessThanOrEqual(6);
     // Four trips of 10 ms, delayed for their losses by 1, 3, 7 … s in the handshake and by 200, 600, 1400 … ms after it.
     // 0.8^4 of the streams have no loss at all.
     for (const time of times) expect((time - 40) % 200).toBe(0);

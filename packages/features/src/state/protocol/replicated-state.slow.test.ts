@@ -22,7 +22,11 @@ describe("a write", () => {
     net.run(2000);
     net.nodes[0]!.set("load", bytes("0.5"), net.now);
     const ms = net.until(() => net.nodes.every((node) => text(node.getOf("node-0", "load")) === "0.5"), 30_000);
-    expect(ms).toBeLessThan(12_000);
+    // A round takes 1 s. An exchange needs up to four packets, and each successful one informs a node in the growth phase. After that
+    // phase, a node stays uninformed only while its own exchanges fail; the bound allows that in one run of 10,000.
+    const success = 0.9 ** 4;
+    const rounds = Math.log(50) / Math.log(1 + success) + Math.log(50 * 10_000) / -Math.log(1 - success);
+    expect(ms).toBeLessThan(rounds * 1000);
   });
 
   it.each(["push", "pull", "push-pull"] as const)("reaches them in mode %s", (mode) => {
