@@ -104,12 +104,13 @@ describe("alive messages with this node's name and another address", () => {
     }
   });
 
-  it("an unhealthy node keeps its name", () => {
+  it("an unhealthy node keeps its name until it is suspected", () => {
     const swarm = pool(3, 5);
     swarm.nodes[2]!.machine.setHealthy(false);
     const impostor = swarm.add("n2", 9000);
     swarm.join(impostor, swarm.nodes[0]!);
-    swarm.world.run(3000);
+    // Without an answer, the impostor would claim the name after 700 ms. The first probe fails after 1 s, and a suspect may move.
+    swarm.world.run(900);
     expect(impostor.events.some(({ event }) => event.type === "conflict" && event.own)).toBe(true);
     expect(swarm.nodes[0]!.machine.member("n2")!.port).toBe(7946);
   });

@@ -112,8 +112,8 @@ describe("heartbeats", () => {
     const { pool, nodes } = resting(8, { network: { loss } });
     expect(heardBy(pool, nodes[2]!)).toBe(0);
     usePhi(pool, nodes[2]!);
-    run(pool, 30_000);
-    expect(heardBy(pool, nodes[2]!)).toBe(7);
+    // With heavy loss, a member can lose its phi again for some seconds.
+    expect(pool.world.runUntil(() => heardBy(pool, nodes[2]!) === 7, 30_000, 100)).toBeDefined();
   });
 
   it("continue while one member that uses phi accrual is alive, and stop with the last without suspicions", () => {

@@ -73,6 +73,9 @@ test("a zone is upgraded from the first release member by member, and back", asy
     const everyone = [...pool.nodes.slice(0, 2), ...zone];
     const near = zone.find(({ name }) => name.startsWith("new"))!;
     await pool.advance("10s");
+    // A message can overtake the news of its sender's join (docs/drop-reasons.md), but only until the pool has converged.
+    const strangers = () => everyone.map((node) => node.stats().drops["extension-stranger"]);
+    const atStart = strangers();
     await far.userEvent(`${round} from far`, "", { scope: "all" });
     await near.userEvent(`${round} from near`, "", { scope: "all" });
     const answers: string[] = [];
@@ -103,7 +106,12 @@ test("a zone is upgraded from the first release member by member, and back", asy
     const { memberCount, bridges } = await pool.nodes[0]!.zones();
     expect(memberCount).toBe(everyone.length);
     expect(bridges.filter(({ name }) => !/^(new|far)/.test(name))).toEqual([]);
-    for (const node of everyone) expect(dropsOf(node), node.name).toEqual([]);
+    expect(strangers()).toEqual(atStart);
+    for (const node of everyone)
+      expect(
+        dropsOf(node).filter((reason) => reason !== "extension-stranger"),
+        node.name,
+      ).toEqual([]);
   };
   /** Puts a member of another version into the place of one. */
   const replace = async (index: number, next: TestNodeOptions) => {
