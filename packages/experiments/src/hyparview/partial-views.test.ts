@@ -83,6 +83,8 @@ class Net {
         default:
           views.handle(from, message);
       }
+      // The connection of a failed sender ends after its last message.
+      if (messages.length === 0 && !this.views.has(from)) views.handleUnreachable(from);
     }
   }
 
@@ -116,12 +118,16 @@ describe("partial views", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const net = grow(seed, 40);
       const rng = new Rng(seed);
+      // A new member knows only its contact, and stays alone if that contact fails during the join.
+      const contacts = new Set<number>();
       for (let i = 0; i < 60; i++) {
         const living = [...net.views.keys()];
         const one = living[rng.below(living.length)]!;
         const act = rng.below(4);
-        if (act === 0) net.start(100 + i).join(one);
-        else if (act === 1 && living.length > 30) net.fail(one);
+        if (act === 0) {
+          contacts.add(one);
+          net.start(100 + i).join(one);
+        } else if (act === 1 && living.length > 30 && !contacts.has(one)) net.fail(one);
         else net.views.get(one)!.shuffle();
         net.deliver(rng.below(40));
       }
