@@ -109,7 +109,7 @@ describe("a pool of three", () => {
 
   test("a failure is detected and explained; the name returns on another port", async () => {
     const startedAt = Date.now();
-    const [a, b, c] = (await pool(3)) as [HearsayNode, HearsayNode, HearsayNode];
+    const [a, b, c] = (await pool(3, { crashGraceMs: 0 })) as [HearsayNode, HearsayNode, HearsayNode];
     const events: MemberEvent[] = [];
     const stop = new AbortController();
     const reading = (async () => {
@@ -117,7 +117,8 @@ describe("a pool of three", () => {
     })();
     await c.close();
     await until(() => a.member("n2")?.status === "failed" && b.member("n2")?.status === "failed", "failure");
-    const why = a.why("n2")!;
+    // The dead message of one node can reach the other before the suspicion does.
+    const why = [a, b].map((node) => node.why("n2")!).find(({ summary }) => !summary.includes("declared it"))!;
     expect(why.summary).toMatch(
       /^failed at \d\d:\d\d:\d\d\.\d{3}: .*dead .* after the first suspicion \(incarnation \d+\)$/,
     );
