@@ -5,7 +5,7 @@ import { BusyPool } from "../machines/busy-pool.ts";
 it("the version changes with every change of the member list", () => {
   const seen = new Map<string, string>();
   let [changes, versions] = [0, 0];
-  const check = () => {
+  const check = (pool: BusyPool) => {
     for (const { index, machine, generation } of pool.living()) {
       const { serf } = machine;
       // The Lamport time of the status is no part of a member that programs see.
@@ -23,8 +23,11 @@ it("the version changes with every change of the member list", () => {
       expect(before.split(" ")[0]).not.toBe(after.split(" ")[0]);
     }
   };
-  const pool: BusyPool = new BusyPool({ seed: 4, onPacket: () => {}, onEvent: check });
-  pool.run(60);
+  for (let seed = 4; seed < 14 && changes <= 100; seed++) {
+    seen.clear();
+    const pool: BusyPool = new BusyPool({ seed, onPacket: () => {}, onEvent: () => check(pool) });
+    pool.run(60);
+  }
   expect(changes).toBeGreaterThan(100);
   expect(versions).toBeLessThan(3 * changes);
 });

@@ -22,9 +22,12 @@ describe("restart", () => {
   });
 
   it("reports every leave and return to each member, and quick kills only to new processes", () => {
-    expect(leave!.leavesPerNode).toBe(570 / 24);
-    // The 23 members that a new process learns of, and the 23 that it sees return.
-    expect(leave!.joinsPerNode).toBe(1080.5 / 24);
+    // A member sees its own leave and the 22 of other batches. Timing decides whether it sees the other one of its batch.
+    expect(leave!.leavesPerNode).toBeGreaterThanOrEqual(23);
+    expect(leave!.leavesPerNode).toBeLessThanOrEqual(24);
+    // The 23 members that a new process learns of, and the 22 or 23 that it sees return.
+    expect(leave!.joinsPerNode).toBeGreaterThanOrEqual(23 + 22);
+    expect(leave!.joinsPerNode).toBeLessThanOrEqual(23 + 23);
     expect(kill).toMatchObject({ leavesPerNode: 0 });
     expect(kill!.joinsPerNode).toBe(23);
   });

@@ -1,10 +1,11 @@
 /**
  * Compares the scenarios in examples/ with their transcripts. After an intended change, rewrite them with
- * `HEARSAY_REWRITE=1 npx vitest run --project unit packages/sim/src/scenario/examples`, and review the difference.
+ * `npm test -- scenario/examples -u`, and review the difference.
  */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { fixedSeeds } from "../../../../tests/seeds.ts";
 import { parseScenario } from "./parse.ts";
 import { ScenarioResult } from "./result.ts";
 import { runScenario } from "./run.ts";
@@ -18,14 +19,14 @@ test("examples exist, and every transcript has a scenario", () => {
   expect(orphans).toEqual([]);
 });
 
-test.each(names)("%s", (name) => {
+test.each(names)("%s", async (name) => {
+  // The transcripts are documentation, and show the output of the seed that each scenario names.
+  fixedSeeds();
   const scenario = parseScenario(readFileSync(`${folder}${name}.txt`, "utf8"), `${name}.txt`);
   const result = new ScenarioResult(scenario, name);
   for (const { share } of runScenario(result)) {
     if (!(share >= 0 && share <= 1)) throw new Error(`share ${share}`);
   }
   expect(result.failures).toEqual([]);
-  const golden = `${folder}${name}.transcript`;
-  if (process.env.HEARSAY_REWRITE === "1") writeFileSync(golden, result.text());
-  expect(result.text()).toBe(readFileSync(golden, "utf8"));
+  await expect(result.text()).toMatchFileSnapshot(`${folder}${name}.transcript`);
 });

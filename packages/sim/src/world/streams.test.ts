@@ -337,9 +337,10 @@ it("many streams are independent, and the same seed gives the same history", () 
   const history = (seed: number) => {
     const { world, a, b } = pair({ loss: 0.1, latency: { kind: "uniform", minMs: 1, maxMs: 40 } }, seed);
     const rng = new Rng(seed);
+    // A fifth of the handshakes lose a segment, so the time limit has to allow many retransmissions.
     for (let i = 0; i < 200; i++) {
       world.at(rng.below(2000), () =>
-        world.act(a, (machine) => machine.dial(b.endpoint, `q${i}`, { timeoutMs: 30_000 })),
+        world.act(a, (machine) => machine.dial(b.endpoint, `q${i}`, { timeoutMs: 190_000 })),
       );
     }
     world.run(200_000);
