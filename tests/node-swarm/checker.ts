@@ -1,5 +1,6 @@
 /** The contract between a running history and its checkers. A checker makes the calls of one feature, and holds the docs' promises. */
 import type { Device, HearsayNode, RolloutOptions } from "hearsay";
+import type { ExpressStore } from "hearsay/rate-limit";
 import type { TestPool } from "hearsay/testing";
 import type { Call, DeviceSpec, Ending, History, NodeSpec } from "./history.ts";
 
@@ -47,6 +48,9 @@ export interface Context {
   readonly devices: readonly Process<Device>[];
   /** All processes of nodes so far. */
   readonly started: readonly Process[];
+  /** Whether the history so far is a deploy: no pause, no fault of the network, and no process has ended without a complete leave. */
+  readonly isOrderly: boolean;
+  createStore(node: HearsayNode): ExpressStore;
   report(kind: string, text: string): void;
   /** Whether no fault lies between two nodes now, and the first one knows that the second one is alive. */
   reaches(from: Process, to: Process): boolean;

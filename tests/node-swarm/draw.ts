@@ -9,6 +9,8 @@ import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type 
 const GUEST_SEEDS = 40;
 /** Every seed that leaves this remainder when divided by 4 uses only channels. */
 const CHANNEL_SEEDS = 3;
+/** Every seed that leaves this remainder when divided by 10 uses only rings and rate limits. */
+const RING_SEEDS = 6;
 
 class Dice {
   readonly #seed: number;
@@ -48,6 +50,7 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 export function drawHistory(seed: number): History {
   const dice = new Dice(seed);
   if (seed % 4 === CHANNEL_SEEDS) return drawChannelHistory(seed, dice);
+  if (seed % 10 === RING_SEEDS) return drawRingHistory(seed, dice);
   const zones = dice.chance(30) ? ["eu", "us"] : [];
   const count = zones.length > 0 ? 4 + dice.below(2) : 3 + dice.below(2);
   const devices = Array.from(
@@ -83,8 +86,48 @@ export function drawHistory(seed: number): History {
   const faults = dice.some(Object.values(faultsOf(dice, nodes, devices)), 45);
   const steps = mix(dice, 10 + dice.below(15), calls, faults);
   if (nodes !== residents) steps.splice(dice.below(steps.length), 0, { do: "start", on: "g0" });
-  return { ...pool, nodes, devices, steps: withRequests(new Dice(-seed), nodes, steps) };
+  const requested = withRequests(new Dice(-seed), nodes, steps);
+  return { ...pool, nodes, devices, steps: withRings(new Dice(seed + 0.25), nodes, requested) };
 }
+
+/** A rolling deploy, with hits and requests while the owners change. Half of these histories have other faults, too. */
+function drawRingHistory(seed: number, dice: Dice): History {
+  const nodes = Array.from(
+    { length: 3 + dice.below(3) },
+    (_, i): NodeSpec => ({ name: `n${i}`, ...(i > 1 && dice.chance(20) && { lacksStore: true }) }),
+  );
+  const traffic = () => [0, 1].flatMap(() => ringTraffic(dice, nodes));
+  const deploy: Kind = () => {
+    const on = dice.pick(nodes).name;
+    const drain: Step[] = dice.chance(40) ? [{ do: "drain", on }, ...traffic()] : [];
+    return {
+      now: [...drain, { do: "stop", on, by: "leave" }, ...traffic(), { do: "wait", ms: 3000 }],
+      later: [{ do: "start", on }, ...traffic()],
+    };
+  };
+  const { disk: _, ...others } = faultsOf(dice, nodes, []);
+  const faults = dice.chance(50) ? [deploy] : [deploy, ...dice.some(Object.values(others), 45)];
+  return { seed, nodes, devices: [], steps: mix(dice, 12 + dice.below(12), [() => ({ now: traffic() })], faults) };
+}
+
+function ringTraffic(dice: Dice, nodes: readonly NodeSpec[]): Step[] {
+  const on = dice.pick(nodes).name;
+  const call: Step = dice.chance(65)
+    ? { do: "hit", on, count: dice.pick([1, 1, 3]) }
+    : { do: "ask-owners", on, ms: dice.pick([0, 0, 500, 12_000]) };
+  return [call, { do: "wait", ms: dice.pick([0, 1, 5, 30, 300]) }];
+}
+
+/** Adds hits, requests to owners and drains, most of them just before a fault. */
+function withRings(dice: Dice, nodes: readonly NodeSpec[], steps: readonly Step[]): readonly Step[] {
+  if (dice.chance(60)) return steps;
+  return steps.flatMap((step): Step[] => {
+    if (!dice.chance(disturbsCalls(step) ? 70 : 15)) return [step];
+    return dice.chance(12) ? [{ do: "drain", on: dice.pick(nodes).name }, step] : [...ringTraffic(dice, nodes), step];
+  });
+}
+
+const disturbsCalls = (step: Step) => ["stop", "start", "pause", "partition", "link"].includes(step.do);
 
 /** One or two senders that restart often, and subscriptions that begin late, end and resume. */
 function drawChannelHistory(seed: number, dice: Dice): History {
@@ -148,7 +191,7 @@ function drawChannelHistory(seed: number, dice: Dice): History {
 function withRequests(dice: Dice, nodes: readonly NodeSpec[], steps: readonly Step[]): readonly Step[] {
   if (dice.chance(50)) return steps;
   return steps.flatMap((step): Step[] => {
-    if (!dice.chance(["stop", "start", "pause", "partition", "link"].includes(step.do) ? 70 : 15)) return [step];
+    if (!dice.chance(disturbsCalls(step) ? 70 : 15)) return [step];
     const [on, to] = [dice.pick(nodes).name, dice.pick(nodes).name];
     const size = {
       count: dice.pick([1, 3]),

@@ -14,6 +14,8 @@ export interface NodeSpec {
   readonly resumes?: boolean;
   /** Its program takes part in roll-outs. */
   readonly installs?: boolean;
+  /** Its program has no rate limit store. */
+  readonly lacksStore?: boolean;
   /** Joins at its first step `start`, and stays away after its last `stop`. All other nodes run at the start and at the end. */
   readonly isGuest?: boolean;
 }
@@ -41,6 +43,11 @@ export type Call = { readonly on: string } & (
   | { readonly do: "unsubscribe"; readonly scope: Scope }
   // The handler takes `ms`.
   | { readonly do: "request"; readonly to: string; readonly count: number; readonly bytes: number; readonly ms: number }
+  // Sends a request to the owner of each of some keys. The handler takes `ms`.
+  | { readonly do: "ask-owners"; readonly ms: number }
+  | { readonly do: "drain" }
+  // Hits each of some rate limit keys `count` times.
+  | { readonly do: "hit"; readonly count: number }
   | { readonly do: "publish-file"; readonly file: string; readonly scope: Scope; readonly bytes: number }
   | { readonly do: "fetch"; readonly file: string }
   // A version that ends in `-sick` fails its checks. One that ends in `-broken` cannot be installed.

@@ -1,6 +1,7 @@
 /** Runs a history in a test pool: makes its calls and faults, ends all faults, and waits until the checkers are satisfied. */
 import { createHash } from "node:crypto";
 import type { Device, HearsayNode, Logger } from "hearsay";
+import { type ExpressStore, expressStore } from "hearsay/rate-limit";
 import type { TestNodeOptions, TestPool } from "hearsay/testing";
 import { createTestPool } from "hearsay/testing";
 import type { Checker, Context, Machine, Process, Violation } from "./checker.ts";
@@ -9,8 +10,10 @@ import { FileChecker } from "./checkers/files.ts";
 import { MemberChecker } from "./checkers/members.ts";
 import { FORGET_MS, forgetful, MemoryChecker } from "./checkers/memory.ts";
 import { OwnKeyChecker } from "./checkers/own-keys.ts";
+import { RateLimitChecker } from "./checkers/rate-limits.ts";
 import { RequestChecker } from "./checkers/requests.ts";
 import { RestartChecker } from "./checkers/restarts.ts";
+import { RingChecker } from "./checkers/rings.ts";
 import { RolloutChecker } from "./checkers/rollouts.ts";
 import { SharedDataChecker } from "./checkers/shared-data.ts";
 import { type Ending, type Fault, type History, has, type Step } from "./history.ts";
@@ -23,6 +26,8 @@ const PATIENCE_MS = 360_000;
 export interface RunOptions {
   /** Changes each new node before the checkers get it, in order to plant a bug. */
   readonly plant?: (node: HearsayNode) => void;
+  /** The same for each new rate limit store. */
+  readonly plantInStore?: (store: ExpressStore, node: HearsayNode) => void;
   /** Receives the steps, the results of calls, and the nodes' logs. */
   readonly trace?: (line: string) => void;
 }
@@ -44,6 +49,7 @@ class Run implements Context {
   nodes: Process[] = [];
   devices: Process<Device>[] = [];
   readonly started: Process[] = [];
+  isOrderly = true;
   readonly #options: RunOptions;
   readonly #machines = new Map<string, Machine>();
   readonly #checkers: readonly Checker[];
@@ -70,8 +76,19 @@ class Run implements Context {
       const { name } = device;
       this.#machines.set(name, { name, spec: { name, ...(zone && { zone }) }, device, ...fresh() });
     }
-    const kinds = [MemberChecker, OwnKeyChecker, SharedDataChecker, ChannelChecker, FileChecker, RolloutChecker];
-    this.#checkers = [...kinds, RequestChecker, RestartChecker, MemoryChecker].map((Kind) => new Kind(this));
+    this.#checkers = [
+      MemberChecker,
+      OwnKeyChecker,
+      SharedDataChecker,
+      ChannelChecker,
+      FileChecker,
+      RolloutChecker,
+      RequestChecker,
+      RingChecker,
+      RateLimitChecker,
+      RestartChecker,
+      MemoryChecker,
+    ].map((Kind) => new Kind(this));
   }
 
   async play(): Promise<Outcome> {
@@ -100,6 +117,12 @@ class Run implements Context {
     for (const process of [...this.nodes, ...this.devices]) process.ending = "close";
     await this.pool.close();
     return outcome;
+  }
+
+  createStore(node: HearsayNode): ExpressStore {
+    const store = expressStore(node);
+    this.#options.plantInStore?.(store, node);
+    return store;
   }
 
   report(kind: string, text: string): void {
@@ -194,6 +217,8 @@ class Run implements Context {
   async #take(step: Step): Promise<void> {
     if (step.do === "wait") return this.#wait(step.ms);
     this.note(JSON.stringify(step));
+    if (["partition", "link", "pause"].includes(step.do) || (step.do === "stop" && step.by !== "leave"))
+      this.isOrderly = false;
     if (step.do === "heal") {
       this.#side = [];
       this.pool.partition();
@@ -323,6 +348,7 @@ class Run implements Context {
     });
     if (node) for (const checker of this.#checkers) checker.onEnd?.(node, ended);
     const kill = () => {
+      this.isOrderly = false;
       end(false);
       this.#busy.delete(machine);
       this.pool.crash(place, ending === "power-cut" ? { powerCut: true } : {});
