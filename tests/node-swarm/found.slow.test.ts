@@ -1,8 +1,11 @@
 /** Shrunk histories of faults that the swarm has found. `npm run swarm -- SEED` prints such a test. */
 import { expect, test } from "vitest";
+import { fixedSeeds } from "../seeds.ts";
 import { drawHistory } from "./draw.ts";
 import type { History } from "./history.ts";
 import { runHistory } from "./run.ts";
+
+fixedSeeds();
 
 const expectNoViolation = async (history: History) => expect((await runHistory(history)).violations).toEqual([]);
 

@@ -1,0 +1,12 @@
+/** Each checker of the swarm catches a bug that is planted into the nodes, and finds nothing in the same history without it. */
+import { expect, test } from "vitest";
+import { fixedSeeds } from "../seeds.ts";
+import { cases, isCaught } from "./planted.ts";
+import { seedOffset } from "./seed-tests.ts";
+
+fixedSeeds();
+
+// The histories force their bugs to show, so any seed will do. `planted.full.test.ts` checks that with further seeds.
+test.each(cases)("%s", async (...planted) => {
+  expect(await isCaught(planted, seedOffset + 1)).toBe(true);
+});
