@@ -1,5 +1,6 @@
 /** `createTestPool`: nodes with the public API, on a simulated network in virtual time. */
 
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Endpoint, Rng } from "@hearsay/core";
 import type { Device } from "@hearsay/features/devices/node/device-api";
 import { createDeviceOn } from "@hearsay/features/rollouts/node/create-device";
@@ -221,9 +222,11 @@ export class MemoryPool implements TestPool {
 
   async close(): Promise<void> {
     await Promise.all([...this.#devices.keys()].map((device) => device.close()));
-    await Promise.all(this.nodes.map((node) => node.close()));
-    // Nodes that are still starting.
+    const closed = Promise.all(this.nodes.map((node) => node.close()));
+    await Promise.race([closed, nextTurn()]);
+    // Nodes that are still starting or leaving wait for virtual time, which no longer passes.
     for (const host of this.#hosts) host.kill();
+    await closed;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
