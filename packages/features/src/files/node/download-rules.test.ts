@@ -142,8 +142,11 @@ test("a member without the file is asked again after 30 s, one without the hashe
   await run(40 * second);
   const [first, next, ...rest] = timesOf(asked, "stranger");
   expect([first! < 1, next! >= 30 && next! <= 32.5, rest]).toEqual([true, true, []]);
-  // After 30 s without progress, each search replaces the useless peers, and may choose the same member again.
-  const times = timesOf(asked, "busy").filter((at) => at <= 30);
+  // The pause applies to requests for the hashes. A request for the member's map may come between them.
+  const times = timesOf(
+    asked.filter((one) => one.endsWith("hashes")),
+    "busy",
+  );
   const pauses = times.slice(1).map((at, i) => at - times[i]!);
   expect(Math.min(...pauses)).toBeGreaterThanOrEqual(1.6);
   expect(times.length).toBeGreaterThan(10);
