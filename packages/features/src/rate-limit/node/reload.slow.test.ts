@@ -36,7 +36,7 @@ describe("a leave", () => {
     "has crashed": (pool, i) => pool.crash(i),
     "has lost its machine": (pool, i) => pool.crash(i, { powerCut: true }),
     "loses its packets": (pool, i) => pool.setLink(i, { blocksUdp: true }),
-    "leaves, too": (pool, i) => void pool.nodes[i]!.leave(),
+    "leaves, too": (pool, i) => void pool.nodes[i]!.leave().catch(() => {}),
   };
 
   test.each(Object.entries(silences))("takes about a second at most if a member %s", async (_, silence) => {
@@ -45,7 +45,8 @@ describe("a leave", () => {
     await leaver.shared.set("key", 1);
     silence(pool, 1);
     leaver.request("node-1", "work").catch(() => {});
-    expect(await timed(leaver.leave())).toBeLessThan(1100);
+    // docs/members.md: a second with unresponsive members, and 0.5 s for open requests.
+    expect(await timed(leaver.leave())).toBeLessThan(1000 + 500);
     expect(others.map((node) => [statusAt(node), node.shared.get("key")])).toEqual(others.map(() => ["left", 1]));
   });
 
