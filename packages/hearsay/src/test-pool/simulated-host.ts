@@ -54,6 +54,11 @@ export class SimulatedHost implements TimeSource {
     return !blocksUdp && bytes + HEADER_BYTES <= mtu && !(loss && random() < loss);
   }
 
+  /** A test whose handlers advance `now` mocks this as false, to turn the time budget on. */
+  get isWorkInstant(): boolean {
+    return true;
+  }
+
   get isCommon(): boolean {
     return this.#time.isCommon;
   }

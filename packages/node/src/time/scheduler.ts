@@ -9,7 +9,7 @@
 
 import { withoutContext } from "../api/async-context.ts";
 import { Histogram, histogramLimits } from "./histogram.ts";
-import { TurnBudget } from "./turn-budget.ts";
+import { realTurns, TurnBudget } from "./turn-budget.ts";
 
 /** Source of time: two clocks and a single-shot timer. Tests replace it. */
 export interface TimeSource {
@@ -19,6 +19,8 @@ export interface TimeSource {
   wallNow(): number;
   /** All members of the pool read this wall clock, as in a test pool, so no call has to compare clocks. */
   readonly isCommon?: boolean;
+  /** Work takes no time by this clock, as in a test pool, so the time budget admits all items and schedules nothing. */
+  readonly isWorkInstant?: boolean;
   /**
    * Calls `wake` once, after at least `delayMs` (> 0, whole).
    * @param keepsProcess whether the process stays alive until then. Default false
@@ -137,7 +139,7 @@ export class Scheduler {
 
   constructor(time: TimeSource = systemTime) {
     this.time = time;
-    this.budget = new TurnBudget(time);
+    this.budget = new TurnBudget(time === systemTime ? realTurns : time);
   }
 
   get size(): number {

@@ -10,6 +10,8 @@
  * A backlog therefore takes no time from new work. A slice is measured by the clock, so it includes the microtasks that items cause.
  */
 
+import { setImmediate } from "node:timers";
+import { Fifo } from "@hearsay/core";
 import { withoutContext } from "../api/async-context.ts";
 
 /** Length of a slice: ms. Higher values delay the program's own work, lower values cost more turns. */
@@ -23,7 +25,14 @@ const MAX_RESUMED = 256;
 interface Turns {
   now(): number;
   afterInput(turn: () => void): void;
+  /** See `TimeSource.isWorkInstant`. */
+  readonly isWorkInstant?: boolean;
 }
+
+/** Bypasses a test's fake timers. A discarded fake callback would leave a slice open, and stop all deliveries of the thread. */
+export const realTurns: Turns = { now: () => performance.now(), afterInput: setImmediate };
+
+const resolved = Promise.resolve();
 
 export class TurnBudget {
   readonly #time: Turns;
@@ -33,6 +42,9 @@ export class TurnBudget {
   #sliceEnd: number | undefined;
   /** When the next turn was requested: monotonic ms. Undefined: none is requested. */
   #yieldedAt: number | undefined;
+  /** Whether an admitted reader has yet to run, and the readers that ask again after it. */
+  #isReaderDue = false;
+  readonly #nextReaders = new Fifo<() => void>();
 
   constructor(time: Turns) {
     this.#time = time;
@@ -44,6 +56,7 @@ export class TurnBudget {
    * @param now monotonic ms, if the caller has just read the clock
    */
   admits(resume: () => void, now = this.#time.now()): boolean {
+    if (this.#time.isWorkInstant) return true;
     if (this.#waiting.has(resume)) return false;
     this.#sliceEnd ??= now + SLICE_MS;
     if (this.#yieldedAt === undefined) this.#requestTurn(now);
@@ -52,16 +65,41 @@ export class TurnBudget {
     return false;
   }
 
+  /**
+   * `admits` for an item that resolves a reader's promise. Its work follows in a microtask, so readers are admitted one after another.
+   * A refused reader must not ask again before `resume`.
+   */
+  admitsReader(resume: () => void): boolean {
+    if (this.#time.isWorkInstant) return true;
+    if (this.#isReaderDue) {
+      this.#nextReaders.push(resume);
+      return false;
+    }
+    if (!this.admits(resume)) return false;
+    this.#isReaderDue = true;
+    // The reader runs between these two microtasks.
+    void resolved.then().then(this.#afterReader);
+    return true;
+  }
+
+  /** Resolves in the first turn in which the condition is false. Only for conditions that imply a backlog, because it polls. */
+  async waitWhile(condition: () => boolean): Promise<void> {
+    while (condition()) await new Promise<void>((resolve) => this.#time.afterInput(resolve));
+  }
+
+  readonly #afterReader = (): void => {
+    this.#isReaderDue = false;
+    while (!this.#isReaderDue && this.#nextReaders.length > 0) this.#nextReaders.shift()!();
+  };
+
   /** Each receiver gets a callback of its own, because Node.js runs microtasks between two callbacks. */
   #requestTurn(now: number): void {
     const time = this.#time;
     const count = Math.min(this.#waiting.size, MAX_RESUMED);
     this.#yieldedAt = now;
-    withoutContext(() => {
-      if (count > 0) time.afterInput(this.#beginBacklogSlice);
-      for (let i = 1; i < count; i++) time.afterInput(this.#resumeNext);
-      time.afterInput(this.#endTurn);
-    });
+    if (count > 0) time.afterInput(this.#beginBacklogSlice);
+    for (let i = 1; i < count; i++) time.afterInput(this.#resumeNext);
+    time.afterInput(this.#endTurn);
   }
 
   readonly #beginBacklogSlice = (): void => {
@@ -81,6 +119,6 @@ export class TurnBudget {
   readonly #endTurn = (): void => {
     this.#sliceEnd = undefined;
     this.#yieldedAt = undefined;
-    if (this.#waiting.size > 0) this.#requestTurn(this.#time.now());
+    if (this.#waiting.size > 0) withoutContext(() => this.#requestTurn(this.#time.now()));
   };
 }
