@@ -23,6 +23,8 @@ export class Reports {
   readonly #context: ChannelContext;
   readonly #senders: Senders;
   readonly #reporter: Reporter;
+  /** Set during backpressure: the senders that await a confirmation, and whether each awaits an ack. */
+  #withheld: Map<string, boolean> | undefined;
 
   constructor(channel: string, context: ChannelContext, senders: Senders, reporter: Reporter) {
     this.#channel = channel;
@@ -47,9 +49,32 @@ export class Reports {
     this.#context.send(to, { type: "digest", channel: this.#channel, checksum: this.#senders.checksum });
   }
 
+  /** During backpressure no sender learns which of its messages this node holds, so its window fills. */
+  setBackpressure(isOn: boolean): void {
+    const withheld = this.#withheld ?? new Map<string, boolean>();
+    this.#withheld = isOn ? withheld : undefined;
+    if (isOn) return;
+    for (const [name, awaitsAck] of withheld) {
+      const log = this.#senders.get(name)?.latest;
+      if (!log || log.certainty === "open") continue;
+      if (awaitsAck) this.sendAck(log);
+      else this.send(name, [log.position], { reply: false });
+    }
+  }
+
+  /** Confirms a run to its sender. */
+  sendAck({ sender, generation, last }: SenderLog): void {
+    if (this.#withheld) this.#withheld.set(sender, true);
+    else this.#context.send(sender, { type: "ack", channel: this.#channel, generation, last });
+  }
+
   /** Sends positions that fit into one packet. */
   send(to: string, positions: readonly Position[], options: Options): void {
     const { reply, greeting = false, more = false, range, ...hello } = options;
+    if (this.#withheld && !greeting && positions.some(({ sender }) => sender === to)) {
+      if (!this.#withheld.has(to)) this.#withheld.set(to, false);
+      return;
+    }
     const subscribed = this.#reporter.isSubscribed();
     const channel = this.#channel;
     const report: Positions = {

@@ -203,8 +203,7 @@ export class Subscription {
       if (log.last < last) repair().onBehind(from, log, last, now);
     }
     if (!data.reply || (isSurplus && !segment)) return isNew;
-    if (data.isRun && from === sender && log.last >= last)
-      this.#context.send(from, { type: "ack", channel: this.#channel, generation: log.generation, last: log.last });
+    if (data.isRun && from === sender && log.last >= last) reports.sendAck(log);
     else reports.send(from, [log.position], { reply: false });
     return isNew;
   }
