@@ -23,6 +23,7 @@ function setUp() {
     inBatch: (calls: () => void) => calls(),
     withdraw() {},
     setJoining() {},
+    setBackpressure() {},
   };
   const commands = { closed: false, requireOpen() {} };
   const time = { now: () => 0, wallNow: () => 0 } as TimeSource;

@@ -1,16 +1,17 @@
 /** How subscriptions of one channel end, and which messages they get. */
 import { getEventListeners } from "node:events";
+import { virtualBudget } from "@hearsay/node/testing/budgets";
 import { expect, test } from "vitest";
 import { encodeValue } from "../../state/node/value-codec.ts";
 import type { SavedPosition } from "./channel-api.ts";
 import { ChannelLog } from "./channel-log.ts";
 
 const done = { done: true, value: undefined };
-const observer = { totals: { delivered: 0 }, onMissed() {} };
+const observer = { totals: { delivered: 0 }, onMissed() {}, onBackpressure() {} };
 
 function setUp() {
   let unused = 0;
-  const log = new ChannelLog(() => unused++, observer);
+  const log = new ChannelLog(() => unused++, observer, virtualBudget);
   let ordinal = 0;
   const push = (value: string, from = "a") => {
     ordinal++;
@@ -76,7 +77,7 @@ test("an abort ends a subscription, and an end leaves no listener", async () => 
 });
 
 test("a subscription that continues among others counts nothing as missed when the sender has restarted since", async () => {
-  const log = new ChannelLog(() => {}, observer);
+  const log = new ChannelLog(() => {}, observer, virtualBudget);
   const open = (saved?: SavedPosition) => log.open(Promise.resolve(), { begin: 0, saved }, undefined);
   const first = open();
   let ordinal = 0;
@@ -111,7 +112,7 @@ test.each([
   { limit: "16,384 messages", count: 16_394, value: encodeValue("") },
   { limit: "32 MiB", count: 14, value: new Uint8Array(8 * 1024 * 1024) },
 ])("a slow reader loses what exceeds $limit, and gets the number", async ({ count, value }) => {
-  const log = new ChannelLog(() => {}, observer);
+  const log = new ChannelLog(() => {}, observer, virtualBudget);
   const reader = log.open(Promise.resolve(), { begin: 0, saved: undefined }, undefined);
   for (let seq = 1; seq <= count; seq++) {
     const place = { generation: 1, index: seq, seq, ordinal: seq };
@@ -133,7 +134,7 @@ test.each([
 });
 
 test("a reader continues with the oldest kept message, however many were dropped before it", async () => {
-  const log = new ChannelLog(() => {}, observer);
+  const log = new ChannelLog(() => {}, observer, virtualBudget);
   const reader = log.open(Promise.resolve(), { begin: 0, saved: undefined }, undefined);
   const push = (from: number, to: number) => {
     for (let seq = from; seq <= to; seq++) {
@@ -159,7 +160,7 @@ test("a reader continues with the oldest kept message, however many were dropped
 });
 
 test("a message over the limit of size is kept until the next one", async () => {
-  const log = new ChannelLog(() => {}, observer);
+  const log = new ChannelLog(() => {}, observer, virtualBudget);
   const reader = log.open(Promise.resolve(), { begin: 0, saved: undefined }, undefined);
   const large = {
     type: "channel-message" as const,

@@ -6,6 +6,7 @@
 
 import { tracingChannel } from "node:diagnostics_channel";
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
+import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { decodeValue } from "../../state/node/value-codec.ts";
 import { isSameProcess } from "../protocol/peers/messages.ts";
 import { BEGIN, type ChannelMessage, type ChannelSubscription, type SavedPosition } from "./channel-api.ts";
@@ -17,6 +18,10 @@ const deliveries = tracingChannel("hearsay:delivery");
 /** Messages and bytes that are kept for readers. */
 const MAX_MESSAGES = 16_384;
 const MAX_BYTES = 32 * 1024 * 1024;
+/** Senders are slowed down while this share of a limit waits for the time budget. The rest is for the messages in their windows. */
+const BACKPRESSURE_SHARE = 1 / 8;
+/** From this share on, each message of this node lets a reader pass the budget once. A loop of `publish` may never end its turn. */
+const EXEMPT_SHARE = 1 / 2;
 
 /** A place among the messages of one sender. It is updated in place, and holds no reference to a message and its value. */
 interface Place {
@@ -50,10 +55,12 @@ interface ReaderStart {
 export interface LogObserver {
   readonly totals: { delivered: number };
   onMissed(from: string, count: number, cause: keyof DeliveryCounts["missed"]): void;
+  onBackpressure(isOn: boolean): void;
 }
 
 export class ChannelLog {
   readonly observer: LogObserver;
+  readonly budget: TurnBudget;
   /** Messages that the subscriptions have read. */
   delivered = 0;
   /** Whether a subscription has resumed from a position, or its position was read. */
@@ -64,13 +71,15 @@ export class ChannelLog {
   #start = 0;
   #bytes = 0;
   #readUpTo = 0;
+  #hasBackpressure = false;
   /** By sender: the latest message. */
   readonly #latest = new Map<string, Place>();
   readonly #readers = new Set<LogReader>();
   readonly #onUnused: () => void;
 
   /** @param onUnused called when the last subscription has ended */
-  constructor(onUnused: () => void, observer: LogObserver) {
+  constructor(onUnused: () => void, observer: LogObserver, budget: TurnBudget) {
+    this.budget = budget;
     this.#onUnused = onUnused;
     this.observer = observer;
   }
@@ -103,7 +112,35 @@ export class ChannelLog {
     return this.#latest;
   }
 
-  push(message: LogEntry): void {
+  /** Whether a subscription waits for the time budget. */
+  get isDeferred(): boolean {
+    return [...this.#readers].some((reader) => reader.isDeferred);
+  }
+
+  /** A reader that keeps the event loop busy slows the senders down. A reader that awaits other work does not. */
+  onDeferred(reader: LogReader): void {
+    if (!this.#hasBackpressure && this.#lags(reader, BACKPRESSURE_SHARE)) void this.#applyBackpressure();
+  }
+
+  async #applyBackpressure(): Promise<void> {
+    this.#hasBackpressure = true;
+    // The protocol machine takes no command while it delivers.
+    await undefined;
+    this.observer.onBackpressure(true);
+    await this.budget.waitWhile(() => [...this.#readers].some((reader) => this.#lags(reader, BACKPRESSURE_SHARE)));
+    this.#hasBackpressure = false;
+    this.observer.onBackpressure(false);
+  }
+
+  /** Whether the reader waits for the budget with more than this share of a limit. */
+  #lags({ isDeferred, place }: LogReader, share: number): boolean {
+    if (!isDeferred) return false;
+    const unread = this.end - place;
+    return unread > share * MAX_MESSAGES || (this.#bytes * unread) / (this.end - this.#start) > share * MAX_BYTES;
+  }
+
+  /** @param isOwn whether this node has published the message */
+  push(message: LogEntry, isOwn = false): void {
     if (message.type === "channel-forgotten") this.#latest.delete(message.from);
     else moveTo(this.#latest, message.from, this.#latest.get(message.from), message);
     // A burst that no subscription reads must not push out the messages of other senders.
@@ -116,7 +153,11 @@ export class ChannelLog {
       for (const reader of this.#readers) if (reader.place <= this.#start) reader.lose(this.at(this.#start)!);
       this.#drop();
     }
-    for (const reader of this.#readers) reader.wake();
+    for (const reader of this.#readers) {
+      if (isOwn && this.#lags(reader, EXEMPT_SHARE)) reader.exemptions++;
+      if (reader.isDeferred) this.onDeferred(reader);
+      reader.wake();
+    }
   }
 
   /** Drops the messages that all subscriptions have read, unless a further subscription may resume before them. */
@@ -173,6 +214,10 @@ export const bytesOf = (entry: LogEntry) => (entry.type === "channel-message" ? 
 class LogReader implements ChannelSubscription {
   readonly ignored: string | undefined;
   readonly ready: Promise<void>;
+  /** Whether the time budget has refused a message, and has yet to resume this reader. */
+  isDeferred = false;
+  /** Messages that the reader may take until then. */
+  exemptions = 0;
   readonly #log: ChannelLog;
   readonly #traced: ReaderStart["traced"];
   readonly #stopAbortListener: StopListening;
@@ -240,12 +285,32 @@ class LogReader implements ChannelSubscription {
 
   /** Called when the log has a new message. */
   wake(): void {
-    while (this.#waiting.length > 0) {
+    while (this.#waiting.length > 0 && this.#mayTake("admitsReader")) {
       const value = this.#take();
       if (!value) return;
       this.#waiting.shift()!.resolve({ done: false, value });
     }
   }
+
+  #mayTake(ask: "admits" | "admitsReader"): boolean {
+    const log = this.#log;
+    if (this.#place >= log.end) return false;
+    if (this.isDeferred) {
+      if (this.exemptions === 0) return false;
+      this.exemptions--;
+      return true;
+    }
+    if (log.budget[ask](this.#resume)) return true;
+    this.isDeferred = true;
+    log.onDeferred(this);
+    return false;
+  }
+
+  readonly #resume = (): void => {
+    this.isDeferred = false;
+    this.exemptions = 0;
+    this.wake();
+  };
 
   /** Called when the log drops an unread entry. The loss is reported at once, because a stuck reader never comes to the gap. */
   lose(entry: LogEntry): void {
@@ -260,7 +325,7 @@ class LogReader implements ChannelSubscription {
   }
 
   next(): Promise<IteratorResult<ChannelMessage>> {
-    const value = this.#hasEnded || this.#waiting.length > 0 ? undefined : this.#take();
+    const value = this.#hasEnded || this.#waiting.length > 0 || !this.#mayTake("admits") ? undefined : this.#take();
     if (value) return Promise.resolve({ done: false, value });
     const error = this.#error;
     this.#error = undefined;

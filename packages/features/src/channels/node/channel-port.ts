@@ -13,6 +13,8 @@ export interface ChannelPort {
   /** Begins to receive a channel. Resolves when all living members know of it. */
   subscribe(channel: string, start: SavedPosition, signal: AbortSignal | undefined): Promise<void>;
   unsubscribe(channel: string): Promise<void>;
+  /** While backpressure is on, this node confirms no messages of the channel, so that their senders wait. */
+  setBackpressure(channel: string, isOn: boolean): Promise<void>;
   /** The living members that subscribe. */
   subscribers(channel: string, signal: AbortSignal | undefined): Promise<string[]>;
 }

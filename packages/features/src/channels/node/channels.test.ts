@@ -1,5 +1,6 @@
 /** Subscriptions that follow each other, over a port whose answers and messages take a while, as those of a worker thread. */
 
+import { virtualBudget } from "@hearsay/node/testing/budgets";
 import { expect, it } from "vitest";
 import { encodeValue } from "../../state/node/value-codec.ts";
 import type { ChannelPort } from "./channel-port.ts";
@@ -25,6 +26,7 @@ const settings = {
   maxBytes: 1000,
   counts: new DeliveryCounts(),
   losses: { add() {} },
+  budget: virtualBudget,
   date: () => new Date(5000),
 } as const;
 
@@ -38,6 +40,7 @@ function start() {
   const port: ChannelPort = {
     publish: () => call("publish"),
     subscribe: (_name, position) => call(`subscribe ${JSON.stringify(position)}`),
+    setBackpressure: async () => {},
     subscribers: async () => [],
     unsubscribe: () => call("unsubscribe"),
   };
@@ -90,7 +93,13 @@ it("a subscription continues only at a valid position", () => {
 
 it("a subscription that the node refuses ends with the error, and all others end with the node", async () => {
   const subscribe = () => Promise.reject(new Error("too many channels"));
-  const port = { publish: async () => {}, subscribe, subscribers: async () => [], unsubscribe: async () => {} };
+  const port = {
+    publish: async () => {},
+    subscribe,
+    setBackpressure: async () => {},
+    subscribers: async () => [],
+    unsubscribe: async () => {},
+  };
   const refused = new ChannelsImplementation(port, settings);
   const subscription = refused.channel("x").subscribe();
   await expect(subscription.ready).rejects.toThrow("too many channels");

@@ -4,6 +4,7 @@ import { tracingChannel } from "node:diagnostics_channel";
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { callOptions } from "@hearsay/node/options/call-options";
+import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { encodeValue } from "../../state/node/value-codec.ts";
 import {
   BEGIN,
@@ -48,6 +49,7 @@ interface Settings {
   readonly isIsolated?: boolean;
   readonly counts: DeliveryCounts;
   readonly losses: Pick<Losses, "add">;
+  readonly budget: TurnBudget;
   date(): Date;
 }
 
@@ -89,7 +91,8 @@ export class ChannelsImplementation {
   }
 
   onMessage(message: LogEntry): void {
-    if (!this.#ending.has(message.channel)) this.#subscribed.get(message.channel)?.log.push(message);
+    if (!this.#ending.has(message.channel))
+      this.#subscribed.get(message.channel)?.log.push(message, message.from === this.#settings.name);
     this.#unswept += bytesOf(message) + ENTRY_BYTES;
     if (this.#unswept < SWEEP_BYTES) return;
     this.#unswept = 0;
@@ -104,9 +107,13 @@ export class ChannelsImplementation {
     });
   }
 
-  /** Called when the node has stopped: ends all subscriptions. */
-  end(): void {
-    for (const { log } of [...this.#subscribed.values()]) log.close();
+  /** Called when the node has stopped: ends all subscriptions, after the messages that wait only for the time budget. */
+  async end(): Promise<void> {
+    const ends = [...this.#subscribed.values()].map(async ({ log }) => {
+      if (log.isDeferred) await this.#settings.budget.waitWhile(() => log.isDeferred);
+      log.close();
+    });
+    await Promise.all(ends);
   }
 
   /** Not async: further promises would double the cost of a short message. */
@@ -171,7 +178,8 @@ export class ChannelsImplementation {
         });
       this.#ending.set(name, ended);
     };
-    const log = new ChannelLog(onUnused, { totals, onMissed });
+    const onBackpressure = (isOn: boolean) => void this.#port.setBackpressure(name, isOn).catch(() => {});
+    const log = new ChannelLog(onUnused, { totals, onMissed, onBackpressure }, this.#settings.budget);
     // Messages can arrive during the call, and the program may not wait for its end.
     const { promise: ready, resolve } = withResolve<void>();
     const subscribed = { channel, counts, log, ready };
