@@ -5,6 +5,7 @@
 
 import { onAbort } from "./api/on-abort.ts";
 import { AsyncQueue } from "./async-queue.ts";
+import { ITEM_COST_BYTES, MAX_BACKLOG_BYTES } from "./time/backlog.ts";
 
 export const EVENT_BUFFER = 1024;
 
@@ -26,6 +27,8 @@ export class EventStream<T extends object> implements AsyncIterableIterator<Coun
   /** Called once when the stream has ended. */
   readonly #onEnd: () => void;
   #dropped = 0;
+  /** Room beyond the limits, until the buffer is empty again. */
+  readonly #extra = { events: 0, bytes: 0 };
 
   constructor(onEnd: () => void, limit = EVENT_BUFFER, weights: EventWeights<T> | undefined = undefined) {
     this.#onEnd = onEnd;
@@ -33,8 +36,16 @@ export class EventStream<T extends object> implements AsyncIterableIterator<Coun
     this.#weights = weights;
   }
 
-  push(event: T): void {
-    this.#queue.push(event, this.#weights?.of(event));
+  /** @param isDeferred whether the reader waits for the time budget. Such a reader is not slow, so the event gets extra room */
+  push(event: T, isDeferred = false): void {
+    const bytes = this.#weights?.of(event) ?? 0;
+    const extra = this.#extra;
+    if (this.#queue.length === 0) extra.events = extra.bytes = 0;
+    if (isDeferred && extra.bytes + extra.events * ITEM_COST_BYTES < MAX_BACKLOG_BYTES) {
+      extra.events++;
+      extra.bytes += bytes;
+    }
+    this.#queue.push(event, bytes);
     while (this.#isOverLimit) {
       this.#queue.takeOldest();
       this.#dropped++;
@@ -43,7 +54,8 @@ export class EventStream<T extends object> implements AsyncIterableIterator<Coun
 
   get #isOverLimit(): boolean {
     const { length, bytes } = this.#queue;
-    return length > this.#limit || (length > 1 && bytes > (this.#weights?.limit ?? 0));
+    const maxBytes = (this.#weights?.limit ?? 0) + this.#extra.bytes;
+    return length > this.#limit + this.#extra.events || (length > 1 && bytes > maxBytes);
   }
 
   #withDropped(event: T): Counted<T> {

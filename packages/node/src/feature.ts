@@ -201,6 +201,7 @@ export interface ApiHost<Settings = unknown> extends MainHost<Settings> {
   readonly logger: Logger | undefined;
   /** See `awaitsJoin` in `join-wait.ts`. */
   awaitsJoin(): boolean;
+  hasListener(name: string): boolean;
   /** Emits a public event. `make` is called only if the event has a listener. */
   emit(name: string, make: () => unknown): void;
 }

@@ -1,6 +1,7 @@
 /** Tests which arguments the API of replicated state passes on, and which data a program sees. */
 
 import type { Scope } from "@hearsay/node/api/serf-api";
+import { virtualBudget } from "@hearsay/node/testing/budgets";
 import { describe, expect, test } from "vitest";
 import type { SharedState } from "./state-api.ts";
 import { stateApi } from "./state-api-implementation.ts";
@@ -46,7 +47,11 @@ function setUp(places: readonly Scope[] = scopes) {
     set: record("set"),
     delete: record("delete"),
   } as unknown as StatePort;
-  const host = { settings: { place: all && { zone: "eu-1", region: region && "eu" } }, emit() {} };
+  const host = {
+    settings: { place: all && { zone: "eu-1", region: region && "eu" } },
+    node: { scheduler: { budget: virtualBudget } },
+    hasListener: () => false,
+  };
   const { members, end } = stateApi(host as never, (scope) => ({ zone: port, region, all })[scope]);
   const report = (scope: Scope, tell: (listener: StateListener) => void) => listeners[scope].forEach(tell);
   return { api: members, calls, report, end };

@@ -4,6 +4,7 @@ import type { Scope } from "@hearsay/node/api/serf-api";
 import type { ApiHost, ApiPart } from "@hearsay/node/feature";
 import { checkScope, requireScope } from "@hearsay/node/options/call-checks";
 import { callOptions } from "@hearsay/node/options/call-options";
+import { Backlog } from "@hearsay/node/time/backlog";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type {
   KeysApi,
@@ -22,7 +23,7 @@ import { checkKeyName, checkPrefix, checkSharedKey, checkWatch, checkWrite, scop
 import { withState } from "./state-errors.ts";
 import type { RawChange, RawSharedChange, StatePort, StoredKey, StoredShared } from "./state-port.ts";
 import { decodeValue, encodeValue } from "./value-codec.ts";
-import { Watches } from "./watch.ts";
+import { Watches, weights } from "./watch.ts";
 
 /** @param portOf undefined: the node has no replicated state, or not in this scope */
 export function stateApi(host: ApiHost, portOf: (scope: Scope) => StatePort | undefined): ApiPart<KeysApi> {
@@ -31,23 +32,32 @@ export function stateApi(host: ApiHost, portOf: (scope: Scope) => StatePort | un
     requireScope(scope, host.settings.place);
     return portOf(scope)!;
   };
-  const changes = new Watches<RawChange, StateChange>(changeFor);
-  const watches: { end(): void }[] = [changes];
+  const { budget } = host.node.scheduler;
+  const events = new Backlog(budget);
+  const emit = <Raw extends RawChange | RawSharedChange>(name: string, change: Raw, make: (raw: Raw) => unknown) => {
+    if (!host.hasListener(name)) return;
+    const event = { bytes: weights.of(change), run: () => host.emit(name, () => make(change)) };
+    // Without a backlog, the event of a write precedes the end of its call.
+    if (change.isLocal) events.follow(event);
+    else events.add(event);
+  };
+  const changes = new Watches<RawChange, StateChange>(changeFor, budget);
+  const watches: { end(): Promise<void> }[] = [changes];
   portOf("zone")?.listen({
     changed(change) {
       changes.push(change);
-      host.emit("state-change", () => changeFor(change));
+      emit("state-change", change, changeFor);
     },
     lost: (count) => changes.skip(count),
   });
   const sharedIn = (scope: Scope) => {
-    const ofScope = new Watches<RawSharedChange, SharedChange>(sharedChangeFor);
+    const ofScope = new Watches<RawSharedChange, SharedChange>(sharedChangeFor, budget);
     watches.push(ofScope);
     portOf(scope)?.listen({
       sharedChanged(change) {
         if (isReserved(change)) return;
         ofScope.push(change);
-        if (scope === "zone") host.emit("shared-change", () => sharedChangeFor(change));
+        if (scope === "zone") emit("shared-change", change, sharedChangeFor);
       },
       lost: (count) => ofScope.skip(count),
     });
@@ -69,8 +79,8 @@ export function stateApi(host: ApiHost, portOf: (scope: Scope) => StatePort | un
         await Promise.all(ports.map((port) => port?.saveState(signal)));
       },
     },
-    end() {
-      for (const one of watches) one.end();
+    async end() {
+      await Promise.all([...watches.map((one) => one.end()), budget.waitWhile(() => events.items.length > 0)]);
     },
   };
 }

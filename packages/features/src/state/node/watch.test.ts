@@ -1,6 +1,7 @@
 /** Tests watches: prefixes, existing keys, lost changes, and that a reader that stops leaves nothing behind. */
 
 import { getEventListeners } from "node:events";
+import { virtualBudget } from "@hearsay/node/testing/budgets";
 import { expect, test } from "vitest";
 import { WATCH_BUFFER_BYTES, Watches } from "./watch.ts";
 
@@ -16,7 +17,7 @@ const watches = () => {
   const all = new Watches<Kept, { name: string }>(({ key, n }) => {
     made++;
     return { name: `${key}=${n}` };
-  });
+  }, virtualBudget);
   return { all, made: () => made };
 };
 

@@ -2,6 +2,7 @@
 
 import { onAbort } from "@hearsay/node/api/on-abort";
 import { EVENT_BUFFER, EventStream } from "@hearsay/node/event-stream";
+import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 
 /** Largest size of the values that wait for one reader: bytes as stored. A single change may exceed it. */
 export const WATCH_BUFFER_BYTES = 4 * 1024 * 1024;
@@ -14,7 +15,7 @@ interface Stored {
 }
 
 /** The old value is counted only for deletions: otherwise it is nearly always the new value of an earlier change. */
-const weights = { limit: WATCH_BUFFER_BYTES, of: ({ before, after }: Stored) => (after ?? before)?.length ?? 0 };
+export const weights = { limit: WATCH_BUFFER_BYTES, of: ({ before, after }: Stored) => (after ?? before)?.length ?? 0 };
 
 /** The changes of one reader: first the existing keys if requested, then new changes. */
 class Watch<Raw extends Stored, Change extends object>
@@ -24,17 +25,25 @@ class Watch<Raw extends Stored, Change extends object>
   readonly #first: Raw[];
   readonly #rest: EventStream<Raw>;
   readonly #make: (raw: Raw) => Change;
+  readonly #budget: TurnBudget;
+  /** The calls of `next` that have their result, and wait for the time budget. */
+  readonly #deferred: (() => void)[] = [];
 
   /** @param first the existing keys as changes, in reverse order */
-  constructor(prefix: string, first: Raw[], make: (raw: Raw) => Change, onEnd: () => void) {
+  constructor(prefix: string, first: Raw[], make: (raw: Raw) => Change, budget: TurnBudget, onEnd: () => void) {
+    this.#budget = budget;
     this.prefix = prefix;
     this.#first = first;
     this.#rest = new EventStream<Raw>(onEnd, EVENT_BUFFER, weights);
     this.#make = make;
   }
 
+  get isDeferred(): boolean {
+    return this.#deferred.length > 0;
+  }
+
   push(raw: Raw): void {
-    this.#rest.push(raw);
+    this.#rest.push(raw, this.isDeferred);
   }
 
   skip(count: number): void {
@@ -47,10 +56,15 @@ class Watch<Raw extends Stored, Change extends object>
 
   async next(): Promise<IteratorResult<Change & { readonly dropped: number }>> {
     const first = this.#first.pop();
-    if (first) return { done: false, value: { ...this.#make(first), dropped: 0 } };
-    const { done, value } = await this.#rest.next();
+    const { done, value } = first ? { done: false, value: { ...first, dropped: 0 } } : await this.#rest.next();
+    if (this.isDeferred || (!done && !this.#budget.admitsReader(this.#resume)))
+      await new Promise<void>((resolve) => this.#deferred.push(resolve));
     return done ? { done, value: undefined } : { done: false, value: { ...this.#make(value), dropped: value.dropped } };
   }
+
+  readonly #resume = (): void => {
+    while (this.isDeferred && this.#budget.admitsReader(this.#resume)) this.#deferred.shift()!();
+  };
 
   /** Called when the reader leaves its loop (`break`). */
   async return(): Promise<IteratorResult<Change & { readonly dropped: number }>> {
@@ -73,9 +87,11 @@ class Watch<Raw extends Stored, Change extends object>
 export class Watches<Raw extends Stored, Change extends object> {
   readonly #all = new Set<Watch<Raw, Change>>();
   readonly #make: (raw: Raw) => Change;
+  readonly #budget: TurnBudget;
   #closed = false;
 
-  constructor(make: (raw: Raw) => Change) {
+  constructor(make: (raw: Raw) => Change, budget: TurnBudget) {
+    this.#budget = budget;
     this.#make = make;
   }
 
@@ -90,7 +106,7 @@ export class Watches<Raw extends Stored, Change extends object> {
     signal: AbortSignal | undefined,
   ): AsyncIterable<Change & { readonly dropped: number }> {
     const stopListening = onAbort(signal, () => watch.end());
-    const watch = new Watch<Raw, Change>(prefix, first.reverse(), this.#make, () => {
+    const watch = new Watch<Raw, Change>(prefix, first.reverse(), this.#make, this.#budget, () => {
       this.#all.delete(watch);
       stopListening();
     });
@@ -112,9 +128,11 @@ export class Watches<Raw extends Stored, Change extends object> {
     for (const watch of this.#all) watch.skip(count);
   }
 
-  /** Ends all watches. Buffered changes can still be read. */
-  end(): void {
+  /** Ends all watches. Buffered changes can still be read. Resolves when no reader waits for the time budget. */
+  end(): Promise<void> {
+    const all = [...this.#all];
     this.#closed = true;
-    for (const watch of this.#all) watch.end();
+    for (const watch of all) watch.end();
+    return this.#budget.waitWhile(() => all.some((watch) => watch.isDeferred));
   }
 }
