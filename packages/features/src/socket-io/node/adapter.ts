@@ -56,6 +56,7 @@ class HearsayAdapter extends Adapter implements Namespace {
 
   override async close(): Promise<void> {
     const { namespaces } = this.#hub;
+    if (this.nsp.name === "/") this.#hub.finishBacklogs();
     this.#isClosed = true;
     for (const answer of this.#openAnswers) answer.end();
     if (namespaces.get(this.nsp.name) === this) namespaces.delete(this.nsp.name);

@@ -183,15 +183,19 @@ export class Exchange implements PeerEvents {
     const turn = this.#checks++;
     const living = [...peers.all.values()].filter(({ status, hello }) => status === "alive" && hello);
     const isReached = ({ subscription: { reachedSeq, told } }: Peer) => reachedSeq >= (this.routes ? told.seq : seq);
+    const busy = new Set<Peer>();
     const check = async (peer: Peer) => {
-      if (await peers.request(peer, { is: "sync" }, SILENCE_MS)) peer.subscription.reachedSeq = seq;
+      const overtakesCalls = peer.link.queuedBytes > 0;
+      if (!(await peers.request(peer, { is: "sync", isUrgent: true }, SILENCE_MS))) return;
+      if (overtakesCalls) busy.add(peer);
+      else peer.subscription.reachedSeq = seq;
     };
     await Promise.all(living.filter((peer) => !isReached(peer)).map(check));
     if (this.routes) return;
     const helpers = living.filter(isReached);
     for (const peer of living) {
       // A link that was just lost is probably back soon, and then also carries the answers to questions.
-      if (isReached(peer) || peers.now() < peer.downSince + SILENCE_MS) continue;
+      if (isReached(peer) || busy.has(peer) || peers.now() < peer.downSince + SILENCE_MS) continue;
       // The link between one helper and the peer may be cut, too.
       helpers[turn % helpers.length]?.tell({ is: "unreached", name: peer.name });
     }
@@ -241,8 +245,13 @@ export class Exchange implements PeerEvents {
   }
 
   onGone(peer: Peer): void {
-    for (const question of this.questions.values()) question.stopAwaiting(peer.name);
-    this.origins.onGone(this.origins.of(peer), peer, peer.status === "absent");
+    const origin = this.origins.of(peer);
+    for (const question of this.questions.values()) {
+      // The peer's answer may wait behind its calls.
+      if (origin) origin.afterCalls(() => question.stopAwaiting(peer.name));
+      else question.stopAwaiting(peer.name);
+    }
+    this.origins.onGone(origin, peer, peer.status === "absent");
   }
 
   onHeard(peer: Peer): void {
@@ -251,7 +260,7 @@ export class Exchange implements PeerEvents {
 
   onItem(peer: Peer, kind: number, text: string): void {
     try {
-      if (kind === ItemKind.control) this.#onControl(peer, readControl(text));
+      if (kind === ItemKind.control) this.#onControl(peer, readControl(text), text.length);
       else if (peer.intake === "live") this.#onCall(peer, text, kind === ItemKind.skipped);
     } catch (error) {
       this.#host.report(`a message of ${peer.name} failed`, error);
@@ -262,18 +271,36 @@ export class Exchange implements PeerEvents {
     const call = readCall(text);
     const origin = this.origins.of(peer)!;
     const at = peer.link.localTime(call.at);
+    if (call.type === CallType.join && this.routes && !origin.kept) peer.subscription.awaitsRooms = true;
     this.#apply(origin, call, text, at, call.seq <= origin.seq || (isSkipped && at < peer.unconfirmedSince));
   }
 
   #apply(origin: Origin, call: NumberedCall, text: string, at: number, isRepeated: boolean): void {
     const { seq, timeoutMs } = call;
+    const seqBefore = origin.seq;
     if (seq > origin.seq) {
       origin.seq = seq;
       origin.at = at;
       origin.kept?.add({ seq, at, text });
     }
     const question = timeoutMs > 0 ? { deadline: at + timeoutMs, reply: this.#replyTo(origin, seq) } : undefined;
-    this.#host.deliver({ call, at, source: { id: origin.id, seq, text }, isRepeated, question });
+    const delivery = { call, at, source: { id: origin.id, seq, text }, isRepeated, question };
+    origin.backlog.add({
+      seqBefore,
+      bytes: text.length,
+      run: this.#guarded(origin, () => this.#host.deliver(delivery)),
+    });
+  }
+
+  /** Wraps a step that calls the program's listeners. */
+  #guarded({ name }: Origin, step: () => void): () => void {
+    return () => {
+      try {
+        step();
+      } catch (error) {
+        this.#host.report(`a message of ${name} failed`, error);
+      }
+    };
   }
 
   #replyTo(origin: Origin, seq: number): Reply {
@@ -283,16 +310,16 @@ export class Exchange implements PeerEvents {
     };
   }
 
-  #onControl(peer: Peer, control: Control): void {
+  #onControl(peer: Peer, control: Control, bytes: number): void {
     const origin = this.origins.of(peer)!;
     switch (control.is) {
       case "sync":
-        peer.tell({ is: "reply", id: control.id, value: true });
+        this.#onSync(peer, origin, control);
         break;
       case "watch":
         peer.subscription.watches++;
         this.tellPosition(this.peers.all.get(control.holder));
-        peer.tell({ is: "reply", id: control.id, value: this.seq });
+        peer.reply(control, this.seq);
         break;
       case "reply":
         peer.requests.get(control.id)?.(control.value);
@@ -310,11 +337,13 @@ export class Exchange implements PeerEvents {
         origin.seq = Math.max(origin.seq, control.seq);
         origin.at = peer.link.localTime(control.at);
         peer.unconfirmedSince = Number.POSITIVE_INFINITY;
-        this.#host.sessions?.onReplayed(origin.id);
+        origin.afterCalls(() => this.#host.sessions?.onReplayed(origin.id));
         break;
-      case "answer":
-        this.questions.get(control.seq)?.onAnswer(peer.name, control.items, control.total);
+      case "answer": {
+        const answer = () => this.questions.get(control.seq)?.onAnswer(peer.name, control.items, control.total);
+        origin.afterCalls(this.#guarded(origin, answer), bytes);
         break;
+      }
       case "rooms":
         this.routes?.onRooms(peer, control.keys, control.state);
         break;
@@ -343,11 +372,19 @@ export class Exchange implements PeerEvents {
     }
   }
 
+  #onSync(peer: Peer, origin: Origin, request: Control & { is: "sync" }): void {
+    const { subscription } = peer;
+    if (subscription.awaitsRooms && !request.isUrgent) {
+      subscription.awaitsRooms = false;
+      origin.afterCalls(() => subscription === peer.subscription && peer.reply(request, true));
+    } else peer.reply(request, true);
+  }
+
   async #serve(peer: Peer, request: Request & { id: number }): Promise<void> {
     const { subscription } = peer;
     const value = await this.#host.onRequest(peer, request);
     // The ids of a restarted peer begin anew, so a reply belongs to the link of its request.
-    if (subscription === peer.subscription) peer.tell({ is: "reply", id: request.id, value });
+    if (subscription === peer.subscription) peer.reply(request, value);
   }
 
   #resume(peer: Peer): void {

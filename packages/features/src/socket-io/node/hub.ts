@@ -31,6 +31,7 @@ const PING = { pingInterval: 25_000, pingTimeout: 20_000 };
 export interface SocketServer {
   readonly _opts: { readonly connectionStateRecovery?: { readonly maxDisconnectionDuration: number } };
   readonly engine?: { readonly opts?: Partial<typeof PING> };
+  close(...args: unknown[]): unknown;
   of(name: string): { readonly adapter: Adapter };
 }
 
@@ -55,6 +56,7 @@ export class Hub implements ExchangeHost {
   readonly #key: string;
   readonly #counts: ServerCounts;
   #closing: Promise<void> | undefined;
+  #hasReportedBacklog = false;
   #closedError: NodeError | undefined;
 
   constructor(node: ServerNode, switchboard: Switchboard, server: SocketServer, key: string, routesByRooms: boolean) {
@@ -88,6 +90,25 @@ export class Hub implements ExchangeHost {
     });
     this.#timer.set(this.now() + REVIEW_MS);
     this.exchange.peers.open();
+    // Socket.IO disconnects its clients before it closes the adapters.
+    const { close } = server;
+    server.close = (...args) => {
+      this.finishBacklogs();
+      return close.apply(server, args);
+    };
+  }
+
+  /** Applies the calls that wait for the time budget, for at most `CLOSE_MS`, and reports the rest. */
+  finishBacklogs(): void {
+    if (this.#hasReportedBacklog) return;
+    const end = this.now() + CLOSE_MS;
+    for (const origin of this.exchange.origins.all.values()) {
+      origin.backlog.runWhile(() => this.now() < end);
+      if (!origin.hasBacklog) continue;
+      this.#hasReportedBacklog = true;
+      const cause = new NodeError("CLOSED", `this server has not delivered them within ${CLOSE_MS} ms of the close`);
+      this.report(`${origin.backlog.items.length} messages of ${origin.name} may be lost`, cause);
+    }
   }
 
   now(): number {
@@ -227,6 +248,7 @@ export class Hub implements ExchangeHost {
   #end(error: NodeError): void {
     if (this.#closedError) return;
     this.#closedError = error;
+    this.finishBacklogs();
     this.#timer.close();
     this.#oldServers.close();
     this.exchange.close(error);

@@ -1,9 +1,10 @@
 /**
  * A link: an ordered stream of items in each direction between two Socket.IO servers, with flow control and an estimate of the other
  * server's clock. A link repeats nothing. After a loss it begins anew with a three-way handshake, in which each side picks a token.
+ * Urgent items overtake the others, and have a larger window, so that a server with a backlog still gets them.
  *
  *     hello         JSON: `Hello`, both tokens, the sender's time
- *     data, probe   the receiver's token (uint32); as doubles: offset in the stream, bytes read of the other direction, the sender's
+ *     data, probe   the receiver's token (uint32); as doubles: offset in the stream, bytes handled of the other direction, the sender's
  *                   time, the last time that it has read of the receiver; pieces
  *     piece         kind of the item, or `CONTINUED` (uint8); length (uint16); the item's text, or a part of it
  */
@@ -16,6 +17,7 @@ import { type Hello, MiB, malformed } from "./messages.ts";
 
 /** Most bytes that the other server has not confirmed. It confirms each quarter of them. */
 const WINDOW_BYTES = MiB;
+const URGENT_WINDOW_BYTES = 8 * MiB;
 /** Most bytes that wait for the window, and the largest item. */
 export const MAX_QUEUE_BYTES = 64 * MiB;
 /** Bytes that each waiting piece counts in addition to its text. */
@@ -40,6 +42,8 @@ export interface LinkHost {
 }
 
 export interface LinkListener {
+  /** Bytes of received items that wait for the time budget. They stay in the sender's window. */
+  readonly backlogBytes: number;
   onUp(hello: Hello): void;
   onDown(): void;
   onItem(kind: number, text: string): void;
@@ -56,6 +60,9 @@ class Stream {
   peerToken: number | undefined;
   isUp = false;
   readonly queue = new Fifo<Piece>();
+  readonly urgent = new Fifo<Piece>();
+  /** The queue whose first item is partly sent. */
+  continued: Fifo<Piece> | undefined;
   queuedBytes = 0;
   sentBytes = 0;
   confirmedBytes = 0;
@@ -66,6 +73,14 @@ class Stream {
   /** The kind of a frame that is due even without items. */
   dueKind: number | undefined;
   isHelloDue = false;
+
+  /** The queue of the next piece. Undefined if no piece waits, or the window is full. */
+  get next(): Fifo<Piece> | undefined {
+    if (this.queuedBytes === 0) return undefined;
+    const isUrgent = this.urgent.length > 0;
+    if (this.sentBytes - this.confirmedBytes >= (isUrgent ? URGENT_WINDOW_BYTES : WINDOW_BYTES)) return undefined;
+    return this.continued ?? (isUrgent ? this.urgent : this.queue);
+  }
 }
 
 export class Link {
@@ -116,12 +131,13 @@ export class Link {
   }
 
   /** Drops the item while the link is down. A full queue resets the link. */
-  send(kind: number, text: string): void {
+  send(kind: number, text: string, isUrgent = false): void {
     const stream = this.#stream;
     if (!stream.isUp) return;
+    const queue = isUrgent ? stream.urgent : stream.queue;
     const most = PIECES_BYTES - PIECE_HEAD_BYTES;
     for (let at = 0; at < text.length; at += most) {
-      stream.queue.push({ kind: at + most < text.length ? CONTINUED : kind, text: text.slice(at, at + most) });
+      queue.push({ kind: at + most < text.length ? CONTINUED : kind, text: text.slice(at, at + most) });
       stream.queuedBytes += PIECE_COST_BYTES;
     }
     stream.queuedBytes += text.length;
@@ -134,9 +150,7 @@ export class Link {
     const stream = this.#stream;
     if (stream.isHelloDue) frames.push([this.#name, this.#helloFrame()]);
     stream.isHelloDue = false;
-    while (stream.queue.length > 0 && stream.sentBytes - stream.confirmedBytes < WINDOW_BYTES) {
-      frames.push([this.#name, this.#dataFrame(PIECES_BYTES)]);
-    }
+    while (stream.next) frames.push([this.#name, this.#dataFrame(PIECES_BYTES)]);
     if (stream.dueKind !== undefined) frames.push([this.#name, this.#dataFrame(0)]);
   }
 
@@ -173,8 +187,8 @@ export class Link {
       this.#probedAt = this.#sampledAt;
       stream.dueKind = FrameKind.probe;
     }
-    if (isProbe || stream.readBytes - stream.reportedBytes >= WINDOW_BYTES / 4) stream.dueKind ??= FrameKind.data;
-    if (stream.dueKind !== undefined || stream.queue.length > 0) this.#host.wantFlush(this);
+    if (isProbe) stream.dueKind ??= FrameKind.data;
+    if (stream.dueKind !== undefined || stream.queuedBytes > 0) this.#host.wantFlush(this);
     for (let at = DATA_HEAD_BYTES; at < body.length && stream === this.#stream; ) {
       const kind = body[at]!;
       const end = at + PIECE_HEAD_BYTES + body.readUInt16BE(at + 1);
@@ -184,6 +198,15 @@ export class Link {
       stream.partial = kind === CONTINUED ? text : "";
       if (kind !== CONTINUED) this.#listener.onItem(kind, text);
     }
+    this.confirm();
+  }
+
+  /** Opens the other server's window, if enough items were handled. */
+  confirm(): void {
+    const stream = this.#stream;
+    if (stream.readBytes - this.#listener.backlogBytes - stream.reportedBytes < WINDOW_BYTES / 4) return;
+    stream.dueKind ??= FrameKind.data;
+    this.#host.wantFlush(this);
   }
 
   /**
@@ -211,27 +234,29 @@ export class Link {
   /** A frame with the waiting pieces that fit into `maxBytes`. */
   #dataFrame(maxBytes: number): Buffer {
     const stream = this.#stream;
-    const { queue } = stream;
     const pieces: Piece[] = [];
     let bytes = 0;
-    while (queue.first && bytes + PIECE_HEAD_BYTES + queue.first.text.length <= maxBytes) {
-      bytes += PIECE_HEAD_BYTES + queue.first.text.length;
+    for (let queue = stream.next; queue; queue = stream.next) {
+      const { kind, text } = queue.first!;
+      if (bytes + PIECE_HEAD_BYTES + text.length > maxBytes) break;
+      bytes += PIECE_HEAD_BYTES + text.length;
       pieces.push(queue.shift()!);
+      stream.queuedBytes -= text.length + PIECE_COST_BYTES;
+      stream.continued = kind === CONTINUED ? queue : undefined;
     }
+    stream.reportedBytes = Math.max(stream.reportedBytes, stream.readBytes - this.#listener.backlogBytes);
     const frame = newFrame(stream.dueKind ?? FrameKind.data, this.#host.key, DATA_HEAD_BYTES + bytes);
     let at = frame.writeUInt32BE(stream.peerToken!, frame.length - bytes - DATA_HEAD_BYTES);
     at = frame.writeDoubleBE(stream.sentBytes, at);
-    at = frame.writeDoubleBE(stream.readBytes, at);
+    at = frame.writeDoubleBE(stream.reportedBytes, at);
     at = frame.writeDoubleBE(this.#host.now(), at);
     at = frame.writeDoubleBE(this.#peerTime, at);
     for (const { kind, text } of pieces) {
       frame[at] = kind;
       at = frame.writeUInt16BE(text.length, at + 1);
       at += frame.write(text, at, "latin1");
-      stream.queuedBytes -= text.length + PIECE_COST_BYTES;
     }
     stream.sentBytes += bytes;
-    stream.reportedBytes = stream.readBytes;
     stream.dueKind = undefined;
     return frame;
   }

@@ -72,7 +72,8 @@ export type Positions = [id: string, seq: number][];
 
 /** The requests between two servers. Each gets a `reply`. */
 export type Request =
-  | { is: "sync" }
+  /** An urgent one asks only whether the receiver answers. Any other also confirms the calls before it. */
+  | { is: "sync"; isUrgent?: true }
   | { is: "find"; pid: string }
   | { is: "watch"; holder: string }
   | { is: "release"; pids: string[]; until: Positions; deadline: number }
@@ -98,6 +99,12 @@ export type Control =
   /** The member `name` does not answer the sender, so the receiver passes the sender's calls on. */
   | { is: "unreached"; name: string }
   | { is: "relay"; id: string; at: number; call: string };
+
+/** Whether a message, and the reply to it, overtake the calls that wait for a busy server. */
+export function isUrgent(message: Control): boolean {
+  if (message.is === "sync") return message.isUrgent === true;
+  return message.is === "rooms" || message.is === "find" || message.is === "watch";
+}
 
 /** The fields of each control message, with their `typeof`. */
 const shapes: Record<Control["is"], Record<string, string>> = {

@@ -3,6 +3,7 @@
  * on the calls that it sent to only some of them. They also pass on the calls of a living server to a peer that it cannot reach.
  */
 
+import { Backlog, type BacklogItem } from "@hearsay/node/time/backlog";
 import { CallLog, KEEP_MS } from "./call-log.ts";
 import { type Control, type Hello, MiB } from "./messages.ts";
 import type { Peer, Peers } from "./peers.ts";
@@ -29,7 +30,9 @@ export class Origin {
   readonly name: string;
   /** Undefined if the origin routes by rooms: no other server then has all of its calls. */
   readonly kept: CallLog | undefined;
-  /** This server has applied all calls up to this one that it needs. */
+  /** The received calls that wait for the time budget, each with `seq` as it was before. They outlast the link. */
+  readonly backlog: Backlog<BacklogItem & { readonly seqBefore: number }>;
+  /** This server has received all calls up to this one that it needs. */
   seq = 0;
   /** When that call was made. */
   at = 0;
@@ -45,10 +48,28 @@ export class Origin {
   hasClosed = false;
   hasLeft = false;
 
-  constructor(name: string, { id, routesByRooms }: Hello) {
+  constructor(name: string, { id, routesByRooms }: Hello, peers: Peers) {
     this.id = id;
     this.name = name;
     this.kept = routesByRooms ? undefined : new CallLog(ORIGIN_BYTES);
+    this.backlog = new Backlog(peers.budget, () => {
+      peers.all.get(name)?.link.confirm();
+      peers.checkWaits();
+    });
+  }
+
+  get hasBacklog(): boolean {
+    return this.backlog.items.length > 0;
+  }
+
+  /** The clients and sessions have had all calls up to this one. */
+  get appliedSeq(): number {
+    return this.backlog.items.first?.seqBefore ?? this.seq;
+  }
+
+  /** Runs a step when the calls so far are applied. */
+  afterCalls(run: () => void, bytes = 0): void {
+    this.backlog.follow({ run, bytes, seqBefore: this.seq });
   }
 }
 
@@ -76,7 +97,8 @@ export class Origins {
 
   onUp(peer: Peer, before: Hello | undefined): void {
     const hello = peer.hello!;
-    const origin = this.all.get(hello.id) ?? new Origin(peer.name, hello);
+    const origin = this.all.get(hello.id) ?? new Origin(peer.name, hello, this.#peers);
+    peer.backlog = origin.backlog;
     origin.goneAt = undefined;
     origin.isFinal = false;
     this.all.set(hello.id, origin);
@@ -103,7 +125,9 @@ export class Origins {
     // The peer accepts no call after a gap.
     const calls = origin.kept?.after(seq) ?? [];
     if (calls[0]?.seq === seq + 1) for (const { at, text } of calls) peer.tell({ is: "relay", id, at, call: text });
-    if (!isAnswer) tellProgress(peer, origin, true);
+    // A sender of 0.4.0 takes a server with a backlog for unreachable. Relays would bypass its window.
+    const isBusy = origin.hasBacklog && origin.goneAt === undefined;
+    if (!isAnswer && !isBusy) tellProgress(peer, origin, true);
     if (seq <= origin.knownSeq) return;
     origin.knownSeq = seq;
     origin.knownAt = peer.link.localTime(at);

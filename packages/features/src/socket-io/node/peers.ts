@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/time/scheduler";
+import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { FrameKind, linkRevision, type Outgoing } from "../protocol/frames.ts";
 import type { FrameListener, Switchboard } from "./feature.ts";
 import { Link, type LinkHost, type LinkListener, MAX_QUEUE_BYTES } from "./link.ts";
@@ -12,6 +13,7 @@ import {
   encode,
   type Hello,
   ItemKind,
+  isUrgent,
   malformed,
   type Report,
   type Request,
@@ -57,6 +59,8 @@ export class Subscription {
   told = { seq: 0, bytes: 0, at: 0 };
   /** The last call after which the peer has answered a check of the link. */
   reachedSeq = 0;
+  /** Whether the peer has sent a `socketsJoin`, whose rooms must be announced before the reply to its next `sync`. */
+  awaitsRooms = false;
 }
 
 /** A member that may have a server. */
@@ -65,6 +69,8 @@ export class Peer implements LinkListener {
   readonly link: Link;
   /** The peer's server on the present or last link. */
   hello: Hello | undefined;
+  /** The calls of that server that wait for the time budget. */
+  backlog: { readonly bytes: number } | undefined;
   /** "absent": the member is alive, and has no server. */
   status: "alive" | "absent" | "failed" = "alive";
   /** Whether the member has left while its link was up. */
@@ -97,9 +103,18 @@ export class Peer implements LinkListener {
     this.downSince = peers.now();
   }
 
+  get backlogBytes(): number {
+    return this.backlog?.bytes ?? 0;
+  }
+
   /** @throws NodeError BAD_VALUE, VALUE_TOO_LARGE */
   tell(control: Control, maxBytes = MAX_QUEUE_BYTES / 2): void {
-    if (this.link.isUp) this.link.send(ItemKind.control, encode(control, maxBytes));
+    if (this.link.isUp) this.link.send(ItemKind.control, encode(control, maxBytes), isUrgent(control));
+  }
+
+  reply(request: Request & { id: number }, value: unknown): void {
+    const text = encode({ is: "reply", id: request.id, value }, MAX_QUEUE_BYTES / 2);
+    this.link.send(ItemKind.control, text, isUrgent(request));
   }
 
   /** Stops applying the peer's calls until it has replayed them, with those that it has skipped from `since` on. */
@@ -138,6 +153,7 @@ export class Peers implements FrameListener, LinkHost {
   readonly hello: Hello;
   readonly events: PeerEvents;
   readonly time: TimeSource;
+  readonly budget: TurnBudget;
   readonly startedAt: number;
   readonly #switchboard: Switchboard;
   readonly #host: PeerHost;
@@ -154,6 +170,7 @@ export class Peers implements FrameListener, LinkHost {
     this.hello = { id: randomBytes(9).toString("base64url"), ...abilities };
     this.events = events;
     this.time = switchboard.node.scheduler.time;
+    this.budget = switchboard.node.scheduler.budget;
     this.startedAt = this.now();
     this.#host = host;
   }

@@ -168,7 +168,7 @@ export class Routes {
     const haveReplied = await Promise.all(
       this.#routingPeers().map(async (peer) => {
         const isAsked = peer.intake === "live" || peer.intake === "resuming";
-        if (isAsked && (await this.#peers.request(peer, { is: "sync" }, SILENCE_MS))) return true;
+        if (isAsked && (await this.#peers.request(peer, { is: "sync", isUrgent: true }, SILENCE_MS))) return true;
         peer.distrust(since);
         return peer.status !== "alive";
       }),

@@ -234,6 +234,8 @@ export class SessionMoves {
         id === peers.hello.id || (positions.get(id) ?? 0) >= (marks.get(id) ?? Number.NaN);
       const ids = [...positions.keys(), ...origins.all.keys()];
       session.behind = new Set(ids.filter((id) => mayReturn(id) && !isCovered(id)));
+      // The waiting calls would reach the session before the earlier ones that it lacks.
+      if ([...session.behind].some((id) => origins.all.get(id)?.hasBacklog)) continue;
       session.positions = positions;
       session.floor = moved.floor;
       for (const index of moved.events) this.#sessions.log(session, events[index]!);
@@ -250,12 +252,17 @@ export class SessionMoves {
     await Promise.all(pids.map((pid) => this.#incoming.get(pid)));
     const isAwaited = ([id, seq]: Positions[number]) => {
       const origin = origins.all.get(id);
-      if (!origin || origin.seq >= seq) return false;
+      if (!origin || origin.appliedSeq >= seq) return false;
       return origin.goneAt !== undefined || peers.all.get(origin.name)?.intake !== "silent";
     };
-    await Promise.all([peers.until(() => !until.some(isAwaited), SILENCE_MS), peers.greeted(SILENCE_MS)]);
+    // No server can replay the calls of a server that has ended.
+    const hasLastCalls = () => [...origins.all.values()].some(({ isFinal, hasBacklog }) => isFinal && hasBacklog);
+    await Promise.all([
+      peers.until(() => !until.some(isAwaited) && !hasLastCalls(), SILENCE_MS),
+      peers.greeted(SILENCE_MS),
+    ]);
     // The taker no longer waits, and the client may be back on this server.
-    if (peers.now() > end || subscription !== taker.subscription) return undefined;
+    if (peers.now() > end || subscription !== taker.subscription || hasLastCalls()) return undefined;
 
     // The program's handlers of "disconnect" make calls, so all connections end before the positions are read.
     const claimed = pids.slice(0, BATCH_SESSIONS).flatMap((pid) => this.#sessions.claim(pid) ?? []);
@@ -301,8 +308,8 @@ export class SessionMoves {
     const { peers, origins, seq: ownSeq } = this.#exchange;
     const all: Positions = [[peers.hello.id, ownSeq]];
     for (const id of behind) all.push([id, positions.get(id) ?? 0]);
-    for (const { id, seq } of origins.all.values()) {
-      if (!behind.has(id)) all.push([id, Math.max(seq, positions.get(id) ?? 0)]);
+    for (const { id, appliedSeq } of origins.all.values()) {
+      if (!behind.has(id)) all.push([id, Math.max(appliedSeq, positions.get(id) ?? 0)]);
     }
     return all;
   }
