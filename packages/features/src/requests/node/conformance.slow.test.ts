@@ -21,6 +21,18 @@ describe.each(variants)("$where", (variant) => {
     expect(await outcome(() => a.request("b", "missing"))).toBe("NO_HANDLER");
   });
 
+  here("a request whose time ends while the main thread is blocked runs no handler", async () => {
+    const [a, b] = await nodes.pool(["a", "b"]);
+    let runs = 0;
+    b.handle("block", () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300));
+    b.handle("count", () => ++runs);
+    await a.request("b", "count");
+    const blocked = a.request("b", "block");
+    expect(await outcome(() => a.request("b", "count", 1, { timeoutMs: 100 }))).toBe("TIMED_OUT");
+    await blocked;
+    expect(await a.request("b", "count")).toBe(2);
+  });
+
   here("an abort, a leave and a close reach the other side", async () => {
     const [a, b, c] = await nodes.pool(["a", "b", "c"]);
     const signals: AbortSignal[] = [];

@@ -9,6 +9,7 @@ import { callOptions } from "@hearsay/node/options/call-options";
 import { checkSetting } from "@hearsay/node/options/option-checks";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import type { Command, Notice } from "../protocol/requests.ts";
+import { HandlerQueue, isOver, type Queued, type Refusal } from "./handler-queue.ts";
 import { durationLimits, type HandlerTime, HandlerTimes } from "./handler-times.ts";
 import { decodeHeaders, encodeHeaders, type Headers } from "./headers.ts";
 import type { HandlerRegistration, RequestContext, RequestHandler, RequestOptions } from "./request-api.ts";
@@ -17,6 +18,8 @@ import type { RequestPort } from "./request-service.ts";
 import { decodeValue } from "./value-codec.ts";
 
 const DEFAULT_TIMEOUT_MS = 10_000;
+/** Begins the names of the handlers of features. */
+const RESERVED_PREFIX = "hearsay:";
 const optionNames = ["timeoutMs", "signal", "headers"];
 const stopCodes = { aborted: "ABORTED", "timed-out": "TIMED_OUT", lost: "REPLY_LOST" } as const;
 
@@ -31,8 +34,15 @@ interface Call {
 }
 
 /** A request that this node handles. */
-interface Run {
+interface Run extends Queued {
+  readonly key: string;
+  readonly name: string;
   readonly job: Job;
+  /** Arrives as a view of a much larger buffer, which a waiting or running request must not keep. */
+  value: Uint8Array;
+  timedName: string;
+  isWanted: boolean;
+  isPending: boolean;
   /** Set when the handler has returned. */
   time: HandlerTime | undefined;
   startedAt: number;
@@ -56,12 +66,12 @@ class Job implements RequestContext {
     return this.#controller.signal;
   }
 
-  static stop(job: Job | undefined, reason: unknown): void {
-    if (job) job.#reason ??= reason;
-    if (job) job.#controller?.abort(reason);
+  static stop(run: Run | undefined, reason: unknown): void {
+    if (!run) return;
+    run.isWanted = false;
+    run.job.#reason ??= reason;
+    run.job.#controller?.abort(reason);
   }
-
-  static isStopped = (job: Job) => job.#reason !== undefined;
 }
 
 /** @throws NodeError BAD_OPTION */
@@ -87,6 +97,8 @@ function oldestOf<T, Key>(requests: Iterable<T>, describe: (request: T) => [key:
 
 export class NodeRequests {
   readonly handlers = new Map<string, RequestHandler>();
+  /** The reserved handlers that pass their requests to a handler of the program. Each function reads that handler's name from a value. */
+  readonly delegates = new Map<string, (value: unknown) => string>();
   /** The name under which the current call of a handler is timed. A handler that delegates the request sets the other handler's name. */
   timedName = "";
   readonly #calls = new Map<number, Call>();
@@ -103,11 +115,19 @@ export class NodeRequests {
   /** The asynchronous handlers whose answers are among `#commands`. `#flush` reads the clock once for all of them. */
   readonly #answered: Run[] = [];
   readonly #times = new HandlerTimes();
+  readonly #queue: HandlerQueue<Run>;
 
   /** @param port undefined if the node has no extensions */
   constructor(node: NodePort, port: RequestPort | undefined) {
     this.#node = node;
     this.#port = port;
+    this.#queue = new HandlerQueue(node.scheduler, {
+      start: (run, now) => this.#start(run, now),
+      refuse: (run, outcome) => this.#refuse(run, outcome),
+      keep: (run) => this.#keep(run),
+      onServed: () => this.#flushSoon(),
+      lateMs: (now) => port!.lateMs(now),
+    });
     if (port) port.onNotices = (notices) => this.#onNotices(notices);
   }
 
@@ -116,7 +136,7 @@ export class NodeRequests {
   }
 
   numbers() {
-    const measures = { open: this.#calls.size, running: this.#jobs.size };
+    const measures = { open: this.#calls.size, running: this.#jobs.size - this.#queue.size };
     return { stats: this.#counts, measures, times: this.#times.byName };
   }
 
@@ -169,12 +189,17 @@ export class NodeRequests {
     });
   }
 
+  leave(): void {
+    this.#port?.submit([["leave"]]);
+    this.#queue.leave();
+  }
+
   end(): void {
     try {
       this.#node.requireOpen();
     } catch (error) {
       for (const number of this.#calls.keys()) this.#reject(this.#take(number)!, error as NodeError);
-      for (const { job } of this.#jobs.values()) Job.stop(job, error);
+      for (const run of this.#jobs.values()) Job.stop(run, error);
     }
     this.handlers.clear();
   }
@@ -210,7 +235,12 @@ export class NodeRequests {
   }
 
   #submit(command: Command): void {
-    if (this.#commands.push(command) === 1) void Promise.resolve().then(this.#flush);
+    if (this.#commands.push(command) === 1) this.#flushSoon();
+  }
+
+  /** The handlers of one time slice share a flush. */
+  #flushSoon(): void {
+    if (this.#commands.length > 0 && !this.#queue.isServing) void Promise.resolve().then(this.#flush);
   }
 
   readonly #flush = (): void => {
@@ -225,18 +255,55 @@ export class NodeRequests {
   };
 
   #onNotices(notices: readonly Notice[]): void {
+    /** The requests of features are cheap, and do not wait for the program's handlers. */
+    const urgent: Run[] = [];
     for (const notice of notices) {
       if (notice[0] === "end") this.#settle(notice);
-      else if (notice[0] === "run")
-        this.#jobs.set(notice[1], { job: new Job(notice[3], notice[5]), time: undefined, startedAt: 0 });
-      else Job.stop(this.#jobs.get(notice[1])?.job, new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
+      else if (notice[0] === "run") {
+        const run = this.#accept(notice);
+        if (run.name.startsWith(RESERVED_PREFIX) && !this.delegates.has(run.name)) urgent.push(run);
+        else this.#queue.add(run);
+      } else Job.stop(this.#jobs.get(notice[1]), new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
     }
-    // The return of one handler is the start of the next, which saves readings of the clock.
-    let now: number | undefined;
     // A request that arrives together with its cancellation, as after a pause, runs no handler.
-    for (const notice of notices) {
-      if (notice[0] === "run") now = withoutContext(() => this.#run(notice, now ?? this.#now()));
+    for (const run of urgent) {
+      const now = this.#now();
+      if (isOver(run, now)) this.#refuse(run, "timed-out");
+      else this.#start(run, now);
     }
+    void this.#queue.serve();
+  }
+
+  #accept([, key, value, from, name, headers, arrivedAt, timeoutMs]: Notice & { 0: "run" }): Run {
+    const run = {
+      key,
+      name,
+      value,
+      timeoutMs,
+      arrivedAt: arrivedAt + this.#port!.clockOffsetMs,
+      job: new Job(from, headers),
+      timedName: name,
+      isWanted: true,
+      isPending: false,
+      time: undefined,
+      startedAt: 0,
+    };
+    this.#jobs.set(key, run);
+    return run;
+  }
+
+  #keep(run: Run): void {
+    if (run.value.buffer.byteLength > 2 * run.value.length) run.value = new Uint8Array(run.value);
+    try {
+      run.timedName = this.delegates.get(run.name)?.(decodeValue(run.value)) ?? run.name;
+    } catch {
+      // A malformed value fails when its handler starts.
+    }
+  }
+
+  #refuse({ key }: Run, outcome: Refusal | "no-handler"): void {
+    this.#jobs.delete(key);
+    this.#submit(["answer", key, emptyBytes, outcome]);
   }
 
   #settle([, number, value, outcome]: Notice & { 0: "end" }): void {
@@ -256,47 +323,47 @@ export class NodeRequests {
     }
   }
 
-  /**
-   * Calls a handler, and returns the time after the call. The method is synchronous, because a suspended function would keep
-   * `value`, which is a view of a much larger buffer.
-   */
-  #run([, key, value, , name]: Notice & { 0: "run" }, startedAt: number): number {
+  #start(run: Run, now: number): number {
+    return withoutContext(() => this.#run(run, now));
+  }
+
+  /** Calls a handler, and returns the time after the call. */
+  #run(run: Run, startedAt: number): number {
+    const { key, name, value, job } = run;
     const handler = this.handlers.get(name);
-    const run = this.#jobs.get(key)!;
-    const { job } = run;
-    if (!handler || Job.isStopped(job)) {
-      this.#jobs.delete(key);
-      this.#submit(["answer", key, emptyBytes, "no-handler"]);
+    run.value = emptyBytes;
+    if (!handler) {
+      this.#refuse(run, "no-handler");
       return startedAt;
     }
     this.#counts.handled++;
     this.timedName = name;
     let reply: unknown;
-    let isPending = false;
     try {
       reply = handler(decodeValue(value), job);
-      isPending = isThenable(reply);
+      run.isPending = isThenable(reply);
     } catch (error) {
       reply = Promise.reject(error);
     }
     const now = this.#now();
+    run.timedName = this.timedName;
     run.time = this.#times.of(this.timedName);
     run.startedAt = startedAt;
     // A synchronous handler has ended: the later handlers of this task do not add to its duration.
-    if (!isPending) run.time.observe(startedAt, now);
-    void this.#reply(key, reply, isPending ? run : undefined);
+    if (!run.isPending) run.time.observe(startedAt, now);
+    void this.#reply(key, reply, run);
     return now;
   }
 
-  /** @param run set if the handler is still running */
-  async #reply(key: string, reply: unknown, run: Run | undefined): Promise<void> {
+  async #reply(key: string, reply: unknown, run: Run): Promise<void> {
     try {
       this.#submit(["answer", key, encodeLimited(await reply), "replied"]);
     } catch (error) {
       this.#submit(["answer", key, encodeLimited(describeThrown(error)), "threw"]);
     } finally {
       this.#jobs.delete(key);
-      if (run) this.#answered.push(run);
+      if (run.isPending) this.#answered.push(run);
+      run.isPending = false;
     }
   }
 

@@ -21,7 +21,7 @@ const failures: Readonly<Record<Exclude<Outcome, "replied">, readonly [NodeError
   unsent: ["UNREACHABLE", "the connection has ended before the request was written; try again"],
   crowded: ["OVERLOADED", "this node or the member has too many connections in use; try again later"],
   "no-handler": ["NO_HANDLER", "the member has no handler with this name"],
-  overloaded: ["OVERLOADED", "too many handlers of the member are running; try again later"],
+  overloaded: ["OVERLOADED", "the member has too many requests to start this one in time; try again later"],
   full: ["OVERLOADED", "this node has too many open requests or unsent bytes; try again later"],
   threw: ["HANDLER_FAILED", "the handler threw"],
   lost: ["REPLY_LOST", "the connection has ended; the handler may have run"],

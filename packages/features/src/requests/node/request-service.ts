@@ -12,7 +12,7 @@ const LEAVE_WRITE_MS = 3000;
 /** Interval at which a leave checks both: ms. */
 const LEAVE_POLL_MS = 5;
 
-export type RequestPort = Pick<RequestService, "submit" | "onNotices">;
+export type RequestPort = Pick<RequestService, "submit" | "onNotices" | "lateMs" | "clockOffsetMs">;
 
 export class RequestService implements Service {
   /** Until the API replaces it, the node has no handlers. */
@@ -20,6 +20,8 @@ export class RequestService implements Service {
     const runs = notices.filter((notice) => notice[0] === "run");
     this.submit(runs.map(([, job]) => ["answer", job, new Uint8Array(0), "no-handler"]));
   };
+  /** The API's monotonic clock minus the machine's. */
+  clockOffsetMs = 0;
   readonly #host: Host;
   readonly #machine: Requests;
   readonly #stopped = new AbortController();
@@ -35,6 +37,11 @@ export class RequestService implements Service {
     this.#host.scope.run(Requests, (machine, now) => {
       for (const command of commands) machine.carryOut(command, now);
     });
+  }
+
+  /** The time that a request may have spent unread in its socket. */
+  lateMs(now: number): number {
+    return this.#host.machine.lateness.usualMs(now);
   }
 
   onEvent({ type }: ExtensionEvent): void {

@@ -17,7 +17,7 @@ import {
   requestHead,
 } from "./messages.ts";
 
-/** Most open calls of a node, and most running handlers. As many refusals may wait for their connections. */
+/** Most open calls of a node, and most waiting or running handlers. As many refusals may wait for their connections. */
 const MAX_OPEN = 16_384;
 /** Most bytes of the requests whose handlers run and of the replies that wait for their connection, together. */
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
@@ -37,12 +37,21 @@ export type Command =
   | readonly ["call", call: number, value: Uint8Array, to: string, name: string, timeoutMs: number, headers?: string]
   | readonly ["abort", call: number]
   | readonly ["leave"]
-  | readonly ["answer", job: string, value: Uint8Array, outcome: RemoteOutcome];
+  | readonly ["answer", job: string, value: Uint8Array, outcome: RemoteOutcome | "timed-out"];
 
 /** To the program. Each `run` needs an `answer`, also after `stop`. */
 export type Notice =
   | readonly ["end", call: number, value: Uint8Array, outcome: Outcome]
-  | readonly ["run", job: string, value: Uint8Array, from: string, name: string, headers: string]
+  | readonly [
+      "run",
+      job: string,
+      value: Uint8Array,
+      from: string,
+      name: string,
+      headers: string,
+      arrivedAt: number,
+      timeoutMs: number,
+    ]
   | readonly ["stop", job: string, value: Uint8Array, cause: "aborted" | "timed-out" | "lost"];
 
 interface Call {
@@ -299,7 +308,7 @@ export class Requests implements Extension {
     this.#heldBytes += job.bytes;
     this.#deadline = Math.min(this.#deadline, job.deadline);
     if (isRefused) this.#answer(job, this.#isLeaving ? "leaving" : "overloaded", emptyBytes);
-    else this.#notify(["run", job.key, value, from, name, headers]);
+    else this.#notify(["run", job.key, value, from, name, headers, now, timeoutMs]);
     // The connection may have been opened during the leave.
     if (this.#isLeaving) this.#sendClosed(from);
     else if (isLater(id, caller.acceptedId)) caller.acceptedId = id;
@@ -317,7 +326,9 @@ export class Requests implements Extension {
     return caller;
   }
 
-  #answer(job: Job, outcome: RemoteOutcome, value: Uint8Array): void {
+  #answer(job: Job, outcome: RemoteOutcome | "timed-out", value: Uint8Array): void {
+    // The caller's own timer ends such a call.
+    if (outcome === "timed-out") return void this.#release(job);
     const parts = [headOf(outcome, job.id), value];
     if (!job.isWanted || this.#reply(job, parts)) this.#release(job);
     else if (value.length > 0 && this.#heldBytes + value.length - job.bytes > MAX_HELD_BYTES)

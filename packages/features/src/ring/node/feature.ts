@@ -78,6 +78,7 @@ export const ringFeature: Feature<Drains, Calls<Drains>> = {
       if (isKept) rings.set(text, ring);
       return ring;
     };
+    requests.delegates.set(ownerHandler, (request) => String((request as OwnerRequest)[2]));
     requests.handlers.set(ownerHandler, (request, context): OwnerReply | Promise<OwnerReply> => {
       const [tags, key, name, value] = request as OwnerRequest;
       const owner = ringOf(tags, rings.size < MAX_KEPT).owner(key)?.name;
