@@ -22,6 +22,9 @@ export interface Machine {
   /** The warnings in its log since the latest start. */
   warnings: string[];
   pausedUntil: number;
+  /** The length of its latest slow turns, and their end: infinite while they last. */
+  turnMs: number;
+  slowUntil: number;
   clockOffsetMs: number;
   /** The latest time at which the disk was full: infinite while it is. */
   fullUntil: number;
@@ -48,7 +51,7 @@ export interface Context {
   readonly devices: readonly Process<Device>[];
   /** All processes of nodes so far. */
   readonly started: readonly Process[];
-  /** Whether the history so far is a deploy: no pause, no fault of the network, and no process has ended without a complete leave. */
+  /** Whether the history so far is a deploy: no pause or slow turn, no fault of the network, and no process has ended without a complete leave. */
   readonly isOrderly: boolean;
   createStore(node: HearsayNode): ExpressStore;
   report(kind: string, text: string): void;
@@ -96,6 +99,9 @@ export interface Checker {
 /** The processes that are in the pool of this one, itself included. */
 export const zoneOf = <P extends Process<unknown>>(processes: readonly P[], { machine }: Process<unknown>): P[] =>
   processes.filter((other) => other.machine.spec.zone === machine.spec.zone);
+
+/** How late slow turns can have made a timer of this machine since a time: ms. */
+export const turnMsSince = ({ turnMs, slowUntil }: Machine, since: number): number => (slowUntil >= since ? turnMs : 0);
 
 export const hasWarned = ({ warnings }: Machine, words: string): boolean =>
   warnings.some((text) => text.includes(words));

@@ -48,6 +48,40 @@ class Dice {
 type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Step[] };
 
 export function drawHistory(seed: number): History {
+  const history = drawBaseHistory(seed);
+  // Dice of its own leave the other draws of the seed as they are.
+  const dice = new Dice(seed + 0.75);
+  return seed % GUEST_SEEDS === 0 || dice.chance(60) ? history : { ...history, steps: withGreyFailures(dice, history) };
+}
+
+/** Adds faults under which members stay alive: slow turns, thin links and cut pairs. Each lasts for a part of the history. */
+function withGreyFailures(dice: Dice, { nodes, steps }: History): Step[] {
+  const names = nodes.map(({ name }) => name);
+  const turns: Kind = () => {
+    const slow = dice.some(names, dice.pick([0, 50, 100]));
+    const set = (ms: number) => slow.map((on): Step => ({ do: "turn", on, ms }));
+    return { now: set(dice.pick([30, 200, 800])), later: set(0) };
+  };
+  const thin: Kind = () => {
+    const on = dice.pick(names);
+    return { now: [{ do: "link", on, bytesPerSecond: dice.pick([16_000, 125_000]) }], later: [{ do: "link", on }] };
+  };
+  const cut: Kind = () => {
+    const on = dice.pick(names);
+    return { now: [{ do: "cut", on, from: dice.pick(names.filter((name) => name !== on)) }], later: [{ do: "heal" }] };
+  };
+  const all = [...steps];
+  for (const kind of dice.some([turns, thin, cut], 45)) {
+    const { now, later = [] } = kind();
+    const begin = dice.below(Math.ceil(all.length / 2));
+    all.splice(begin + 1 + dice.below(all.length), 0, ...later);
+    all.splice(begin, 0, ...now);
+  }
+  return all;
+}
+
+/** The history of a seed without `withGreyFailures`. */
+export function drawBaseHistory(seed: number): History {
   const dice = new Dice(seed);
   if (seed % 4 === CHANNEL_SEEDS) return drawChannelHistory(seed, dice);
   if (seed % 10 === RING_SEEDS) return drawRingHistory(seed, dice);

@@ -1,7 +1,7 @@
 /** Shrunk histories of faults that the swarm has found. `npm run swarm -- SEED` prints such a test. */
 import { expect, test } from "vitest";
 import { fixedSeeds } from "../seeds.ts";
-import { drawHistory } from "./draw.ts";
+import { drawBaseHistory } from "./draw.ts";
 import type { History } from "./history.ts";
 import { runHistory } from "./run.ts";
 
@@ -263,5 +263,5 @@ test("a subscriber with an empty log does not hide the records that another one 
 
 test.each([71, 231, 439, 483, 591, 1191])(
   "subscriptions that begin in a partition keep the contract of channels: seed %i",
-  (seed) => expectNoViolation(drawHistory(seed)),
+  (seed) => expectNoViolation(drawBaseHistory(seed)),
 );

@@ -64,7 +64,16 @@ export type Fault = { readonly on: string } & (
   | { readonly do: "pause"; readonly ms: number }
   | { readonly do: "clock"; readonly offsetMs: number }
   | { readonly do: "disk"; readonly isFull: boolean }
-  | { readonly do: "link"; readonly loss?: number; readonly mtu?: number; readonly blocksUdp?: boolean }
+  | {
+      readonly do: "link";
+      readonly loss?: number;
+      readonly mtu?: number;
+      readonly blocksUdp?: boolean;
+      readonly bytesPerSecond?: number;
+    }
+  // Each turn of the node's event loop takes `ms`.
+  | { readonly do: "turn"; readonly ms: number }
+  | { readonly do: "cut"; readonly from: string }
 );
 
 export type Step =
@@ -72,6 +81,7 @@ export type Step =
   | Fault
   | { readonly do: "wait"; readonly ms: number }
   | { readonly do: "partition"; readonly side: readonly string[] }
+  // Ends the partition and all cuts.
   | { readonly do: "heal" }
   // Ends all faults, waits until the pool has forgotten its guests, and measures the tables of the first node.
   | { readonly do: "measure" };

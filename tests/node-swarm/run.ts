@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { Device, HearsayNode, Logger } from "hearsay";
 import { type ExpressStore, expressStore } from "hearsay/rate-limit";
-import type { TestNodeOptions, TestPool } from "hearsay/testing";
+import type { TestLink, TestNodeOptions, TestPool } from "hearsay/testing";
 import { createTestPool } from "hearsay/testing";
 import type { Checker, Context, Machine, Process, Violation } from "./checker.ts";
 import { ChannelChecker } from "./checkers/channels.ts";
@@ -64,12 +64,13 @@ class Run implements Context {
   #beganAt = 0;
   /** The machines on one side of the partition. */
   #side: readonly string[] = [];
-  readonly #badLinks = new Set<Machine>();
+  readonly #badLinks = new Map<Machine, TestLink>();
+  #cuts: (readonly Machine[])[] = [];
 
   constructor(history: History, options: RunOptions) {
     this.history = history;
     this.#options = options;
-    const fresh = () => ({ warnings: [], pausedUntil: 0, clockOffsetMs: 0, fullUntil: 0 });
+    const fresh = () => ({ warnings: [], pausedUntil: 0, turnMs: 0, slowUntil: 0, clockOffsetMs: 0, fullUntil: 0 });
     for (const spec of history.nodes) this.#machines.set(spec.name, { name: spec.name, spec, ...fresh() });
     const zone = history.nodes.find(({ isGateway }) => isGateway)?.zone;
     for (const device of history.devices) {
@@ -137,9 +138,13 @@ class Run implements Context {
       !this.#badLinks.has(machine) &&
       machine.pausedUntil <= this.pool.now();
     // The way to another zone can lead through any machine.
-    if (from.machine.spec.zone !== to.machine.spec.zone) return [...this.#machines.values()].every(isUndisturbed);
+    if (from.machine.spec.zone !== to.machine.spec.zone)
+      return this.#cuts.length === 0 && [...this.#machines.values()].every(isUndisturbed);
     const isAlive = from.api.members().some(({ name, status }) => name === to.machine.name && status === "alive");
-    return isAlive && isUndisturbed(from.machine) && isUndisturbed(to.machine);
+    const isCut =
+      from.machine !== to.machine &&
+      this.#cuts.some((pair) => pair.includes(from.machine) && pair.includes(to.machine));
+    return isAlive && !isCut && isUndisturbed(from.machine) && isUndisturbed(to.machine);
   }
 
   note(text: string): void {
@@ -217,11 +222,13 @@ class Run implements Context {
   async #take(step: Step): Promise<void> {
     if (step.do === "wait") return this.#wait(step.ms);
     this.note(JSON.stringify(step));
-    if (["partition", "link", "pause"].includes(step.do) || (step.do === "stop" && step.by !== "leave"))
+    if (["partition", "link", "cut", "pause", "turn"].includes(step.do) || (step.do === "stop" && step.by !== "leave"))
       this.isOrderly = false;
     if (step.do === "heal") {
       this.#side = [];
-      this.pool.partition();
+      this.#cuts = [];
+      this.pool.heal();
+      for (const [{ place }, link] of this.#badLinks) if (typeof place === "number") this.pool.setLink(place, link);
     } else if (step.do === "partition") {
       this.#side = step.side;
       const places = step.side.map((name) => this.#machines.get(name)?.place);
@@ -268,9 +275,19 @@ class Run implements Context {
       machine.clockOffsetMs = fault.offsetMs;
     } else if (fault.do === "link") {
       const { do: _, on: __, ...link } = fault;
-      if (Object.keys(link).length > 0) this.#badLinks.add(machine);
+      if (Object.keys(link).length > 0) this.#badLinks.set(machine, link);
       else this.#badLinks.delete(machine);
       if (typeof place === "number") pool.setLink(place, link);
+    } else if (fault.do === "cut") {
+      const other = this.#machines.get(fault.from);
+      if (typeof place !== "number" || typeof other?.place !== "number") return;
+      pool.cut(place, other.place);
+      this.#cuts.push([machine, other]);
+    } else if (fault.do === "turn") {
+      if (typeof place === "number") pool.setTurn(place, fault.ms);
+      if (fault.ms > 0) machine.turnMs = fault.ms;
+      machine.slowUntil =
+        fault.ms > 0 ? Number.POSITIVE_INFINITY : Math.min(machine.slowUntil, pool.now() + machine.turnMs + 1);
     } else if (fault.do === "disk") {
       pool.disk(place).isFull = fault.isFull;
       machine.fullUntil = fault.isFull ? Number.POSITIVE_INFINITY : Math.min(machine.fullUntil, pool.now());
@@ -372,12 +389,16 @@ class Run implements Context {
     this.pool.heal();
     this.#side = [];
     this.#badLinks.clear();
+    this.#cuts = [];
     for (const machine of machines) {
       const on = machine.name;
       this.#disturb({ do: "disk", on, isFull: false }, machine);
       this.#disturb({ do: "clock", on, offsetMs: 0 }, machine);
+      this.#disturb({ do: "turn", on, ms: 0 }, machine);
     }
-    const isBusy = () => this.#busy.size > 0 || machines.some(({ pausedUntil }) => pausedUntil > this.pool.now());
+    const isBusy = () =>
+      this.#busy.size > 0 ||
+      machines.some(({ pausedUntil, slowUntil }) => Math.max(pausedUntil, slowUntil) > this.pool.now());
     const finish = async () => {
       for (const end = this.pool.now() + 60_000; isBusy() && this.pool.now() < end; ) await this.#wait(250);
     };
@@ -414,4 +435,5 @@ class Run implements Context {
   }
 }
 
-const isFault = (step: Step): step is Fault => ["stop", "start", "pause", "clock", "disk", "link"].includes(step.do);
+const isFault = (step: Step): step is Fault =>
+  ["stop", "start", "pause", "clock", "disk", "link", "cut", "turn"].includes(step.do);

@@ -3,7 +3,7 @@
  * continues from its server's last count, and counts twice only after a fallback.
  */
 import type { ExpressStore } from "hearsay/rate-limit";
-import { type Checker, type Context, type Process, type Violation, zoneOf } from "../checker.ts";
+import { type Checker, type Context, type Process, turnMsSince, type Violation, zoneOf } from "../checker.ts";
 import { type Call, has } from "../history.ts";
 
 /** Enough keys that most members own one. */
@@ -107,7 +107,8 @@ export class RateLimitChecker implements Checker {
     run.note(text);
     hits.answered++;
     counts.set(key, Math.max(count, counts.get(key) ?? 0));
-    if (ms > ANSWER_MS && process.machine.pausedUntil < before.at)
+    // Each of the two timers fires at the end of a turn.
+    if (ms > ANSWER_MS + 2 * turnMsSince(process.machine, before.at) && process.machine.pausedUntil < before.at)
       run.report("rate limits: late", `${text} after ${ms} ms`);
     if (count <= before.count) run.report("rate limits: count falls", `${text}, and had counted ${before.count}`);
     if (count > hits.begun && count > hits.begun + fallbacks())
