@@ -122,13 +122,16 @@ test("one seed gives the same files and the same traffic", async () => {
       signedClaims: "enforce" as const,
       tags: { zone },
       levels: {},
-      devices: true,
+      // The file is published in this zone only.
+      devices: zone === "a",
       files: { folder: `${folder}/files` },
     });
     const pool = await createTestPool({ nodes: ["a", "a", "a", "b"].map(node), disk: "memory", seed });
     pool.disk(0).write("/image", image);
     pool.setLink(1, { loss: 0.1 });
     await pool.until(pool.nodes[0]!.publishFile("/image"));
+    // The device's gateway has to know the manifest.
+    await pool.advance("10s");
     await pool.until(pool.nodes[1]!.counter("n", { scope: "all" }).add(1));
     await pool.until((await pool.addDevice()).fetchFile("image"), "30m");
     pool.crash(2, { powerCut: true });
