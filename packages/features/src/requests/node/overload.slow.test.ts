@@ -26,6 +26,7 @@ function blockingClock() {
     host = this;
     return Math.max(now.call(this), busyUntil);
   };
+  const instant = vi.spyOn(SimulatedHost.prototype, "isWorkInstant", "get").mockReturnValue(false);
   const turns = vi.spyOn(SimulatedHost.prototype, "afterInput").mockImplementation(function (
     this: SimulatedHost,
     turn,
@@ -35,6 +36,7 @@ function blockingClock() {
   onTestFinished(() => {
     SimulatedHost.prototype.now = now;
     turns.mockRestore();
+    instant.mockRestore();
   });
   return clock;
 }
