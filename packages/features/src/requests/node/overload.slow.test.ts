@@ -23,7 +23,7 @@ function blockingClock() {
   };
   SimulatedHost.prototype.now = function () {
     if (this.index !== 1) return now.call(this);
-    host = this;
+    host = Object.defineProperty(this, "isWorkInstant", { value: false });
     return Math.max(now.call(this), busyUntil);
   };
   const instant = vi.spyOn(SimulatedHost.prototype, "isWorkInstant", "get").mockReturnValue(false);
