@@ -31,6 +31,8 @@ interface Peer {
   isProbed: boolean;
   /** Monotonic ms. */
   readonly addedAt: number;
+  /** When the latest hits that the member has answered were sent. */
+  countedUpTo: number;
 }
 
 export class Owners {
@@ -109,6 +111,16 @@ export class Owners {
     return this.#ring.revisionOf(name) >= countsRevision;
   }
 
+  /** Whether the member has answered hits that were sent after this time. */
+  hasCountedAfter(name: string, sentAt: number): boolean {
+    return (this.#peers.get(name)?.countedUpTo ?? 0) > sentAt;
+  }
+
+  noteCounted(name: string, sentAt: number): void {
+    const peer = this.#peers.get(name);
+    if (peer) peer.countedUpTo = Math.max(peer.countedUpTo, sentAt);
+  }
+
   /** The time for which a caller waits for this member: ms. */
   patienceFor(name: string, timeoutMs: number): number {
     const peer = this.#peers.get(name);
@@ -153,7 +165,8 @@ export class Owners {
     const wasOwner = this.#isOwner;
     for (const name of this.#peers.keys()) if (!names.has(name)) this.#peers.delete(name);
     const added = [...names].filter((name) => name !== this.host.name && !this.#peers.has(name));
-    for (const name of added) this.#peers.set(name, { isOwner: undefined, isProbed: false, addedAt: this.time.now() });
+    for (const name of added)
+      this.#peers.set(name, { isOwner: undefined, isProbed: false, addedAt: this.time.now(), countedUpTo: 0 });
     this.#update();
     // A probe also tells its receiver that this node is an owner.
     for (const name of this.#isOwner && !wasOwner ? this.#peers.keys() : added)

@@ -18,6 +18,8 @@ const RESEND_MS = 200;
 /** Most hits in the batches that wait so long. A batch counts as `BATCH_WEIGHT` more, so that they leave room for other requests. */
 const MAX_WAITING = 65_536;
 const BATCH_WEIGHT = 16;
+/** The time that a reply is assumed to travel at most. The rest of a round trip has passed before the reply was made: ms. */
+const TRANSIT_MS = 5;
 
 export interface Measures {
   fallbacks: number;
@@ -37,6 +39,9 @@ interface Call {
   refusals: number;
   /** The total that this node had seen when it sent the hit. */
   seenTotal: number;
+  /** Since when the member `to` may have counted the hit. Infinity if no member has it. */
+  sentAt: number;
+  to: string;
   /** The step after the former owners were asked for the count. They are asked only once. */
   afterHolders: "route" | "giveUp" | undefined;
   /** Whether the caller has got a local count. Only a refund or reset is then still on its way. */
@@ -60,6 +65,8 @@ export class RingCounts {
   /** The calls of this turn of the event loop: by owner, separately if they are forwarded, and those that need the former owners. */
   readonly #batches = { hits: new Map<string, Call[]>(), forwarded: new Map<string, Call[]>() };
   readonly #misses = new Map<string, Call[]>();
+  /** The calls that wait for the former owners, by key. A later hit must not overtake them: its server would take them for lost. */
+  readonly #held = new Map<string, Call[]>();
   /** Number of answered refunds that are still on their way, by key. They are not in `seen`, whose merge would repeat them. */
   readonly #owed = new Map<string, number>();
   /** Number of hits in `seen` that their owner may still count, by key. */
@@ -85,6 +92,8 @@ export class RingCounts {
         resolve,
         refusals: 0,
         seenTotal: 0,
+        sentAt: Number.POSITIVE_INFINITY,
+        to: "",
         afterHolders: undefined,
         isAnswered: false,
       };
@@ -95,7 +104,7 @@ export class RingCounts {
   /** Counts a hit of another member. The usual one needs no hash and no promise. */
   serve(hit: Hit, source: Call["source"], now: number): Count | Promise<Count> {
     const { owners, owned } = this;
-    return owners.isOwner && owners.isSettled(now) && owned.has(hit[0], now)
+    return owners.isOwner && owners.isSettled(now) && owned.has(hit[0], now) && this.#held.size === 0
       ? owned.count(hit, now)
       : this.count(hit, source);
   }
@@ -105,7 +114,8 @@ export class RingCounts {
     const owned = this.owned.read(key, now);
     const [hits, remainingMs, removed = 0] = this.seen.read(key, now);
     const seen: Count = [Math.max(0, hits - this.unconfirmed.read(key, now)[0]), remainingMs, removed];
-    return totalOf(owned) >= totalOf(seen) ? owned : seen;
+    const [count, table] = totalOf(owned) >= totalOf(seen) ? [owned, this.owned] : [seen, this.seen];
+    return [count[0], count[1], count[2] ?? 0, Math.max(0, Math.ceil(now - table.risenAt(key, now)))];
   }
 
   merge(counts: readonly KeyCount[], now: number): void {
@@ -132,11 +142,13 @@ export class RingCounts {
     const isOwn = owner === owners.host.name;
     if (owner === undefined) this.#giveUp(call, now);
     else if (!isOwn && !(call.source === "forwarded" && owners.isOwner)) {
+      if (this.#held.get(key)?.[0]!.afterHolders === "route") this.#release(key, now);
       const kind = call.source === "store" ? "hits" : "forwarded";
       call.seenTotal = totalOf(seen.read(key, now));
       this.#enqueue(this.#batches[kind], owner, call, (batch) => this.#send(owner, kind, batch));
     } else if (this.#isMiss(call, now)) this.#askHolders(call, "route");
     else {
+      this.#release(key, now);
       owned.merge(key, seen.read(key, now), now);
       seen.delete(key);
       this.#finish(call, owned.count(call.hit, now));
@@ -161,7 +173,9 @@ export class RingCounts {
 
   /** Fetches the count of a key that may be on its way, then takes the call's next step. */
   #askHolders(call: Call, next: Call["afterHolders"]): void {
+    const [key] = call.hit;
     call.afterHolders = next;
+    if (!this.#held.get(key)?.push(call)) this.#held.set(key, [call]);
     this.#enqueue(this.#misses, "", call, async (batch) => {
       const keys = new Set(batch.map(({ hit }) => hit[0]));
       // Half of the time limit is left for the caller's own request.
@@ -169,11 +183,18 @@ export class RingCounts {
       // A member that has left meanwhile may have moved its counts to one that had answered already.
       if (await this.#fetch(keys, timeoutMs)) await this.#fetch(keys, timeoutMs);
       const now = this.owners.time.now();
-      for (const one of batch) {
-        if (one.afterHolders === "route") this.#route(one, now);
-        else this.#giveUp(one, now);
-      }
+      for (const key of keys) this.#release(key, now);
     });
+  }
+
+  #release(key: string, now: number): void {
+    const calls = this.#held.get(key);
+    if (!calls) return;
+    this.#held.delete(key);
+    for (const call of calls) {
+      if (call.afterHolders === "route") this.#route(call, now);
+      else this.#giveUp(call, now);
+    }
   }
 
   /** Merges the counts of the keys' former owners. Resolves to whether one of these members has gone. */
@@ -186,7 +207,12 @@ export class RingCounts {
     const ask = async ([name, asked]: [string, string[]]) => {
       const counts = await owners.send(name, ["read", asked], owners.patienceFor(name, timeoutMs));
       if (typeof counts === "string") return counts !== "unknown";
-      for (const [i, key] of asked.entries()) this.owned.merge(key, counts[i]!, sentAt);
+      const now = owners.time.now();
+      for (const [i, key] of asked.entries()) {
+        // A member of 0.4.0 names no age. Its copy counts as new only if it is the late owner.
+        const [, , , ageMs = name === owners.ownerOf(key) ? 0 : now] = counts[i]!;
+        this.owned.merge(key, counts[i]!, sentAt, Math.max(sentAt, now - TRANSIT_MS) - ageMs);
+      }
       return false;
     };
     return (await Promise.all(Array.from(byHolder, ask))).includes(true);
@@ -210,8 +236,13 @@ export class RingCounts {
     timer?.set(sentAt + timeoutMs);
     this.#waiting += weight;
     const hits = batch.map(({ hit }) => hit);
+    for (const call of batch) {
+      call.sentAt = sentAt;
+      call.to = owner;
+    }
     const reply = await owners.send(owner, [kind, hits], timer ? Math.max(timeoutMs, CORRECTION_MS) : timeoutMs);
     timer?.close();
+    if (reply === "refused" || reply === "unsent") for (const call of batch) call.sentAt = Number.POSITIVE_INFINITY;
     if (reply === "unsent" && timer) {
       answerAll(time.now());
       await pause(time, RESEND_MS, host.ended);
@@ -241,6 +272,7 @@ export class RingCounts {
   #accept(owner: string, batch: readonly Call[], counts: readonly Count[], sentAt: number, now: number): void {
     const { seen } = this;
     const restored = new Set<string>();
+    this.owners.noteCounted(owner, sentAt);
     for (const [i, call] of batch.entries()) {
       const [key, , amount] = call.hit;
       let count = counts[i]!;
@@ -250,7 +282,7 @@ export class RingCounts {
       if (count[2] === undefined) seen.delete(key);
       else if (isNews && isBelow(call.seenTotal) && isBelow(totalOf(seen.read(key, now)))) restored.add(key);
       if (restored.has(key) && isNews) count = seen.count(call.hit, now);
-      else seen.merge(key, count, sentAt);
+      else seen.merge(key, count, sentAt, now);
       this.#finish(call, count);
     }
     if (restored.size === 0) return;
@@ -258,17 +290,26 @@ export class RingCounts {
     void this.owners.send(owner, ["merge", copies], MOVE_TIMEOUT_MS);
   }
 
-  /** Continues from the last count that this node saw. */
+  /** Continues from the last count that this node saw. The hit is not added to a count that may include it. */
   #answerLocally(call: Call, now: number): void {
     if (call.isAnswered) return;
     const [key, , amount] = call.hit;
     call.isAnswered = true;
     this.#measures.fallbacks++;
-    this.seen.merge(key, this.owned.read(key, now), now);
+    const { owned, seen } = this;
+    const [copy, risenAt] = [owned.read(key, now), owned.risenAt(key, now)];
+    if (amount <= 0 || risenAt <= call.sentAt) seen.merge(key, copy, now, risenAt);
     if (isRefund(call)) this.#owe(key, 1);
-    const [hits, remainingMs, removed = 0] = isRefund(call) ? this.seen.read(key, now) : this.seen.count(call.hit, now);
+    const isIncluded = amount > 0 && seen.risenAt(key, now) > call.sentAt && this.#isOvertaken(call);
+    const local = isRefund(call) || isIncluded ? seen.read(key, now) : seen.count(call.hit, now, 0);
+    const [hits, remainingMs, removed = 0] = totalOf(copy) > totalOf(local) ? copy : local;
     const owed = Math.min(this.#owed.get(key) ?? 0, hits - Math.max(0, amount));
     call.resolve([hits - owed, remainingMs, removed + owed]);
+  }
+
+  /** Whether a later hit has been answered. The reply to an earlier hit at the same owner cannot include this one. */
+  #isOvertaken({ hit, to, sentAt }: Call): boolean {
+    return this.owners.ownerOf(hit[0]) !== to || this.owners.hasCountedAfter(to, sentAt);
   }
 
   #giveUp(call: Call, now: number): void {

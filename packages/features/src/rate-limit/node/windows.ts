@@ -26,8 +26,8 @@ export type Hit = readonly [
   penalty?: 0 | 1 | 2,
   blockMs?: number,
 ];
-/** Members of revision 3 send no `removed`. */
-export type Count = readonly [hits: number, remainingMs: number, removed?: number];
+/** Members of revision 3 send no `removed`. Only the reply to `read` has `ageMs`, the time since `risenAt`, and not from 0.4.0. */
+export type Count = readonly [hits: number, remainingMs: number, removed?: number, ageMs?: number];
 
 export const noCount: Count = [0, 0, 0];
 export const totalOf = (count: Count): number => count[0] + (count[2] ?? 0);
@@ -38,6 +38,8 @@ interface Window {
   removed: number;
   /** Monotonic ms, as each `now`. */
   endsAt: number;
+  /** When an owner's count last raised the total. The window has no hit that was sent later, except for local counts. */
+  risenAt: number;
 }
 
 function reset(window: Window): void {
@@ -79,7 +81,11 @@ export class Windows {
     return window ? countOf(window, now) : noCount;
   }
 
-  count([key, windowMs, amount, max = 0, penalty, blockMs]: Hit, now: number): Count {
+  risenAt(key: string, now: number): number {
+    return this.#find(key, now)?.risenAt ?? 0;
+  }
+
+  count([key, windowMs, amount, max = 0, penalty, blockMs]: Hit, now: number, risenAt = now): Count {
     const window = this.#find(key, now) ?? (amount > 0 || amount === RESET ? this.#add(key, now) : undefined);
     if (!window) return noCount;
     if (amount === RESET) {
@@ -94,6 +100,7 @@ export class Windows {
       if (blockMs && window.hits >= BLOCKED && window.endsAt - now <= windowMs + 1) reset(window);
       if (window.hits === 0) window.endsAt = now + windowMs;
       window.hits += amount;
+      window.risenAt = Math.max(window.risenAt, risenAt);
       const excess = window.hits - max;
       if (penalty && excess > 0) window.endsAt = now + Math.min(windowMs * penalty ** (excess - 1), 2 ** 52);
       if (blockMs && excess > 0 && window.hits < BLOCKED) {
@@ -105,12 +112,14 @@ export class Windows {
   }
 
   /** @param at the time from which the remaining time counts */
-  merge(key: string, [hits, remainingMs, removed = 0]: Count, at: number): void {
+  merge(key: string, [hits, remainingMs, removed = 0]: Count, at: number, risenAt = at): void {
     if (remainingMs <= 0) return;
     const window = this.#find(key, at) ?? this.#add(key, at);
     const total = window.hits + window.removed;
     // The remaining time was rounded. A copy must not outlast its original, or it would continue in the next window.
     if (hits + removed > total) window.endsAt = at + remainingMs - 0.5;
+    if (hits + removed > total) window.risenAt = risenAt;
+    else if (hits + removed === total) window.risenAt = Math.min(window.risenAt, risenAt);
     window.removed = Math.max(window.removed, removed);
     window.hits = Math.max(total, hits + removed) - window.removed;
   }
@@ -143,7 +152,7 @@ export class Windows {
   #add(key: string, now: number): Window {
     this.#windows.delete(key);
     if (this.isFull) this.#makeRoom(now);
-    const window = { hits: 0, removed: 0, endsAt: now };
+    const window = { hits: 0, removed: 0, endsAt: now, risenAt: 0 };
     this.#windows.set(key, window);
     return window;
   }

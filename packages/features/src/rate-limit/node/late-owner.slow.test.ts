@@ -1,0 +1,51 @@
+/** A hit counts once although members answer late, in the test pool. */
+import { createTestPool } from "hearsay/testing";
+import { expect, onTestFinished, test } from "vitest";
+import { keys, storeOf } from "./testing/stores.ts";
+
+/** The owners have just changed, so members ask each other for missing counts. */
+async function setUp(before: (pool: Awaited<ReturnType<typeof createTestPool>>) => void = () => {}) {
+  const pool = await createTestPool(4);
+  onTestFinished(() => pool.close());
+  before(pool);
+  const stores = pool.nodes.map((node) => storeOf(node));
+  const tooHigh: string[] = [];
+  let made = 0;
+  const hit = (server: number) => {
+    made++;
+    const one = async (key: string) => {
+      const { totalHits } = await stores[server]!.increment(key);
+      if (totalHits > made) tooHigh.push(`${key} at ${server}: ${totalHits} after ${made} hits`);
+      return totalHits;
+    };
+    return Promise.all(keys.map(one)).then((counts) => [...new Set(counts)]);
+  };
+  return { pool, hit, tooHigh };
+}
+
+test.each([260, 300, 360, 600])("an owner's replies to one server take %i ms", async (ms) => {
+  for (const servers of [[0], [0, 0, 0], [0, 2]]) {
+    const { pool, hit, tooHigh } = await setUp();
+    await pool.advance(1200);
+    const hits = servers.map(hit);
+    // The owner pauses when it has the hits, and before it has heard from the former owners.
+    const handled = () => pool.nodes[1]!.metrics().find(({ name }) => name === "hearsay_request_handlers_running")!;
+    while (handled().samples[0]!.value === 0) await pool.advance(0.1);
+    pool.pause(1, ms);
+    await pool.until(Promise.all(hits));
+    await pool.advance("1s");
+    expect([await pool.until(hit(0)), tooHigh]).toEqual([[servers.length + 1], []]);
+  }
+});
+
+test.each([100, 270, 400])("owners wait for a silent new member, while a hit comes each %i ms", async (ms) => {
+  const { pool, hit, tooHigh } = await setUp((pool) => pool.pause(3, 1200));
+  const hits = [];
+  await pool.advance(50);
+  for (let i = 0; i < 12; i++) {
+    hits.push(hit(0));
+    await pool.advance(ms);
+  }
+  await pool.until(Promise.all(hits));
+  expect([await pool.until(hit(0)), tooHigh]).toEqual([[13], []]);
+});
