@@ -57,7 +57,7 @@ export const requestsFeature: Feature<RequestService | undefined, RequestPort | 
       },
       metrics: () => (requests.isUsed ? readMetrics(requestMetricSpecs, requests.numbers()) : []),
       activity: () => (requests.isUsed ? requests.activity() : undefined),
-      handOver: () => requests.leave(),
+      handOver: () => void requests.leave(),
       end: () => requests.end(),
     };
   },
