@@ -142,7 +142,7 @@ export class RingCounts {
     const isOwn = owner === owners.host.name;
     if (owner === undefined) this.#giveUp(call, now);
     else if (!isOwn && !(call.source === "forwarded" && owners.isOwner)) {
-      if (this.#held.get(key)?.[0]!.afterHolders === "route") this.#release(key, now);
+      if (this.#held.get(key)?.[0]?.afterHolders === "route") this.#release(key, now);
       const kind = call.source === "store" ? "hits" : "forwarded";
       call.seenTotal = totalOf(seen.read(key, now));
       this.#enqueue(this.#batches[kind], owner, call, (batch) => this.#send(owner, kind, batch));
