@@ -1,6 +1,8 @@
 /** Pools whose event loops take long for each turn: news and failures are known later, and no verdict or warning is wrong. */
+
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { describe, expect, test } from "vitest";
+import type { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
 import { recordingLogger } from "../../packages/node/src/testing/recording-logger.ts";
 
 async function slowPool(size: number, turnMs: number, options: TestNodeOptions = {}) {
@@ -19,13 +21,16 @@ async function slowPool(size: number, turnMs: number, options: TestNodeOptions =
   return { pool, suspected, failed, portAdvice, codes };
 }
 
-test.each([200, 400, 800, 1500, 3000])("turns of %i ms: news spreads, and no member is accused", async (turnMs) => {
-  const { pool, suspected, failed, portAdvice } = await slowPool(8, turnMs);
-  await pool.advance("2m");
-  pool.nodes[0]!.setTags({ version: "2" }).catch(() => {});
-  await pool.until(() => pool.nodes.every((node) => node.member("node-0")!.tags.version === "2"), 20 * turnMs);
-  expect([...suspected, ...failed, ...portAdvice()]).toEqual([]);
-});
+test.each([200, 400, 800, 1500, 3000, 11_000])(
+  "turns of %i ms: news spreads, and no member is accused",
+  async (turnMs) => {
+    const { pool, suspected, failed, portAdvice } = await slowPool(8, turnMs);
+    await pool.advance("2m");
+    pool.nodes[0]!.setTags({ version: "2" }).catch(() => {});
+    await pool.until(() => pool.nodes.every((node) => node.member("node-0")!.tags.version === "2"), 20 * turnMs);
+    expect([...suspected, ...failed, ...portAdvice()]).toEqual([]);
+  },
+);
 
 describe.each([
   ["a crash", false],
@@ -46,6 +51,26 @@ describe.each([
     await pool.until(() => pool.nodes.slice(1).every((node) => node.member("node-0")!.status === "failed"), "60s");
     expect([...failed]).toEqual(["node-0"]);
   });
+});
+
+test.each([false, true])(
+  "members that never catch up with their packets detect a failure (power loss: %s)",
+  async (powerCut) => {
+    const { pool, failed } = await slowPool(4, 800);
+    const { world } = pool as MemoryPool;
+    for (const { machine } of world.nodes) machine.lateness!.noteUnread(true, world.now);
+    await pool.advance("20s");
+    pool.crash(0, { powerCut });
+    await pool.until(() => pool.nodes.slice(1).every((node) => node.member("node-0")!.status === "failed"), "60s");
+    expect([...failed]).toEqual(["node-0"]);
+  },
+);
+
+test("turns of 0.8 s: closed TCP is reported", async () => {
+  const { pool, codes } = await slowPool(4, 800, { crashGraceMs: 0 });
+  const { world } = pool as MemoryPool;
+  world.resetStreams(world.nodes[0]!, "into");
+  await pool.until(() => codes(0).includes("tcp-unreachable"), "7m");
 });
 
 test("turns of 0.8 s: a closed port is reported", async () => {

@@ -76,3 +76,13 @@ test.each([true, false])("an ack over TCP tells whether packets are unread: %s",
   const ack = { type: MessageType.ack, seqNo: 7, payload: hasUnread ? unreadHint : null };
   expect(swim.handleStreamRequest(from, ping, 0).bytes).toEqual(codec.encodeStream(ack, false, from));
 });
+
+test("a direct ack after long turns is reported, but not as a round-trip time", () => {
+  const solo = pair();
+  while (solo.swim.counters.stalls < 5) solo.stall(800);
+  const { probes } = solo.swim.counters;
+  while (solo.swim.counters.probes === probes) solo.stall(800);
+  solo.stall(800);
+  solo.receive({ type: MessageType.ack, seqNo: solo.sentOf(MessageType.ping).at(-1)!.seqNo, payload: null });
+  expect(solo.eventsOf("ping-complete")).toMatchObject([{ isLate: true }]);
+});

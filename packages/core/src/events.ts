@@ -55,6 +55,8 @@ export type SwimEvent =
       readonly type: "ping-complete";
       readonly member: MemberView;
       readonly rttMs: number;
+      /** `rttMs` includes a stall of this process. */
+      readonly isLate?: true;
       readonly payload: Uint8Array | null;
     }
   /**

@@ -37,6 +37,7 @@ import { type IndirectPing, MemberState, MessageType, type Ping, type Suspect } 
 import { Patience, readMs } from "./patience.ts";
 import { RoundTrips } from "./round-trips.ts";
 import type { Shared } from "./shared.ts";
+import { StreamVerdicts } from "./stream-verdicts.ts";
 import { TimerKind } from "./timers.ts";
 
 /**
@@ -74,6 +75,7 @@ interface ActiveProbe {
 }
 
 export class Prober {
+  readonly byStream: StreamVerdicts;
   /** The member that the next probe goes to, out of turn. */
   wanted: string | undefined;
   readonly #s: Shared;
@@ -90,6 +92,7 @@ export class Prober {
     this.#s = shared;
     this.#claims = claims;
     this.#exchanges = exchanges;
+    this.byStream = new StreamVerdicts(shared, exchanges);
   }
 
   /** The first probe starts after a random delay, so that the nodes of a pool do not probe at the same time. */
@@ -150,15 +153,16 @@ export class Prober {
     const s = this.#s;
     const elapsedMs = s.now - probe.startedAt;
     this.#blocked.clear(probe.name);
-    if (probe.direct && !probe.patience) {
-      this.#roundTripsOf(probe.name).add(elapsedMs);
+    if (probe.direct) {
+      if (!probe.patience) this.#roundTripsOf(probe.name).add(elapsedMs);
       s.events.push({
         type: "ping-complete",
         member: viewOf(s.members.get(probe.name)!),
         rttMs: elapsedMs,
         payload: payload ? payload.slice() : null,
+        ...(probe.patience && { isLate: true }),
       });
-    } else if (!probe.direct) {
+    } else {
       const own = from.address === probe.endpoint.address && from.port === probe.endpoint.port;
       const base = { at: s.now, incarnation: probe.incarnation, seqNo, elapsedMs };
       s.evidence(
@@ -267,9 +271,7 @@ export class Prober {
       return;
     }
     if (s.lateness.hasUnread) {
-      // The ack may be unread. If reading does not catch up, the probe has no result.
-      if (s.lateness.unreadMs(s.now) < probe.lengthMs) s.timers.set(TimerKind.probeEnd, 0, s.now + minStallMs);
-      else this.#finish();
+      this.#endUnread(probe);
       return;
     }
     this.#finish();
@@ -292,6 +294,18 @@ export class Prober {
     // Another failure detector decides about this member, and reports it with `Swim.accuse`.
     if (s.options.isJudgedElsewhere?.(probe.name)) return;
     this.#claims.applySuspect(probe.incarnation, probe.name, s.name, undefined);
+  }
+
+  /** The ack may be unread. If reading does not catch up, the probe has no result, or TCP decides. */
+  #endUnread({ name, incarnation, lengthMs }: ActiveProbe): void {
+    const s = this.#s;
+    if (s.lateness.unreadMs(s.now) < lengthMs) {
+      s.timers.set(TimerKind.probeEnd, 0, s.now + minStallMs);
+      return;
+    }
+    this.#finish();
+    if (this.byStream.isNeeded)
+      this.byStream.check(name, () => this.#claims.applySuspect(incarnation, name, s.name, undefined));
   }
 
   #isBlocked({ name, startedAt, peerState, relays }: ActiveProbe): boolean {

@@ -2,7 +2,9 @@
  * The failure detector's reaction to its own lateness (`lateness.ts`). Acks and refutations may be unread, so verdicts wait. Gossip,
  * probes and push/pull continue, however late each wake-up is.
  */
+
 import type { Claims } from "./claims.ts";
+import { suspicionMinMs } from "./formulas.ts";
 import { minStallMs } from "./lateness.ts";
 import type { Prober } from "./probe.ts";
 import type { PushPuller } from "./push-pull.ts";
@@ -12,6 +14,8 @@ import { TimerKind } from "./timers.ts";
 
 /** A call that is later than its deadline by more than this share of the probe timeout may have left acks unread. */
 const toleranceShare = 0.5;
+/** Time between two push/pulls of a node with unread packets, as a share of the shortest suspicion timeout. */
+const syncShare = 0.6;
 /** The timers that take a missing packet as evidence against a member. The end of a probe has a rule of its own. */
 const verdicts: readonly TimerKind[] = [TimerKind.suspicion, TimerKind.verification, TimerKind.move, TimerKind.reclaim];
 /** Short waits for an ack, which do not run during a stall. */
@@ -27,6 +31,9 @@ export class Stalls {
   #handledUntil = Number.NEGATIVE_INFINITY;
   /** The start of the present stall, until the event loop has turned. A program can give commands while it blocks the loop. */
   #beganAt: number | undefined;
+  /** Whether the timers were put off, and none has fired since. */
+  #isSpread = false;
+  #syncAt = 0;
 
   constructor(shared: Shared, claims: Claims, prober: Prober, pushPuller: PushPuller) {
     this.#s = shared;
@@ -45,18 +52,30 @@ export class Stalls {
 
   /** The event loop has delivered a packet or a timeout. */
   onTurn(): void {
-    const { lateness, config, now } = this.#s;
+    const { lateness, config, members, now } = this.#s;
     this.#beganAt = undefined;
+    if (!lateness.hasUnread || now < this.#syncAt || lateness.unreadMs(now) < config.probeIntervalMs) return;
     // A suspicion of this node may wait among the unread packets. A push/pull overtakes them.
-    if (lateness.hasUnread && lateness.unreadMs(now) >= config.probeIntervalMs) this.#pushPuller.onLongStall();
+    this.#syncAt = now + syncShare * suspicionMinMs(config.suspicionMult, members.length, config.probeIntervalMs);
+    this.#pushPuller.onLongStall();
   }
 
-  /** Sets a due timer again if its verdict could be wrong because of unread packets. Returns whether it did. */
+  /** Called for each due timer. Sets the timer again if its verdict could be wrong because of unread packets, and returns true then. */
   defers(kind: TimerKind, key: TimerKey): boolean {
-    const { lateness, timers, now } = this.#s;
+    const { lateness, timers, config, now } = this.#s;
+    this.#isSpread = false;
     if (!lateness.hasUnread || !verdicts.includes(kind)) return false;
-    timers.set(kind, key, now + minStallMs);
+    const isByStream = kind === TimerKind.suspicion && this.#prober.byStream.isNeeded;
+    if (isByStream) this.#judgeByStream(key as string);
+    timers.set(kind, key, now + Math.max(minStallMs, isByStream ? config.probeIntervalMs : 0));
     return true;
+  }
+
+  #judgeByStream(name: string): void {
+    const suspicion = this.#claims.suspicionOf(name);
+    this.#prober.byStream.check(name, () => {
+      if (this.#claims.suspicionOf(name) === suspicion) this.#claims.onSuspicionTimeout(name);
+    });
   }
 
   #onStall(dueAt: number): void {
@@ -73,7 +92,7 @@ export class Stalls {
     else this.#prober.extend(lateMs);
     this.#claims.extendSuspicions(lateMs, isPause);
     for (const kind of shortWaits) s.timers.postpone(kind, lateMs);
-    if (isPause && beganAt === dueAt) this.#spreadTimers();
+    if (isPause && !this.#isSpread) this.#spreadTimers();
     s.evidence(s.name, { type: "stalled", at: s.now, incarnation: s.incarnation, lateMs });
     if (lateMs >= s.config.probeIntervalMs) this.#pushPuller.onLongStall();
   }
@@ -81,6 +100,7 @@ export class Stalls {
   /** After a pause, overdue timers are set again, most of them with jitter, instead of all firing at this moment. */
   #spreadTimers(): void {
     const { timers, config, rng, now } = this.#s;
+    this.#isSpread = true;
     const isOverdue = (kind: TimerKind) => (timers.get(kind) ?? Number.POSITIVE_INFINITY) <= now;
     if (isOverdue(TimerKind.probe)) timers.set(TimerKind.probe, 0, now + config.probeIntervalMs);
     for (const kind of routines.filter(isOverdue))

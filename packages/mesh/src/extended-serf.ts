@@ -412,7 +412,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
         break;
       case "ping-complete":
         scope.silences.end(event.member.name);
-        this.#zoneFinder?.onPing(event.member.name, event.rttMs);
+        if (!event.isLate) this.#zoneFinder?.onPing(event.member.name, event.rttMs);
         break;
       case "member-reap": {
         const { name } = event.member;

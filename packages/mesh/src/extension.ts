@@ -214,7 +214,7 @@ export interface Scope {
 export interface ZoneScope extends Scope {
   readonly zone: OwnZone;
   readonly connections: Connections;
-  /** The peers that owe an answer. The main thread reads them by `NodePort.silentMs`. */
+  /** The peers that owe an answer. */
   readonly silences: Silences;
   /** To be used only within a call of the scope. */
   readonly serf: Serf;

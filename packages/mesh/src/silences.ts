@@ -7,6 +7,9 @@
  */
 import type { Lateness } from "@hearsay/core";
 
+/** A backlog of packets can last for ever, so it extends a wait by at most this time. */
+const maxUnreadMs = 1000;
+
 export class Silences {
   readonly #lateness: Lateness;
   readonly #since = new Map<string, number>();
@@ -39,7 +42,8 @@ export class Silences {
   /** The length of a wait, without the part that this node's own lateness explains. */
   waitedMs(since: number, now: number): number {
     const lateness = this.#lateness;
-    const ownMs = Math.max(lateness.longestSince(since), lateness.allowanceMs(now), lateness.unreadMs(now));
+    const unreadMs = Math.min(lateness.unreadMs(now), maxUnreadMs);
+    const ownMs = Math.max(lateness.longestSince(since), lateness.allowanceMs(now), unreadMs);
     return Math.max(0, now - since - ownMs);
   }
 }

@@ -738,7 +738,7 @@ export class Serf implements Machine<SerfEvent> {
         return;
       case "ping-complete":
         this.#events.push(event);
-        this.#onPong(event.member, event.rttMs, event.payload);
+        if (!event.isLate) this.#onPong(event.member, event.rttMs, event.payload);
         this.#repeatLeave(event.member);
         return;
       case "conflict":

@@ -36,7 +36,7 @@ export class EventCounts {
   onEvent(event: MeshEvent | SwimEvent): void {
     switch (event.type) {
       case "ping-complete":
-        this.probeRtt.observe(event.rttMs);
+        if (!event.isLate) this.probeRtt.observe(event.rttMs);
         break;
       case "evidence":
         if (event.evidence.type === "confirmed") this.counts.confirmations++;

@@ -85,7 +85,7 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
     {
       name: "hearsay_lateness_seconds",
       type: "gauge",
-      help: "The longest delay of a timer in the last 10 s, or the time for which packets have waited unread.",
+      help: "The longest delay of a timer in the last 10 s, or the duration of a backlog of unread packets.",
       read: ({ measures }) => measures.latenessMs / 1000,
     },
     counter("hearsay_packets_sent_total", "packetsSent", "UDP packets sent."),

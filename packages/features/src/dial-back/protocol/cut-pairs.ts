@@ -43,6 +43,8 @@ export class CutPairs implements Extension {
   readonly #doubts = new Map<string, Doubt>();
   #reviewAt = 0;
   #turn = 0;
+  /** The number of probes from which the next one may be out of turn. A busy node's probes take longer than their interval. */
+  #nextProbe = 0;
 
   constructor(scope: ZoneScope) {
     this.#scope = scope;
@@ -80,7 +82,10 @@ export class CutPairs implements Extension {
       if (isTalking || now >= lapsesAt) this.#end(name);
       else if (now - since >= probedAfterMs) due.push(name);
     }
-    if (due.length > 0) scope.serf.swim.probeNext(due[this.#turn++ % due.length]!);
+    const { swim } = scope.serf;
+    if (due.length === 0 || swim.counters.probes < this.#nextProbe) return;
+    this.#nextProbe = swim.counters.probes + probeShare;
+    swim.probeNext(due[this.#turn++ % due.length]!);
   }
 
   #doubt(name: string, now: number): void {

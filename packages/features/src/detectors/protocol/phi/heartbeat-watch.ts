@@ -40,8 +40,8 @@ const lateMs = 200;
 export class HeartbeatWatch {
   readonly state: ReplicatedState;
   readonly #detector: PhiDetector;
-  /** Acceptable pause set by the user. Undefined: derived from the heartbeat interval. */
   readonly #lateness: Lateness;
+  /** Acceptable pause set by the user. Undefined: derived from the heartbeat interval. */
   readonly #pauseMs: number | undefined;
   /** Live members whose heartbeats have arrived, with the generation of the last one. */
   readonly #members = new Map<string, number>();
