@@ -19,12 +19,13 @@ test("a silence lasts from the earliest open question until any progress", () =>
   expect(silences.silentMs("a", 3000)).toBe(0);
 });
 
-test("neither a pause of this node nor unread input is held against the peer", () => {
+test("neither a pause of this node nor the first second of a backlog of packets is held against the peer", () => {
   const paused = asked();
   paused.lateness.noteWakeUp(5000, 6100);
   const flooded = asked();
   flooded.lateness.noteUnread(true, 1100);
-  for (const { silences } of [paused, flooded]) expect(silences.silentMs("a", 6100)).toBe(100);
+  expect(paused.silences.silentMs("a", 6100)).toBe(100);
+  expect([2100, 6100].map((now) => flooded.silences.silentMs("a", now))).toEqual([100, 4100]);
 });
 
 test("a node that is late in every turn still finds a peer silent", () => {

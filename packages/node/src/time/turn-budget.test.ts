@@ -43,7 +43,7 @@ test("a program with long turns does not starve a backlog", () => {
   receive("x".repeat(100));
   turn();
   time.time += 200;
-  expect(turn()).toHaveLength(20);
+  expect(turn()).toHaveLength(40);
   expect(turn()).toHaveLength(1);
 });
 

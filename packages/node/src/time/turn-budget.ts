@@ -16,8 +16,7 @@ import { withoutContext } from "../api/async-context.ts";
 
 /** Length of a slice: ms. Higher values delay the program's own work, lower values cost more turns. */
 const SLICE_MS = 5;
-/** Beside a program with long turns, backlogs get this share of the program's time. A fixed slice would starve them. */
-const BACKLOG_SHARE = 0.5;
+/** Beside a program with long turns, backlogs get as much time as the program, up to this: ms. A fixed slice would starve them. */
 const MAX_SLICE_MS = 500;
 /** Most receivers that continue in one turn. */
 const MAX_RESUMED = 256;
@@ -104,8 +103,8 @@ export class TurnBudget {
 
   readonly #beginBacklogSlice = (): void => {
     const now = this.#time.now();
-    const shareMs = (now - this.#yieldedAt!) * BACKLOG_SHARE;
-    this.#sliceEnd = now + Math.min(Math.max(SLICE_MS, shareMs), MAX_SLICE_MS);
+    const programMs = now - this.#yieldedAt!;
+    this.#sliceEnd = now + Math.min(Math.max(SLICE_MS, programMs), MAX_SLICE_MS);
     this.#resumeNext();
   };
 

@@ -13,6 +13,8 @@ const REVIEW_MS = 10;
 /** Overload ends after this time without a refusal, or this many time limits after the last missed deadline. */
 const CALM_MS = 1000;
 const OVERLOAD_LIMITS = 10;
+/** Share of a time limit for which a queue must have existed before an estimate refuses. The first calls may meet a cold cache. */
+const OBSERVED_SHARE = 0.05;
 /** Time for which a leaving node still serves its queue. Later handlers might not end before the node does. */
 const LEAVE_MS = 100;
 /** Most microtasks for which the next handler waits, so that the budget sees the work after an `await` of a settled promise. */
@@ -58,6 +60,7 @@ export class HandlerQueue<T extends Queued> {
   #slowdown = 1;
   /** Concerns only time limits up to `timeoutMs`, so that an impatient caller causes no refusals for the others. */
   #overload: { readonly timeoutMs: number; readonly missedAt: number; refusedAt: number } | undefined;
+  #beganAt = 0;
   #reviewAt = 0;
   #closesAt = Number.POSITIVE_INFINITY;
 
@@ -75,6 +78,7 @@ export class HandlerQueue<T extends Queued> {
     // An earlier burst says little about this one: its values differed, or its code was not optimised yet.
     if (this.size === 0 && this.#overloadedUpTo(request.arrivedAt) === 0) {
       this.#costs.clear();
+      this.#beganAt = request.arrivedAt;
       this.#reviewAt = request.arrivedAt + REVIEW_MS;
     }
     this.#waiting.set(request, { workMs: this.#workMs, isReviewed: false });
@@ -127,7 +131,7 @@ export class HandlerQueue<T extends Queued> {
       else if (hasHalfTime && aheadMs * this.#slowdown > Math.max(0, timeoutMs - lateMs) / 2) {
         this.#overload!.refusedAt = now;
         this.#refuse(request, "overloaded");
-      } else if (isOver(request, now + aheadMs)) {
+      } else if (isOver(request, now + aheadMs) && now - this.#beganAt >= timeoutMs * OBSERVED_SHARE) {
         this.#noteMiss(request, now);
         this.#refuse(request, "overloaded");
       } else {

@@ -99,6 +99,7 @@ describe.each(["request", "ring", "await"])("%s", (way) => {
     const { call, ends } = await setUp(way);
     const bursts = {
       "a cold call": () => repeat(500, (i) => call(i === 0 ? 400 : 1)),
+      "a cold cache": () => repeat(1000, (i) => call(i < 10 ? 20 : 0.1, 10_000)),
       "a pause": () => repeat(500, (i) => call(i === 60 ? 400 : 1)),
       "costly values": () => repeat(9, () => call(100)),
       "cheap values after costly ones": () => repeat(500, () => call(0.1)),
