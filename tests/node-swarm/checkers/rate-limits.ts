@@ -17,6 +17,8 @@ interface Server {
   readonly store: ExpressStore;
   /** The highest count that the store has returned, by key. */
   readonly counts: Map<string, number>;
+  /** How many counts were too low even without the hits that fell back. */
+  lowCounts: number;
 }
 
 const fallbacksOf = ({ api }: Process) =>
@@ -40,7 +42,7 @@ export class RateLimitChecker implements Checker {
     if (!has(this.#run.history, "hit") || process.machine.spec.lacksStore) return;
     const store = this.#run.createStore(process.api);
     store.init({ windowMs: WINDOW_MS });
-    this.#servers.set(process, { store, counts: new Map() });
+    this.#servers.set(process, { store, counts: new Map(), lowCounts: 0 });
   }
 
   onEnd(process: Process): void {
@@ -91,7 +93,8 @@ export class RateLimitChecker implements Checker {
   /** Resolves to the count. */
   async #hit(process: Process, key: string): Promise<number> {
     const run = this.#run;
-    const { store, counts } = this.#servers.get(process)!;
+    const server = this.#servers.get(process)!;
+    const { store, counts } = server;
     const { zone } = process.machine.spec;
     const hits = this.#hits.get(`${zone} ${key}`) ?? { begun: 0, answered: 0 };
     this.#hits.set(`${zone} ${key}`, hits);
@@ -113,8 +116,13 @@ export class RateLimitChecker implements Checker {
     if (count <= before.count) run.report("rate limits: count falls", `${text}, and had counted ${before.count}`);
     if (count > hits.begun && count > hits.begun + fallbacks())
       run.report("rate limits: counted twice", `${text}, after ${hits.begun} hits and ${fallbacks()} fallbacks`);
-    if (count <= before.answered && run.isOrderly && !this.#emptied.has(zone) && fallbacks() === 0)
-      run.report("rate limits: lost", `${text}, after ${before.answered} earlier hits`);
+    // A fallback excuses one hit: the owner may lack it, and its own count lacks the hits that its server has not seen.
+    const missing = before.answered + 1 - count;
+    if (missing > 0 && run.isOrderly && !this.#emptied.has(zone) && missing > fallbacks()) {
+      server.lowCounts++;
+      if (server.lowCounts > fallbacksOf(process))
+        run.report("rate limits: lost", `${text}, after ${before.answered} earlier hits and ${fallbacks()} fallbacks`);
+    }
     return count;
   }
 }
