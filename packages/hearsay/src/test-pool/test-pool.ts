@@ -1,6 +1,5 @@
 /** `createTestPool`: nodes with the public API, on a simulated network in virtual time. */
 
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Endpoint, Rng } from "@hearsay/core";
 import type { Device } from "@hearsay/features/devices/node/device-api";
 import { createDeviceOn } from "@hearsay/features/rollouts/node/create-device";
@@ -26,7 +25,7 @@ import type {
 import { MemoryDisk } from "./memory-disk.ts";
 import { SimulatedDriver, type SimulatedWorld } from "./simulated-driver.ts";
 import { SimulatedHost } from "./simulated-host.ts";
-import { VirtualTime } from "./virtual-time.ts";
+import { nextTurn, VirtualTime } from "./virtual-time.ts";
 
 /** Number of nodes that a node knows as seeds. */
 const SEEDS = 3;
