@@ -8,6 +8,7 @@ import type { Endpoint } from "@hearsay/core";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { closeRigs, dial, type Rig, rig } from "../testing/driver-rig.ts";
 import { turns, until } from "../testing/fake-machine.ts";
+import { firstOutput } from "../testing/first-output.ts";
 
 afterEach(async () => {
   vi.useRealTimers();
@@ -164,9 +165,7 @@ describe("the process of a peer", () => {
       stdio: ["ignore", "pipe", "inherit"],
     });
     children.push(child);
-    const port = await new Promise<number>((resolve) =>
-      child.stdout!.once("data", (line: Buffer) => resolve(Number(`${line}`))),
-    );
+    const port = Number(await firstOutput(child));
     return { child, at: { address: "127.0.0.1", port } };
   }
 
