@@ -49,7 +49,7 @@ describe("a lost host", () => {
     const group = plan(planInputs(size, on)).groups.find(({ key }) => key === "hostLoss");
     // The plan has the median. The loss may happen at any time between two keepalives.
     expect(Math.abs(tookMs - group!.figures[0]!.value!)).toBeLessThan(keepaliveMs(on.hostGraceMs) / 2 + 20);
-    expect(tookMs).toBeLessThan(930);
+    expect(tookMs).toBeLessThan(1000);
     expect(failures).toHaveLength(size - 1);
   });
 

@@ -113,7 +113,9 @@ describe("heartbeats", () => {
     expect(heardBy(pool, nodes[2]!)).toBe(0);
     usePhi(pool, nodes[2]!);
     // With heavy loss, a member can lose its phi again for some seconds.
-    expect(pool.world.runUntil(() => heardBy(pool, nodes[2]!) === 7, 30_000, 100)).toBeDefined();
+    if (loss > 0) pool.world.runUntil(() => heardBy(pool, nodes[2]!) === 7, 30_000, 100);
+    else run(pool, 30_000);
+    expect(heardBy(pool, nodes[2]!)).toBe(7);
   });
 
   it("continue while one member that uses phi accrual is alive, and stop with the last without suspicions", () => {

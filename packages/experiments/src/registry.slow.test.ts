@@ -7,6 +7,7 @@ import { type Experiment, type Setting, type Settings, settingsOf } from "@hears
 import { type Plot, Report, type Table } from "@hearsay/sim/report/report";
 import { reportText } from "@hearsay/sim/report/report-text";
 import { expect, it } from "vitest";
+import { detect } from "./membership/detect.ts";
 import { experiments } from "./registry.ts";
 
 /**
@@ -132,6 +133,14 @@ function checkMeasurements(report: Report): void {
   const [before, after] = tables[0]!.rows;
   for (const key of savings[experiment] ?? [])
     expect(after![key], `${experiment} ${key}`).toBeLessThan(Number(before![key]));
+  if (experiment === "lifeguard") checkFalsePositives(tables[0]!);
+}
+
+/** Lifeguard reduces SWIM's false positives by at least an order of magnitude. */
+function checkFalsePositives({ rows }: Table): void {
+  const rowOf = (name: string) => rows.find(({ configuration }) => configuration === name)!;
+  for (const key of ["fp", "fpHealthy"])
+    expect(rowOf("Lifeguard")[key], key).toBeLessThan(Number(rowOf("SWIM")[key]) / 10);
 }
 
 const withoutNumber = (text: string) => text.replace(/ \d+$/, "");
@@ -169,7 +178,21 @@ it("small runs give the recorded reports", async () => {
   await expect(lines.join("\n")).toMatchFileSnapshot("registry.txt");
 }, 600_000);
 
-it("they change all settings but those that choose fewer or longer runs", () => {
+it("SWIM's median detection times are within a probe interval of the theory", () => {
+  // The small run has only one crash. The median of 25 exponential waits has a standard error of a fifth of the interval.
+  const text = "detector=swim nodes=8 loss=0 slow=0 repeat=25 crashes=1 quietMs=0 probeIntervalMs=1000";
+  const report = new Report(detect.name, 1, {});
+  run(detect, report, settingsOf(detect, settingsFrom(detect, text)));
+  const row = report.tables[0]!.rows[0]!;
+  expect(row).toMatchObject({ samples: 25, missed: 0 });
+  for (const key of ["suspect", "dead"])
+    expect(Math.abs(Number(row[`${key}S`]) - Number(row[`${key}TheoryS`])), key).toBeLessThan(1);
+  // Gossip can be faster than its theory, because its first round starts at once.
+  expect(row.everyoneS).toBeGreaterThan(Number(row.deadS));
+  expect(row.everyoneS).toBeLessThan(Number(row.everyoneTheoryS) + 1);
+});
+
+it("the small runs change all settings but those that choose fewer or longer runs", () => {
   const unchanged = experiments.flatMap((experiment) => {
     const runs = small[experiment.name]!.map((text) => settingsFrom(experiment, text));
     const isDefault = (one: Setting) => runs.every((run) => (run[one.name] ?? one.default) === one.default);

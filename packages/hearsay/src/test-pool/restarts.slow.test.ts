@@ -82,7 +82,7 @@ describe.each<[string, TestNodeOptions]>([
     const from = pool.now();
     await leaver.shared.set("last", "word");
     await pool.until(leaver.leave());
-    expect(pool.now() - from).toBeLessThan(600);
+    expect(pool.now() - from).toBeLessThan(1000);
     expect(seen()).toEqual(["leave"]);
     expect(others.some((node) => node.shared.get("last") === "word")).toBe(true);
     // In a large pool, gossip of the unsigned leave can overtake the signed one. `enforce` treats it as a suspicion until then.

@@ -1,3 +1,4 @@
+import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { EvidenceLog } from "../../../core/src/evidence-log.ts";
 import type { NodeStats, WallEvidence } from "../api/api.ts";
@@ -25,11 +26,7 @@ test("has the same content as the log, however the batches are divided", () => {
   const reported = new Mirror();
   const mirror = new EvidenceMirror();
   const names = new Set<string>();
-  let seed = 7;
-  const below = (n: number) => {
-    seed = (seed * 1103515245 + 12345) % 2147483648;
-    return Math.floor((seed / 2147483648) * n);
-  };
+  const rng = new Rng(7);
   const notify = () => {
     const batch = reported.take({
       member: () => undefined,
@@ -43,11 +40,11 @@ test("has the same content as the log, however the batches are divided", () => {
     for (const [name, evidence] of batch.evidence) mirror.set(name, evidence);
   };
   for (let i = 0; i < 40_000; i++) {
-    const name = `m${below(9000)}`;
+    const name = `m${rng.below(9000)}`;
     names.add(name);
     log.add(name, entry(i));
     reported.change(name);
-    if (below(300) === 0) notify();
+    if (rng.below(300) === 0) notify();
   }
   notify();
   const held = (source: { about(name: string): readonly unknown[] }) =>

@@ -26,8 +26,9 @@ describe("quantiles", () => {
 });
 
 describe("the error stated by an estimate", () => {
-  it("nearly always covers the actual error, without being much larger", () => {
-    const net = new AggregateNet({ size: 500, loss: 0.1, value: skewed, settings: light });
+  /** For every fifth round of an epoch, the share of the stated errors that are below the actual ones. */
+  function uncoveredShares(seed: number): number[] {
+    const net = new AggregateNet({ seed, size: 500, loss: 0.1, value: skewed, settings: light });
     const truth = meanOf(net.values);
     const byRound: number[] = [];
     let asked = 0;
@@ -43,12 +44,18 @@ describe("the error stated by an estimate", () => {
       byRound.push(uncovered / 1000);
     }
     expect(asked).toBe(9_000);
-    // The readings of one round are not independent: an error that all members share shows in no difference between partners.
-    const [worstRound, ...others] = byRound.sort((a, b) => b - a);
-    expect(worstRound).toBeLessThan(0.5);
-    expect(meanOf(others)).toBeLessThan(0.02);
     for (const x of net.presents()) expect(x.countError).toBeLessThan(1e-3);
-  });
+    return byRound;
+  }
+
+  it("nearly always covers the actual error, without being much larger", () => {
+    // docs/counters.md promises an estimate, not a bound, so this asks for the usual confidence of 95 %. A whole round can miss:
+    // an error that all members share shows in no difference between partners.
+    const runs = [1, 2, 3, 4, 5, 6].map(uncoveredShares);
+    expect(meanOf(runs.flat())).toBeLessThan(0.05);
+    const withoutWorstRounds = runs.flatMap((shares) => shares.sort((a, b) => b - a).slice(1));
+    expect(meanOf(withoutWorstRounds)).toBeLessThan(0.02);
+  }, 120_000);
 
   it("is large when all count initiators have crashed, and the count comes from the random samples", () => {
     const net = new AggregateNet({ size: 200, value: skewed, settings: { maxBuckets: 0, extrema: 64 } });
