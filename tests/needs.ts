@@ -2,6 +2,7 @@
  * Options for tests that not every system can run: `test("…", needsLinux("/dev/full"), …)`. `npm test` counts the skipped tests and
  * prints their reasons. In CI, a skipped test fails the run.
  */
+import { networkInterfaces } from "node:os";
 import type { TestOptions } from "vitest";
 
 declare module "vitest" {
@@ -19,3 +20,12 @@ export const needsLinux = (reason: string) => needs(`Linux (${reason})`, process
 export const needsUnix = (reason: string) => needs(`Unix (${reason})`, process.platform !== "win32");
 
 export const needsShell = needsUnix("/bin/sh");
+
+export const needsFileModes = needsUnix("file modes");
+
+export const needsLoopbackAddresses = needsLinux("several loopback addresses");
+
+export const needsIpv6 = needs(
+  "IPv6 loopback",
+  Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1")),
+);

@@ -3,6 +3,7 @@
 import { KeepalivePath } from "@hearsay/features/detectors/protocol/crash/keepalive-path";
 import { afterEach, expect, test, vi } from "vitest";
 import { createNode, type HearsayNode } from "../../packages/hearsay/src/index.ts";
+import { needsLoopbackAddresses } from "../needs.ts";
 
 const nodes: HearsayNode[] = [];
 afterEach(async () => {
@@ -10,12 +11,13 @@ afterEach(async () => {
   vi.restoreAllMocks();
 });
 
-// Only Linux has several loopback addresses, which count as hosts.
-test.runIf(process.platform === "linux").each([
+// Each loopback address counts as a host.
+test.each([
   ["plain", {}],
   ["encrypted, with a label", { keys: [new Uint8Array(32).fill(1)], label: "pool" }],
 ])(
   "keepalives are sent and received by it, and other packets pass it: %s",
+  { ...needsLoopbackAddresses, timeout: 40_000 },
   async (_, options) => {
     const received = vi.spyOn(KeepalivePath.prototype, "handlePacket");
     const sent = vi.spyOn(KeepalivePath.prototype, "pollTransmit");
@@ -28,5 +30,4 @@ test.runIf(process.platform === "linux").each([
     await expect.poll(() => nodes.every((node) => node.members().every(({ processId }) => processId))).toBe(true);
     expect(received.mock.results.length).toBeGreaterThan(successes(received));
   },
-  40_000,
 );

@@ -5,6 +5,7 @@ import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { createNode } from "hearsay/node";
 import { afterEach, describe, expect, test } from "vitest";
 import { closedAddress, loopback } from "../../../tests/loopback.ts";
+import { needsIpv6 } from "../../../tests/needs.ts";
 import type { Member, MemberEvent } from "./api/api.ts";
 import { until } from "./testing/fake-machine.ts";
 
@@ -310,7 +311,7 @@ describe("starting and stopping", () => {
     await until(() => a.stats().alive === 2);
   });
 
-  test("IPv6 and dual stack", async () => {
+  test("IPv6 and dual stack", needsIpv6, async () => {
     const a = await start("a", { bind: "[::1]:0" });
     const b = await start("b", { bind: "[::1]:0", seeds: [`[::1]:${a.port}`] });
     expect(statuses(b)).toBe("a alive, b alive");

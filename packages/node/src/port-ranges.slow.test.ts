@@ -3,6 +3,7 @@
 import { hostname } from "node:os";
 import { createDevice, createMemberlist, createNode, type HearsayNode, type NodeOptions } from "hearsay";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { needsLoopbackAddresses } from "../../../tests/needs.ts";
 import { parseTarget } from "./network/target.ts";
 import { variants } from "./testing/variants.ts";
 
@@ -22,41 +23,35 @@ async function start(options: NodeOptions, create = createNode): Promise<Hearsay
   return node;
 }
 
-describe.skipIf(process.platform !== "linux").each(variants.filter(({ missing }) => !missing))(
-  "$where",
-  ({ isolate, create }) => {
-    test("nodes that start together take a port each, and form one pool without a warning", async () => {
-      const { warnings, logger } = recorder();
-      const nodes = await Promise.all([1, 2, 3].map(() => start({ seeds: [host], isolate, logger }, create)));
-      expect(nodes.map(({ name }) => name).sort()).toEqual([7946, 7947, 7948].map((port) => `${hostname()}:${port}`));
-      await Promise.all(nodes.map((node) => node.ready()));
-      await expect.poll(() => nodes.map((node) => node.alive().length)).toEqual([2, 2, 2]);
-      expect(warnings).toEqual([]);
-    });
+describe.each(variants.filter(({ missing }) => !missing))("$where", needsLoopbackAddresses, ({ isolate, create }) => {
+  test("nodes that start together take a port each, and form one pool without a warning", async () => {
+    const { warnings, logger } = recorder();
+    const nodes = await Promise.all([1, 2, 3].map(() => start({ seeds: [host], isolate, logger }, create)));
+    expect(nodes.map(({ name }) => name).sort()).toEqual([7946, 7947, 7948].map((port) => `${hostname()}:${port}`));
+    await Promise.all(nodes.map((node) => node.ready()));
+    await expect.poll(() => nodes.map((node) => node.alive().length)).toEqual([2, 2, 2]);
+    expect(warnings).toEqual([]);
+  });
 
-    test("a function is called at each attempt, and its errors are reported", async () => {
-      const { warnings, logger } = recorder();
-      const first = await start({ name: "first" });
-      const results = [() => Promise.reject(new Error("quota")), () => [7], async () => [`${host}:7946-7947`]];
-      const node = await start({ seeds: () => results.shift()!() as never, isolate, logger }, create);
-      expect(node.health().reasons.map(({ message }) => message)).toEqual([expect.stringContaining("quota")]);
-      await node.ready();
-      expect(warnings).toEqual([
-        "seed function(): quota",
-        "seed function(): result[0]: 7 is no text; want host[:port]",
-      ]);
+  test("a function is called at each attempt, and its errors are reported", async () => {
+    const { warnings, logger } = recorder();
+    const first = await start({ name: "first" });
+    const results = [() => Promise.reject(new Error("quota")), () => [7], async () => [`${host}:7946-7947`]];
+    const node = await start({ seeds: () => results.shift()!() as never, isolate, logger }, create);
+    expect(node.health().reasons.map(({ message }) => message)).toEqual([expect.stringContaining("quota")]);
+    await node.ready();
+    expect(warnings).toEqual(["seed function(): quota", "seed function(): result[0]: 7 is no text; want host[:port]"]);
 
-      const { processId } = first.local();
-      await expect.poll(() => node.member("first")?.processId).toBe(processId);
-      const restart = new Promise((resolve) => node.once("member-restart", resolve));
-      await first.close();
-      const next = await start({ name: "first", seeds: [host] });
-      expect(await restart).toMatchObject({ name: "first", processId: next.local().processId });
-    });
-  },
-);
+    const { processId } = first.local();
+    await expect.poll(() => node.member("first")?.processId).toBe(processId);
+    const restart = new Promise((resolve) => node.once("member-restart", resolve));
+    await first.close();
+    const next = await start({ name: "first", seeds: [host] });
+    expect(await restart).toMatchObject({ name: "first", processId: next.local().processId });
+  });
+});
 
-describe.skipIf(process.platform !== "linux")("ranges", () => {
+describe("ranges", needsLoopbackAddresses, () => {
   test("the first node of a range is ready; a range without a member is one failure", async () => {
     const node = await start({ seeds: [host] });
     expect(node.health().ready).toBe(true);

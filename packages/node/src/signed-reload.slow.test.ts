@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNode, type HearsayNode, type NodeOptions } from "hearsay";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { needsLoopbackAddresses } from "../../../tests/needs.ts";
 
 /** An address of this file alone, so that its ports are free. */
 const host = `127.${100 + (process.pid % 100)}.${(process.pid >> 7) % 250}.78`;
@@ -30,7 +31,7 @@ async function untilPool(workers: readonly HearsayNode[]): Promise<void> {
   await expect.poll(proven).toEqual(workers.map(() => workers.length - 1));
 }
 
-describe.skipIf(process.platform !== "linux")("workers with signed claims", () => {
+describe("workers with signed claims", needsLoopbackAddresses, () => {
   test("with a new name for each process, a new worker starts before the old one leaves", async () => {
     const workers = [await startSample(), await startSample()];
     await untilPool(workers);

@@ -11,6 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { needsFileModes } from "../../../../tests/needs.ts";
 import { readTagsAtStart, readTagsFile, writeTagsFile } from "./tags-file.ts";
 
 let directory: string;
@@ -21,7 +22,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-test("written as Serf writes it, and read again", async () => {
+test("written as Serf writes it, and read again", needsFileModes, async () => {
   const tags = { role: "web", dc: "<east> & west", "": "x" };
   await writeTagsFile(path, tags);
   expect(readFileSync(path, "utf8")).toBe(

@@ -3,9 +3,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { needsFileModes } from "../../../../tests/needs.ts";
 import { tar } from "./tar.ts";
 
-test("tar unpacks files of all lengths, with mode 600 and their time", () => {
+test("tar unpacks files of all lengths, with mode 600 and their time", needsFileModes, () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-tar-"));
   const unpacked = mkdtempSync(join(tmpdir(), "hearsay-tar-"));
   try {

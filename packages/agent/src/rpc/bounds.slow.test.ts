@@ -5,6 +5,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import type { MsgpackInput } from "@hearsay/wire";
 import type { HearsayNode } from "hearsay";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { needsLinux } from "../../../../tests/needs.ts";
 import { TestHost } from "../../test/host.ts";
 import { memberRecord, showMembers } from "../../test/members.ts";
 import { Peer, request } from "../../test/peer.ts";
@@ -159,16 +160,13 @@ test("log lines quote only the beginning of a refused request", async () => {
   expect(host.logged.at(-1)!.length).toBeLessThan(500);
 });
 
-test.runIf(process.platform === "linux")(
-  "a client whose machine has died is noticed: its connection is probed",
-  async () => {
-    const { socket } = await connected();
-    const port = (value: number) => value.toString(16).toUpperCase().padStart(4, "0");
-    // Local and remote address, state, queues, then the active timer: 02 is keepalive.
-    const row = new RegExp(`:${port(server.port)} \\w+:${port(socket.localPort!)} \\w+ \\S+ (\\w\\w):`);
-    await expect.poll(async () => row.exec(await readFile("/proc/net/tcp", "utf8"))?.[1]).toBe("02");
-  },
-);
+test("a client whose machine has died is noticed: its connection is probed", needsLinux("/proc/net/tcp"), async () => {
+  const { socket } = await connected();
+  const port = (value: number) => value.toString(16).toUpperCase().padStart(4, "0");
+  // Local and remote address, state, queues, then the active timer: 02 is keepalive.
+  const row = new RegExp(`:${port(server.port)} \\w+:${port(socket.localPort!)} \\w+ \\S+ (\\w\\w):`);
+  await expect.poll(async () => row.exec(await readFile("/proc/net/tcp", "utf8"))?.[1]).toBe("02");
+});
 
 test("a huge value is refused as soon as its length arrives", async () => {
   const peer = await connected();

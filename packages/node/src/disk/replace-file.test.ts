@@ -14,7 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
-import { needs } from "../../../../tests/needs.ts";
+import { needs, needsFileModes } from "../../../../tests/needs.ts";
 import { windowsDisk } from "../testing/windows-files.ts";
 import { type Disk, realDisk } from "./disk.ts";
 import { replaceFile, replaceFileSync } from "./replace-file.ts";
@@ -81,7 +81,7 @@ describe.each([
     expect(read()).toBe("");
   });
 
-  test("permissions are kept; a new file is for its owner alone", async () => {
+  test("permissions are kept; a new file is for its owner alone", needsFileModes, async () => {
     await replace(path, ["1"]);
     expect(statSync(path).mode & 0o777).toBe(0o600);
     for (const mode of [0o600, 0o644, 0o440]) {

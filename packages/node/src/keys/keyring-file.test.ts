@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Keyring } from "@hearsay/wire";
 import { afterAll, describe, expect, test } from "vitest";
+import { needsFileModes } from "../../../../tests/needs.ts";
 import { readKeyringFile, writeKeyringFile } from "./keyring-file.ts";
 import { LiveKeyring } from "./live-keyring.ts";
 
@@ -58,20 +59,24 @@ describe("reading", () => {
 });
 
 describe("changing", () => {
-  test("each successful change is in the file when the operation returns, readable by the owner only", async () => {
-    const path = join(folder, "live.json");
-    writeFileSync(path, fileOf(1), { mode: 0o600 });
-    const live = new LiveKeyring(new Keyring([key(1)]), path);
-    live.install(key(2));
-    expect(readFileSync(path, "utf8")).toBe(fileOf(1, 2));
-    live.use(key(2));
-    expect(readFileSync(path, "utf8")).toBe(fileOf(2, 1));
-    live.remove(key(1));
-    expect(readFileSync(path, "utf8")).toBe(fileOf(2));
-    expect(statSync(path).mode & 0o777).toBe(0o600);
-    expect(readdirSync(folder).filter((name) => name.includes(".tmp"))).toEqual([]);
-    expect(await readKeyringFile(path)).toEqual([key(2)]);
-  });
+  test(
+    "each successful change is in the file when the operation returns, readable by the owner only",
+    needsFileModes,
+    async () => {
+      const path = join(folder, "live.json");
+      writeFileSync(path, fileOf(1), { mode: 0o600 });
+      const live = new LiveKeyring(new Keyring([key(1)]), path);
+      live.install(key(2));
+      expect(readFileSync(path, "utf8")).toBe(fileOf(1, 2));
+      live.use(key(2));
+      expect(readFileSync(path, "utf8")).toBe(fileOf(2, 1));
+      live.remove(key(1));
+      expect(readFileSync(path, "utf8")).toBe(fileOf(2));
+      expect(statSync(path).mode & 0o777).toBe(0o600);
+      expect(readdirSync(folder).filter((name) => name.includes(".tmp"))).toEqual([]);
+      expect(await readKeyringFile(path)).toEqual([key(2)]);
+    },
+  );
 
   test("errors have Serf's text, and nothing is changed", () => {
     const path = join(folder, "refusals.json");

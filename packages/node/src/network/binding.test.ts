@@ -2,6 +2,7 @@
 import { createSocket } from "node:dgram";
 import { expect, test } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
+import { needsIpv6 } from "../../../../tests/needs.ts";
 import type { PoolSettings } from "../api/settings.ts";
 import { poolSettings } from "../options/options.ts";
 import { errorText } from "../testing/plain-text.ts";
@@ -48,10 +49,14 @@ test("IPv4 is preferred if a name has addresses of both kinds", async () => {
   });
 });
 
-test("of the addresses of a name, the node advertises one that is not link-local, in the family on which it listens", async () => {
-  expect(await bound({ bind: `${loopback}:0`, advertise: "linked-a" })).toMatchObject({ address: "2001:db8::5" });
-  expect(await bound({ bind: "[::1]:0", advertise: "public-a" })).toMatchObject({ address: "2001:db8::5" });
-});
+test(
+  "of the addresses of a name, the node advertises one that is not link-local, in the family on which it listens",
+  needsIpv6,
+  async () => {
+    expect(await bound({ bind: `${loopback}:0`, advertise: "linked-a" })).toMatchObject({ address: "2001:db8::5" });
+    expect(await bound({ bind: "[::1]:0", advertise: "public-a" })).toMatchObject({ address: "2001:db8::5" });
+  },
+);
 
 test("a name without an address is refused, with the option that has it", async () => {
   const problem = "cannot be looked up; want an IP address, or a name that DNS knows";

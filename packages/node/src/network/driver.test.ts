@@ -2,6 +2,7 @@ import { createSocket } from "node:dgram";
 import { connect, createServer, type Socket } from "node:net";
 import type { Endpoint } from "@hearsay/core";
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { needsIpv6 } from "../../../../tests/needs.ts";
 import { NodeError } from "../api/errors.ts";
 import { closeRigs, dial, type Rig, rig } from "../testing/driver-rig.ts";
 import { turns, until } from "../testing/fake-machine.ts";
@@ -18,7 +19,7 @@ afterEach(async () => {
 const stopTimers = () => vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
 
 describe("sockets", () => {
-  test("UDP and TCP share one free port, on IPv4 and IPv6", async () => {
+  test("UDP and TCP share one free port, on IPv4 and IPv6", needsIpv6, async () => {
     for (const address of ["127.0.0.1", "::1", "0.0.0.0", "::"]) {
       const sockets = await openSockets(address, 0);
       expect(sockets.udp.address().port).toBe(sockets.port);
@@ -82,7 +83,7 @@ describe("packets", () => {
     expect(b.events).toEqual([{ type: "echoed" }]);
   });
 
-  test("an IPv4 peer of a dual-stack socket reads as IPv4, and is answered", async () => {
+  test("an IPv4 peer of a dual-stack socket reads as IPv4, and is answered", needsIpv6, async () => {
     const six = await rig({}, "::");
     const four = await rig();
     six.machine.onPacket = (from, bytes) =>
@@ -483,8 +484,8 @@ describe("accepted streams", () => {
     await until(() => a.driver.inbound.open === 0);
   });
 
-  test("an address with most of the streams does not keep out another one", async () => {
-    // On every system, the wildcard is reachable from two addresses: 127.0.0.1 and ::1.
+  test("an address with most of the streams does not keep out another one", needsIpv6, async () => {
+    // The wildcard is reachable from two addresses: 127.0.0.1 and ::1.
     const both = await rig({ maxInboundStreams: 3 }, "::");
     const a = { ...both, at: { ...both.at, address: "127.0.0.1" } };
     const greedy = [client(a.at), client(a.at), client(a.at)];

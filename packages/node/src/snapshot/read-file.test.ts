@@ -13,6 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { needsFileModes } from "../../../../tests/needs.ts";
 import { realDisk } from "../disk/disk.ts";
 import { errorText } from "../testing/plain-text.ts";
 import { checkFile, MAX_FILE_BYTES, openFile } from "./read-file.ts";
@@ -106,7 +107,7 @@ test("a check creates nothing and cuts nothing off", async () => {
   expect(readFileSync(path, "utf8")).toBe(content);
 });
 
-test("a link is followed, and a disk that cannot be written is a warning", async () => {
+test("a link is followed, and a disk that cannot be written is a warning", needsFileModes, async () => {
   const path = fileWith("target", member);
   const link = join(folder, "link");
   symlinkSync(path, link);

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
+import { needsFileModes } from "../../../../../tests/needs.ts";
 import { CliStand } from "../../../test/cli.ts";
 
 test("an archive with the files of the agent, for this user alone", async () => {
@@ -26,7 +27,7 @@ test("an archive with the files of the agent, for this user alone", async () => 
   expect([text(512 + 1024, 100).slice(-7), text(1024 + 1024, 3), archive.length]).toEqual(["/b.json", "{}\n", 3584]);
 });
 
-test("a new file in the current folder, which only this user can read", async () => {
+test("a new file in the current folder, which only this user can read", needsFileModes, async () => {
   await using stand = await CliStand.open();
   stand.host.files = { "a.txt": "some log" };
   const [folder, before] = [mkdtempSync(join(tmpdir(), "hearsay-debug-")), process.cwd()];

@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import { needsShell } from "../../../../../tests/needs.ts";
 import { main } from "../../../test/composed.ts";
 import { ServiceManager } from "./service-manager.ts";
 
@@ -18,7 +19,7 @@ beforeEach(() => {
 afterEach(() => vi.unstubAllEnvs());
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test("messages arrive in order, at the socket that later children do not inherit", async () => {
+test("messages arrive in order, at the socket that later children do not inherit", needsShell, async () => {
   install(`case $1 in READY*) sleep 0.1;; esac; echo "$NOTIFY_SOCKET $*" >> ${seen}`);
   const manager = new ServiceManager({ env: process.env, ownsProcess: true });
   expect(process.env).not.toHaveProperty("NOTIFY_SOCKET");
@@ -27,7 +28,7 @@ test("messages arrive in order, at the socket that later children do not inherit
   expect(readFileSync(seen, "utf8")).toBe("@/supervisor READY=1 STATUS=a b\n@/supervisor STOPPING=1\n");
 });
 
-test("a message that cannot be sent is reported, and the next one is sent", async () => {
+test("a message that cannot be sent is reported, and the next one is sent", needsShell, async () => {
   install("exit 1");
   const manager = new ServiceManager({ env: process.env });
   await expect(manager.notify("READY=1")).rejects.toThrow("systemd-notify ended with exit code 1");

@@ -8,6 +8,7 @@ import timers, { setImmediate as nextTurn } from "node:timers/promises";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import type { HearsayNode, PoolFile } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { needsFileModes } from "../../../../../tests/needs.ts";
 import { examples } from "../../../../agent/test/examples.ts";
 import { connectClient } from "../../../../agent/test/feature-client.ts";
 import { TestHost } from "../../../../agent/test/host.ts";
@@ -52,25 +53,29 @@ async function* parts(...contents: readonly Uint8Array[]): AsyncGenerator<Uint8A
   yield* contents;
 }
 
-test("the parts of a file arrive in a file that only the agent can read, which is removed after it", async () => {
-  const content = Buffer.alloc(600_000, "0123456789");
-  let received: unknown;
-  const publishFile = async (path: string) => {
-    received = [readFileSync(path).equals(content), statSync(path).mode & 0o777];
-    return file({});
-  };
-  Object.assign(node, { publishFile });
-  await using client = await connect();
-  const sent: number[] = [];
-  await client.files.publish({ name: "f" }, parts(content.subarray(0, 5), content.subarray(5)), (bytes) =>
-    sent.push(bytes),
-  );
-  expect([received, sent, readdirSync(folder)]).toEqual([[true, 0o600], [5, 245_765, 491_525, 600_000], []]);
-  // The first error of the agent ends the upload.
-  Object.assign(node, { publishFile: () => Promise.reject(new Error("no space")) });
-  await expect(client.files.publish({ name: "f" }, parts(content))).rejects.toThrow("no space");
-  expect([readdirSync(folder), openFiles()]).toEqual([[], []]);
-});
+test(
+  "the parts of a file arrive in a file that only the agent can read, which is removed after it",
+  needsFileModes,
+  async () => {
+    const content = Buffer.alloc(600_000, "0123456789");
+    let received: unknown;
+    const publishFile = async (path: string) => {
+      received = [readFileSync(path).equals(content), statSync(path).mode & 0o777];
+      return file({});
+    };
+    Object.assign(node, { publishFile });
+    await using client = await connect();
+    const sent: number[] = [];
+    await client.files.publish({ name: "f" }, parts(content.subarray(0, 5), content.subarray(5)), (bytes) =>
+      sent.push(bytes),
+    );
+    expect([received, sent, readdirSync(folder)]).toEqual([[true, 0o600], [5, 245_765, 491_525, 600_000], []]);
+    // The first error of the agent ends the upload.
+    Object.assign(node, { publishFile: () => Promise.reject(new Error("no space")) });
+    await expect(client.files.publish({ name: "f" }, parts(content))).rejects.toThrow("no space");
+    expect([readdirSync(folder), openFiles()]).toEqual([[], []]);
+  },
+);
 
 test("an upload that its client does not finish is removed", async () => {
   const peer = await Peer.greeted(server.port);

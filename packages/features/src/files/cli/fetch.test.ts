@@ -14,6 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { PoolFile } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { needsFileModes } from "../../../../../tests/needs.ts";
 import { CliStand } from "../../../../agent/test/cli.ts";
 import { examples } from "../../../../agent/test/examples.ts";
 import { withoutWaits } from "../../../../agent/test/sleeps.ts";
@@ -73,7 +74,7 @@ test.each(["target", "-"])("Ctrl-C while it copies the file to %s leaves nothing
   expect(readdirSync(folder)).toEqual(["content"]);
 });
 
-test("-o replaces a file in one step: its mode stays, and a link still leads to it", async () => {
+test("-o replaces a file in one step: its mode stays, and a link still leads to it", needsFileModes, async () => {
   Object.assign(stand.node, { fetchFile: async () => complete, files: async () => [complete] });
   const [target, link] = [join(folder, "target"), join(folder, "link")];
   writeFileSync(target, "old");
