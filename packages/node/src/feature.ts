@@ -184,6 +184,8 @@ export interface ApiPart<Members extends object = object> {
   complete?(member: Member): void;
   /** Called when a member may have changed, also if no event reports it. */
   onMemberChange?(name: string): void;
+  /** Called before the program learns that a member has left, has failed or was reaped. */
+  beforeMemberGone?(name: string): void;
   onMessage?(message: unknown, scope: Scope): void;
   /** Returns true for the feature's own queries, which the program does not receive. */
   onQuery?(query: IncomingQuery): boolean;
