@@ -12,7 +12,8 @@ const switchboardOf = (node: HearsayNode) =>
 const meterOf = (node: HearsayNode) => meterWork(switchboardOf(node).node.scheduler);
 
 async function startPair() {
-  const pool = await createTestPool({ nodes: [{ name: "a" }, { name: "b" }] });
+  const logger = { trace() {}, debug() {}, info() {}, warn: vi.fn(), error() {} };
+  const pool = await createTestPool({ nodes: [{ name: "a" }, { name: "b", logger }] });
   onTestFinished(() => pool.until(pool.close()));
   const [a, b] = pool.nodes as [HearsayNode, HearsayNode];
   const meter = meterOf(b);
@@ -23,7 +24,7 @@ async function startPair() {
     })();
     return all;
   };
-  return { pool, a, b, meter, read };
+  return { pool, a, b, meter, read, logger };
 }
 
 describe("channels", () => {
@@ -66,30 +67,118 @@ describe("channels", () => {
     const messages = read(b.channel("c"), 0.01);
     await pool.until(b.channel("c").publish(0));
     for (let i = 1; i < 20_000; i++) await b.channel("c").publish(i);
-    await pool.until(() => messages.length === 20_000);
+    expect(messages.length).toBe(20_000);
+  });
+
+  test("a blocking reader loses nothing although the windows of its senders exceed its log", async () => {
+    await using pool = await createTestPool({ nodes: 13 });
+    const [reader, ...senders] = pool.nodes;
+    const meter = meterOf(reader!);
+    const counts = { read: 0, missed: 0 };
+    void (async () => {
+      for await (const { missed } of reader!.channel("c")) {
+        counts.read++;
+        counts.missed += missed;
+        meter.block();
+      }
+    })();
+    await pool.advance("1s");
+    const value = new Uint8Array(60_000);
+    await pool.until(Promise.all(senders.flatMap((node) => range(70).map(() => node.channel("c").publish(value)))));
+    await pool.advance("5s");
+    expect(counts).toEqual({ read: 840, missed: 0 });
   });
 });
 
-test.each(["close", "leave"] as const)("%s delivers the waiting messages and changes, in short turns", async (end) => {
-  const { pool, a, b, meter, read } = await startPair();
-  const [messages, changes] = [read(b.channel("c")), read(b.state.watch())];
-  const events: string[] = [];
-  b.on("state-change", ({ key }) => events.push(key) && meter.block());
-  await pool.advance("1s");
-  await pool.until(Promise.all(range(500).flatMap((i) => [a.channel("c").publish(i), a.state.set(`k${i}`, i)])));
-  await pool.until(() => b.state.of("a").count() === 500);
-  expect(events.length).toBeLessThan(500);
-  await pool.until(b[end]());
-  expect([messages.length, events.length]).toEqual([500, 500]);
-  expect(changes.map(({ key }) => key)).toEqual(events);
-  expect(meter.longestTurnMs).toBeLessThan(25);
+describe("the end of a node", () => {
+  async function startBacklogs(count: number) {
+    const pair = await startPair();
+    const { pool, a, b, meter, read } = pair;
+    const [messages, changes] = [read(b.channel("c")), read(b.state.watch())];
+    const events: string[] = [];
+    b.on("state-change", ({ key }) => events.push(key) && meter.block());
+    await pool.advance("1s");
+    await pool.until(Promise.all(range(count).flatMap((i) => [a.channel("c").publish(i), a.state.set(`k${i}`, i)])));
+    await pool.until(() => b.state.of("a").count() === count);
+    expect(events.length).toBeLessThan(count);
+    return { ...pair, messages, changes, events };
+  }
+
+  test.each(["channel", "watch", "listener"])("leave runs the backlog of a %s while calls work", async (kind) => {
+    const { pool, a, b, meter } = await startPair();
+    const calls: Promise<unknown>[] = [];
+    const work = () => calls.push(b.channel("out").publish(1)) && meter.block();
+    const loop = async (items: AsyncIterable<unknown>) => {
+      for await (const _ of items) work();
+    };
+    if (kind === "listener") b.on("state-change", work);
+    else void loop(kind === "watch" ? b.state.watch() : b.channel("c"));
+    await pool.advance("1s");
+    await pool.until(
+      Promise.all(range(60).map((i) => (kind === "channel" ? a.channel("c").publish(i) : a.state.set(`k${i}`, i)))),
+    );
+    await pool.until(() => kind === "channel" || b.state.of("a").count() === 60);
+    expect(calls.length).toBeLessThan(60);
+    await pool.until(b.leave());
+    expect(await Promise.all(calls)).toHaveLength(60);
+  });
+
+  test.each([
+    ["close", 100],
+    ["leave", 4000],
+  ] as const)("%s ends within %i ms, and no item is lost silently", async (end, ms) => {
+    const { pool, b, meter, logger, messages, changes, events } = await startBacklogs(800);
+    await pool.until(b[end](), ms);
+    await pool.advance("10s");
+    const lost = (channel?: string) =>
+      logger.warn.mock.calls.findLast(
+        ([fields]) => fields.condition === "messages-lost" && fields.channel === channel,
+      )![0].messages;
+    expect([messages.length + lost("c"), events.length + lost(), changes.length]).toEqual([800, 800, 800]);
+    expect(changes.slice(0, events.length).map(({ key }) => key)).toEqual(events);
+    expect(meter.longestTurnMs).toBeLessThan(25);
+  });
 });
 
-test("a watch drops no change because of the budget", async () => {
-  const { pool, b, read } = await startPair();
-  const changes = read(b.state.watch(), 0.1);
-  for (const i of range(3000)) await b.state.set("key", i);
-  await pool.until(() => changes.length === 3000);
+describe("state", () => {
+  test.each([0, 50])("a watch drops no change of a loop of writes behind %i remote changes", async (remote) => {
+    const { pool, a, b, read } = await startPair();
+    const changes = read(b.shared.watch());
+    for (const i of range(remote)) await a.shared.set(`k${i}`, i);
+    await pool.until(() => b.shared.count() === remote);
+    for (const i of range(2000)) await b.shared.set("key", new Uint8Array(30_000).fill(i));
+    await pool.until(() => changes.length === remote + 2000, remote === 0 ? 1 : "10s");
+  });
+
+  test("the write of a listener follows the present event for all listeners", async () => {
+    const { pool, a, b, meter } = await startPair();
+    const [first, second]: [string[], string[]] = [[], []];
+    b.on("shared-change", ({ key }) => {
+      meter.block();
+      if (first.push(key) === 10) void b.shared.set("own", 1);
+    });
+    b.on("shared-change", ({ key }) => second.push(key));
+    await Promise.all(range(10).map((i) => a.shared.set(`k${i}`, i)));
+    await pool.until(() => second.length === 11);
+    expect(second).toEqual(first);
+  });
+
+  test.each([
+    ["leave", "member-leave"],
+    ["close", "member-failed"],
+  ] as const)("after a %s, the member's changes precede %s", async (end, event) => {
+    const { pool, a, b, meter, read } = await startPair();
+    const seen: string[] = [];
+    // These readers make the backlog outlast the failure detection.
+    for (const _ of range(10)) read(b.state.watch());
+    b.on("state-change", ({ key }) => seen.push(key) && meter.block());
+    b.on(event, () => seen.push(event));
+    await Promise.all(range(500).map((i) => a.state.set(`k${i}`, i)));
+    await pool.until(() => b.state.of("a").count() === 500);
+    await pool.until(a[end]());
+    await pool.until(() => seen.includes(event));
+    expect(seen.indexOf(event)).toBe(500);
+  });
 });
 
 describe.each([undefined, "rooms"] as const)("Socket.IO with routing %s", (routing) => {

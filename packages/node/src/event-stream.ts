@@ -52,6 +52,11 @@ export class EventStream<T extends object> implements AsyncIterableIterator<Coun
     }
   }
 
+  /** Whether the waiting events fill half of the largest extra room. */
+  get isNearLimit(): boolean {
+    return this.#queue.bytes + this.#queue.length * ITEM_COST_BYTES > MAX_BACKLOG_BYTES / 2;
+  }
+
   get #isOverLimit(): boolean {
     const { length, bytes } = this.#queue;
     const maxBytes = (this.#weights?.limit ?? 0) + this.#extra.bytes;

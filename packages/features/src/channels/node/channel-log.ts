@@ -20,7 +20,7 @@ const MAX_MESSAGES = 16_384;
 const MAX_BYTES = 32 * 1024 * 1024;
 /** Senders are slowed down while this share of a limit waits for the time budget. The rest is for the messages in their windows. */
 const BACKPRESSURE_SHARE = 1 / 8;
-/** From this share on, each message of this node lets a reader pass the budget once. A loop of `publish` may never end its turn. */
+/** From this share on, a reader passes the budget. The windows of many senders together exceed the limits. */
 const EXEMPT_SHARE = 1 / 2;
 
 /** A place among the messages of one sender. It is updated in place, and holds no reference to a message and its value. */
@@ -47,6 +47,8 @@ interface ReaderStart {
   readonly saved: SavedPosition | undefined;
   /** A sender whose messages are not read. */
   readonly ignored?: string | undefined;
+  /** The sender whose messages pass the budget: this node, because a loop of `publish` may never end its turn. */
+  readonly exempt?: string | undefined;
   /** The names under which deliveries appear on the tracing channel. */
   readonly traced?: { readonly node: string; readonly channel: string };
 }
@@ -119,7 +121,7 @@ export class ChannelLog {
 
   /** A reader that keeps the event loop busy slows the senders down. A reader that awaits other work does not. */
   onDeferred(reader: LogReader): void {
-    if (!this.#hasBackpressure && this.#lags(reader, BACKPRESSURE_SHARE)) void this.#applyBackpressure();
+    if (!this.#hasBackpressure && reader.lags(BACKPRESSURE_SHARE)) void this.#applyBackpressure();
   }
 
   async #applyBackpressure(): Promise<void> {
@@ -127,20 +129,12 @@ export class ChannelLog {
     // The protocol machine takes no command while it delivers.
     await undefined;
     this.observer.onBackpressure(true);
-    await this.budget.waitWhile(() => [...this.#readers].some((reader) => this.#lags(reader, BACKPRESSURE_SHARE)));
+    await this.budget.waitWhile(() => [...this.#readers].some((reader) => reader.lags(BACKPRESSURE_SHARE)));
     this.#hasBackpressure = false;
     this.observer.onBackpressure(false);
   }
 
-  /** Whether the reader waits for the budget with more than this share of a limit. */
-  #lags({ isDeferred, place }: LogReader, share: number): boolean {
-    if (!isDeferred) return false;
-    const unread = this.end - place;
-    return unread > share * MAX_MESSAGES || (this.#bytes * unread) / (this.end - this.#start) > share * MAX_BYTES;
-  }
-
-  /** @param isOwn whether this node has published the message */
-  push(message: LogEntry, isOwn = false): void {
+  push(message: LogEntry): void {
     if (message.type === "channel-forgotten") this.#latest.delete(message.from);
     else moveTo(this.#latest, message.from, this.#latest.get(message.from), message);
     // A burst that no subscription reads must not push out the messages of other senders.
@@ -154,7 +148,7 @@ export class ChannelLog {
       this.#drop();
     }
     for (const reader of this.#readers) {
-      if (isOwn && this.#lags(reader, EXEMPT_SHARE)) reader.exemptions++;
+      reader.unreadBytes += bytesOf(message);
       if (reader.isDeferred) this.onDeferred(reader);
       reader.wake();
     }
@@ -197,15 +191,20 @@ export class ChannelLog {
       this.dropRead();
       if (this.#readers.size === 0) this.#onUnused();
     });
+    if (from.saved) reader.unreadBytes = this.#bytes;
     this.usesPositions ||= from.saved !== undefined;
     this.#readers.add(reader);
     this.#readUpTo = Math.min(this.#readUpTo, reader.place);
     return reader;
   }
 
-  /** Ends all subscriptions. After an error, their loops reject with it. */
+  /** Ends all subscriptions, and reports the messages that wait for the budget as lost. After an error, their loops reject with it. */
   close(error?: Error): void {
-    for (const reader of [...this.#readers]) reader.end(error);
+    for (const reader of [...this.#readers]) {
+      if (reader.isDeferred)
+        for (let place = Math.max(reader.place, this.#start); place < this.end; place++) reader.lose(this.at(place)!);
+      reader.end(error);
+    }
   }
 }
 
@@ -216,8 +215,8 @@ class LogReader implements ChannelSubscription {
   readonly ready: Promise<void>;
   /** Whether the time budget has refused a message, and has yet to resume this reader. */
   isDeferred = false;
-  /** Messages that the reader may take until then. */
-  exemptions = 0;
+  unreadBytes = 0;
+  readonly #exempt: string | undefined;
   readonly #log: ChannelLog;
   readonly #traced: ReaderStart["traced"];
   readonly #stopAbortListener: StopListening;
@@ -236,13 +235,14 @@ class LogReader implements ChannelSubscription {
   constructor(
     log: ChannelLog,
     ready: Promise<void>,
-    { begin, saved, ignored, traced }: ReaderStart,
+    { begin, saved, ignored, exempt, traced }: ReaderStart,
     signal: AbortSignal | undefined,
     onEnd: () => void,
   ) {
     this.#log = log;
     this.ready = ready;
     this.ignored = ignored;
+    this.#exempt = exempt;
     this.#traced = traced;
     this.#position = new Map(Object.entries({ [BEGIN]: [begin, 0, 0], ...saved }));
     this.#place = saved ? log.start : log.end;
@@ -292,29 +292,35 @@ class LogReader implements ChannelSubscription {
     }
   }
 
+  /** Whether the reader waits for the budget with more than this share of a limit. */
+  lags(share: number): boolean {
+    return (
+      this.isDeferred && (this.#log.end - this.#place > share * MAX_MESSAGES || this.unreadBytes > share * MAX_BYTES)
+    );
+  }
+
   #mayTake(ask: "admits" | "admitsReader"): boolean {
     const log = this.#log;
-    if (this.#place >= log.end) return false;
-    if (this.isDeferred) {
-      if (this.exemptions === 0) return false;
-      this.exemptions--;
-      return true;
+    const next = log.at(Math.max(this.#place, log.start));
+    if (!next) return false;
+    if (next.from === this.#exempt) return true;
+    if (!this.isDeferred) {
+      if (log.budget[ask](this.#resume)) return true;
+      this.isDeferred = true;
+      log.onDeferred(this);
     }
-    if (log.budget[ask](this.#resume)) return true;
-    this.isDeferred = true;
-    log.onDeferred(this);
-    return false;
+    return this.lags(EXEMPT_SHARE);
   }
 
   readonly #resume = (): void => {
     this.isDeferred = false;
-    this.exemptions = 0;
     this.wake();
   };
 
   /** Called when the log drops an unread entry. The loss is reported at once, because a stuck reader never comes to the gap. */
   lose(entry: LogEntry): void {
     const { from } = entry;
+    this.unreadBytes -= bytesOf(entry);
     if (entry.type === "channel-forgotten") this.#reported?.delete(from);
     else if (from !== this.ignored && !isKnown(entry, this.#places.get(from))) {
       this.#reported ??= new Map();
@@ -350,6 +356,7 @@ class LogReader implements ChannelSubscription {
     this.#place = Math.max(this.#place, this.#log.start);
     for (let message = this.#log.at(this.#place); message; message = this.#log.at(this.#place)) {
       this.#place++;
+      this.unreadBytes -= bytesOf(message);
       if (message.type === "channel-forgotten") {
         this.#places.delete(message.from);
         this.#position.delete(message.from);

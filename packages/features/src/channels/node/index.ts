@@ -91,8 +91,7 @@ export class ChannelsImplementation {
   }
 
   onMessage(message: LogEntry): void {
-    if (!this.#ending.has(message.channel))
-      this.#subscribed.get(message.channel)?.log.push(message, message.from === this.#settings.name);
+    if (!this.#ending.has(message.channel)) this.#subscribed.get(message.channel)?.log.push(message);
     this.#unswept += bytesOf(message) + ENTRY_BYTES;
     if (this.#unswept < SWEEP_BYTES) return;
     this.#unswept = 0;
@@ -107,13 +106,14 @@ export class ChannelsImplementation {
     });
   }
 
-  /** Called when the node has stopped: ends all subscriptions, after the messages that wait only for the time budget. */
-  async end(): Promise<void> {
-    const ends = [...this.#subscribed.values()].map(async ({ log }) => {
-      if (log.isDeferred) await this.#settings.budget.waitWhile(() => log.isDeferred);
-      log.close();
-    });
-    await Promise.all(ends);
+  /** Whether a subscription waits for the time budget. */
+  get isDeferred(): boolean {
+    return [...this.#subscribed.values()].some(({ log }) => log.isDeferred);
+  }
+
+  /** Called when the node has stopped: ends all subscriptions. */
+  end(): void {
+    for (const { log } of [...this.#subscribed.values()]) log.close();
   }
 
   /** Not async: further promises would double the cost of a short message. */
@@ -155,8 +155,9 @@ export class ChannelsImplementation {
     const saved = position === undefined ? undefined : checkPosition(position);
     const { log, ready } = this.#subscribed.get(name) ?? this.#begin(name, channel, saved ?? {});
     const ignored = self ? undefined : this.#settings.name;
+    const exempt = self ? this.#settings.name : undefined;
     const traced = { node: this.#settings.name, channel };
-    return log.open(ready, { begin: this.#settings.date().getTime(), saved, ignored, traced }, signal);
+    return log.open(ready, { begin: this.#settings.date().getTime(), saved, ignored, exempt, traced }, signal);
   }
 
   #begin(name: string, channel: string, start: SavedPosition): Subscribed {

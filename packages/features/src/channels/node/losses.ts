@@ -59,6 +59,12 @@ export class Losses {
     return [{ code: "messages-lost", severity: "warning", message: this.#text(this.#latest) }];
   }
 
+  /** Logs the losses since the last warning at once. */
+  flush(): void {
+    this.end();
+    this.#warn();
+  }
+
   end(): void {
     if (this.#timer !== undefined) this.#host.node.scheduler.time.clearTimer(this.#timer);
   }

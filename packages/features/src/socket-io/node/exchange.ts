@@ -285,11 +285,8 @@ export class Exchange implements PeerEvents {
     }
     const question = timeoutMs > 0 ? { deadline: at + timeoutMs, reply: this.#replyTo(origin, seq) } : undefined;
     const delivery = { call, at, source: { id: origin.id, seq, text }, isRepeated, question };
-    origin.backlog.add({
-      seqBefore,
-      bytes: text.length,
-      run: this.#guarded(origin, () => this.#host.deliver(delivery)),
-    });
+    const deliver = this.#guarded(origin, () => this.#host.deliver(delivery));
+    origin.addCall(deliver, text.length, seqBefore);
   }
 
   /** Wraps a step that calls the program's listeners. */

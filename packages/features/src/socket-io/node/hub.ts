@@ -98,16 +98,22 @@ export class Hub implements ExchangeHost {
     };
   }
 
-  /** Applies the calls that wait for the time budget, for at most `CLOSE_MS`, and reports the rest. */
+  /** Applies the calls that wait for the time budget, for at most `CLOSE_MS`, and reports the rest. The senders take turns. */
   finishBacklogs(): void {
     if (this.#hasReportedBacklog) return;
     const end = this.now() + CLOSE_MS;
-    for (const origin of this.exchange.origins.all.values()) {
-      origin.backlog.runWhile(() => this.now() < end);
-      if (!origin.hasBacklog) continue;
+    const senders = new Map(Array.from(this.exchange.origins.all.values(), ({ name, backlog }) => [name, backlog]));
+    while (senders.size > 0 && this.now() < end) {
+      for (const [name, backlog] of senders) {
+        if (backlog.items.length === 0) senders.delete(name);
+        else if (this.now() < end) backlog.runNext();
+      }
+    }
+    for (const [name, { items }] of senders) {
+      if (items.length === 0) continue;
       this.#hasReportedBacklog = true;
       const cause = new NodeError("CLOSED", `this server has not delivered them within ${CLOSE_MS} ms of the close`);
-      this.report(`${origin.backlog.items.length} messages of ${origin.name} may be lost`, cause);
+      this.report(`${items.length} messages of ${name} may be lost`, cause);
     }
   }
 
@@ -249,6 +255,8 @@ export class Hub implements ExchangeHost {
     if (this.#closedError) return;
     this.#closedError = error;
     this.finishBacklogs();
+    // Not earlier: the sessions that a closing server hands over still need these calls.
+    for (const { backlog } of this.exchange.origins.all.values()) backlog.takeAll();
     this.#timer.close();
     this.#oldServers.close();
     this.exchange.close(error);

@@ -3,6 +3,7 @@
  * on the calls that it sent to only some of them. They also pass on the calls of a living server to a peer that it cannot reach.
  */
 
+import { Fifo } from "@hearsay/core";
 import { Backlog, type BacklogItem } from "@hearsay/node/time/backlog";
 import { CallLog, KEEP_MS } from "./call-log.ts";
 import { type Control, type Hello, MiB } from "./messages.ts";
@@ -30,8 +31,10 @@ export class Origin {
   readonly name: string;
   /** Undefined if the origin routes by rooms: no other server then has all of its calls. */
   readonly kept: CallLog | undefined;
-  /** The received calls that wait for the time budget, each with `seq` as it was before. They outlast the link. */
-  readonly backlog: Backlog<BacklogItem & { readonly seqBefore: number }>;
+  /** The received calls that wait for the time budget. They outlast the link. All runs on a member share it, and so stay in order. */
+  readonly backlog: Backlog;
+  /** For each item of this run in the backlog: `seq` as it was before. */
+  readonly #seqsBefore = new Fifo<number>();
   /** This server has received all calls up to this one that it needs. */
   seq = 0;
   /** When that call was made. */
@@ -48,28 +51,38 @@ export class Origin {
   hasClosed = false;
   hasLeft = false;
 
-  constructor(name: string, { id, routesByRooms }: Hello, peers: Peers) {
+  constructor(name: string, { id, routesByRooms }: Hello, backlog: Backlog) {
     this.id = id;
     this.name = name;
     this.kept = routesByRooms ? undefined : new CallLog(ORIGIN_BYTES);
-    this.backlog = new Backlog(peers.budget, () => {
-      peers.all.get(name)?.link.confirm();
-      peers.checkWaits();
-    });
+    this.backlog = backlog;
   }
 
   get hasBacklog(): boolean {
-    return this.backlog.items.length > 0;
+    return this.#seqsBefore.length > 0;
   }
 
   /** The clients and sessions have had all calls up to this one. */
   get appliedSeq(): number {
-    return this.backlog.items.first?.seqBefore ?? this.seq;
+    return this.#seqsBefore.first ?? this.seq;
+  }
+
+  addCall(run: () => void, bytes: number, seqBefore: number): void {
+    this.backlog.add(this.#track(run, bytes, seqBefore));
   }
 
   /** Runs a step when the calls so far are applied. */
   afterCalls(run: () => void, bytes = 0): void {
-    this.backlog.follow({ run, bytes, seqBefore: this.seq });
+    this.backlog.follow(this.#track(run, bytes, this.seq));
+  }
+
+  #track(step: () => void, bytes: number, seqBefore: number): BacklogItem {
+    this.#seqsBefore.push(seqBefore);
+    const run = () => {
+      this.#seqsBefore.shift();
+      step();
+    };
+    return { run, bytes };
   }
 }
 
@@ -97,7 +110,7 @@ export class Origins {
 
   onUp(peer: Peer, before: Hello | undefined): void {
     const hello = peer.hello!;
-    const origin = this.all.get(hello.id) ?? new Origin(peer.name, hello, this.#peers);
+    const origin = this.all.get(hello.id) ?? new Origin(peer.name, hello, this.#backlogOf(peer.name));
     peer.backlog = origin.backlog;
     origin.goneAt = undefined;
     origin.isFinal = false;
@@ -161,6 +174,14 @@ export class Origins {
       origin.seq = origin.knownSeq;
     }
     return missed;
+  }
+
+  #backlogOf(name: string): Backlog {
+    for (const origin of this.all.values()) if (origin.name === name) return origin.backlog;
+    return new Backlog(this.#peers.budget, () => {
+      this.#peers.all.get(name)?.link.confirm();
+      this.#peers.checkWaits();
+    });
   }
 
   #doubtOf({ name, seq, knownSeq, lostAt, goneAt, hasClosed, hasLeft }: Origin): number {

@@ -2,9 +2,10 @@
 
 import type { Scope } from "@hearsay/node/api/serf-api";
 import type { ApiHost, ApiPart } from "@hearsay/node/feature";
+import { warnOnce } from "@hearsay/node/log/process-warning";
 import { checkScope, requireScope } from "@hearsay/node/options/call-checks";
 import { callOptions } from "@hearsay/node/options/call-options";
-import { Backlog } from "@hearsay/node/time/backlog";
+import { Backlog, type BacklogItem, drainBacklog } from "@hearsay/node/time/backlog";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type {
   KeysApi,
@@ -32,17 +33,19 @@ export function stateApi(host: ApiHost, portOf: (scope: Scope) => StatePort | un
     requireScope(scope, host.settings.place);
     return portOf(scope)!;
   };
-  const { budget } = host.node.scheduler;
-  const events = new Backlog(budget);
+  const { scheduler } = host.node;
+  const { budget } = scheduler;
+  const events = new Backlog<BacklogItem & { readonly change: RawChange | RawSharedChange }>(budget);
   const emit = <Raw extends RawChange | RawSharedChange>(name: string, change: Raw, make: (raw: Raw) => unknown) => {
     if (!host.hasListener(name)) return;
-    const event = { bytes: weights.of(change), run: () => host.emit(name, () => make(change)) };
+    const event = { change, bytes: weights.of(change), run: () => host.emit(name, () => make(change)) };
     // Without a backlog, the event of a write precedes the end of its call.
     if (change.isLocal) events.follow(event);
     else events.add(event);
   };
   const changes = new Watches<RawChange, StateChange>(changeFor, budget);
-  const watches: { end(): Promise<void> }[] = [changes];
+  const watches: { readonly isDeferred: boolean; end(): void }[] = [changes];
+  const hasBacklog = () => events.items.length > 0 || watches.some(({ isDeferred }) => isDeferred);
   portOf("zone")?.listen({
     changed(change) {
       changes.push(change);
@@ -79,10 +82,21 @@ export function stateApi(host: ApiHost, portOf: (scope: Scope) => StatePort | un
         await Promise.all(ports.map((port) => port?.saveState(signal)));
       },
     },
+    beforeMemberGone: (name) => events.runMatching(({ change }) => "member" in change && change.member === name),
+    handOver: () => drainBacklog(scheduler, "handOver", hasBacklog),
     async end() {
-      await Promise.all([...watches.map((one) => one.end()), budget.waitWhile(() => events.items.length > 0)]);
+      if (hasBacklog()) await drainBacklog(scheduler, "end", hasBacklog);
+      for (const one of watches) one.end();
+      reportLostEvents(host, events.takeAll().length);
     },
   };
+}
+
+function reportLostEvents({ logger }: ApiHost, count: number): void {
+  if (count === 0) return;
+  const text = `${count} change events were lost, because the node closed before their listeners ran; make the listeners faster`;
+  if (logger) logger.warn({ condition: "messages-lost", messages: count, cause: "slow-reader" }, text);
+  else warnOnce("HEARSAY_MESSAGES_LOST", text);
 }
 
 /** Converts a change to its public form. Values are decoded each time, because receivers may keep and change them. */

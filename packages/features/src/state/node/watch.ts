@@ -10,6 +10,7 @@ export const WATCH_BUFFER_BYTES = 4 * 1024 * 1024;
 /** The fields of a stored change that a watch reads. */
 interface Stored {
   readonly key: string;
+  readonly isLocal?: boolean;
   readonly before?: Uint8Array | undefined;
   readonly after?: Uint8Array | undefined;
 }
@@ -44,6 +45,7 @@ class Watch<Raw extends Stored, Change extends object>
 
   push(raw: Raw): void {
     this.#rest.push(raw, this.isDeferred);
+    if (this.#rest.isNearLimit) this.#deferred.shift()?.();
   }
 
   skip(count: number): void {
@@ -57,7 +59,9 @@ class Watch<Raw extends Stored, Change extends object>
   async next(): Promise<IteratorResult<Change & { readonly dropped: number }>> {
     const first = this.#first.pop();
     const { done, value } = first ? { done: false, value: { ...first, dropped: 0 } } : await this.#rest.next();
-    if (this.isDeferred || (!done && !this.#budget.admitsReader(this.#resume)))
+    // A loop of local writes may never end its turn.
+    const isExempt = done || (value.isLocal && !first) || this.#rest.isNearLimit;
+    if (this.isDeferred || (!isExempt && !this.#budget.admitsReader(this.#resume)))
       await new Promise<void>((resolve) => this.#deferred.push(resolve));
     return done ? { done, value: undefined } : { done: false, value: { ...this.#make(value), dropped: value.dropped } };
   }
@@ -95,6 +99,11 @@ export class Watches<Raw extends Stored, Change extends object> {
     this.#make = make;
   }
 
+  /** Whether a reader waits for the time budget. */
+  get isDeferred(): boolean {
+    return [...this.#all].some((watch) => watch.isDeferred);
+  }
+
   get size(): number {
     return this.#all.size;
   }
@@ -128,11 +137,9 @@ export class Watches<Raw extends Stored, Change extends object> {
     for (const watch of this.#all) watch.skip(count);
   }
 
-  /** Ends all watches. Buffered changes can still be read. Resolves when no reader waits for the time budget. */
-  end(): Promise<void> {
-    const all = [...this.#all];
+  /** Ends all watches. Buffered changes can still be read. */
+  end(): void {
     this.#closed = true;
-    for (const watch of all) watch.end();
-    return this.#budget.waitWhile(() => all.some((watch) => watch.isDeferred));
+    for (const watch of this.#all) watch.end();
   }
 }
