@@ -33,6 +33,9 @@ interface Peer {
   readonly addedAt: number;
   /** When the latest hits that the member has answered were sent. */
   countedUpTo: number;
+  lastReply?: { readonly at: number; readonly tookMs: number };
+  /** From a missed time limit to the member's next reply. */
+  silence?: { readonly since: number; readonly isConfirmed: Promise<boolean> } | undefined;
 }
 
 export class Owners {
@@ -128,6 +131,29 @@ export class Owners {
     return Math.max(timeoutMs, Math.ceil(peer.addedAt + FIRST_ANSWER_MS - this.time.now()));
   }
 
+  /** Calls back if the member has been silent for `timeoutMs` already, as soon as a probe has confirmed that. */
+  whenSilent(name: string, timeoutMs: number, onSilence: () => void): void {
+    const peer = this.#peers.get(name);
+    const silence = peer?.silence;
+    if (!silence || this.time.now() < silence.since + timeoutMs) return;
+    void silence.isConfirmed.then((isConfirmed) => isConfirmed && peer.silence === silence && onSilence());
+  }
+
+  /** Hits have got no reply. A short probe shows whether the member only waits for others, and a long one when it is back. */
+  async noteUnanswered(name: string, since: number, timeoutMs: number): Promise<void> {
+    const peer = this.#peers.get(name);
+    if (!peer || peer.silence || (peer.lastReply && peer.lastReply.at > since)) return;
+    const { signal } = this.#leaving;
+    const probe = (ms: number) => this.send(name, ["merge", []], Math.ceil(ms), signal);
+    const lateMs = this.time.now() - since - timeoutMs;
+    const graceMs = Math.max(timeoutMs / 5, 2 * (peer.lastReply?.tookMs ?? 0), 2 * lateMs);
+    const isConfirmed = probe(Math.min(graceMs, timeoutMs)).then((reply) => reply === "unknown" && !signal.aborted);
+    const silence = { since, isConfirmed };
+    peer.silence = silence;
+    await probe(LONGEST_PAUSE_MS);
+    if (peer.silence === silence) peer.silence = undefined;
+  }
+
   /** Never rejects. A member of revision 3 gets no counts. */
   async send(
     to: string,
@@ -139,6 +165,7 @@ export class Owners {
     const [kind, items] = content;
     const peer = this.#peers.get(to);
     const options = signal ? { timeoutMs, signal } : { timeoutMs };
+    const sentAt = this.time.now();
     let reply: unknown;
     let hasStore = true;
     try {
@@ -150,6 +177,11 @@ export class Owners {
       if (code === "UNREACHABLE" || code === "OVERLOADED") return "unsent";
       if (!["NO_HANDLER", "OLD_MEMBER", "MEMBER_GONE", "UNKNOWN_MEMBER"].includes(code)) return "unknown";
       [reply, hasStore] = [null, false];
+    }
+    if (peer) {
+      const at = this.time.now();
+      peer.lastReply = { at, tookMs: at - sentAt };
+      peer.silence = undefined;
     }
     // A former owner answers `read`, too. A late reply says nothing about the member's next process.
     if ((reply === null || kind !== "read") && peer === this.#peers.get(to)) this.learn(to, reply !== null, hasStore);

@@ -231,6 +231,7 @@ export class RingCounts {
     const onSilence = (now: number) => {
       this.#noteUnconfirmed(batch, now);
       answerAll(now);
+      void owners.noteUnanswered(owner, sentAt, timeoutMs);
     };
     const timer = weight > 0 ? host.node.scheduler.add(onSilence) : undefined;
     timer?.set(sentAt + timeoutMs);
@@ -240,8 +241,12 @@ export class RingCounts {
       call.sentAt = sentAt;
       call.to = owner;
     }
+    let isOpen = true;
+    if (kind === "hits") owners.whenSilent(owner, timeoutMs, () => isOpen && this.#answerEarly(batch, time.now()));
     const reply = await owners.send(owner, [kind, hits], timer ? Math.max(timeoutMs, CORRECTION_MS) : timeoutMs);
+    isOpen = false;
     timer?.close();
+    if (reply === "unknown") void owners.noteUnanswered(owner, sentAt, timeoutMs);
     if (reply === "refused" || reply === "unsent") for (const call of batch) call.sentAt = Number.POSITIVE_INFINITY;
     if (reply === "unsent" && timer) {
       answerAll(time.now());
@@ -260,6 +265,13 @@ export class RingCounts {
       else if (mayAsk && this.#isMiss(call, now)) this.#askHolders(call, "giveUp");
       else this.#giveUp(call, now);
     }
+  }
+
+  /** A call whose count may be at a former owner keeps waiting, or it would count from zero. */
+  #answerEarly(batch: readonly Call[], now: number): void {
+    const calls = batch.filter((call) => this.seen.has(call.hit[0], now) || !this.#isMiss(call, now));
+    this.#noteUnconfirmed(calls, now);
+    for (const call of calls) this.#answerLocally(call, now);
   }
 
   /** The penalty makes each hit start the window again. */
