@@ -76,6 +76,7 @@ test("measures are the same after they were packed for another thread", () => {
       counters: numbered({}),
       queueAgeMs: (queue: string, now: number) => numberOf(queue) + now,
       exchangedAt: 400,
+      lateness: { ms: () => 70, lasts: () => true },
       suspectCount: 3,
     }),
     scope: { find: () => undefined },
@@ -88,6 +89,8 @@ test("measures are the same after they were packed for another thread", () => {
   expect(measures).toMatchObject({
     suspects: 3,
     exchangeAgeMs: 600,
+    latenessMs: 70,
+    latenessLasts: 1,
     memberQueueAgeMs: numberOf("member") + 1000,
     flaps: 9,
     joins: 5,
