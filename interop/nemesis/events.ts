@@ -71,6 +71,8 @@ export type Fact =
   | { readonly type: "usage"; readonly heapBytes: number; readonly descriptors: number; readonly cpuMs: number }
   | ({ readonly type: "call"; readonly id: string } & Operation)
   | { readonly type: "end"; readonly id: string; readonly value?: unknown; readonly code?: string }
+  /** The process has answered a hit from its own count during this call. */
+  | { readonly type: "fallback"; readonly id: string }
   | { readonly type: "subscribe" | "ready"; readonly channel: string }
   | {
       readonly type: "message";

@@ -211,7 +211,18 @@ export class Workload {
   }
 
   #hit(op: "hit" | "blocked-hit", key: string): Promise<void> {
-    return this.call({ op, key, limitMs: HIT_LIMIT_MS }, async () => (await this.#stores[op].increment(key)).totalHits);
+    return this.call({ op, key, limitMs: HIT_LIMIT_MS }, async (id) => {
+      const before = this.#fallbacks();
+      const { totalHits } = await this.#stores[op].increment(key);
+      if (this.#fallbacks() > before) this.#record({ type: "fallback", id });
+      return totalHits;
+    });
+  }
+
+  #fallbacks(): number {
+    return (
+      this.#node.metrics().find(({ name }) => name === "hearsay_rate_limit_fallbacks_total")?.samples[0]?.value ?? 0
+    );
   }
 
   #add(): void {

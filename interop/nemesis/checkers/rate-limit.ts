@@ -2,14 +2,17 @@
 import { LIMIT, NAMES } from "../events.ts";
 import { always, type Call, type Checker, groupBy, type History, inTime, type Violation } from "../history.ts";
 
-type Hit = Call<"hit" | "blocked-hit">;
+type Hit = Call<"hit" | "blocked-hit"> & { readonly isFallback: boolean };
 
 const countOf = ({ end }: Hit) => end!.value as number;
-/** Whether the key's owner can have answered. After the time limit, a server counts by itself. */
-const isAnswered = ({ at, end, limitMs }: Hit) => end !== undefined && end.at - at < limitMs - 10;
+/** Whether the key's owner can have answered. After the time limit, and beside a silent owner, a server counts by itself. */
+const isAnswered = ({ at, end, limitMs, isFallback }: Hit) =>
+  !isFallback && end !== undefined && end.at - at < limitMs - 10;
 
 export const checkRateLimit: Checker = function* (history) {
-  for (const [key, hits] of groupBy(history.callsOf("hit", "blocked-hit"), (hit) => hit.key)) {
+  const fallbacks = new Set(history.all("fallback").map(({ id }) => id));
+  const all = history.callsOf("hit", "blocked-hit").map((hit) => ({ ...hit, isFallback: fallbacks.has(hit.id) }));
+  for (const [key, hits] of groupBy(all, (hit) => hit.key)) {
     const ended = hits.filter(({ end }) => end);
     for (const hit of ended) {
       if (hit.end!.code) yield always("rate limit: rejects", hit.at, hit);

@@ -70,6 +70,8 @@ test.each(["crashed", "paused"])(
   async (end) => {
     const { pool, stores, hit } = await setUp(4, 3);
     await hit(stores[0]!);
+    // A count that has risen within one transit time before a hit may include that hit.
+    await pool.advance(20);
     if (end === "crashed") pool.crash(1);
     else pool.pause(1, "3s");
     expect(await hit(storeAt(pool.nodes[3]!))).toEqual([2]);

@@ -18,8 +18,6 @@ const RESEND_MS = 200;
 /** Most hits in the batches that wait so long. A batch counts as `BATCH_WEIGHT` more, so that they leave room for other requests. */
 const MAX_WAITING = 65_536;
 const BATCH_WEIGHT = 16;
-/** The time that a reply is assumed to travel at most. The rest of a round trip has passed before the reply was made: ms. */
-const TRANSIT_MS = 5;
 
 export interface Measures {
   fallbacks: number;
@@ -115,7 +113,7 @@ export class RingCounts {
     const [hits, remainingMs, removed = 0] = this.seen.read(key, now);
     const seen: Count = [Math.max(0, hits - this.unconfirmed.read(key, now)[0]), remainingMs, removed];
     const [count, table] = totalOf(owned) >= totalOf(seen) ? [owned, this.owned] : [seen, this.seen];
-    return [count[0], count[1], count[2] ?? 0, Math.max(0, Math.ceil(now - table.risenAt(key, now)))];
+    return [count[0], count[1], count[2] ?? 0, Math.max(0, now - table.risenAt(key, now))];
   }
 
   merge(counts: readonly KeyCount[], now: number): void {
@@ -211,7 +209,7 @@ export class RingCounts {
       for (const [i, key] of asked.entries()) {
         // A member of 0.4.0 names no age. Its copy counts as new only if it is the late owner.
         const [, , , ageMs = name === owners.ownerOf(key) ? 0 : now] = counts[i]!;
-        this.owned.merge(key, counts[i]!, sentAt, Math.max(sentAt, now - TRANSIT_MS) - ageMs);
+        this.owned.merge(key, counts[i]!, sentAt, now - ageMs);
       }
       return false;
     };
