@@ -52,7 +52,7 @@ export class SimulatedDriver<E> implements MachineDriver<E> {
       this.#node.host = this.#world.find({ ...endpoint, port: memberPort })!;
       this.#node.partition = this.#node.host.partition;
       this.#node.onEvent = (event) => this.#events.push(event as E);
-      this.#node.onDrained = (onlyFrames) => this.#time.callProgram(() => this.#deliver(onlyFrames));
+      this.#node.onDrained = (onlyFrames = false) => this.#time.callProgram(() => this.#deliver(onlyFrames));
       machine.start(now);
     };
     const earlier = this.#world.find(endpoint);

@@ -178,7 +178,7 @@ export class SimNode<M extends Machine<E>, E> extends Place {
   /** A restart replaces the machine. */
   machine: M;
   /** Called after the machine's events, if the node has an own `onEvent`. The listener may call the machine. */
-  onDrained: ((onlyFrames: boolean) => void) | undefined;
+  onDrained: ((onlyFrames?: boolean) => void) | undefined;
   #onEvent: ((event: E, now: number) => void) | undefined;
 
   constructor(index: number, machine: M, endpoint: Endpoint, zone: number, clocks?: Clocks, ledger?: Ledger) {
