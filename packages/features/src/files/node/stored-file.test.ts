@@ -128,3 +128,11 @@ test("a finished file that is gone has no chunks, and a closed one is not writte
   await closed.close();
   await expect(closed.write(0, chunks[0]!)).rejects.toThrow("is closed");
 });
+
+test("no write is under way when the file has closed", async () => {
+  const file = await StoredFile.create(folder, manifest, false, 5000, realDisk);
+  const writing = file.setHashes(hashes);
+  await file.close();
+  expect(readdirSync(folder).sort()).toEqual([`${id}.hashes`, `${id}.json`]);
+  await writing;
+});

@@ -288,6 +288,7 @@ export class StoredFile {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#closeHandles();
+    await this.#replacing;
   }
 
   async #closeHandles(): Promise<void> {
@@ -300,7 +301,6 @@ export class StoredFile {
   async remove(): Promise<void> {
     this.#isRemoved = true;
     await this.close();
-    await this.#replacing;
     for (const part of ["json", "part", "data", "have", "hashes"])
       await this.#disk.rm(`${this.#base}.${part}`, { force: true });
   }
