@@ -18,6 +18,8 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["GenerationBuckets.#buckets", 64], // bucketCount
   ["Gossip.#turns", 6], // twice gossipNodes
   ["KnownPeers.#seenAt", 64], // maxPeers
+  ["Lateness.#stalls", 1201], // keptMs / minStallMs
+  ["Lateness.#stalls[]: fields", 2],
   ["MessageQueue: unused slots", 256], // in a queue of up to 256 messages
   ["OwnList.#log", 2 * 2 + 64], // `compact`, for a node with up to two subscriptions
   ["RateLimiter.#causes", 1000], // defaultMaxCauses
