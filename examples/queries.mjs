@@ -32,7 +32,7 @@ while (told.length < workers.length) await pause(20);
 console.log(told.sort().join("\n"));
 
 // Only members with matching tags answer. The loop receives answers as they arrive, until the deadline.
-const query = monitor.query("load", undefined, { filterTags: { role: "^web$" }, timeout: 1000 });
+const query = monitor.query("load", undefined, { filterTags: { role: "^web$" }, timeout: 5000 });
 const answers = [];
 for await (const { from, payload } of query) answers.push(`${from} ${text(payload)}`);
 console.log(`load: ${answers.sort().join(", ")} (acknowledged by ${[...query.acks].sort().join(", ")})`);
