@@ -63,7 +63,7 @@ export type SwimEvent =
    * A probe was answered only over TCP. `relays` is the number of members that also sent a ping, without success.
    * `isBlocked`: neither packet loss nor lateness explains this (`blocked-packets.ts`).
    */
-  | { readonly type: "stream-only"; readonly member: MemberView; readonly relays: number; readonly isBlocked: boolean }
+  | { readonly type: "stream-only"; readonly member: MemberView; readonly relays: number; readonly isBlocked?: boolean }
   /**
    * Another member suspects this node, or has declared it dead (`dead`). This node has refuted that already. `from` is "" if
    * unknown.

@@ -86,7 +86,7 @@ export class Facade extends HearsayMachine {
 }
 
 /** The scope and its extensions are not part of the published types. */
-export type ExtendedSerf = Omit<Facade, "scope" | "run" | "connections">;
+export type ExtendedSerf = Omit<Facade, "scope" | "run" | "connections" | "lateness" | "drain" | "takeFrameDeadline">;
 export type ExtendedNode = SimNode<ExtendedSerf, ExtendedEvent>;
 
 /** A simulated pool of complete Hearsay nodes with the extensions to Serf, to study phi accrual and mixed pools. */
