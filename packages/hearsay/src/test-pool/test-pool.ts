@@ -247,8 +247,9 @@ export class MemoryPool implements TestPool {
   async close(): Promise<void> {
     await Promise.all([...this.#devices.keys()].map((device) => device.close()));
     const closed = Promise.all(this.nodes.map((node) => node.close()));
-    await Promise.race([closed, nextTurn()]);
-    // Nodes that are still starting or leaving wait for virtual time, which no longer passes.
+    // A node closes only after its leave, which takes virtual time. The last line reports a failure of `closed`.
+    if (!(await Promise.race([closed, nextTurn()]))) await this.until(closed).catch(() => {});
+    // Ends the nodes that are still starting.
     for (const host of this.#hosts) host.kill();
     await closed;
   }

@@ -175,10 +175,10 @@ test("why addresses could not be joined", async () => {
   await pool.close();
 });
 
-test("a pool closes while a node is leaving", async () => {
+test("a pool that closes lets a running leave end", async () => {
   const pool = await createTestPool(3);
   pool.partition([0]);
-  const left = outcome(() => pool.nodes[0]!.leave());
+  const left = pool.nodes[0]!.leave();
   await pool.close();
-  expect(await left).toMatch(/^CLOSED/);
+  await expect(left).resolves.toBeUndefined();
 });

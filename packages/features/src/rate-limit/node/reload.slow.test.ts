@@ -36,7 +36,7 @@ describe("a leave", () => {
     "has crashed": (pool, i) => pool.crash(i),
     "has lost its machine": (pool, i) => pool.crash(i, { powerCut: true }),
     "loses its packets": (pool, i) => pool.setLink(i, { blocksUdp: true }),
-    "leaves, too": (pool, i) => void pool.nodes[i]!.leave().catch(() => {}),
+    "leaves, too": (pool, i) => void pool.nodes[i]!.leave(),
   };
 
   test.each(Object.entries(silences))("takes about a second at most if a member %s", async (_, silence) => {
