@@ -376,7 +376,7 @@ describe("the capability tag", () => {
     const tags = { t: "x".repeat(512 - 1 - 1 - 2 - 3 - 8) };
     const used = (value: typeof tags) => announcedTags(value, {})[capabilityTag];
     const long = Array.from({ length: 20 }, (_, i) => ({ t: tags.t + "x".repeat(i) })).filter(
-      (value) => used(value) === "4sca",
+      (value) => used(value) === "5sca",
     );
     expect(used({ t: "x" })).toBe(`4${all}`);
     expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`4${all.replace("q", "")}`);

@@ -140,6 +140,11 @@ export interface HeldData {
   readonly holdsAnything: boolean;
   /** Changes with the data. */
   readonly checksum: string;
+  /**
+   * Grows whenever the running fetch or handoff comes closer to its end, and never shrinks. Writes that are newer than the transfer
+   * do not count, so that a busy pool cannot prolong a wait for ever.
+   */
+  readonly progress?: number;
   /** Starts to fetch the data of a peer. Undefined ends that. */
   fetchFrom(peer: CapablePeer | undefined): void;
   /** Repeats the request. */
