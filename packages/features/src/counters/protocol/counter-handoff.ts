@@ -49,6 +49,11 @@ export class CounterHandoff {
     return this.#open.size === 0;
   }
 
+  /** Number of generations that the peer has not confirmed. */
+  get remaining(): number {
+    return this.#open.size;
+  }
+
   question(): CounterMessage {
     return questionFor(this.#table, this.#sums, this.#open, bucketOf);
   }
