@@ -17,6 +17,7 @@ import {
 } from "../time/histogram.ts";
 import type { Beacons } from "./beacons.ts";
 import { type EventCounts, eventCountNames } from "./event-counts.ts";
+import { type FeatureLimits, limitMeasures } from "./limits.ts";
 import type { ByLabel } from "./metric-table.ts";
 
 const counterNames = [
@@ -145,11 +146,12 @@ export function measuresOf({ machine, events, beacons, loopDelay }: MeasuredPart
 }
 
 /** All measures of a node that has measured nothing. The packed form has the same order. */
-export function initialMeasures(features: readonly { readonly measures?: Measures }[]): NodeMeasures {
+export function initialMeasures(features: readonly (FeatureLimits & { readonly measures?: Measures })[]): NodeMeasures {
   return Object.assign(
     Object.fromEntries(measureNames.map((name) => [name, 0])),
     Object.fromEntries(histogramNames.map((name) => [name, new Histogram(histogramLimits[name])])),
     ...features.map(({ measures }) => measures),
+    limitMeasures(features),
   );
 }
 

@@ -2,12 +2,13 @@
 
 import type { MetricFamily } from "../api/metric-api.ts";
 import { histogramLimits } from "../time/histogram.ts";
+import { type FeatureLimits, limitMetric } from "./limits.ts";
 import type { Measures, NodeNumbers, PoolNumbers } from "./measures.ts";
 import { counter, gauge, type MetricSpec, readMetrics } from "./metric-table.ts";
 import { serfMetricSpecs } from "./serf-names.ts";
 
 /** What a feature adds to the metrics of a node. */
-export interface FeatureMetrics {
+export interface FeatureMetrics extends FeatureLimits {
   /** Its numbers for metrics and health, with the values that they have on a node that does not use the feature. */
   readonly measures?: Measures;
   /** Its metrics, which read `NodeNumbers`. `docs/metrics.md` has the same table. */
@@ -26,7 +27,7 @@ export function nodeMetrics(
 
 /** Created at each use, because most nodes never need the table. */
 export function nodeMetricSpecs(features: readonly FeatureMetrics[]): readonly MetricSpec<NodeNumbers>[] {
-  const specs: MetricSpec<NodeNumbers>[] = [...poolMetricSpecs(), ...serfLayerSpecs()];
+  const specs: MetricSpec<NodeNumbers>[] = [...poolMetricSpecs(), ...serfLayerSpecs(), limitMetric(features)];
   for (const { metrics, metricsAfter } of features) {
     const at = specs.findIndex(({ name }) => name === metricsAfter) + 1 || specs.length;
     specs.splice(at, 0, ...((metrics?.() ?? []) as MetricSpec<NodeNumbers>[]));
