@@ -39,6 +39,8 @@ export interface Process<Api = HearsayNode> {
   readonly startedAt: number;
   /** Objects of the API that its program holds. The node refers to them from closures, which `tableSizes` does not read. */
   handles?: readonly object[];
+  /** When `ready()` resolved. */
+  readyAt?: number;
   /** Set when it begins to end. */
   ending?: Ending;
 }
@@ -53,6 +55,10 @@ export interface Context {
   readonly started: readonly Process[];
   /** Whether the history so far is a deploy: no pause or slow turn, no fault of the network, and no process has ended without a complete leave. */
   readonly isOrderly: boolean;
+  /** The latest time of a crash, a pause, or a fault of the network. A thin link is no such fault: it delivers all data. */
+  readonly disturbedAt: number;
+  /** The time on a right wall clock: that of the pool, plus all downtimes. */
+  readonly wallNow: number;
   createStore(node: HearsayNode): ExpressStore;
   report(kind: string, text: string): void;
   /** Whether no fault lies between two nodes now, and the first one knows that the second one is alive. */
@@ -81,11 +87,16 @@ export interface Checker {
   /** The roll-outs that a device takes part in. */
   rolloutsOf?(machine: Machine): Record<string, Omit<RolloutOptions, "signal">>;
   onStart?(process: Process): void;
+  onReady?(process: Process): void;
   onDeviceStart?(process: Process<Device>): void;
   /** @param ended resolves when `leave` or `close` has resolved, to false if the process was killed first */
   onEnd?(process: Process, ended: Promise<boolean>): void;
   onCall?(call: Call, process: Process): void;
   onDeviceCall?(call: Call, process: Process<Device>): void;
+  /** The state files of a machine were copied, or replaced with that copy. */
+  onFiles?(step: "back-up" | "restore", machine: Machine): void;
+  /** No node runs, and `wallNow` has jumped. */
+  onDowntime?(): void;
   /** Checks the promises that hold at any time. */
   check?(): void;
   /** The step `measure`: the pool is at rest, and has forgotten its guests. */
@@ -117,3 +128,14 @@ export function valueFor(id: number, bytes: number): Uint8Array {
 
 export const idOf = (value: unknown): number | undefined =>
   value instanceof Uint8Array ? Buffer.from(value.subarray(0, 4)).readUInt32BE() : undefined;
+
+/** Whether no fault has happened since a time, nor so shortly before it that members may still be taken for failed. */
+export const isCalmSince = ({ disturbedAt }: Context, since: number): boolean => disturbedAt < since - 15_000;
+
+/** Whether a node says that it has stopped waiting for the pool's data. */
+export const isNotSynced = ({ api }: Process): boolean =>
+  api.health().reasons.some(({ code }) => code === "not-synced");
+
+/** The ready members whose data a new node gets. */
+export const eldersOf = ({ nodes }: Context, process: Process): Process[] =>
+  zoneOf(nodes, process).filter((other) => other !== process && other.readyAt !== undefined);

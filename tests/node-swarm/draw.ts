@@ -2,7 +2,8 @@
  * Draws the history of a seed. Each seed leaves out some kinds of calls and faults, so that the others meet more often (Groce et al.,
  * "Swarm Testing", ISSTA 2012). A change of this file changes the meaning of the seeds in `known-failures.ts`.
  */
-import { createHash } from "node:crypto";
+import { Dice } from "./dice.ts";
+import { AGED_SEEDS, drawAgedHistory } from "./draw-aged.ts";
 import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type Scope, type Step } from "./history.ts";
 
 /** Every seed that this number divides has guests, and measures memory. */
@@ -12,42 +13,11 @@ const CHANNEL_SEEDS = 3;
 /** Every seed that leaves this remainder when divided by 10 uses only rings and rate limits. */
 const RING_SEEDS = 6;
 
-class Dice {
-  readonly #seed: number;
-  #throws = 0;
-
-  constructor(seed: number) {
-    this.#seed = seed;
-  }
-
-  below(limit: number): number {
-    return (
-      createHash("sha256")
-        .update(`${this.#seed} ${this.#throws++}`)
-        .digest()
-        .readUInt32BE() % limit
-    );
-  }
-
-  chance(percent: number): boolean {
-    return this.below(100) < percent;
-  }
-
-  pick<const T>(values: readonly T[]): T {
-    return values[this.below(values.length)]!;
-  }
-
-  /** A subset that is not empty. */
-  some<T>(values: readonly T[], percent: number): T[] {
-    const chosen = values.filter(() => this.chance(percent));
-    return chosen.length > 0 ? chosen : [this.pick(values)];
-  }
-}
-
 /** Draws steps, and the steps that end them if they are a fault. */
 type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Step[] };
 
 export function drawHistory(seed: number): History {
+  if (seed > AGED_SEEDS) return drawAgedHistory(seed);
   const history = drawBaseHistory(seed);
   // Dice of its own leave the other draws of the seed as they are.
   const dice = new Dice(seed + 0.75);

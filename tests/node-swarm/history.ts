@@ -7,6 +7,8 @@ export interface NodeSpec {
   /** With a zone, the pool has levels. */
   readonly zone?: string;
   readonly hasStateFile?: boolean;
+  /** Its state file begins with the additions of this many former processes. */
+  readonly formerProcesses?: number;
   readonly isGateway?: boolean;
   /** Its program subscribes to the channels at each start. */
   readonly subscribes?: boolean;
@@ -37,6 +39,13 @@ export type Call = { readonly on: string } & (
   | { readonly do: "add"; readonly counter: string; readonly scope: Scope }
   | { readonly do: "reset"; readonly scope: Scope }
   | { readonly do: "save" }
+  // The shared keys of an aged pool. A node with a wrong clock skips these three calls.
+  | { readonly do: "put"; readonly key: string; readonly ttl?: number }
+  | { readonly do: "remove"; readonly key: string }
+  // Writes new keys that expire soon.
+  | { readonly do: "tokens"; readonly count: number; readonly deletes?: boolean }
+  // Sets own keys that stay, then sets and deletes others.
+  | { readonly do: "users"; readonly staying: number; readonly visiting: number }
   | { readonly do: "publish"; readonly scope: Scope; readonly count: number; readonly bytes: number }
   // Ends the node's subscription, if it has one, and begins a new one. With `resumes`, from the position of the last one.
   | { readonly do: "subscribe"; readonly scope: Scope; readonly resumes?: boolean }
@@ -81,10 +90,28 @@ export type Step =
   | Fault
   | { readonly do: "wait"; readonly ms: number }
   | { readonly do: "partition"; readonly side: readonly string[] }
+  // Waits until the node is ready, or has ended.
+  | { readonly do: "await"; readonly on: string }
+  // Copies the state files of a node that does not run, or replaces them with that copy.
+  | { readonly do: "back-up"; readonly on: string }
+  | { readonly do: "restore"; readonly on: string }
+  // Kills all nodes that still run. Then this time passes on all wall clocks.
+  | { readonly do: "downtime"; readonly ms: number }
   // Ends the partition and all cuts.
   | { readonly do: "heal" }
   // Ends all faults, waits until the pool has forgotten its guests, and measures the tables of the first node.
   | { readonly do: "measure" };
+
+/** The settings of an aged pool. Its nodes also have `agedLimits`. */
+export interface Age {
+  /** The number of counters to which each former process has added. */
+  readonly counters: number;
+  /** Tombstones and departed members stay for seconds instead of a day. */
+  readonly isForgetful?: boolean;
+}
+
+/** Limits that a history reaches with tens of keys, and within seconds. */
+export const agedLimits = { maxSharedKeys: 32, maxKeysPerOwner: 64, maxEvents: 32, maxDriftMs: 5000 };
 
 export interface History {
   /** Determines the randomness of the nodes and of the network. */
@@ -95,6 +122,7 @@ export interface History {
   readonly keptMessages?: number;
   /** The option of all nodes. */
   readonly hostGraceMs?: number;
+  readonly age?: Age;
   readonly nodes: readonly NodeSpec[];
   readonly devices: readonly DeviceSpec[];
   readonly steps: readonly Step[];

@@ -4,11 +4,15 @@ import type { Device, HearsayNode, Logger } from "hearsay";
 import { type ExpressStore, expressStore } from "hearsay/rate-limit";
 import type { TestLink, TestNodeOptions, TestPool } from "hearsay/testing";
 import { createTestPool } from "hearsay/testing";
+import { counterHistory } from "../counter-history.ts";
 import type { Checker, Context, Machine, Process, Violation } from "./checker.ts";
 import { ChannelChecker } from "./checkers/channels.ts";
 import { FileChecker } from "./checkers/files.ts";
+import { ListenerChecker } from "./checkers/listeners.ts";
 import { MemberChecker } from "./checkers/members.ts";
 import { FORGET_MS, forgetful, MemoryChecker } from "./checkers/memory.ts";
+import { OldCounterChecker } from "./checkers/old-counters.ts";
+import { OldKeyChecker } from "./checkers/old-keys.ts";
 import { OwnKeyChecker } from "./checkers/own-keys.ts";
 import { RateLimitChecker } from "./checkers/rate-limits.ts";
 import { RequestChecker } from "./checkers/requests.ts";
@@ -16,12 +20,15 @@ import { RestartChecker } from "./checkers/restarts.ts";
 import { RingChecker } from "./checkers/rings.ts";
 import { RolloutChecker } from "./checkers/rollouts.ts";
 import { SharedDataChecker } from "./checkers/shared-data.ts";
-import { type Ending, type Fault, type History, has, type Step } from "./history.ts";
+import { agedLimits, type Ending, type Fault, type History, has, type Step } from "./history.ts";
 
 /** Longest time between two checks: ms. */
 const CHECK_MS = 1000;
 /** Default of `Checker.patienceMs`. A bridge that was replaced leaves after a minute, and wrong news of zones lasts up to four. */
 const PATIENCE_MS = 360_000;
+/** Longest wait of the step `await`. A node whose seeds do not run never becomes ready. */
+const AWAIT_MS = 90_000;
+const STATE_FILE = "/data/state";
 
 export interface RunOptions {
   /** Changes each new node before the checkers get it, in order to plant a bug. */
@@ -50,6 +57,7 @@ class Run implements Context {
   devices: Process<Device>[] = [];
   readonly started: Process[] = [];
   isOrderly = true;
+  disturbedAt = 0;
   readonly #options: RunOptions;
   readonly #machines = new Map<string, Machine>();
   readonly #checkers: readonly Checker[];
@@ -66,6 +74,10 @@ class Run implements Context {
   #side: readonly string[] = [];
   readonly #badLinks = new Map<Machine, TestLink>();
   #cuts: (readonly Machine[])[] = [];
+  readonly #backups = new Map<Machine, Map<string, Uint8Array>>();
+  #downtimeMs = 0;
+  /** The number of the next new node in the pool. */
+  #nextPlace = 0;
 
   constructor(history: History, options: RunOptions) {
     this.history = history;
@@ -89,6 +101,7 @@ class Run implements Context {
       RateLimitChecker,
       RestartChecker,
       MemoryChecker,
+      ...(history.age ? [OldCounterChecker, OldKeyChecker, ListenerChecker] : []),
     ].map((Kind) => new Kind(this));
   }
 
@@ -97,6 +110,7 @@ class Run implements Context {
     const residents = [...this.#machines.values()].filter(({ spec, device }) => !device && !spec.isGuest);
     this.pool = await createTestPool({ seed, disk: "memory", nodes: residents.map((one) => this.#optionsOf(one)) });
     this.#beganAt = this.pool.now();
+    this.#nextPlace = residents.length;
     try {
       for (const [i, machine] of residents.entries()) this.#onStart(machine, this.pool.nodes[i]!, this.#beganAt);
       for (const machine of this.#machines.values()) if (machine.device) this.#start(machine);
@@ -118,6 +132,10 @@ class Run implements Context {
     for (const process of [...this.nodes, ...this.devices]) process.ending = "close";
     await this.pool.close();
     return outcome;
+  }
+
+  get wallNow(): number {
+    return this.pool.now() + this.#downtimeMs;
   }
 
   createStore(node: HearsayNode): ExpressStore {
@@ -189,15 +207,17 @@ class Run implements Context {
   }
 
   #optionsOf(machine: Machine): TestNodeOptions {
-    const { name, zone, hasStateFile, isGateway } = machine.spec;
-    const { signedClaims, keptMessages, hostGraceMs } = this.history;
-    const short = has(this.history, "measure") ? forgetful : undefined;
+    const { name, zone, hasStateFile, isGateway, formerProcesses } = machine.spec;
+    const { signedClaims, keptMessages, hostGraceMs, age } = this.history;
+    const short = has(this.history, "measure") || age?.isForgetful ? forgetful : undefined;
     return {
       name,
       ...this.#commonOptions(machine),
       ...short,
       ...(zone && { tags: { zone }, levels: { bridges: 1 } }),
-      ...(hasStateFile && { stateFile: "/data/state" }),
+      ...(hasStateFile && { stateFile: STATE_FILE }),
+      ...(age && { state: { ...short?.state, ...agedLimits } }),
+      ...(age && formerProcesses && { disk: { [`${STATE_FILE}.log`]: counterHistory(formerProcesses, age.counters) } }),
       ...(isGateway && { devices: true }),
       ...(signedClaims && { signedClaims, identityFile: "/data/identity.json" }),
       ...(hostGraceMs && { hostGraceMs }),
@@ -237,10 +257,17 @@ class Run implements Context {
       await this.#heal();
       await this.#wait(FORGET_MS);
       for (const checker of this.#checkers) checker.measure?.();
-    } else {
+    } else if (step.do === "downtime") await this.#passDowntime(step.ms);
+    else {
       const machine = this.#machines.get(step.on);
       if (!machine) return;
       if (isFault(step)) this.#disturb(step, machine);
+      else if (step.do === "await")
+        await this.#waitWhile(
+          () => this.#busy.has(machine) || this.nodes.some((one) => one.machine === machine && !one.readyAt),
+          AWAIT_MS,
+        );
+      else if (step.do === "back-up" || step.do === "restore") this.#copyFiles(step.do, machine);
       else if (machine.pausedUntil <= this.pool.now()) {
         const node = this.nodes.find((one) => one.machine === machine);
         const device = this.devices.find((one) => one.machine === machine);
@@ -258,10 +285,45 @@ class Run implements Context {
     do {
       await this.pool.advance(Math.min(end - this.pool.now(), CHECK_MS));
       const now = this.pool.now();
+      if (this.#isDisturbed) this.disturbedAt = now;
       for (const { until, wake } of this.#sleepers) if (until <= now) wake();
       this.#sleepers = this.#sleepers.filter(({ until }) => until > now);
       for (const checker of this.#checkers) checker.check?.();
     } while (this.pool.now() < end);
+  }
+
+  async #waitWhile(condition: () => boolean, limitMs: number): Promise<void> {
+    for (const end = this.pool.now() + limitMs; condition() && this.pool.now() < end; ) await this.#wait(250);
+  }
+
+  get #isDisturbed(): boolean {
+    return (
+      this.#side.length + this.#cuts.length > 0 ||
+      [...this.#badLinks.values()].some((link) => !link.bytesPerSecond) ||
+      this.nodes.some(({ machine }) => machine.pausedUntil > this.pool.now())
+    );
+  }
+
+  async #passDowntime(ms: number): Promise<void> {
+    await this.#waitWhile(() => this.#busy.size > 0, AWAIT_MS);
+    for (const kill of this.#busy.values()) kill?.();
+    for (const { machine } of this.nodes) this.#stop(machine, machine.place!, "crash");
+    this.#downtimeMs += ms;
+    for (const machine of this.#machines.values())
+      this.#disturb({ do: "clock", on: machine.name, offsetMs: 0 }, machine);
+    for (const checker of this.#checkers) checker.onDowntime?.();
+  }
+
+  #copyFiles(step: "back-up" | "restore", machine: Machine): void {
+    if (machine.place === undefined || this.#busy.has(machine) || this.#processOn(machine)) return;
+    const disk = this.pool.disk(machine.place);
+    const paths = disk.paths().filter((path) => path.startsWith(STATE_FILE));
+    if (step === "back-up") this.#backups.set(machine, new Map(paths.map((path) => [path, disk.read(path)!])));
+    else {
+      for (const path of paths) disk.remove(path);
+      for (const [path, content] of this.#backups.get(machine) ?? []) disk.write(path, content);
+    }
+    for (const checker of this.#checkers) checker.onFiles?.(step, machine);
   }
 
   #disturb(fault: Fault, machine: Machine): void {
@@ -271,7 +333,7 @@ class Run implements Context {
     else if (place === undefined) return;
     else if (fault.do === "stop") this.#stop(machine, place, fault.by);
     else if (fault.do === "clock") {
-      pool.setClock(place, fault.offsetMs);
+      pool.setClock(place, this.#downtimeMs + fault.offsetMs);
       machine.clockOffsetMs = fault.offsetMs;
     } else if (fault.do === "link") {
       const { do: _, on: __, ...link } = fault;
@@ -319,6 +381,7 @@ class Run implements Context {
         for (const checker of this.#checkers) checker.onDeviceStart?.(process);
       } else {
         const booting = typeof place === "number" ? pool.restart(place) : pool.add(this.#optionsOf(machine));
+        if (place === undefined) pool.setClock(this.#nextPlace++, this.#downtimeMs);
         this.#onStart(machine, await booting, startedAt);
       }
     };
@@ -339,7 +402,7 @@ class Run implements Context {
   }
 
   #onStart(machine: Machine, api: HearsayNode, startedAt: number): void {
-    const process = { name: this.#nameOn(machine), machine, api, startedAt };
+    const process: Process = { name: this.#nameOn(machine), machine, api, startedAt };
     machine.place = this.pool.nodes.indexOf(api);
     this.note(`${process.name} has started`);
     this.#options.plant?.(api);
@@ -347,6 +410,11 @@ class Run implements Context {
     this.nodes.push(process);
     this.started.push(process);
     for (const checker of this.#checkers) checker.onStart?.(process);
+    void this.call(process, "ready", api.ready()).then((result) => {
+      if (!result || process.ending) return;
+      process.readyAt = this.pool.now();
+      for (const checker of this.#checkers) checker.onReady?.(process);
+    });
   }
 
   #stop(machine: Machine, place: number | Device, by: Ending): void {
@@ -366,6 +434,7 @@ class Run implements Context {
     if (node) for (const checker of this.#checkers) checker.onEnd?.(node, ended);
     const kill = () => {
       this.isOrderly = false;
+      this.disturbedAt = this.pool.now();
       end(false);
       this.#busy.delete(machine);
       this.pool.crash(place, ending === "power-cut" ? { powerCut: true } : {});
@@ -399,12 +468,9 @@ class Run implements Context {
     const isBusy = () =>
       this.#busy.size > 0 ||
       machines.some(({ pausedUntil, slowUntil }) => Math.max(pausedUntil, slowUntil) > this.pool.now());
-    const finish = async () => {
-      for (const end = this.pool.now() + 60_000; isBusy() && this.pool.now() < end; ) await this.#wait(250);
-    };
-    await finish();
+    await this.#waitWhile(isBusy, 60_000);
     for (const machine of machines) if (!machine.spec.isGuest) this.#start(machine);
-    await finish();
+    await this.#waitWhile(isBusy, 60_000);
   }
 
   /** Waits until all checkers are satisfied at the same time, or have lost their patience. */

@@ -42,7 +42,7 @@ function simplerPools(history: History): History[] {
     ...(["signedClaims", "isEncrypted", "keptMessages", "hostGraceMs"] as const)
       .filter((setting) => setting in history)
       .map((setting) => without(history, setting)),
-    ...(["hasStateFile", "isGateway", "subscribes", "resumes", "installs", "lacksStore"] as const)
+    ...(["formerProcesses", "hasStateFile", "isGateway", "subscribes", "resumes", "installs", "lacksStore"] as const)
       .filter((setting) => nodes.some((node) => setting in node))
       .map((setting) => withNodes(nodes.map((node) => without(node, setting)))),
   ];

@@ -47,9 +47,6 @@ export class SharedDataChecker implements Checker {
     const saved = this.#saved.get(process.machine);
     const lost = saved && (lacking(holding, saved.synced) ?? lacking(holding, saved.logged));
     if (lost) this.#run.report("shared data: state file", `${process.name} starts with ${lost}`);
-    void this.#run.call(process, "ready", process.api.ready()).then((result) => {
-      if (result && !process.ending) this.#onReady(process);
-    });
   }
 
   onCall(call: Call, process: Process): void {
@@ -114,6 +111,10 @@ export class SharedDataChecker implements Checker {
     });
   }
 
+  onFiles(step: "back-up" | "restore", machine: Machine): void {
+    if (step === "restore") this.#saved.delete(machine);
+  }
+
   check(): void {
     const { nodes, pool } = this.#run;
     for (const { process, counter, value } of this.#deleted)
@@ -155,7 +156,7 @@ export class SharedDataChecker implements Checker {
   }
 
   /** The node has to have the data that one ready member had when the node began to start, or when that member became ready. */
-  #onReady(process: Process): void {
+  onReady(process: Process): void {
     const run = this.#run;
     const holding = this.#look(process);
     const mates = zoneOf(run.started, process).filter(({ machine }) => machine !== process.machine);
