@@ -96,8 +96,10 @@ describe("members of all releases and of the current version", () => {
   });
 
   it("are told apart by the command in docs/upgrading.md", async () => {
-    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[123].*"]);
-    expect(text.match(/^\S+/gm)).toEqual([...old, ofSecondRelease, ofThirdRelease].map(({ name }) => name).sort());
+    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-4].*"]);
+    expect(text.match(/^\S+/gm)).toEqual(
+      [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease].map(({ name }) => name).sort(),
+    );
   });
 
   it("deliver each other's user events once", async () => {

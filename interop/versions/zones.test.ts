@@ -12,7 +12,7 @@ import { RpcClient } from "../../packages/agent/src/rpc/client/client.ts";
 import { dropText } from "../../packages/node/src/log/drop-text.ts";
 import { features } from "../../packages/node/src/testing/all-features.ts";
 import { firstRelease, fourthRelease, released } from "../../scripts/released.mjs";
-import { type Agent, Pool, runCli, waitFor } from "../harness.ts";
+import { type Agent, Pool, runCli, statusOf, waitFor } from "../harness.ts";
 import { agentParticipant, answeringFlags, type Participant } from "../participant.ts";
 
 const zonesOf = async ({ rpc }: Agent): Promise<ZoneOverview> =>
@@ -80,6 +80,10 @@ it.each([
     };
     const replace = async (i: number, isOld: boolean) => {
       await agents[i]!.terminate();
+      // See "Roll back" in docs/upgrading.md: 0.1.0 crashes if a push/pull lists it as alive while it restores its state file.
+      if (isOld && commit === firstRelease)
+        for (const other of agents.filter(({ running }) => running))
+          await waitFor(async () => (await statusOf(places[i]!.name, other)) === "failed");
       agents[i] = await start(i, isOld);
       members[i] = await agentParticipant(agents[i]!);
     };
