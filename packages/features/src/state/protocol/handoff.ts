@@ -19,6 +19,8 @@ import { compareLines, type SharedMap } from "./shared-map.ts";
 const maxQuestions = 10;
 
 export class StateHandoff {
+  /** Number of tree nodes that the peer has confirmed, or has answered with their children. */
+  confirmed = 0;
   readonly #config: StateConfig;
   readonly #maps: NodeMaps;
   readonly #shared: SharedMap;
@@ -68,6 +70,7 @@ export class StateHandoff {
   take({ nodes, digests }: StateMessage): void {
     for (const { tree, node, children } of nodes) {
       if (!this.#open[tree].delete(node)) continue;
+      this.confirmed++;
       for (const [i, hash] of children.entries()) {
         const child = firstChild(node) + i;
         if (this.#trees[tree].hash(child) !== hash) this.#add(tree, child);
@@ -84,7 +87,9 @@ export class StateHandoff {
       const ours = this.#shared.get(line.key);
       if (ours !== undefined && (line.hash === ours.hash || compareLines(line, ours) > 0)) held.add(line.key);
     }
-    if (this.#needed(tree, node).every((name) => held.has(name))) this.#open[tree].delete(node);
+    if (!this.#needed(tree, node).every((name) => held.has(name))) return;
+    this.#open[tree].delete(node);
+    this.confirmed++;
   }
 
   #hasOwner({ owner, generation, maxVersion }: OwnerLine): boolean {

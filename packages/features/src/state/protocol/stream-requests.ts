@@ -36,8 +36,6 @@ export interface OpenStream {
   readonly onEnd?: (answerBytes: number | undefined) => void;
 }
 
-const wholeTrees: readonly Place[] = [Tree.keys, Tree.owners].map((tree) => ({ tree, node: 0 }));
-
 export class StreamRequests {
   readonly #config: StateConfig;
   readonly #exchange: Exchange;
@@ -79,10 +77,11 @@ export class StreamRequests {
     this.#requests.push({ id, to, timeoutMs: streamTimeoutMs });
   }
 
-  /** Requests a stream that compares all keys, in addition to the one of `consider`. */
-  fetch(to: Endpoint, onEnd: (answerBytes: number | undefined) => void): void {
+  /** Requests a stream that compares all keys under a node of both trees, in addition to the one of `consider`. */
+  fetch(to: Endpoint, node: number, onEnd: (answerBytes: number | undefined) => void): void {
     const id = ++this.#lastId;
-    this.#fetches.set(id, { id, to, places: wholeTrees, until: Number.POSITIVE_INFINITY, isForBacklog: false, onEnd });
+    const places = [Tree.keys, Tree.owners].map((tree) => ({ tree, node }));
+    this.#fetches.set(id, { id, to, places, until: Number.POSITIVE_INFINITY, isForBacklog: false, onEnd });
     this.#requests.push({ id, to, timeoutMs: this.#config.streamTimeoutMs });
   }
 
@@ -92,7 +91,8 @@ export class StreamRequests {
 
   /** The first message on the stream. Undefined if the stream is no longer needed. */
   payload(id: number): Uint8Array | undefined {
-    if (this.#fetches.has(id)) return this.#exchange.list(wholeTrees, true);
+    const fetch = this.#fetches.get(id);
+    if (fetch) return this.#exchange.list(fetch.places, true);
     return this.#open?.id === id ? this.#exchange.list(this.#open.places) : undefined;
   }
 
