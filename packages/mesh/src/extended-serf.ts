@@ -371,7 +371,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     this.#readSerf();
     if (scope.handoff && !this.#hasLeft) {
       // The leave continues if the handover is complete, or if the receiving member has gone.
-      this.serf.reviewLeave(scope.now);
+      this.serf.reviewLeave(scope.now, scope.handoff.progress.latestAt(scope.now));
       this.#readSerf();
     }
     scope.list.review(scope.now);
@@ -426,7 +426,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
         this.#hasLeft = true;
         scope.isRunning = false;
         if (this.#holdsAnything && !scope.handoff?.isDone)
-          scope.emit({ type: "not-handed-off", hadPeer: scope.handoff?.hadPeer ?? false });
+          scope.emit({ type: "not-handed-off", hadPeer: scope.handoff?.hasPeer ?? false });
         if (this.serf.hasLeftEvents) scope.emit({ type: "events-unsent" });
         break;
       default:

@@ -5,24 +5,30 @@
  * A member that is not ready may have data from its state file, and is asked for it, too. If all members start together, none is
  * ready: the synchronisation then ends when this node has the data of all of them.
  *
+ * The wait lasts while data arrives. Without progress the node becomes ready, but continues to fetch, and tells no peer that it is ready.
+ *
  *     0xe4 0       question: is the receiver ready? Only sent to members of revision 2; older ones count as ready
  *     0xe4 1 | 2   answer: no | yes
  */
+
 import { type Rng, readinessMessageType } from "@hearsay/core";
 import { revisionOf } from "./capabilities.ts";
 import type { CapablePeer } from "./capable-peers.ts";
 import type { Extension, HeldData } from "./extension.ts";
 import type { Extensions } from "./extensions.ts";
+import { TransferProgress } from "./transfer-progress.ts";
 
 const types = [readinessMessageType];
 const Readiness = { question: 0, no: 1, yes: 2 } as const;
 
-/** Longest wait for the data: ms. */
+/** Longest wait without progress: ms. */
 export const firstSyncLimitMs = 10_000;
 /** Interval between two requests: ms. It grows with the wait, because more requests do not make a busy member faster. */
 const askEveryMs = 50;
 const slowestAskMs = 500;
-/** After this time without all data of a member, another one is tried: ms. */
+/** Interval between two searches for a source after the wait has ended: ms. */
+const overdueAskMs = 5000;
+/** After this time without progress, another member is tried: ms. It doubles up to `firstSyncLimitMs`, for slow links. */
 const changeAfterMs = 3000;
 /** Pause after a member has not answered a stream, which it does if it does not know this node yet: ms. */
 const retryMs = 200;
@@ -38,7 +44,7 @@ export type JoinProgress = "unjoined" | "searching" | "settled";
 interface Source {
   readonly name: string;
   readonly isReady: boolean;
-  readonly until: number;
+  readonly chosenAt: number;
 }
 
 export class FirstSync implements Extension {
@@ -49,10 +55,13 @@ export class FirstSync implements Extension {
   readonly #scope: Extensions;
   readonly #data: readonly HeldData[];
   readonly #rng: Rng;
-  /** Undefined: this node does not wait for data. */
-  #progress: (() => JoinProgress) | undefined;
-  /** When the time limit began. */
+  /** Undefined: this node does not fetch data. */
+  #joinProgress: (() => JoinProgress) | undefined;
+  /** When the first seed answered. */
   #since: number | undefined;
+  readonly #progress: TransferProgress;
+  #isOverdue = false;
+  #changeAfterMs = changeAfterMs;
   #askAt = Number.POSITIVE_INFINITY;
   #source: Source | undefined;
   #hadPeers = false;
@@ -62,17 +71,23 @@ export class FirstSync implements Extension {
   constructor(scope: Extensions) {
     this.#scope = scope;
     this.#data = scope.list.data;
+    this.#progress = new TransferProgress(this.#data);
     this.#rng = scope.rng.fork("extension-first-sync");
   }
 
   get isWaiting(): boolean {
-    return this.#progress !== undefined;
+    return this.#joinProgress !== undefined && !this.#isOverdue;
+  }
+
+  /** Whether the wait has ended, and the node still lacks the data. */
+  get isOverdue(): boolean {
+    return this.#isOverdue;
   }
 
   /** Begins to wait, unless this node has waited for other members before. The event `first-sync` follows. */
   begin(progress: () => JoinProgress, now: number): void {
     if (this.isWaiting || this.#hadPeers) return;
-    this.#progress = progress;
+    this.#joinProgress = progress;
     this.#since = undefined;
     this.review(now);
   }
@@ -82,8 +97,8 @@ export class FirstSync implements Extension {
     if (peer.can === "" || this.#scope.willLeave || this.#scope.handoff) return true;
     const kind = body[1];
     if (body.length !== 2 || kind! > Readiness.yes) return false;
-    if (kind === Readiness.question) this.#send(peer, this.isWaiting ? Readiness.no : Readiness.yes);
-    else if (this.isWaiting && peer.alive) this.#offer(peer, kind === Readiness.yes, now);
+    if (kind === Readiness.question) this.#send(peer, this.#joinProgress ? Readiness.no : Readiness.yes);
+    else if (this.#joinProgress && peer.alive) this.#offer(peer, kind === Readiness.yes, now);
     return true;
   }
 
@@ -93,50 +108,62 @@ export class FirstSync implements Extension {
 
   /** Ends the wait if it is over, and sends the requests that are due. */
   review(now: number): void {
-    const progress = this.#scope.isRunning ? this.#progress?.() : undefined;
+    const progress = this.#scope.isRunning ? this.#joinProgress?.() : undefined;
     if (progress === undefined) return;
     // A member that is asked for a proof has replicated state, also if its proof never arrives. The wait for the proof can end before
     // the join does.
     this.#hadPeers ||= this.#hasUnproven;
     if (progress === "unjoined" && this.#since === undefined) return;
-    const isComplete = this.#advance(progress, now);
-    if (isComplete !== undefined) this.#end(isComplete);
+    if (this.#advance(progress, now)) this.#end();
   }
 
   get #hasUnproven(): boolean {
     return this.#scope.extensions.some(({ holdsBackMembers }) => holdsBackMembers);
   }
 
-  /** Returns whether this node has the data of its pool, or undefined while the wait continues. */
-  #advance(progress: JoinProgress, now: number): boolean | undefined {
+  /** Returns whether this node has the data of its pool. */
+  #advance(progress: JoinProgress, now: number): boolean {
+    if (this.#isOverdue && !this.#source && now < this.#askAt) return false;
     if (this.#since === undefined) this.#askAt = now;
     this.#since ??= now;
     const { peers, list } = this.#scope;
     const living = list.holders(peers);
     this.#hadPeers ||= living.length > 0;
     const source = this.#source;
+    const progressAt = Math.max(this.#since, this.#progress.latestAt(now));
+    const isStalled = source && now >= Math.max(source.chosenAt, progressAt) + this.#changeAfterMs;
     const isFetched = source && this.#isFetched();
     if (source && isFetched) {
       if (source.isReady) return true;
       this.#fetched.add(source.name);
       this.#dropSource();
       this.#askAt = now;
-    } else if (source && (isFetched === false || now >= source.until || !peers.find(source.name)?.alive)) {
+    } else if (source && (isFetched === false || isStalled || !peers.find(source.name)?.alive)) {
       this.#dropSource();
-      this.#askAt = now + retryMs;
+      this.#askAt = now + (this.#isOverdue ? overdueAskMs : retryMs);
+      if (isStalled) this.#changeAfterMs = Math.min(2 * this.#changeAfterMs, firstSyncLimitMs);
     }
     const isSettled = progress === "settled" && !this.#hasUnproven;
     if (isSettled && !this.#hadPeers) return true;
-    if (now < this.#askAt) return undefined;
+    if (now < this.#askAt) return false;
     const others = living.filter((name) => !this.#fetched.has(name));
     const hasAll = living.length > 0 && others.length === 0 && this.#source === undefined;
     if (isSettled && hasAll && now >= this.#since + allStartingMs) return true;
-    if (now >= this.#since + firstSyncLimitMs) return !this.#hadPeers;
-    const pauseMs = Math.min(Math.max(askEveryMs, (now - this.#since - allStartingMs) / 4), slowestAskMs);
-    this.#askAt = Math.min(now + pauseMs, this.#since + firstSyncLimitMs);
+    if (!this.#isOverdue && now >= progressAt + firstSyncLimitMs) {
+      if (!this.#hadPeers) return true;
+      this.#isOverdue = true;
+      this.#scope.emit({ type: "first-sync", isComplete: false });
+    }
+    this.#askAt = this.#nextAsk(progressAt, now);
     for (const data of this.#data) data.askFetch?.();
     if (!this.#source?.isReady) this.#ask([others, others, living], now);
-    return undefined;
+    return false;
+  }
+
+  #nextAsk(progressAt: number, now: number): number {
+    const pauseMs = Math.min(Math.max(askEveryMs, (now - progressAt - allStartingMs) / 4), slowestAskMs);
+    if (this.#isOverdue) return now + (this.#source ? pauseMs : overdueAskMs);
+    return Math.min(now + pauseMs, progressAt + firstSyncLimitMs);
   }
 
   /** False: a request has failed. Undefined: data are missing. */
@@ -163,7 +190,8 @@ export class FirstSync implements Extension {
   #offer(peer: CapablePeer, isReady: boolean, now: number): void {
     const { name } = peer;
     if (isReady ? this.#source?.isReady : this.#source !== undefined || this.#fetched.has(name)) return;
-    this.#source = { name, isReady, until: now + changeAfterMs };
+    this.#source = { name, isReady, chosenAt: now };
+    this.#askAt = Math.min(this.#askAt, now + slowestAskMs);
     for (const data of this.#data) {
       data.fetchFrom(peer);
       data.askFetch?.();
@@ -175,12 +203,13 @@ export class FirstSync implements Extension {
     for (const data of this.#data) data.fetchFrom(undefined);
   }
 
-  #end(isComplete: boolean): void {
-    this.#progress = undefined;
+  #end(): void {
+    this.#joinProgress = undefined;
+    this.#isOverdue = false;
     this.#askAt = Number.POSITIVE_INFINITY;
     this.#dropSource();
     this.#fetched.clear();
-    this.#scope.emit({ type: "first-sync", isComplete });
+    this.#scope.emit({ type: "first-sync", isComplete: true });
   }
 
   #send(to: CapablePeer, kind: number): void {

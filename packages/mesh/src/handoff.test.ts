@@ -49,7 +49,7 @@ function run(end: number): string[] {
 
 it("asks every 50 ms until a member has the keys and the counters", () => {
   handoff.start(0);
-  expect([asked, handoff.hadPeer]).toEqual([["state", "counters", "a"], true]);
+  expect([asked, handoff.hasPeer]).toEqual([["state", "counters", "a"], true]);
   run(100);
   expect(asked.slice(2)).toEqual(["a", "a", "a"]);
   held.state = true;
@@ -88,7 +88,7 @@ it("goes on with another member when the present one leaves, and is over without
   expect(handoff.isOver(10)).toBe(false);
   expect(asked.at(-1)).toBe("b");
   candidates = [];
-  expect([handoff.isOver(20), handoff.isDone, handoff.hadPeer]).toEqual([true, false, true]);
+  expect([handoff.isOver(20), handoff.isDone, handoff.hasPeer]).toEqual([true, false, false]);
   expect(handoff.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
 
@@ -102,5 +102,5 @@ it("does not ask a member again that is leaving now", () => {
 it("is over at once in a pool without capable members", () => {
   candidates = [];
   handoff.start(0);
-  expect([handoff.isOver(0), handoff.hadPeer]).toEqual([true, false]);
+  expect([handoff.isOver(0), handoff.hasPeer]).toEqual([true, false]);
 });

@@ -2,8 +2,10 @@
  * Hands over the replicated data of a leaving node. It chooses a capable member that stays, and repeats its requests until that
  * member has everything. If the member does not answer in time, or leaves too, another one is chosen.
  */
+
 import type { CapablePeer } from "./capable-peers.ts";
 import type { HeldData } from "./extension.ts";
+import { TransferProgress } from "./transfer-progress.ts";
 
 /** Interval between two requests: ms. */
 const askEveryMs = 50;
@@ -16,6 +18,7 @@ const firstRetryMs = 300;
 const leastUnanswered = 4;
 
 export class Handoff {
+  readonly progress: TransferProgress;
   readonly #data: readonly HeldData[];
   /** Capable members that are alive and not about to leave. */
   readonly #living: () => readonly CapablePeer[];
@@ -29,13 +32,14 @@ export class Handoff {
   #tried = 0;
 
   constructor(data: readonly HeldData[], candidates: () => readonly CapablePeer[]) {
+    this.progress = new TransferProgress(data);
     this.#data = data;
     this.#living = candidates;
   }
 
-  /** Whether any member could receive the data. */
-  get hadPeer(): boolean {
-    return this.#tried > 0;
+  /** Whether a member that stays could receive the data. */
+  get hasPeer(): boolean {
+    return this.#peer !== undefined && !this.#avoided.has(this.#peer.name);
   }
 
   /** Whether a member that stays holds everything. */
@@ -61,7 +65,8 @@ export class Handoff {
   handleTimeout(now: number): void {
     this.#review(now);
     if (now < this.nextDeadline()) return;
-    if (now >= this.#changeAt && this.#unanswered >= leastUnanswered) {
+    const changeAt = Math.max(this.#changeAt, this.progress.latestAt(now) + this.#retryMs);
+    if (now >= changeAt && this.#unanswered >= leastUnanswered) {
       this.#retryMs *= 2;
       this.#choose(now);
     }

@@ -55,7 +55,7 @@ export type MeshEvent =
   | { readonly type: "not-handed-off"; readonly hadPeer: boolean }
   /** This node has left before all its user events were sent. */
   | { readonly type: "events-unsent" }
-  /** The wait of `FirstSync.begin` is over. Not complete: its time limit has passed. */
+  /** The wait of `FirstSync.begin` is over. Not complete: it has made no progress, and a second event follows when the data has arrived. */
   | { readonly type: "first-sync"; readonly isComplete: boolean }
   /** A peer says that it refuses this node. `by` is not authenticated. */
   | { readonly type: "refused"; readonly by: string; readonly reason: RefusalReason }

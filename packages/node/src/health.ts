@@ -10,7 +10,7 @@
 import type { Health, HealthReason, NodeStats } from "./api/api.ts";
 
 export interface HealthFacts {
-  /** Number of members that are alive and that have failed, without the node's own. */
+  /** Number of other members that are alive, and that have failed without a replacement. */
   readonly others: { readonly alive: number; readonly failed: number };
   /** Number of broadcasts that wait to be sent, by queue. */
   readonly queues: Readonly<Record<string, number>>;
@@ -32,17 +32,25 @@ export interface HealthFacts {
   readonly latenessMs?: number | undefined;
 }
 
-/** The facts that a node counts. */
-export function countedFacts(stats: NodeStats): Pick<HealthFacts, "others" | "queues"> {
+/** The facts that a node counts. @param replaced see `ReplacedMembers` */
+export function countedFacts(stats: NodeStats, replaced = 0): Pick<HealthFacts, "others" | "queues"> {
   const { alive, failed, memberQueue, intentQueue, eventQueue, queryQueue } = stats;
   return {
-    others: { alive: Math.max(alive - 1, 0), failed },
+    others: { alive: Math.max(alive - 1, 0), failed: Math.max(failed - replaced, 0) },
     queues: { member: memberQueue, intent: intentQueue, event: eventQueue, query: queryQueue },
   };
 }
 
 /** Length of a queue that is unusual in a small pool: messages. Serf warns at the same length (`config.go QueueDepthWarning`). */
 const LONG_QUEUE = 128;
+
+/** The reason of a node that has stopped waiting for the data of its pool, and still lacks it. */
+export const notSynced: HealthReason = {
+  code: "not-synced",
+  severity: "warning",
+  message:
+    "the node may lack shared keys and counters of its pool; check UDP and TCP to the other members before you restart one of them",
+};
 
 export function judge(facts: HealthFacts): Health {
   const blocking = blockingReasons(facts);

@@ -94,6 +94,11 @@ export class LeaveSequence {
     if (!this.#actions.hasUnsentEvents() && this.#mayLeave()) this.#enterDetector(now);
   }
 
+  /** The handover of the data has made progress at this time. The time limit of the first wait counts from then on. */
+  onProgress(at: number): void {
+    if (this.#phase === "intent") this.#deadline = Math.max(this.#deadline, at + this.#broadcastTimeoutMs);
+  }
+
   /** All living members have confirmed the message of the present phase, so its gossip is not awaited. */
   onConfirmed(now: number): void {
     if (this.#phase === "intent") {

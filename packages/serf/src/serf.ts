@@ -288,7 +288,7 @@ export class Serf implements Machine<SerfEvent> {
   /**
    * Leaves gracefully. A `left-pool` event follows after at most two broadcast timeouts and a propagation delay. Throws
    * SerfError "leave-in-progress"; does nothing after `left-pool`.
-   * @param mayLeave false while the layer above hands over data. This node waits for it, at most the first broadcast timeout.
+   * @param mayLeave false while the layer above hands over data. This node waits for it, until a broadcast timeout passes without progress.
    *   Call `reviewLeave` when it becomes true.
    */
   leave(now: number, mayLeave: () => boolean = always): void {
@@ -323,9 +323,10 @@ export class Serf implements Machine<SerfEvent> {
     this.#drain();
   }
 
-  /** To be called when the result of `mayLeave` may have changed. */
-  reviewLeave(now: number): void {
+  /** To be called when the result of `mayLeave` may have changed. @param progressAt see `LeaveSequence.onProgress` */
+  reviewLeave(now: number, progressAt = Number.NEGATIVE_INFINITY): void {
     this.#now = now;
+    this.#leave.onProgress(progressAt);
     this.#leave.review(now);
     this.#drain();
   }

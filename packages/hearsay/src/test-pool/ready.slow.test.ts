@@ -1,5 +1,6 @@
 /** A node that joins a pool is ready when it has the shared keys and counters of that pool. */
 
+import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions, TestPool } from "./api.ts";
@@ -107,6 +108,36 @@ test("without an answer a member is ready after 10 s, with a warning", async () 
   expect(codes(node)).toEqual(["syncing"]);
   expect(await untilReady(pool, node)).toBeCloseTo(10_000, -3);
   expect(warnings).toEqual([expect.stringContaining("no ready member has sent all shared keys and counters")]);
+});
+
+test.each(["15s", "5m"])("a member that has stopped waiting says so until it has the data, %s later", async (cut) => {
+  await using pool = await createTestPool(2);
+  await pool.nodes[0]!.shared.set("kept", true);
+  await pool.nodes[0]!.counter("hits").add(7);
+  await pool.advance("5s");
+  const node = await pool.add();
+  pool.partition([0, 1], [2]);
+  await pool.advance(cut);
+  expect([node.health().ready, codes(node).includes("not-synced")]).toEqual([true, true]);
+  pool.heal();
+  await pool.until(() => !codes(node).includes("not-synced"), "3m");
+  expect([node.shared.get("kept"), node.counter("hits").value()]).toEqual([true, 7n]);
+});
+
+/** 8 kB that cannot be compressed. */
+const noise = (seed: number) => createHash("shake256", { outputLength: 6000 }).update(`${seed}`).digest("base64");
+
+test.each([1, 3])("a member waits for keys that arrive slowly from %i members", async (count) => {
+  const { warnings, logger } = logged();
+  await using pool = await createTestPool(count);
+  for (let i = 0; i < 400; i++) await pool.nodes[0]!.shared.set(`key ${i}`, noise(i));
+  await pool.advance("1m");
+  for (let i = 0; i < count; i++) pool.setLink(i, { bytesPerSecond: 200_000 });
+  const node = await pool.add({ logger });
+  const from = pool.now();
+  await pool.until(node.ready(), "2m");
+  expect(pool.now() - from).toBeGreaterThan(10_000);
+  expect([[...node.shared.entries()].length, warnings]).toEqual([400, []]);
 });
 
 test("members whose proofs do not arrive are waited for like their data", async () => {

@@ -44,6 +44,8 @@ const measureNames = [
   /** Dead and left members that the failure detector has not forgotten. Serf's list keeps them much longer. */
   "recentlyDead",
   "recentlyLeft",
+  /** See `ReplacedMembers`. */
+  "replaced",
   /** Time since the last successful push/pull, or since the start: ms. */
   "exchangeAgeMs",
   /** See `Lateness.ms`; and 1 if the lateness lasts, else 0. */
@@ -102,6 +104,7 @@ export interface NodeNumbers<OfFeature = unknown> {
 interface MeasuredParts {
   readonly machine: ExtendedSerf;
   readonly events: EventCounts;
+  readonly replaced: number;
   readonly beacons: Pick<Beacons, "receivers" | "delay">;
   readonly loopDelay: HistogramValues;
 }
@@ -120,7 +123,10 @@ export function poolMeasuresOf(swim: Swim, events: EventCounts, loopDelay: Histo
   };
 }
 
-export function measuresOf({ machine, events, beacons, loopDelay }: MeasuredParts, now: number): NodeMeasures {
+export function measuresOf(
+  { machine, events, replaced, beacons, loopDelay }: MeasuredParts,
+  now: number,
+): NodeMeasures {
   const { serf, swim } = machine;
   const ages = serf.queueAgesMs(now);
   const recentlyLeft = swim.leftCount;
@@ -136,6 +142,7 @@ export function measuresOf({ machine, events, beacons, loopDelay }: MeasuredPart
     connectionBytesReceived: bytesReceived,
     recentlyDead: swim.memberCount - swim.aliveCount - recentlyLeft,
     recentlyLeft,
+    replaced,
     flaps: serf.stats().flaps,
     intentQueueAgeMs: ages.intentQueue,
     eventQueueAgeMs: ages.eventQueue,

@@ -7,7 +7,7 @@ import { handOver } from "./handover.ts";
 
 type Outcome = "running" | "done" | "lost";
 
-function stand(handover: (ms: number) => Outcome) {
+function stand(handover: (ms: number) => Outcome, progressMs = 0) {
   const time = new FakeTime();
   const begin = time.now();
   const { logger, lines } = recordingLogger();
@@ -17,12 +17,13 @@ function stand(handover: (ms: number) => Outcome) {
     (...given: unknown[]) =>
       void notes.push([text, ...given].join(" "));
   const outcome = (now: number) => handover(now - begin);
-  const links = { handover: { begin: note("leaves"), outcome, end: note("ends") } };
+  const progressAt = (now: number) => Math.min(now, begin + progressMs);
+  const links = { handover: { begin: note("leaves"), outcome, progressAt, end: note("ends") } };
   const levels = { refuseData: note("refuses"), scope: () => links } as never;
   const commands = { closed: false };
   const leave = async (limitMs: number) => {
     let endedAt: number | undefined;
-    void handOver(levels, "all", { time, logger, commands, onCalled: note("command") }).then(
+    void handOver(levels, "all", { time, logger, commands, onCalled: note("command"), onTimeout: note("warns") }).then(
       () => (endedAt = time.now() - begin),
     );
     for (let passed = 0; passed <= limitMs && endedAt === undefined; passed += 10) {
@@ -43,7 +44,8 @@ test("a node that leaves hands over its data, looks every 50 ms, and gives up af
   expect(quick.notes).toEqual(["leaves 1000", ...Array(4).fill("command"), "refuses", "ends"]);
   const slow = stand(() => "running");
   expect([await slow.leave(10_000), slow.lines.map(({ message }) => message)]).toEqual([5000, [lost]]);
-  expect(slow.notes.slice(-2)).toEqual(["refuses", "ends"]);
+  expect(slow.notes.slice(-3)).toEqual(["refuses", "ends", "warns"]);
+  expect(await stand(() => "running", 3000).leave(10_000)).toBe(8000);
   const alone = stand(() => "lost");
   expect([await alone.leave(10_000), alone.lines.map(({ message }) => message)]).toEqual([0, [lost]]);
   const closed = stand((ms) => (ms < 1000 ? "running" : "lost"));

@@ -5,7 +5,7 @@ import type { Logger } from "@hearsay/node/api/api";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { Levels } from "../protocol/levels.ts";
 
-/** Longest time that a leaving node takes to hand over its data or to relay events, and time between two checks: ms. */
+/** Longest time that a leaving node hands over its data without progress, or relays events, and time between two checks: ms. */
 export const LEAVE_STEP_MS = 5000;
 const CHECK_MS = 50;
 
@@ -15,22 +15,26 @@ interface HandOverContext {
   readonly commands: { readonly closed: boolean };
   /** Called after each call of `Levels`, which can change its deadline. */
   onCalled(): void;
+  /** Called if members stay, but none has confirmed the data. */
+  onTimeout(): void;
 }
 
 export async function handOver(levels: Levels, scope: WideScope, context: HandOverContext): Promise<void> {
   const { time, logger, commands, onCalled } = context;
   const handover = () => levels.scope(scope)?.handover;
-  const until = time.now() + LEAVE_STEP_MS;
+  let progressAt = time.now();
   handover()?.begin(time.now());
   for (;;) {
     onCalled();
     const outcome = handover()?.outcome(time.now()) ?? "done";
-    const isOver = outcome !== "running" || time.now() >= until;
+    progressAt = Math.max(progressAt, handover()?.progressAt(time.now()) ?? progressAt);
+    const isOver = outcome !== "running" || time.now() >= progressAt + LEAVE_STEP_MS;
     if (isOver) {
       levels.refuseData();
       handover()?.end();
     }
     if (outcome === "done" || commands.closed) return;
+    if (isOver && outcome === "running") context.onTimeout();
     if (isOver) break;
     await nextCheck(time);
   }

@@ -12,6 +12,7 @@ import { closedError, NodeError } from "@hearsay/node/api/errors";
 import type { KeyResult } from "@hearsay/node/api/serf-api";
 import type { Host, Service, WideScopes } from "@hearsay/node/feature";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
+import { notHandedOver } from "@hearsay/node/log/process-warning";
 import { isWildcard } from "@hearsay/node/network/advertise";
 import { resolveTarget } from "@hearsay/node/network/resolve";
 import { isEncrypted } from "@hearsay/node/platform/shared-parts";
@@ -205,7 +206,13 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
   /** Hands over the data of several zones that only this node may have, to members that stay. */
   async handOver(): Promise<void> {
     const { platform, commands } = this.#host;
-    const context = { time: platform.scheduler.time, logger: this.logger, commands, onCalled: () => this.#onCalled() };
+    const context = {
+      time: platform.scheduler.time,
+      logger: this.logger,
+      commands,
+      onCalled: () => this.#onCalled(),
+      onTimeout: () => this.#host.warn("HEARSAY_NOT_HANDED_OVER", notHandedOver(this.#host.settings.name)),
+    };
     this.#handedOver ??= Promise.all(this.#scopes.map((scope) => handOver(this.machine, scope, context)));
     await this.#handedOver;
   }

@@ -64,6 +64,11 @@ export class Handover implements Extension {
     return handoff.isDone ? "done" : "lost";
   }
 
+  /** When the handover has last made progress: ms. */
+  progressAt(now: number): number | undefined {
+    return this.#handoff?.progress.latestAt(now);
+  }
+
   /** From now on this node confirms nothing, because it will not hand over what it gets. */
   end(): void {
     this.#isGone = true;
