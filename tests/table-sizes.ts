@@ -11,6 +11,8 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["Checks.#checks", 1024], // maxChecked
   ["Checks.#names", 1024],
   ["ClosedChannels.#places[].marks", 32], // maxMarks
+  ["DeletionRecord.#byId", 16_384], // maxDeletions
+  ["DeletionRecord.#lines", 16_384],
   ["EvidenceLog.#byName", 4096], // maxNames
   ["EvidenceLog.#byName[]", 64], // evidencePerMember
   ["EvidenceLog.#byName[][]: fields", 12], // the largest kind of evidence

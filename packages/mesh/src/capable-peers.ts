@@ -11,6 +11,8 @@ export interface CapablePeer {
   readonly can: string;
   /** The revision of the protocol that it speaks. Undefined: not known, as over several zones. */
   readonly revision?: number;
+  /** Over several zones: the revision of this neighbour. The members behind it may have any revision. */
+  readonly linkRevision?: number;
   readonly alive: boolean;
 }
 
@@ -123,6 +125,7 @@ function isSamePeer(a: CapablePeer, b: CapablePeer): boolean {
     a.alive === b.alive &&
     a.can === b.can &&
     a.revision === b.revision &&
+    a.linkRevision === b.linkRevision &&
     a.endpoint.port === b.endpoint.port &&
     a.endpoint.address === b.endpoint.address
   );

@@ -13,7 +13,7 @@
  * While the members of a zone get another region one after another, the hash keeps the data of the two regions apart.
  */
 import { type Endpoint, type Lateness, levelsMessageType, type Rng, wideRefusalType, type Zone } from "@hearsay/core";
-import { capabilitiesOf } from "@hearsay/mesh/capabilities";
+import { capabilitiesOf, revisionOf } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { Extension, ExtensionClass, ExtensionEvent, Packet, Stream } from "@hearsay/mesh/extension";
@@ -327,12 +327,13 @@ export class Links implements HandoverScope {
     const { region } = this.#options;
     const isListed = region === undefined || place?.level === "lower" || member?.tags.region === region;
     const can = member && isListed ? capabilitiesOf(member.tags) : "";
+    const linkRevision = revisionOf(member?.tags ?? {});
     const wasOutside = this.#isOutside(name);
     // The machines of the protocols return the endpoint with each packet. The pool is chosen when the packet is sent.
     const isChanged =
       can === ""
         ? this.peers.delete(name)
-        : this.peers.set({ name, endpoint: { address: name, port: 0 }, can, alive: isLiving(member) });
+        : this.peers.set({ name, endpoint: { address: name, port: 0 }, can, linkRevision, alive: isLiving(member) });
     this.#outside += Number(this.#isOutside(name)) - Number(wasOutside);
     if (isChanged) this.#version++;
     return isChanged;

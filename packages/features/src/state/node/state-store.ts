@@ -252,7 +252,7 @@ export class StateStore {
     // from the future, and would be refused and lost. The protocol machine receives the actual time when it starts.
     machine.state.setWallClock(Math.max(this.#time.wallNow(), savedMs), now);
     try {
-      if (shared) machine.state.restoreShared(shared, now);
+      if (shared) machine.state.restoreShared(shared, now, this.#time.wallNow());
     } catch (error) {
       if (!(error instanceof StateError)) throw error;
       // The checksum is correct, so the file was written with other settings.
@@ -318,7 +318,7 @@ export class StateStore {
   /** A checksum of the data to save. */
   #checksum(): string {
     const { state, counters } = this.#machine!;
-    return `${state.roots[1]} ${counters.checksums().join(" ")}`;
+    return `${state.sharedChecksum} ${counters.checksums().join(" ")}`;
   }
 
   /** Logs an error, and the node continues. A repeated error is logged seldom. */

@@ -10,7 +10,15 @@
 
 import { encodeTreeNode, MessageBuilder } from "./codec/encode.ts";
 import { fanOut, firstChild, type HashTree } from "./codec/hash-tree.ts";
-import { type OwnerLine, Section, type StateMessage, type SubtreeDigest, Tree, type TreeId } from "./codec/messages.ts";
+import {
+  type OwnerLine,
+  Section,
+  type StateMessage,
+  type SubtreeDigest,
+  Tree,
+  type TreeId,
+  treeIds,
+} from "./codec/messages.ts";
 import type { StateConfig } from "./config/config.ts";
 import type { NodeMaps } from "./node-maps.ts";
 import { compareLines, type SharedMap } from "./shared-map.ts";
@@ -26,22 +34,30 @@ export class StateHandoff {
   readonly #shared: SharedMap;
   /** Wall-clock ms at the start. */
   readonly #wallMs: number;
-  readonly #trees: readonly [owners: HashTree, keys: HashTree];
+  readonly #trees: readonly [owners: HashTree, keys: HashTree, deletions: HashTree];
   /** Tree nodes that the peer has not confirmed, each with the items under it that the peer is known to hold. */
-  readonly #open: readonly [Map<number, Set<string>>, Map<number, Set<string>>] = [new Map(), new Map()];
+  readonly #open: Record<TreeId, Map<number, Set<string>>> = [new Map(), new Map(), new Map()];
 
-  constructor(config: StateConfig, maps: NodeMaps, shared: SharedMap, keys: HashTree, wallMs: number) {
+  /** @param isOlder whether the peer is below `recordRevision` */
+  constructor(
+    config: StateConfig,
+    maps: NodeMaps,
+    shared: SharedMap,
+    keys: HashTree,
+    wallMs: number,
+    isOlder: boolean,
+  ) {
     this.#config = config;
     this.#maps = maps;
     this.#shared = shared;
     this.#wallMs = wallMs;
-    this.#trees = [maps.tree, keys];
-    for (const tree of [Tree.owners, Tree.keys]) this.#add(tree, 0);
+    this.#trees = [maps.tree, keys, shared.record.tree];
+    for (const tree of treeIds) if (!isOlder || tree !== Tree.deletions) this.#add(tree, 0);
   }
 
   /** Whether the peer has confirmed everything. */
   get isDone(): boolean {
-    return this.#open[Tree.owners].size + this.#open[Tree.keys].size === 0;
+    return treeIds.every((tree) => this.#open[tree].size === 0);
   }
 
   /** Encodes a message whose answer shows what the peer holds under some of the unconfirmed nodes. */
@@ -49,7 +65,7 @@ export class StateHandoff {
     const builder = new MessageBuilder(this.#config.maxPacketBytes);
     const roots = this.#trees.map((tree, id) => (this.#open[id as TreeId].has(0) ? ~tree.root >>> 0 : tree.root));
     const asksRoots = this.#open[Tree.owners].has(0) || this.#open[Tree.keys].has(0);
-    for (const tree of [Tree.owners, Tree.keys]) {
+    for (const tree of treeIds) {
       let left = maxQuestions;
       for (const [parent, asked] of this.#byParent(tree)) {
         if (left <= 0) break;
@@ -63,6 +79,7 @@ export class StateHandoff {
     }
     const { gc } = this.#shared;
     const head = { mode: "push-pull", initiator: true, rumour: false, gc } as const;
+    if (this.#open[Tree.deletions].has(0)) return builder.finish({ ...head, roots: [roots[0]!, roots[1]!, roots[2]!] });
     return builder.finish({ ...head, roots: asksRoots ? [roots[0]!, roots[1]!] : undefined });
   }
 
@@ -79,10 +96,11 @@ export class StateHandoff {
     for (const digest of digests) this.#takeDigest(digest);
   }
 
-  #takeDigest({ tree, node, owners, keys }: SubtreeDigest): void {
+  #takeDigest({ tree, node, owners, keys, deletions = [] }: SubtreeDigest): void {
     const held = this.#open[tree].get(node);
     if (held === undefined) return;
     for (const line of owners) if (this.#hasOwner(line)) held.add(line.owner);
+    for (const line of deletions) if (this.#shared.record.isCurrent(line)) held.add(line.id);
     for (const line of keys) {
       const ours = this.#shared.get(line.key);
       if (ours !== undefined && (line.hash === ours.hash || compareLines(line, ours) > 0)) held.add(line.key);
@@ -108,6 +126,7 @@ export class StateHandoff {
    */
   #needed(tree: TreeId, node: number): string[] {
     const names = this.#trees[tree].names(node);
+    if (tree === Tree.deletions) return names;
     if (tree === Tree.keys) return names.filter((key) => !this.#shared.mayBeDroppedElsewhere(key, this.#wallMs));
     return names.filter((owner) => this.#maps.find(owner)!.maxVersion > 0 && this.#maps.isOrphaned(owner));
   }

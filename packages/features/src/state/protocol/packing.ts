@@ -6,14 +6,22 @@
  * version.
  */
 import type { Rng } from "@hearsay/core";
-import { deltaOverhead, encodeDelta, encodeNodeWrite, encodeSharedWrite, type MessageBuilder } from "./codec/encode.ts";
+import {
+  deltaOverhead,
+  encodeDeletionLine,
+  encodeDelta,
+  encodeDigest,
+  encodeNodeWrite,
+  encodeSharedWrite,
+  type MessageBuilder,
+} from "./codec/encode.ts";
 import { leafOf } from "./codec/hash-tree.ts";
-import { Section, Tree, type TreeId } from "./codec/messages.ts";
+import { type DeletionLine, Section, Tree, type TreeId, treeIds } from "./codec/messages.ts";
 import type { DeltaOrder } from "./config/config.ts";
 import type { NodeEntry, OwnerMap } from "./owner-map.ts";
 import type { SharedEntry } from "./shared-map.ts";
 
-/** Position in one of the two hash trees. */
+/** Position in one of the hash trees. */
 export interface Place {
   readonly tree: TreeId;
   readonly node: number;
@@ -22,9 +30,12 @@ export interface Place {
 /** Assumed size of an item under a tree node that differs but was not examined: bytes. */
 const unseenItemBytes = 64;
 
+/** Largest size of a line of the record of deletions, or of the head of their digest: bytes. */
+const deletionBytes = 33;
+
 /** Updates that did not fit into a message. */
 export class OverflowedDeltas {
-  readonly #nodes: [Set<number>, Set<number>] = [new Set(), new Set()];
+  readonly #nodes = [new Set<number>(), new Set<number>(), new Set<number>()] as const;
   readonly #unseen: Place[] = [];
   bytes = 0;
   /** Upper estimate of the differences under nodes that were not examined. They are often much smaller. */
@@ -62,7 +73,7 @@ export class OverflowedDeltas {
   places(most: number, withUnseen: boolean): Place[] {
     if (withUnseen) for (const { tree, node } of this.#unseen) this.#nodes[tree].add(node);
     const places: Place[] = [];
-    for (const tree of [Tree.owners, Tree.keys]) {
+    for (const tree of treeIds) {
       const nodes = this.#nodes[tree];
       if (nodes.size > most) places.push({ tree, node: 0 });
       else for (const node of nodes) places.push({ tree, node });
@@ -271,16 +282,29 @@ export function packWrites(
   totalBytes: number,
   overflowed: OverflowedDeltas,
   rng: Rng,
+  encode = encodeSharedWrite,
 ): void {
   const order = [...wanted];
   shuffle(order, rng);
   for (const entry of order) {
     const least = leastWriteBytes(entry);
-    const bytes = least > builder.remainingBytes ? undefined : encodeSharedWrite(entry);
+    const bytes = least > builder.remainingBytes ? undefined : encode(entry);
     if (bytes !== undefined && builder.add(Section.writes, bytes, 1)) continue;
     const size = bytes?.length ?? least + 40;
     overflowed.add(Tree.keys, entry.key, size, size > totalBytes);
   }
+}
+
+/** Adds as many lines of the record of deletions as fit. */
+export function packDeletions(
+  lines: readonly DeletionLine[],
+  builder: MessageBuilder,
+  overflowed: OverflowedDeltas,
+): void {
+  const count = Math.max(0, Math.floor(builder.remainingBytes / deletionBytes) - 1);
+  const fitting = lines.slice(0, count).map(encodeDeletionLine);
+  if (fitting.length > 0) builder.add(Section.digests, encodeDigest(Tree.deletions, 0, false, fitting));
+  for (const { id } of lines.slice(count)) overflowed.add(Tree.deletions, id, deletionBytes, false);
 }
 
 export function shuffle<T>(items: T[], rng: Rng): void {

@@ -213,7 +213,9 @@ export class StateParts {
     const everything = Number.POSITIVE_INFINITY;
     const { maxStreamBytes } = this.config;
     const takesProofs = this.peers.takesProofs(peer);
-    return this.exchange.answer(message, maxStreamBytes, everything, this.wallAt(now), now, undefined, takesProofs)
+    const isOlder = this.peers.isOlder(peer);
+    const wallMs = this.wallAt(now);
+    return this.exchange.answer(message, maxStreamBytes, everything, wallMs, now, undefined, takesProofs, isOlder)
       .bytes;
   }
 
@@ -221,7 +223,7 @@ export class StateParts {
   #askOwner(owner: string, now: number): void {
     const peer = this.peers.find(owner);
     if (peer?.alive !== true || this.#ownerRequests.take(owner, now) === 0) return;
-    this.send(peer.endpoint, this.exchange.open(undefined));
+    this.send(peer.endpoint, this.exchange.open(undefined, this.peers.isOlder(peer.endpoint)));
   }
 
   send(to: Endpoint, bytes: Uint8Array): void {

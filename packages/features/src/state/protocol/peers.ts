@@ -1,5 +1,6 @@
 /** The known peers, with random selection among the live and the dead ones. */
 import { type Endpoint, NameMap, NameTable, type Rng, type Zone, ZonedPeers } from "@hearsay/core";
+import { recordRevision } from "./codec/messages.ts";
 
 /** A peer as the caller knows it. Never changed but replaced, so that the caller and this table can share it. */
 export interface Peer {
@@ -7,6 +8,10 @@ export interface Peer {
   readonly endpoint: Endpoint;
   /** Whether packets can be sent to it. A suspected member counts as alive, one that has left as dead. */
   readonly alive: boolean;
+  /** The revision of the protocol that it speaks. Default: the present one. */
+  readonly revision?: number;
+  /** See `CapablePeer.linkRevision`. */
+  readonly linkRevision?: number;
 }
 
 export class Peers {
@@ -18,6 +23,8 @@ export class Peers {
   #aliveCount = 0;
   /** The peers that take proofs, by address. */
   readonly #takingProofs = new Map<string, Peer>();
+  /** The live peers below `recordRevision`, by address. The address of a dead peer may belong to a newer member. */
+  readonly #older = new Map<string, Peer>();
 
   constructor(zone: Zone | undefined, names = new NameTable()) {
     this.#byName = new NameMap(names);
@@ -39,11 +46,16 @@ export class Peers {
     this.#byName.set(peer.name, peer);
     if (peer.alive) this.#aliveCount++;
     if (takesProofs) this.#takingProofs.set(addressOf(peer.endpoint), peer);
+    if (peer.alive && isOlder(peer)) this.#older.set(addressOf(peer.endpoint), peer);
     this.#isSorted = false;
   }
 
   takesProofs(endpoint: Endpoint): boolean {
     return this.#takingProofs.size > 0 && this.#takingProofs.has(addressOf(endpoint));
+  }
+
+  isOlder(endpoint: Endpoint): boolean {
+    return this.#older.size > 0 && this.#older.has(addressOf(endpoint));
   }
 
   find(name: string): Peer | undefined {
@@ -54,10 +66,11 @@ export class Peers {
     const peer = this.#byName.get(name);
     if (peer === undefined) return;
     this.#byName.delete(name);
-    if (this.#takingProofs.size > 0) {
+    if (this.#takingProofs.size + this.#older.size > 0) {
       // Another member may have the address now.
       const address = addressOf(peer.endpoint);
       if (this.#takingProofs.get(address) === peer) this.#takingProofs.delete(address);
+      if (this.#older.get(address) === peer) this.#older.delete(address);
     }
     if (peer.alive) this.#aliveCount--;
     this.#isSorted = false;
@@ -94,4 +107,5 @@ export class Peers {
   }
 }
 
+const isOlder = (peer: Peer): boolean => (peer.revision ?? peer.linkRevision ?? recordRevision) < recordRevision;
 const addressOf = ({ address, port }: Endpoint): string => `${address} ${port}`;

@@ -169,7 +169,7 @@ describe("a node away for longer than the grace period", () => {
     net.until(() => net.isEqual(), 240_000);
   });
 
-  it("converges after a partition longer than the grace period: deletions of the higher watermark win", () => {
+  it("converges after a partition longer than the grace period: the deletions of both sides hold", () => {
     const net = new Net({
       nodes: 10,
       seed: 6,
@@ -187,13 +187,8 @@ describe("a node away for longer than the grace period", () => {
     net.heal();
     net.until(() => net.isEqual(), 300_000);
     for (let i = 1; i < 10; i++) expect(net.view(i)).toEqual(net.view(0));
-    // The side with the higher watermark had deleted k10 … k14, and still had k0 … k9.
     const keys = net.nodes[0]!.sharedEntries().map(({ key }) => key);
-    expect(keys.sort()).toEqual(
-      Array.from({ length: 20 }, (_, k) => `k${k}`)
-        .filter((key) => !/^k1[0-4]$/.test(key))
-        .sort(),
-    );
+    expect(keys.sort()).toEqual(["k15", "k16", "k17", "k18", "k19"]);
   });
 });
 

@@ -4,7 +4,7 @@
  * packet. Delivery is not guaranteed: anti-entropy repairs losses.
  */
 import { setNewest } from "@hearsay/core";
-import { encodeSharedWrite, MessageBuilder } from "./codec/encode.ts";
+import { encodeOlderWrite, encodeSharedWrite, MessageBuilder } from "./codec/encode.ts";
 import { Section } from "./codec/messages.ts";
 import type { NodeMaps } from "./node-maps.ts";
 import { leastWriteBytes, packDelta } from "./packing.ts";
@@ -80,6 +80,7 @@ export class Rumours {
     now: number,
     fill?: (builder: MessageBuilder) => void,
     takesProofs = false,
+    isOlder = false,
   ): Uint8Array | undefined {
     const builder = new MessageBuilder(maxBytes, mostWrites);
     const totalBytes = builder.remainingBytes;
@@ -92,7 +93,7 @@ export class Rumours {
     for (const { owner, key } of waiting) {
       if (builder.remainingBytes < 32 || builder.writesLeft === 0) break;
       if (owner !== undefined) this.#addDelta(builder, owner, totalBytes, limit, now, takesProofs);
-      else this.#addWrite(builder, key!, totalBytes, limit);
+      else this.#addWrite(builder, key!, totalBytes, limit, isOlder);
     }
     fill?.(builder);
     if (builder.isEmpty) return undefined;
@@ -131,11 +132,11 @@ export class Rumours {
     if (waiting.ranges.length === 0) this.#owners.delete(owner);
   }
 
-  #addWrite(builder: MessageBuilder, key: string, totalBytes: number, limit: number): void {
+  #addWrite(builder: MessageBuilder, key: string, totalBytes: number, limit: number, isOlder: boolean): void {
     const entry = this.#shared.get(key);
     const least = entry ? leastWriteBytes(entry) : Number.POSITIVE_INFINITY;
     if (entry !== undefined && least > builder.remainingBytes && least <= totalBytes) return;
-    const bytes = entry && least <= totalBytes ? encodeSharedWrite(entry) : undefined;
+    const bytes = entry && least <= totalBytes ? (isOlder ? encodeOlderWrite : encodeSharedWrite)(entry) : undefined;
     if (bytes === undefined || bytes.length > totalBytes) {
       this.#keys.delete(key);
       return;

@@ -147,7 +147,8 @@ describe("SharedMap", () => {
       shared.expire(shared.expiresAt);
       if (due.length > 9) break;
     }
-    expect(due).toEqual([100, 150, 500]);
+    // The last time is that of their tombstones.
+    expect(due).toEqual([100, 150, 500, 2000]);
     expect([shared.liveCount, shared.get("d")?.dead]).toEqual([1, false]);
   });
 

@@ -29,7 +29,7 @@ function setUp() {
 }
 
 const answer = (updates: number) =>
-  ({ ownerWants: [], keyWants: [], deltas: [], writes: new Array(updates) }) as unknown as StateMessage;
+  ({ digests: [], ownerWants: [], keyWants: [], deltas: [], writes: new Array(updates) }) as unknown as StateMessage;
 
 test("a difference over 8 KiB, or a write too large for a packet, needs a stream", () => {
   expect([setUp().consider(0, 8192), setUp().consider(0, 8193), setUp().consider(0, 10, 0, true)]).toEqual([

@@ -77,10 +77,11 @@ export class StreamRequests {
     this.#requests.push({ id, to, timeoutMs: streamTimeoutMs });
   }
 
-  /** Requests a stream that compares all keys under a node of both trees, in addition to the one of `consider`. */
-  fetch(to: Endpoint, node: number, onEnd: (answerBytes: number | undefined) => void): void {
+  /** Requests a stream that compares all keys under a node of the trees, in addition to the one of `consider`. */
+  fetch(to: Endpoint, node: number, onEnd: (answerBytes: number | undefined) => void, isOlder = false): void {
     const id = ++this.#lastId;
-    const places = [Tree.keys, Tree.owners].map((tree) => ({ tree, node }));
+    const trees = isOlder ? [Tree.keys, Tree.owners] : [Tree.keys, Tree.owners, Tree.deletions];
+    const places = trees.map((tree) => ({ tree, node }));
     this.#fetches.set(id, { id, to, places, until: Number.POSITIVE_INFINITY, isForBacklog: false, onEnd });
     this.#requests.push({ id, to, timeoutMs: this.#config.streamTimeoutMs });
   }

@@ -11,11 +11,14 @@ import { highestRate, rateUnit } from "../config/flow-config.ts";
 import { fanOut, firstLeaf, treeNodes } from "./hash-tree.ts";
 import { readShortHeartbeats } from "./heartbeat-codec.ts";
 import { maxStampCount, maxStampMs, type Stamp } from "./hlc.ts";
+import { keyIdPattern } from "./key-id.ts";
 import {
+  type DeletionLine,
   exchangeModes,
   HeadFlag,
   type Heartbeat,
   type KeyLine,
+  maxDeletions,
   type NodeWrite,
   type OwnerDelta,
   type OwnerLine,
@@ -25,6 +28,7 @@ import {
   type StateMessage,
   type SubtreeDigest,
   sectionCount,
+  Tree,
   type TreeId,
   type TreeNode,
 } from "./messages.ts";
@@ -54,6 +58,8 @@ class Decoder {
   readonly reader: Reader;
   readonly #maxValueBytes: number;
   #itemsLeft: number;
+  /** The digests of a stream can overlap, once for each of the four levels of the tree. */
+  #deletionsLeft = 4 * maxDeletions;
   hasTooMany = false;
   refusal: DropReason | undefined;
 
@@ -69,7 +75,7 @@ class Decoder {
     const read = (count: number) => {
       const flags = reader.uint(0xff);
       const gc = this.stamp();
-      const roots = reader.tryNil() ? undefined : this.record(2, () => [this.u32(), this.u32()] as const);
+      const roots = reader.tryNil() ? undefined : this.record(2, (trees) => this.roots(trees), 1);
       const sections = {
         nodes: this.list(() => this.treeNode()),
         digests: this.list(() => this.digest()),
@@ -87,6 +93,10 @@ class Decoder {
       return { mode: mode ?? "push-pull", initiator, rumour, gc, roots, ...sections };
     };
     return this.record(fields, read, 1);
+  }
+
+  roots(count: number): StateMessage["roots"] {
+    return count > 2 ? [this.u32(), this.u32(), this.u32()] : [this.u32(), this.u32()];
   }
 
   treeNode(): TreeNode {
@@ -108,8 +118,16 @@ class Decoder {
       const complete = this.reader.bool();
       const owners = tree === 0 ? this.list(() => this.ownerLine()) : [];
       const keys = tree === 1 ? this.list(() => this.keyLine()) : [];
-      return { tree, node, complete, owners, keys };
+      const digest = { tree, node, complete, owners, keys };
+      return tree === Tree.deletions ? { ...digest, deletions: this.list(() => this.deletionLine()) } : digest;
     });
+  }
+
+  deletionLine(): DeletionLine {
+    const line = this.record(3, () => ({ id: this.reader.text(), ...this.stamp() }));
+    if (!keyIdPattern.test(line.id)) this.reader.fail("field-range");
+    if (--this.#deletionsLeft < 0) this.hasTooMany = true;
+    return line;
   }
 
   ownerLine(): OwnerLine {
@@ -170,13 +188,15 @@ class Decoder {
   }
 
   sharedWrite(): SharedWrite {
-    return this.record(6, () => ({
+    const read = (count: number) => ({
       key: this.name(maxKeyBytes),
       ...this.stamp(),
       writer: this.name(maxNameBytes),
       ttlMs: this.reader.uint(maxTtlMs),
       value: this.value(),
-    }));
+      ...(count > 6 && { coversMs: this.reader.uint(maxStampMs) }),
+    });
+    return this.record(6, read, 1);
   }
 
   /** Decodes heartbeats of both forms, together at most as many as there may be owners. */
@@ -240,7 +260,7 @@ class Decoder {
   }
 
   place(lastNode: number): { tree: TreeId; node: number } {
-    return { tree: this.reader.uint(1) as TreeId, node: this.reader.uint(lastNode) };
+    return { tree: this.reader.uint(Tree.deletions) as TreeId, node: this.reader.uint(lastNode) };
   }
 
   stamp(): Stamp {

@@ -9,8 +9,14 @@ import type { Stamp } from "./hlc.ts";
 export const HeadFlag = { modes: 3, initiator: 4, rumour: 8 } as const;
 export const exchangeModes: readonly ExchangeMode[] = ["push-pull", "push", "pull"];
 
-/** The two hash trees that nodes compare. */
-export const Tree = { owners: 0, keys: 1 } as const;
+/** The first revision of the protocol with the record of deletions, and with `SharedWrite.coversMs`. */
+export const recordRevision = 5;
+/** Number of lines in a full record of deletions. Nodes with different numbers would never agree. */
+export const maxDeletions = 16_384;
+
+/** The hash trees that nodes compare. */
+export const Tree = { owners: 0, keys: 1, deletions: 2 } as const;
+export const treeIds = Object.values(Tree);
 export type TreeId = (typeof Tree)[keyof typeof Tree];
 
 /** Digest of one owner's map: what a node holds of it. */
@@ -37,6 +43,12 @@ export interface KeyLine extends Stamp {
   readonly dead: boolean;
   /** u32: distinguishes two values with the same stamp. */
   readonly hash: number;
+}
+
+/** A line of the record of deletions. */
+export interface DeletionLine extends Stamp {
+  /** See `key-id.ts`. */
+  readonly id: string;
 }
 
 export interface NodeWrite {
@@ -74,6 +86,12 @@ export interface SharedWrite extends Stamp {
   readonly ttlMs: number;
   /** Null: deleted. */
   readonly value: Uint8Array | null;
+  /**
+   * Latest expiry of this write and of all versions that it has replaced: wall-clock ms. Infinity, sent as `maxStampMs`: one of
+   * them had no time to live.
+   * Not part of the write's hash or order, because older members forward the write without it.
+   */
+  readonly coversMs?: number;
 }
 
 /** A tree node with the hashes of its sixteen children. */
@@ -90,6 +108,8 @@ export interface SubtreeDigest {
   readonly complete: boolean;
   readonly owners: readonly OwnerLine[];
   readonly keys: readonly KeyLine[];
+  /** These lines are the data itself. An incomplete digest answers a complete one with the missing lines. */
+  readonly deletions?: readonly DeletionLine[];
 }
 
 export interface Heartbeat {
@@ -123,8 +143,8 @@ export interface StateMessage {
    * The sender's watermark of the shared map: a key that the sender lacks was deleted if its stamp is at or below this.
    */
   readonly gc: Stamp;
-  /** Root hashes of both trees, in the first message of an exchange. */
-  readonly roots: readonly [owners: number, keys: number] | undefined;
+  /** Root hashes of the trees, in the first message of an exchange. An empty record of deletions has none. */
+  readonly roots: readonly [owners: number, keys: number, deletions?: number] | undefined;
   readonly nodes: readonly TreeNode[];
   readonly digests: readonly SubtreeDigest[];
   /** Requests the writes above these versions. */
@@ -155,6 +175,7 @@ export type SectionId = (typeof Section)[keyof typeof Section];
 export const sectionCount = 7;
 
 /** Number of updates that a message carries or requests. */
-export function updatesIn({ ownerWants, keyWants, deltas, writes }: StateMessage): number {
-  return ownerWants.length + keyWants.length + deltas.length + writes.length;
+export function updatesIn({ ownerWants, keyWants, deltas, writes, digests }: StateMessage): number {
+  const deletions = digests.reduce((sum, digest) => sum + (digest.deletions?.length ?? 0), 0);
+  return deletions + ownerWants.length + keyWants.length + deltas.length + writes.length;
 }

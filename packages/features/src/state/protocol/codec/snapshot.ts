@@ -1,24 +1,46 @@
-/** Encodes the shared map for a file: an ordinary state message that contains all writes and no other part. */
+/**
+ * Encodes the shared map for a file: an ordinary state message that contains all writes and no other part. The record of deletions
+ * follows as a second message, unless it is empty. Releases up to 0.4.0 read only the first message.
+ */
 
+import { Reader, Writer } from "@hearsay/wire";
 import { StateError } from "../config/errors.ts";
 import { decodeStateMessage } from "./decode.ts";
-import { encodeSharedWrite, MessageBuilder } from "./encode.ts";
+import { encodeDeletionLine, encodeDigest, encodeSharedWrite, MessageBuilder } from "./encode.ts";
 import type { Stamp } from "./hlc.ts";
-import { Section, type SharedWrite } from "./messages.ts";
+import { type DeletionLine, Section, type SectionId, type SharedWrite, type StateMessage, Tree } from "./messages.ts";
 
-export function encodeSnapshot(gc: Stamp, writes: Iterable<SharedWrite>): Uint8Array {
+export function encodeSnapshot(
+  gc: Stamp,
+  writes: Iterable<SharedWrite>,
+  deletions: readonly DeletionLine[] = [],
+): Uint8Array {
+  const first = encodeMessage(gc, Section.writes, Array.from(writes, encodeSharedWrite));
+  if (deletions.length === 0) return first;
+  const digest = encodeDigest(Tree.deletions, 0, true, deletions.map(encodeDeletionLine));
+  const second = encodeMessage(gc, Section.digests, [digest]);
+  return new Writer({ dialect: "new", initialBytes: first.length + second.length }).raw(first).raw(second).finish();
+}
+
+export function decodeSnapshot(
+  bytes: Uint8Array,
+  maxValueBytes: number,
+): Pick<StateMessage, "gc" | "writes" | "digests"> {
+  const { gc, writes } = decodeMessage(bytes, maxValueBytes);
+  const reader = new Reader(bytes, 1);
+  reader.skip();
+  const rest = bytes.subarray(reader.offset);
+  return { gc, writes, digests: rest.length > 0 ? decodeMessage(rest, maxValueBytes).digests : [] };
+}
+
+function encodeMessage(gc: Stamp, section: SectionId, parts: readonly Uint8Array[]): Uint8Array {
   const builder = new MessageBuilder(Number.POSITIVE_INFINITY);
-  for (const write of writes) builder.add(Section.writes, encodeSharedWrite(write));
+  for (const part of parts) builder.add(section, part);
   return builder.finish({ mode: "push-pull", initiator: true, rumour: false, gc, roots: undefined });
 }
 
-export function decodeSnapshot(bytes: Uint8Array, maxValueBytes: number): SharedWriteSet {
+function decodeMessage(bytes: Uint8Array, maxValueBytes: number): StateMessage {
   const message = decodeStateMessage(bytes, maxValueBytes, Number.POSITIVE_INFINITY);
   if (typeof message === "string") throw new StateError("snapshot-invalid", `no snapshot of shared state: ${message}`);
   return message;
-}
-
-interface SharedWriteSet {
-  readonly gc: Stamp;
-  readonly writes: readonly SharedWrite[];
 }
