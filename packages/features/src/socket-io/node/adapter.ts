@@ -171,7 +171,11 @@ class HearsayAdapter extends Adapter implements Namespace {
     const remote: unknown[] = [];
     const asking = this.#ask(CallType.fetch, undefined, options, (socket) => remote.push(socket));
     const local = select(this, options);
-    await asking;
+    await asking.catch((error: NodeError) => {
+      // A client may have chosen the room, and Socket.IO's own adapter never rejects.
+      if (error.code !== "BAD_VALUE" && error.code !== "VALUE_TOO_LARGE") throw error;
+      this.#hub.report(`only the local sockets of ${this.nsp.name} are fetched`, error);
+    });
     return local.concat(remote);
   }
 

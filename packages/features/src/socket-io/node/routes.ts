@@ -20,9 +20,19 @@ interface Room {
   confirmation: Promise<void> | undefined;
 }
 
-function keyOf(nsp: string, room: string): string {
-  const key = `${nsp},${room}`;
+/** Socket.IO accepts any value as a room. Objects share one key, because their conversion to a string can throw. */
+function keyOf(nsp: string, room: unknown): string {
+  const key = `${nsp},${isObject(room) ? "[object Object]" : String(room)}`;
   return key.length > MAX_KEY_LENGTH ? createHash("sha256").update(key).digest("base64") : key;
+}
+
+function isObject(room: unknown): boolean {
+  return typeof room === "object" && room !== null;
+}
+
+/** The keys of a call's rooms. Undefined if any server may need the call: with `toJSON`, an object arrives as any name. */
+export function keysOf({ nsp, rooms }: Call): string[] | undefined {
+  return rooms.length === 0 || rooms.some(isObject) ? undefined : rooms.map((room) => keyOf(nsp, room));
 }
 
 export class Routes {
@@ -76,8 +86,8 @@ export class Routes {
 
   /** The peers that need a call. Undefined: all. */
   select(call: Call): Peer[] | undefined {
-    const keys = call.rooms.map((room) => keyOf(call.nsp, room));
-    if (keys.length === 0 || !keys.every((key) => this.#isRouted(key))) return undefined;
+    const keys = keysOf(call);
+    if (!keys?.every((key) => this.#isRouted(key))) return undefined;
     const selected: Peer[] = [];
     for (const peer of this.#peers.all.values()) {
       const { rooms, isOpen, watches } = peer.subscription;

@@ -17,7 +17,7 @@ export interface ClusterOptions {
 }
 
 /** What Socket.IO uses of an Engine.IO socket. */
-class Connection extends EventEmitter {
+export class Connection extends EventEmitter {
   readonly protocol = 4;
   readonly transport = { writable: true };
   readonly request = { headers: {}, connection: {} };
@@ -171,6 +171,13 @@ export class Cluster {
     };
     world.network.cut(world.nodes[a], world.nodes[b]);
     world.network.cut(world.nodes[b], world.nodes[a]);
+  }
+
+  /** Gives each server a link of this bandwidth, with round trips of 150 ms and 1 % loss for UDP and TCP. */
+  slowDown(bytesPerSecond: number): void {
+    const { world } = this.pool as unknown as { world: { network: { set(conditions: object): void } } };
+    world.network.set({ latency: { kind: "constant", ms: 75 }, loss: 0.01 });
+    for (const i of this.servers.keys()) this.pool.setLink(i, { bytesPerSecond });
   }
 
   /** The bytes that all nodes have sent on connections and streams. */
