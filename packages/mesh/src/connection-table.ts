@@ -55,6 +55,7 @@ const retryMs = 50;
 const answerMs = 1000;
 /** After this time without a write, a peer may have left and closed the connection while this process was busy. */
 const quietMs = 200;
+const receivingMs = 200;
 const maxBackoffMs = 30_000;
 /** Batches for one peer in one turn of the event loop. More would delay probes. */
 const batchesPerTurn = 8;
@@ -82,6 +83,8 @@ class Pair {
   silentAt = never;
   /** When the progress of a partly received batch or frame is checked. */
   checkAt = never;
+  /** The earliest time of the next `onReceiving`. */
+  receivingAt = 0;
   /** Whether the last attempt to connect has met the limit of connections, here or at the peer. */
   isCrowded = false;
   isWriter = false;
@@ -277,7 +280,13 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
         if (!link.isFull && !link.isClosing) pair.silentAt = never;
         else this.#expectAnswer(pair, now);
         if (result && pair.answerAt === never) pair.answerAt = this.#wake(now + answerMs);
-        if (pair.checkAt === never && link.isReceiving) pair.checkAt = this.#wake(now + answerMs);
+        if (pair.checkAt === never && link.isReceiving) {
+          pair.checkAt = this.#wake(now + answerMs);
+          pair.receivingAt = now + receivingMs;
+        } else if (link.isReceiving && now >= pair.receivingAt) {
+          pair.receivingAt = now + receivingMs;
+          for (const extension of this.#scope.list.framers) extension.onReceiving?.(pair.name);
+        }
         if (link.isDone) this.#finish(pair);
         else if (link.isClosing) this.#wantWrite(pair);
       }

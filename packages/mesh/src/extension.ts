@@ -71,6 +71,8 @@ export interface Extension {
    * bytes; a large one has a buffer of its own.
    */
   onFrame?(from: CapablePeer, body: Uint8Array, now: number): boolean;
+  /** With `frameTypes`: a part of a batch or frame has arrived. Called at most five times a second for each peer. */
+  onReceiving?(name: string): void;
   /** Frames to and from this peer may have been lost, and the queued ones are dropped. Later frames use a new connection. */
   onDisconnect?(name: string, cause: Disconnection, now: number): void;
   /** With `frameTypes`: called before the frames of a turn are written, and when a full connection takes bytes again: the time to build frames. */

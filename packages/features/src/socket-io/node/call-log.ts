@@ -5,7 +5,7 @@ import { Fifo } from "@hearsay/core";
 /** Longest time for which a call is kept: ms. */
 export const KEEP_MS = 600_000;
 /** Bytes that each call counts in addition to its text. */
-const ENTRY_COST_BYTES = 192;
+export const ENTRY_COST_BYTES = 192;
 
 export interface LoggedCall {
   readonly seq: number;
@@ -14,6 +14,9 @@ export interface LoggedCall {
   readonly text: string;
   /** The names of the servers that the call was routed to. Undefined: all. */
   readonly to?: readonly string[] | undefined;
+  /** With routing: the keys of the rooms that select the clients, and of the rooms that a `socketsJoin` adds. */
+  readonly keys?: readonly string[] | undefined;
+  readonly joins?: readonly string[] | undefined;
 }
 
 export class CallLog {

@@ -4,8 +4,10 @@
  */
 
 import { NodeError } from "@hearsay/node/api/errors";
-import { CallLog, KEEP_MS } from "./call-log.ts";
+import { CallLog } from "./call-log.ts";
 import type { Switchboard } from "./feature.ts";
+import { ANY_TIME, HoldBack, type ReceivedCall } from "./hold-back.ts";
+import { MAX_QUEUE_BYTES } from "./link.ts";
 import {
   type Call,
   CallType,
@@ -26,7 +28,7 @@ import type { ServerCounts } from "./metrics.ts";
 import { type Origin, Origins, type Pause, tellProgress } from "./origins.ts";
 import { type Peer, type PeerEvents, type PeerHost, Peers, SILENCE_MS } from "./peers.ts";
 import { type Asking, Question } from "./question.ts";
-import { Routes } from "./routes.ts";
+import { joinsOf, keysOf, Routes } from "./routes.ts";
 import type { Sessions } from "./sessions.ts";
 
 /** Most bytes of this server's calls that are kept for replays. */
@@ -46,6 +48,8 @@ const LONG_PAUSE_MS = 3000;
 const QUIET_MS = 5000;
 /** A replay begins this much earlier than asked, because the offset between the clocks is an estimate: ms. */
 const CLOCK_MARGIN_MS = 1000;
+/** The first revision of the protocol whose replays omit the calls that the receiver has or does not need. */
+const SELECTIVE_REVISION = 5;
 
 export interface ExchangeHost extends PeerHost {
   readonly sessions: Sessions | undefined;
@@ -94,16 +98,18 @@ export class Exchange implements PeerEvents {
     const text = writeCall(call, seq, at, timeoutMs);
     this.seq = seq;
     this.#calledAt = at;
-    // After a pause, announcements may still wait in the sockets.
+    // After a pause, announcements may still wait in the sockets. A replay repairs that, but too late for a question.
     const wasPaused = at - this.#reviewedAt > SILENCE_MS || at - this.#pausedAt < SILENCE_MS;
-    const selected = wasPaused ? undefined : this.routes?.select(call);
-    this.#log.add({ seq, at, text, to: selected?.map(({ name }) => name) });
+    const keys = this.routes && keysOf(call);
+    const joins = this.routes && call.type === CallType.join ? joinsOf(readCall(text)) : undefined;
+    const selected = wasPaused && timeoutMs ? undefined : this.routes?.select(keys);
+    this.#log.add({ seq, at, text, to: selected?.map(({ name }) => name), keys, joins });
     const receivers = selected ?? [...this.peers.all.values()];
     for (const peer of receivers) {
       if (!peer.subscription.isOpen) continue;
       peer.link.send(ItemKind.call, text);
       this.#noteTold(peer, at);
-      if (call.type === CallType.join) this.#awaitRooms(peer);
+      if (joins) void this.routes!.expect(peer, joins);
     }
     return { receivers, source: { id: this.peers.hello.id, seq, text } };
   }
@@ -132,12 +138,11 @@ export class Exchange implements PeerEvents {
     });
   }
 
-  /** A `socketsJoin` may create rooms, so the peer gets all calls until its announcements must have arrived. */
-  #awaitRooms(peer: Peer): void {
-    const { subscription } = peer;
-    if (!subscription.rooms) return;
-    subscription.watches++;
-    void this.peers.request(peer, { is: "sync" }, KEEP_MS).then(() => subscription.watches--);
+  /** Has a peer replay its calls for the sessions that are behind it. */
+  catchUp(peer: Peer): void {
+    peer.unconfirmedSince = Math.min(peer.unconfirmedSince, this.peers.now());
+    peer.holdBack?.addGap(ANY_TIME);
+    this.#resume(peer);
   }
 
   /** Tells a peer that it has been sent all calls so far that it needs. */
@@ -186,7 +191,7 @@ export class Exchange implements PeerEvents {
     const busy = new Set<Peer>();
     const check = async (peer: Peer) => {
       const overtakesCalls = peer.link.queuedBytes > 0;
-      if (!(await peers.request(peer, { is: "sync", isUrgent: true }, SILENCE_MS))) return;
+      if (!(await peers.check(peer))) return;
       if (overtakesCalls) busy.add(peer);
       else peer.subscription.reachedSeq = seq;
     };
@@ -241,7 +246,10 @@ export class Exchange implements PeerEvents {
     if (before?.id !== peer.hello!.id) peer.unconfirmedSince = Number.NEGATIVE_INFINITY;
     this.origins.onUp(peer, before);
     this.routes?.onUp(peer);
-    this.#resume(peer);
+    const origin = this.origins.of(peer)!;
+    peer.subscription.awaitsRooms = origin.hasBacklog && !origin.kept;
+    peer.holdBack = new HoldBack(origin, (call) => this.#accept(peer, origin, call));
+    this.#resume(peer, this.peers.startedAt);
   }
 
   onGone(peer: Peer): void {
@@ -255,13 +263,13 @@ export class Exchange implements PeerEvents {
   }
 
   onHeard(peer: Peer): void {
-    if (peer.intake === "silent") this.#resume(peer);
+    this.#resume(peer);
   }
 
   onItem(peer: Peer, kind: number, text: string): void {
     try {
       if (kind === ItemKind.control) this.#onControl(peer, readControl(text), text.length);
-      else if (peer.intake === "live") this.#onCall(peer, text, kind === ItemKind.skipped);
+      else this.#onCall(peer, text, kind === ItemKind.skipped);
     } catch (error) {
       this.#host.report(`a message of ${peer.name} failed`, error);
     }
@@ -269,10 +277,15 @@ export class Exchange implements PeerEvents {
 
   #onCall(peer: Peer, text: string, isSkipped: boolean): void {
     const call = readCall(text);
-    const origin = this.origins.of(peer)!;
     const at = peer.link.localTime(call.at);
+    const holdBack = peer.holdBack!;
+    holdBack.onCall({ seq: call.seq, at, text, call, isForOthers: isSkipped && at < peer.unconfirmedSince });
+    if (holdBack.bytes > MAX_QUEUE_BYTES) peer.link.reset();
+  }
+
+  #accept(peer: Peer, origin: Origin, { call, text, at, isForOthers }: ReceivedCall): void {
     if (call.type === CallType.join && this.routes && !origin.kept) peer.subscription.awaitsRooms = true;
-    this.#apply(origin, call, text, at, call.seq <= origin.seq || (isSkipped && at < peer.unconfirmedSince));
+    this.#apply(origin, call, text, at, call.seq <= origin.seq || isForOthers);
   }
 
   #apply(origin: Origin, call: NumberedCall, text: string, at: number, isRepeated: boolean): void {
@@ -328,13 +341,7 @@ export class Exchange implements PeerEvents {
         this.#onResumed(peer, origin, control);
         break;
       case "position":
-        // A closing peer and a session move cannot wait for the next request.
-        this.onHeard(peer);
-        if (peer.intake !== "live") break;
-        origin.seq = Math.max(origin.seq, control.seq);
-        origin.at = peer.link.localTime(control.at);
-        peer.unconfirmedSince = Number.POSITIVE_INFINITY;
-        origin.afterCalls(() => this.#host.sessions?.onReplayed(origin.id));
+        this.#onPosition(peer, origin, control.seq, peer.link.localTime(control.at));
         break;
       case "answer": {
         const answer = () => this.questions.get(control.seq)?.onAnswer(peer.name, control.items, control.total);
@@ -369,6 +376,16 @@ export class Exchange implements PeerEvents {
     }
   }
 
+  #onPosition(peer: Peer, origin: Origin, seq: number, at: number): void {
+    if (peer.holdBack!.onPosition(at)) {
+      origin.seq = Math.max(origin.seq, seq);
+      origin.at = at;
+      origin.afterCalls(() => this.#host.sessions?.onReplayed(origin.id));
+    }
+    if (peer.holdBack!.hasGap) this.#resume(peer);
+    else peer.unconfirmedSince = Number.POSITIVE_INFINITY;
+  }
+
   #onSync(peer: Peer, origin: Origin, request: Control & { is: "sync" }): void {
     const { subscription } = peer;
     if (subscription.awaitsRooms && !request.isUrgent) {
@@ -384,40 +401,53 @@ export class Exchange implements PeerEvents {
     if (subscription === peer.subscription) peer.reply(request, value);
   }
 
-  #resume(peer: Peer): void {
+  /** Requests a replay, if one is due. */
+  #resume(peer: Peer, from = peer.unconfirmedSince): void {
+    if (peer.isSilent || !peer.holdBack?.takeRequest()) return;
     const origin = this.origins.of(peer)!;
-    let [after, since] = [origin.seq, this.peers.startedAt];
+    let [after, since] = [origin.seq, Math.max(from, this.peers.startedAt)];
     for (const session of this.#host.sessions?.behind(origin.id) ?? []) {
       after = Math.min(after, session.positions.get(origin.id) ?? 0);
       since = Math.min(since, session.since);
     }
-    peer.intake = "resuming";
-    peer.tell({ is: "resume", token: ++peer.resumeToken, after, since });
+    const positions = peer.revision >= SELECTIVE_REVISION && { received: origin.seq, applied: origin.appliedSeq };
+    peer.tell({ is: "resume", token: 1, after, since, ...positions });
   }
 
-  #replay(peer: Peer, { token, after, since }: Control & { is: "resume" }): void {
+  #replay(peer: Peer, { token, after, since, received, applied = after }: Control & { is: "resume" }): void {
     const { subscription, link, name } = peer;
     const { droppedSeq, droppedAt } = this.#log;
     const earliest = link.localTime(since) - CLOCK_MARGIN_MS;
     peer.tell({ is: "resumed", token, droppedSeq, droppedAt });
-    for (const { seq, at, text, to } of this.#log.after(after)) {
-      const kind = !to || to.includes(name) ? ItemKind.call : ItemKind.skipped;
+    const joined = new Set<string>();
+    // A `socketsJoin` that the peer has received, and not applied, selects later calls, too.
+    for (const call of this.#log.after(Math.min(after, applied))) {
+      const { seq, at, text, to, keys, joins = [] } = call;
+      const isAddressed = !to || to.includes(name);
       // A restarted server answers the open questions from before its start, with no items.
-      if (at >= earliest || this.questions.has(seq)) link.send(kind, text);
+      const isAsked = isAddressed && this.questions.has(seq);
+      const isNeeded = !keys || keys.some((key) => joined.has(key)) || this.routes!.needs(peer, keys, isAddressed);
+      if (received !== undefined && !isAsked && !isNeeded) continue;
+      for (const key of joins) joined.add(key);
+      const wasSent = (isAddressed && seq > subscription.openedSeq) || subscription.replayed.has(call);
+      const isHeld = received !== undefined && seq > received && wasSent;
+      if (seq <= after || isHeld || (at < earliest && !isAsked)) continue;
+      link.send(isAddressed ? ItemKind.call : ItemKind.skipped, text);
+      subscription.replayed.add(call);
     }
+    if (!subscription.isOpen) subscription.openedSeq = this.seq;
     subscription.isOpen = true;
     this.tellPosition(peer);
-    this.#awaitRooms(peer);
+    if (joined.size > 0) void this.routes!.expect(peer, [...joined]);
   }
 
-  #onResumed(peer: Peer, origin: Origin, { token, droppedSeq, droppedAt }: Control & { is: "resumed" }): void {
-    if (peer.intake !== "resuming" || token !== peer.resumeToken) return;
-    peer.intake = "live";
+  #onResumed(peer: Peer, origin: Origin, { droppedSeq, droppedAt }: Control & { is: "resumed" }): void {
+    if (peer.holdBack?.replay !== "requested") return;
     const at = peer.link.localTime(droppedAt);
     this.#host.sessions?.onDropped(origin.id, droppedSeq, at);
-    if (droppedSeq <= origin.seq) return;
+    const count = peer.holdBack.beginReplay(droppedSeq);
+    if (count <= 0) return;
     if (at >= this.peers.startedAt) {
-      const count = droppedSeq - origin.seq;
       this.#host.onMissed(
         peer.name,
         count,

@@ -18,6 +18,8 @@ export const switchboardMethod = keyOfCopies("socket.io");
 export interface FrameListener {
   /** @param body the bytes after the key */
   onFrame(from: string, kind: number, body: Buffer): void;
+  /** Bytes of the member arrive, and complete no frame yet. */
+  onReceiving(member: string): void;
   /** Frames to or from the member may be lost. */
   onLoss(member: string): void;
   onMemberChange(): void;
@@ -41,7 +43,8 @@ export class Switchboard {
     this.port = port;
     port.onNotices = (notices) => {
       for (const [member, frame] of notices) {
-        if (frame) this.#onFrame(member, Buffer.from(frame.buffer, frame.byteOffset, frame.length));
+        if (frame?.length) this.#onFrame(member, Buffer.from(frame.buffer, frame.byteOffset, frame.length));
+        else if (frame) for (const listener of this.listeners.values()) listener.onReceiving(member);
         else for (const listener of this.listeners.values()) listener.onLoss(member);
       }
     };

@@ -204,8 +204,12 @@ export class Link {
   /** Opens the other server's window, if enough items were handled. */
   confirm(): void {
     const stream = this.#stream;
-    if (stream.readBytes - this.#listener.backlogBytes - stream.reportedBytes < WINDOW_BYTES / 4) return;
-    stream.dueKind ??= FrameKind.data;
+    if (stream.readBytes - this.#listener.backlogBytes - stream.reportedBytes >= WINDOW_BYTES / 4) this.acknowledge();
+  }
+
+  /** Sends a frame, even without items. */
+  acknowledge(): void {
+    this.#stream.dueKind ??= FrameKind.data;
     this.#host.wantFlush(this);
   }
 

@@ -83,8 +83,11 @@ export type Request =
 export type Control =
   | (Request & { id: number })
   | { is: "reply"; id: number; value: unknown }
-  /** Asks for the logged calls after `after` that were made from `since` on, and for all later ones. */
-  | { is: "resume"; token: number; after: number; since: number }
+  /**
+   * Asks for the logged calls after `after` that were made from `since` on, and for all later ones. From revision 5 on, `received` and
+   * `applied` are the asking server's positions. That server keeps the link's calls after `received`, and gets only calls that it needs.
+   */
+  | { is: "resume"; token: number; after: number; since: number; received?: number; applied?: number }
   /** Precedes the replay, and names the last call that the log has dropped. */
   | { is: "resumed"; token: number; droppedSeq: number; droppedAt: number }
   /** The receiver has been sent all calls up to `seq` that it needs. `at` is the time of that call. */
@@ -103,7 +106,7 @@ export type Control =
 /** Whether a message, and the reply to it, overtake the calls that wait for a busy server. */
 export function isUrgent(message: Control): boolean {
   if (message.is === "sync") return message.isUrgent === true;
-  return message.is === "rooms" || message.is === "find" || message.is === "watch";
+  return message.is === "rooms" || message.is === "resume" || message.is === "find" || message.is === "watch";
 }
 
 /** The fields of each control message, with their `typeof`. */
@@ -185,5 +188,7 @@ export function readControl(text: string): Control {
     if ((Array.isArray(control[field]) ? "array" : typeof control[field]) !== type) throw malformed();
   }
   if (control.is === "release" && !control.until.every(Array.isArray)) throw malformed();
+  if (control.is === "resume" && ![control.received ?? 0, control.applied ?? 0].every(Number.isFinite))
+    throw malformed();
   return control;
 }

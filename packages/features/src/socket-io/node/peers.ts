@@ -6,7 +6,9 @@ import type { Member } from "@hearsay/node/api/api";
 import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/time/scheduler";
 import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { FrameKind, linkRevision, type Outgoing } from "../protocol/frames.ts";
+import type { LoggedCall } from "./call-log.ts";
 import type { FrameListener, Switchboard } from "./feature.ts";
+import type { HoldBack } from "./hold-back.ts";
 import { Link, type LinkHost, type LinkListener, MAX_QUEUE_BYTES } from "./link.ts";
 import {
   type Control,
@@ -21,8 +23,10 @@ import {
 } from "./messages.ts";
 import type { LinkActivity } from "./metrics.ts";
 
-/** A server that does not answer within this time counts as silent: ms. A join waits less than a second. */
+/** A server that owes an answer, and sends no byte for this long, counts as silent: ms. */
 export const SILENCE_MS = 900;
+/** Longest wait for the answer to a check while other bytes arrive: ms. */
+const MAX_CHECK_MS = 10_000;
 /** Pause before the second attempt to open a link, and before each further one: ms. */
 const FIRST_RETRY_MS = 50;
 const RETRY_MS = 1000;
@@ -42,7 +46,7 @@ export interface PeerEvents {
   onUp(peer: Peer, before: Hello | undefined): void;
   /** The member has failed or left, or has no server. */
   onGone(peer: Peer): void;
-  /** A peer that may count as silent has answered. */
+  /** A silent peer has sent a frame. */
   onHeard(peer: Peer): void;
   onItem(peer: Peer, kind: number, text: string): void;
 }
@@ -51,9 +55,14 @@ export interface PeerEvents {
 export class Subscription {
   /** False until the peer has asked for calls, and has got the logged ones. */
   isOpen = false;
+  /** The last call before the subscription opened, and the calls that replays have sent since. */
+  openedSeq = Number.POSITIVE_INFINITY;
+  readonly replayed = new WeakSet<LoggedCall>();
   /** The rooms that the peer has announced. Undefined: the peer gets all calls. */
   rooms: Map<string, RoomState> | undefined;
-  /** The number of session moves and of unconfirmed `socketsJoin` calls, during which the peer gets all calls. */
+  /** By room: the number of unconfirmed `socketsJoin` calls that may create it on the peer. */
+  readonly expected = new Map<string, number>();
+  /** The number of session moves, during which the peer gets all calls. */
   watches = 0;
   /** The last position that the peer was told, with the log's `totalBytes` and the time. */
   told = { seq: 0, bytes: 0, at: 0 };
@@ -76,19 +85,20 @@ export class Peer implements LinkListener {
   /** Whether the member has left while its link was up. */
   hasLeft = false;
   subscription = new Subscription();
-  /**
-   * Only the calls of a "live" peer are applied. "silent": the peer has not confirmed a route in time, so it may skip calls that this
-   * server needs. "resuming": this server has asked for a replay.
-   */
-  intake: "down" | "resuming" | "live" | "silent" = "down";
-  /** Counts the requests for a replay. */
-  resumeToken = 0;
+  /** The member's revision of the protocol. */
+  revision = linkRevision;
+  /** Whether the peer has not answered in time, and has sent no frame since. Joins do not wait for it. */
+  isSilent = false;
+  /** Set while the link is up. */
+  holdBack: HoldBack | undefined;
   /** From this time on, this server may need calls that the peer has routed to others only. */
   unconfirmedSince = Number.NEGATIVE_INFINITY;
   /** Since when the link is not up. */
   downSince: number;
   /** The time of the first request after the peer's last frame. */
   askedAt: number | undefined;
+  /** When bytes of the peer last arrived while a request was open. */
+  heardAt = Number.NEGATIVE_INFINITY;
   greetAt = 0;
   /** When the member first answered that it has no server. */
   refusedAt: number | undefined;
@@ -101,6 +111,12 @@ export class Peer implements LinkListener {
     this.#peers = peers;
     this.link = new Link(name, peers, this);
     this.downSince = peers.now();
+  }
+
+  /** Only the calls of a "live" peer are never held back. */
+  get intake(): "down" | "silent" | "resuming" | "live" {
+    if (!this.holdBack) return "down";
+    return this.isSilent ? "silent" : this.holdBack.hasGap ? "resuming" : "live";
   }
 
   get backlogBytes(): number {
@@ -117,13 +133,13 @@ export class Peer implements LinkListener {
     this.link.send(ItemKind.control, text, isUrgent(request));
   }
 
-  /** Stops applying the peer's calls until it has replayed them, with those that it has skipped from `since` on. */
+  /** Holds back the peer's calls from `since` on, until it has replayed those that it has skipped. */
   distrust(since: number): void {
     this.unconfirmedSince = Math.min(this.unconfirmedSince, since);
-    if (!this.link.isUp || this.intake === "silent") return;
-    this.intake = "silent";
-    // The reply follows the peer's backlog, so replays do not pile up.
-    void this.#peers.request(this, { is: "sync" }, MAX_DELAY_MS).then(() => this.#peers.events.onHeard(this));
+    this.holdBack?.addGap(since);
+    if (!this.link.isUp || this.isSilent) return;
+    this.isSilent = true;
+    void this.#peers.check(this);
   }
 
   onUp(hello: Hello): void {
@@ -135,7 +151,8 @@ export class Peer implements LinkListener {
   }
 
   onDown(): void {
-    this.intake = "down";
+    this.isSilent = false;
+    this.holdBack = undefined;
     this.subscription = new Subscription();
     this.downSince = this.#peers.now();
     this.greetAt = this.downSince + FIRST_RETRY_MS;
@@ -236,8 +253,11 @@ export class Peers implements FrameListener, LinkHost {
     return this.until(() => leftMs === 0 || !peers.some(isGreeting), leftMs);
   }
 
-  /** Resolves to the peer's reply, or to undefined if the link is lost or the time is over. */
-  request(peer: Peer, request: Request, timeoutMs: number): Promise<unknown> {
+  /**
+   * Resolves to the peer's reply, or to undefined if the link is lost or the time is over.
+   * @param maxMs up to this limit, the time counts from the peer's latest bytes
+   */
+  request(peer: Peer, request: Request, timeoutMs: number, maxMs = 0): Promise<unknown> {
     if (!peer.link.isUp) return Promise.resolve(undefined);
     return new Promise((resolve) => {
       const id = ++this.#lastRequest;
@@ -246,11 +266,22 @@ export class Peers implements FrameListener, LinkHost {
         peer.requests.delete(id);
         resolve(value);
       };
-      const cancel = this.limit(timeoutMs, end);
+      const deadline = this.now() + maxMs;
+      const expire = () => {
+        const leftMs = Math.min(peer.heardAt + timeoutMs, deadline) - this.now();
+        if (leftMs > 0) cancel = this.limit(leftMs, expire);
+        else end();
+      };
+      let cancel = this.limit(timeoutMs, expire);
       peer.requests.set(id, end);
       peer.askedAt ??= this.now();
       peer.tell({ ...request, id });
     });
+  }
+
+  /** Resolves to true when the peer has read the urgent messages so far, or to undefined if the peer is silent. */
+  check(peer: Peer): Promise<unknown> {
+    return this.request(peer, { is: "sync", isUrgent: true }, SILENCE_MS, MAX_CHECK_MS);
   }
 
   links(): LinkActivity[] {
@@ -307,6 +338,7 @@ export class Peers implements FrameListener, LinkHost {
       if (status === "left" || revisionOf(reservedTags) < linkRevision) continue;
       missing.delete(name);
       const peer = this.#peer(name);
+      peer.revision = revisionOf(reservedTags);
       if (status === "failed") this.drop(peer, "failed");
       else if (peer.status === "failed") Object.assign(peer, { status: "alive", downSince: this.now(), greetAt: 0 });
     }
@@ -330,6 +362,11 @@ export class Peers implements FrameListener, LinkHost {
     const peer = kind === FrameKind.hello ? this.#peer(from) : this.all.get(from);
     if (!peer) return;
     peer.askedAt = undefined;
+    if (peer.requests.size > 0) peer.heardAt = this.now();
+    if (peer.isSilent) {
+      peer.isSilent = false;
+      this.events.onHeard(peer);
+    }
     if (kind === FrameKind.absent && peer.status === "alive") peer.refusedAt ??= this.now();
     try {
       if (kind === FrameKind.hello) peer.link.onHello(body);
@@ -342,6 +379,14 @@ export class Peers implements FrameListener, LinkHost {
       this.#host.report(`the link to ${from} is reset`, malformed(cause));
     }
     this.checkWaits();
+  }
+
+  onReceiving(member: string): void {
+    const peer = this.all.get(member);
+    if (!peer?.link.isUp) return;
+    peer.heardAt = this.now();
+    // The peer's own check may wait behind these bytes.
+    peer.link.acknowledge();
   }
 
   onLoss(member: string): void {

@@ -1,14 +1,17 @@
 /** The routing by rooms: announces this server's rooms, keeps the other servers' rooms, and selects the servers for a call. */
 
 import { createHash } from "node:crypto";
+import { KEEP_MS } from "./call-log.ts";
 import { type Call, malformed, type RoomState } from "./messages.ts";
-import { type Peer, type Peers, SILENCE_MS } from "./peers.ts";
+import type { Peer, Peers } from "./peers.ts";
 
 /** Most rooms that are kept for one peer. A peer with more gets all calls. */
 const MAX_ROOMS = 1_000_000;
 /** Longer keys are replaced by their hash: characters. */
 const MAX_KEY_LENGTH = 100;
 const KEYS_PER_MESSAGE = 5000;
+/** The key of an id that Socket.IO has generated. Other ids are announced, so that a replay can omit all other unannounced names. */
+const USUAL_ID = /[,#][\w-]{20}$/;
 
 /** A name that clients of this server have joined, or have as their id. */
 interface Room {
@@ -35,6 +38,11 @@ export function keysOf({ nsp, rooms }: Call): string[] | undefined {
   return rooms.length === 0 || rooms.some(isObject) ? undefined : rooms.map((room) => keyOf(nsp, room));
 }
 
+/** The keys of the rooms that a `socketsJoin` adds. */
+export function joinsOf({ nsp, argument }: Call): string[] {
+  return (argument as unknown[]).map((room) => keyOf(nsp, room));
+}
+
 export class Routes {
   readonly #peers: Peers;
   readonly #rooms = new Map<string, Room>();
@@ -55,7 +63,8 @@ export class Routes {
     room[isOwnId ? "ids" : "members"]++;
     const wasAnnounced = room.state !== undefined;
     if (room.ids > 0) {
-      if (room.members > 0 || this.#statesOnPeers(key).length > 0) this.#announce(key, room, "id");
+      if (room.members > 0 || !USUAL_ID.test(key) || this.#statesOnPeers(key).length > 0)
+        this.#announce(key, room, "id");
     } else if (!wasAnnounced) {
       this.#announce(key, room, "new");
       this.#unconfirmed.add(key);
@@ -84,17 +93,32 @@ export class Routes {
     this.#announce(key, room, undefined);
   }
 
-  /** The peers that need a call. Undefined: all. */
-  select(call: Call): Peer[] | undefined {
-    const keys = keysOf(call);
+  /** The peers that need a call for these keys. Undefined: all. */
+  select(keys: readonly string[] | undefined): Peer[] | undefined {
     if (!keys?.every((key) => this.#isRouted(key))) return undefined;
     const selected: Peer[] = [];
     for (const peer of this.#peers.all.values()) {
-      const { rooms, isOpen, watches } = peer.subscription;
-      const wantsAll = !rooms || !isOpen || watches > 0;
-      if (peer.status !== "absent" && (wantsAll || keys.some((key) => rooms.has(key)))) selected.push(peer);
+      const { isOpen, watches } = peer.subscription;
+      if (peer.status !== "absent" && (!isOpen || watches > 0 || hasRoom(peer, keys))) selected.push(peer);
     }
     return selected;
+  }
+
+  /** Whether a peer needs a logged call, by its present rooms. */
+  needs(peer: Peer, keys: readonly string[], isAddressed: boolean): boolean {
+    const mayBeItsId = (key: string) => USUAL_ID.test(key) && !this.#rooms.get(key)?.ids;
+    return hasRoom(peer, keys) || (isAddressed && keys.some(mayBeItsId));
+  }
+
+  /** Counts the rooms of a `socketsJoin` as rooms of the peer, until its announcements must have arrived. */
+  async expect(peer: Peer, joins: readonly string[]): Promise<void> {
+    const { expected } = peer.subscription;
+    for (const key of joins) expected.set(key, (expected.get(key) ?? 0) + 1);
+    await this.#peers.request(peer, { is: "sync" }, KEEP_MS);
+    for (const key of joins) {
+      if (expected.get(key)! > 1) expected.set(key, expected.get(key)! - 1);
+      else expected.delete(key);
+    }
   }
 
   /** Sends all announcements on a new link. */
@@ -124,7 +148,7 @@ export class Routes {
   }
 
   #areAllLive(): boolean {
-    return this.#routingPeers().every(({ status, intake }) => status !== "alive" || intake === "live");
+    return this.#routingPeers().every(({ status, link, isSilent }) => status !== "alive" || (link.isUp && !isSilent));
   }
 
   /** Whether the announcements name all servers that have clients for this name. */
@@ -177,8 +201,7 @@ export class Routes {
     if (rooms.length > 0) this.#unconfirmed.clear();
     const haveReplied = await Promise.all(
       this.#routingPeers().map(async (peer) => {
-        const isAsked = peer.intake === "live" || peer.intake === "resuming";
-        if (isAsked && (await this.#peers.request(peer, { is: "sync", isUrgent: true }, SILENCE_MS))) return true;
+        if (!peer.isSilent && (await this.#peers.check(peer))) return true;
         peer.distrust(since);
         return peer.status !== "alive";
       }),
@@ -195,6 +218,10 @@ export class Routes {
     }
     for (const peer of this.#routingPeers()) tellRooms(peer, firm, "firm");
   }
+}
+
+function hasRoom({ subscription: { rooms, expected } }: Peer, keys: readonly string[]): boolean {
+  return !rooms || keys.some((key) => rooms.has(key) || expected.has(key));
 }
 
 function tellRooms(peer: Peer, keys: readonly string[], state: RoomState | undefined): void {

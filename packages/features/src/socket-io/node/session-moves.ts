@@ -177,7 +177,7 @@ export class SessionMoves {
       // The holder's times convert too late by the transit time. A late `since` would exclude calls made just after the connection.
       const tripMs = marks.find(({ peer }) => peer === holder)?.tripMs ?? HOLDER_MS;
       for (const moved of release.sessions) moved.since -= tripMs;
-      const current = marks.filter(({ peer, token }) => peer.intake === "live" && peer.resumeToken === token);
+      const current = marks.filter(({ peer, subscription }) => peer.subscription === subscription);
       const sessions = this.#install(holder, release, required, new Map(current.map(({ id, seq }) => [id, seq])));
       for (const delivery of recording) {
         const lacking = [...sessions].filter(({ behind }) => !behind.has(delivery.source!.id));
@@ -185,7 +185,7 @@ export class SessionMoves {
         this.#sessions.apply({ ...delivery, call: readCall(delivery.source!.text) }, new Set(lacking));
       }
       for (const peer of peers.linked()) {
-        if ([...sessions].some(({ behind }) => behind.has(peer.hello!.id))) peer.distrust(peers.now());
+        if ([...sessions].some(({ behind }) => behind.has(peer.hello!.id))) this.#exchange.catchUp(peer);
       }
     } finally {
       this.#recordings.delete(recording);
@@ -201,7 +201,7 @@ export class SessionMoves {
     const askedAt = peers.now();
     const seq = await peers.request(peer, { is: "watch", holder: holder.name }, timeoutMs);
     const tripMs = peers.now() - askedAt;
-    if (typeof seq === "number") return [{ peer, id: peer.hello!.id, seq, token: peer.resumeToken, tripMs }];
+    if (typeof seq === "number") return [{ peer, id: peer.hello!.id, seq, subscription: peer.subscription, tripMs }];
     peer.distrust(peers.now());
     return [];
   }

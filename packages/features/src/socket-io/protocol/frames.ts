@@ -17,7 +17,7 @@ const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 const FRAME_COST_BYTES = 256;
 
 export type Outgoing = readonly [to: string, frame: Uint8Array];
-/** A notice without a frame means that frames to or from the member may be lost. */
+/** A notice without a frame means that frames to or from the member may be lost. An empty frame means that bytes are arriving. */
 export type Notice = readonly [member: string, frame?: Uint8Array];
 
 export class Frames implements Extension {
@@ -65,6 +65,12 @@ export class Frames implements Extension {
     this.#lost.delete(name);
     this.#notices.push([name, body]);
     return true;
+  }
+
+  onReceiving(name: string): void {
+    if (!this.#isUsed || this.#waitingBytes > MAX_WAITING_BYTES) return;
+    this.#waitingBytes += FRAME_COST_BYTES;
+    this.#notices.push([name, new Uint8Array(0)]);
   }
 
   onDisconnect(name: string): void {

@@ -1,0 +1,8 @@
+/** The long form of the first test in `replays.slow.test.ts`. */
+import { test } from "vitest";
+import { range } from "./testing/cluster.ts";
+import { runThinLinks } from "./testing/thin-links.ts";
+
+test.for(range(50))("delivery catches up on half-used links of 1 MB/s: seed %i", async (seed, { annotate }) => {
+  await annotate(`${Math.round(100 * (await runThinLinks(seed, 3)))} % of the time limit`);
+});
