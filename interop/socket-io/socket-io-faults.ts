@@ -62,6 +62,13 @@ export async function runFaults({ crashes, pauseMs, routing, upgradeFrom, oldRou
     expect(await Promise.all(servers.map(({ fetch }) => fetch()))).toEqual([3, 3, 3]);
     expect(problems).toEqual([]);
   };
+  const pause = async (i: number, ms: number) => {
+    servers[i]!.child.kill("SIGSTOP");
+    const others = servers.toSpliced(i, 1);
+    await Promise.all([sleep(ms), untilAllHave(others[0]!.pid, latest.get(others[0]!.pid)! + 5, others)]);
+    servers[i]!.child.kill("SIGCONT");
+    await settle();
+  };
   await settle();
 
   // The members of a new pool have their watch streams within 2 s. Before that, only probes detect a crash.
@@ -87,13 +94,10 @@ export async function runFaults({ crashes, pauseMs, routing, upgradeFrom, oldRou
     expect(await exit).toEqual([0, null]);
     servers[i] = await start(i);
     await settle();
+    // Each version replays its calls for the other one.
+    if (oldRouting && i === 0) for (const paused of [0, 1]) await pause(paused, 1500);
   }
 
-  servers[1]!.child.kill("SIGSTOP");
-  const pause = sleep(pauseMs);
-  await untilAllHave(servers[0]!.pid, latest.get(servers[0]!.pid)! + 5, servers.toSpliced(1, 1));
-  await pause;
-  servers[1]!.child.kill("SIGCONT");
-  await settle();
+  await pause(1, pauseMs);
   return { fetchMs, received };
 }

@@ -29,6 +29,12 @@ io.use(async (socket, next) => {
 });
 io.on("connection", (socket) => {
   timer ??= setInterval(tick, 100);
+  // A join during another server's pause causes a replay. With routing, the local call is a gap for the other servers.
+  const joining = setInterval(() => {
+    void socket.join(`${name} ${ticks}`);
+    io.to(socket.id).emit("joined");
+  }, 100);
+  socket.on("disconnect", () => clearInterval(joining));
   socket.on("fetch", async (done) => done(await io.fetchSockets().then(({ length }) => length, String)));
 });
 process.on("SIGTERM", async () => {
