@@ -234,6 +234,8 @@ export class Exchange implements PeerEvents {
   }
 
   close(error: NodeError): void {
+    // A server without calls has not waited for its links, and would count as crashed without a goodbye.
+    if (this.seq === 0) for (const { link } of this.peers.all.values()) link.cutHandshakeShort();
     for (const peer of this.peers.linked()) {
       this.tellPosition(peer);
       peer.tell({ is: "goodbye" });

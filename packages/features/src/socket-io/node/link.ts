@@ -122,6 +122,11 @@ export class Link {
     this.#host.wantFlush(this);
   }
 
+  /** Allows last items without the third hello. The other server counts the link as up from the second one on. */
+  cutHandshakeShort(): void {
+    this.#stream.isUp = this.#stream.peerToken !== undefined;
+  }
+
   /** Drops all items that are under way. */
   reset(): void {
     const wasUp = this.isUp;

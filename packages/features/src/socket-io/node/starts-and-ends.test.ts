@@ -94,3 +94,19 @@ test("init waits for the node's join, and for at most 10 s", async () => {
   expect(await pool.until(count)).toBe(2);
   await pool.until(Promise.resolve((await startCutOff()).init()), "11s");
 });
+
+test("a server that closes during the handshake of a link does not count as crashed", async () => {
+  const cluster = await startCluster({ size: 2, server: { connectionStateRecovery: {} } });
+  const { pool, servers } = cluster;
+  const client = await cluster.client(0);
+  client.socket.emit("said", "first");
+  client.close();
+  for (let ms = 0; ms < 4; ms += 0.2) {
+    await pool.until(cluster.stop(1));
+    await cluster.restart(1);
+    await pool.advance(ms);
+  }
+  await pool.until(servers[1]!.close());
+  await pool.advance("1s");
+  expect((await client.connect(0)).recovered).toBe(true);
+});
