@@ -46,6 +46,11 @@ export class CounterCalls {
     return this.#scope.find(Counters)?.table;
   }
 
+  usage() {
+    const counters = this.#scope.find(Counters);
+    return counters && { counters: counters.counterUsage, "counter-processes": counters.processUsage };
+  }
+
   async add(counter: string, amount: number, ttl: number | undefined, signal?: AbortSignal): Promise<void> {
     // Adding 0 does not create a counter.
     this.#command("counting", signal, (counters) => amount !== 0 && counters.add(counter, amount, ttl));

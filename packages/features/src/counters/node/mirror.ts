@@ -2,13 +2,15 @@
 
 import type { Collector, Copy, Link } from "@hearsay/node/feature";
 import { stateFeature } from "../../state/node/feature.ts";
-import type { GenerationDelta } from "../protocol/counter-generation.ts";
+import type { CounterGeneration, GenerationDelta } from "../protocol/counter-generation.ts";
 import { CounterInstances } from "../protocol/counter-instances.ts";
 import { CounterTable } from "../protocol/counter-table.ts";
 import type { CounterCalls, CounterPort } from "./counter-calls.ts";
 
 /** Time between two removals of deleted and expired counters: ms. */
 const DROP_EVERY_MS = 60_000;
+/** Maximum number of generations whose sent version is kept. Any other generation is sent whole when it changes. */
+const MAX_REPORTED = 8192;
 
 export const collect = (source: Pick<CounterCalls, "table">) => new SentGenerations(source);
 
@@ -45,54 +47,33 @@ export function copy(link: Link): (CounterPort & Copy<readonly GenerationDelta[]
   };
 }
 
-/**
- * The version and the checksum that were sent of each counter generation. The checksum is needed because a merge of conflicting
- * data can change the content without a new version. False contents may have been replaced, too.
- */
+/** Collects the generations that have changed since the last batch. */
 class SentGenerations implements Collector<GenerationDelta[]> {
   readonly #source: Pick<CounterCalls, "table">;
-  readonly #reported = new Map<string, { version: number; content: number; replacements: number }>();
-  #checksums: Uint32Array = new Uint32Array(0);
+  /** The sent versions. A generation whose contents were replaced is another object. */
+  readonly #reported = new Map<CounterGeneration, number>();
+  #changes = 0;
 
   constructor(source: Pick<CounterCalls, "table">) {
     this.#source = source;
   }
 
   isDue(): boolean {
-    return this.#source.table?.checksums().some((checksum, i) => checksum !== (this.#checksums[i] ?? 0)) ?? false;
-  }
-
-  get #table(): CounterTable {
-    return this.#source.table!;
+    return (this.#source.table?.changes ?? 0) !== this.#changes;
   }
 
   take(): GenerationDelta[] {
-    const checksums = this.#table.checksums();
-    const updates: GenerationDelta[] = [];
-    for (const [bucket, checksum] of checksums.entries()) {
-      if (checksum === (this.#checksums[bucket] ?? 0)) continue;
-      for (const id of this.#table.idsOf(bucket)) {
-        const delta = this.#deltaOf(id);
-        if (!delta) continue;
-        updates.push(delta);
-        const { replacements } = this.#table.generation(id)!;
-        this.#reported.set(id, { version: delta.to, content: this.#table.contentOf(id), replacements });
-      }
-    }
-    this.#checksums = checksums;
-    // Remove the generations that the table no longer has.
-    if (this.#reported.size > 2 * this.#table.generations + 1000)
-      for (const id of this.#reported.keys()) if (this.#table.versionOf(id) === 0) this.#reported.delete(id);
-    return updates;
-  }
-
-  #deltaOf(id: string): GenerationDelta | undefined {
-    const { version, content, replacements } = this.#reported.get(id) ?? { version: 0, content: 0, replacements: 0 };
-    if (this.#table.generation(id)?.replacements !== replacements) {
-      const delta = this.#table.deltaOf(id, 0);
-      return delta && { ...delta, replaces: true };
-    }
-    const isOther = this.#table.versionOf(id) === version && this.#table.contentOf(id) !== content;
-    return this.#table.deltaOf(id, isOther ? 0 : version);
+    const table = this.#source.table!;
+    const changed = table.changedSince(this.#changes);
+    this.#changes = table.changes;
+    return changed.flatMap((generation) => {
+      const { id, version, replacements } = generation;
+      const sent = this.#reported.get(generation) ?? 0;
+      if (this.#reported.size === MAX_REPORTED) this.#reported.clear();
+      this.#reported.set(generation, version);
+      // A merge of conflicting data changes the contents without a new version.
+      const delta = table.deltaOf(id, sent === version ? 0 : sent);
+      return delta && sent === 0 && replacements > 0 ? { ...delta, replaces: true } : (delta ?? []);
+    });
   }
 }

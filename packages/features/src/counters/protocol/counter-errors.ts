@@ -10,7 +10,7 @@ export type CounterErrorCode =
    * or count in larger units.
    */
   | "counter-overflow"
-  /** The table has `maxCounters` counters already. */
+  /** The table has `maxCounters` counters already, or the pool has no room for another generation. */
   | "counters-full"
   /** A member with an earlier version would keep counting a counter that was deleted or has expired. */
   | "counter-old-member"

@@ -3,14 +3,14 @@
  * start. Only that process changes them and they never fall, so copies are merged by taking the maximum for each
  * counter.
  *
- * A generation that has ended can be compacted: its name is dropped and its sums are packed into one array. This
- * changes the storage, but not the contents, so members need not agree on it. Two members may compact the same
+ * A generation that has ended can be compacted: its writer's name and its proofs are dropped. This
+ * does not change the contents, so members need not agree on it. Two members may compact the same
  * generation at the same time with different contents, and the generation may even resume: merging still takes the
  * maximum, and nothing is lost or counted twice. Storing only one total for all ended generations would not allow this:
  * if a generation resumed, its part of the total would be unknown.
  */
 import { utf8Length, writeUtf8 } from "@hearsay/wire";
-import { OpenTallies, PackedTallies, type Tallies, type Tally } from "./counter-tallies.ts";
+import { Tallies, type Tally } from "./counter-tallies.ts";
 
 /** Changes of one generation: all of its tallies with versions above `from` and up to `to`. */
 export interface GenerationDelta {
@@ -71,24 +71,20 @@ export class CounterGeneration {
   proofs: StoredProofs | undefined;
   /** How often the contents were replaced. */
   replacements = 0;
-  readonly #high: number;
-  readonly #low: number;
-  #tallies: Tallies = new OpenTallies();
+  /** Tallies by number of the counter. */
+  readonly tallies = new Tallies();
+  /** `CounterTable.changes` after its last change, and its neighbours in that order: see `GenerationBuckets`. */
+  changedAt = 0;
+  earlier: CounterGeneration | undefined;
+  later: CounterGeneration | undefined;
 
   constructor(id: string, writer: string) {
     this.id = id;
     this.writer = writer;
-    this.#high = Number.parseInt(id.slice(0, 8), 16);
-    this.#low = Number.parseInt(id.slice(8), 16);
   }
 
   get compacted(): boolean {
-    return this.#tallies instanceof PackedTallies;
-  }
-
-  /** Tallies by number of the counter. */
-  get tallies(): Tallies {
-    return this.#tallies;
+    return this.writer === "";
   }
 
   /**
@@ -96,9 +92,9 @@ export class CounterGeneration {
    * @param name `fnvText` of the counter's name
    */
   put(counter: number, name: number, tally: Tally): void {
-    const before = this.#tallies.get(counter);
+    const before = this.tallies.get(counter);
     this.content = (this.content - tallyChecksum(name, before) + tallyChecksum(name, tally)) >>> 0;
-    this.#tallies.set(counter, tally);
+    this.tallies.set(counter, tally);
   }
 
   /**
@@ -106,13 +102,12 @@ export class CounterGeneration {
    * @param names hashes by number of the counter
    */
   remove(counters: ReadonlySet<number>, names: readonly number[]): void {
-    this.#tallies.remove(counters, (tally) => {
+    this.tallies.remove(counters, (tally) => {
       this.content = (this.content - tallyChecksum(names[tally.counter]!, tally)) >>> 0;
     });
   }
 
   compact(): void {
-    if (!this.compacted) this.#tallies = new PackedTallies(this.#tallies);
     this.writer = "";
     // The key of the writer is forgotten, too.
     this.proofs = undefined;
@@ -121,14 +116,16 @@ export class CounterGeneration {
   /** This generation's part of the checksum by which two members compare their tables. 0 if nothing is known of it. */
   checksum(): number {
     if (this.version === 0) return 0;
+    const high = Number.parseInt(this.id.slice(0, 8), 16);
+    const low = Number.parseInt(this.id.slice(8), 16);
     const top = Math.floor(this.version / 0x1_0000_0000);
-    const version = scrambled(this.#low ^ scrambled(this.version | 0));
-    return scrambled(scrambled(scrambled(this.#high ^ version) ^ top) ^ this.content);
+    const version = scrambled(low ^ scrambled(this.version | 0));
+    return scrambled(scrambled(scrambled(high ^ version) ^ top) ^ this.content);
   }
 }
 
 /**
- * 64-bit id of a writer's generation. Among 100,000 generations two have the same id with a probability of 3 in 10^10;
+ * 64-bit id of a writer's generation. Among 1,000,000 generations two have the same id with a probability of 3 in 10^8;
  * then the smaller contribution is hidden.
  */
 export function generationId(writer: string, counterGeneration: number): string {

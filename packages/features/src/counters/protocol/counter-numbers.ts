@@ -12,6 +12,8 @@ export class CounterNumbers {
   readonly #numbers = new Map<string, number>();
   readonly #free: number[] = [];
   readonly #hashes: number[] = [];
+  /** Times of expiry by number: wall-clock ms. */
+  readonly #ends: number[] = [];
   /** Names of instances by counter: see `counter-instances.ts`. */
   readonly #instances = new Map<string, Set<string>>();
 
@@ -26,6 +28,11 @@ export class CounterNumbers {
   /** Hashes of the names, by number. */
   get hashes(): readonly number[] {
     return this.#hashes;
+  }
+
+  /** Number of instances that expire after this time: wall-clock ms. */
+  countUnexpired(wallMs: number): number {
+    return this.#ends.reduce((count, end) => (end > wallMs ? count + 1 : count), 0);
   }
 
   find(name: string): number | undefined {
@@ -61,7 +68,8 @@ export class CounterNumbers {
     this.#numbers.set(name, number);
     this.#hashes[number] = fnvText(name);
     this.#names[number] = name;
-    const { counter } = parseInstance(name);
+    const { counter, end } = parseInstance(name);
+    this.#ends[number] = end;
     this.#instances.set(counter, (this.#instances.get(counter) ?? new Set()).add(name));
     return number;
   }
@@ -70,6 +78,7 @@ export class CounterNumbers {
     const name = this.nameOf(number);
     this.#names[number] = undefined;
     this.#numbers.delete(name);
+    this.#ends[number] = 0;
     this.#free.push(number);
     const { counter } = parseInstance(name);
     const instances = this.#instances.get(counter)!;

@@ -16,7 +16,7 @@
 import { utf8Length } from "@hearsay/wire";
 import { CounterError } from "./counter-errors.ts";
 import { CounterGeneration, type GenerationDelta, generationId } from "./counter-generation.ts";
-import { maxWriterBytes } from "./counter-limits.ts";
+import { deletionKeptMs, maxWriterBytes } from "./counter-limits.ts";
 import { parseInstance } from "./counter-names.ts";
 import { CounterNumbers } from "./counter-numbers.ts";
 import { decodeGenerations, encodeGenerations } from "./counter-snapshot.ts";
@@ -27,13 +27,16 @@ const none: Tally = { plus: 0, minus: 0, version: 0 };
 /** Maximum number of tallies in one piece of a saved file. */
 const savedAtOnce = 4_096;
 
+/**
+ * A table takes a sixteenth more from other members than its limits say. Members that fill the last places at the same time would
+ * otherwise refuse each other's additions for ever.
+ */
+const withReserve = (limit: number) => limit + Math.floor(limit / 16);
+
 export interface CounterLimits {
   /** Maximum number of counters, 1 ... 65,535. Default 16,384. */
   readonly maxCounters: number;
-  /**
-   * Maximum number of generations, compacted ones included. Default 65,536. Beyond this, new generations are refused
-   * and counted.
-   */
+  /** Maximum number of generations, compacted ones included. Default 1,048,576. */
   readonly maxGenerations: number;
 }
 
@@ -68,12 +71,16 @@ export class CounterTable {
   /** Called when the table is full. Returns whether it has dropped instances. */
   makeRoom: () => boolean = () => false;
   #dropCount = 0;
+  /** How often counts were removed that an earlier copy of the table could bring back. */
+  erasures = 0;
   readonly #numbers: CounterNumbers;
   /** Values by number of the counter. */
   readonly #totals: bigint[] = [];
+  /** `changes` when each counter was created. A generation that has not changed since has no tally of it. */
+  readonly #createdAt: number[] = [];
 
   /** Throws CounterError "counter-writer". */
-  constructor({ writer, counterGeneration, maxCounters = 16_384, maxGenerations = 65_536 }: CounterOptions) {
+  constructor({ writer, counterGeneration, maxCounters = 16_384, maxGenerations = 2 ** 20 }: CounterOptions) {
     const bytes = utf8Length(writer);
     if (bytes < 1 || bytes > maxWriterBytes)
       throw new CounterError(
@@ -86,7 +93,7 @@ export class CounterTable {
         `the writer's generation is ${counterGeneration}, where a whole number from 0 to 2^53 - 1 belongs`,
       );
     this.limits = { maxCounters: Math.min(maxCounters, 0xffff), maxGenerations };
-    this.#numbers = new CounterNumbers(this.limits.maxCounters);
+    this.#numbers = new CounterNumbers(withReserve(this.limits.maxCounters));
     this.writer = writer;
     this.#ownNumber = counterGeneration;
     this.#own = this.#admit(generationId(writer, counterGeneration), writer);
@@ -117,12 +124,13 @@ export class CounterTable {
         "counter-amount",
         `cannot add ${amount} to "${counter}": a whole number up to 2^53 - 1 belongs`,
       );
-    const number = this.#numberOf(counter) ?? (this.makeRoom() ? this.#numberOf(counter) : undefined);
-    if (number === undefined)
+    const hasRoom = () => this.has(counter) || this.size < this.limits.maxCounters;
+    if (!hasRoom() && !(this.makeRoom() && hasRoom()))
       throw new CounterError(
         "counters-full",
         `no room for "${parseInstance(counter).counter}": there are ${this.limits.maxCounters} counters`,
       );
+    const number = this.#numberOf(counter);
     if (amount === 0) return;
     const tally = this.#own.tallies.get(number) ?? none;
     const side = amount < 0 ? "minus" : "plus";
@@ -159,6 +167,11 @@ export class CounterTable {
     return this.#numbers.size;
   }
 
+  /** Number of instances that expire after this time: wall-clock ms. */
+  countUnexpired(wallMs: number): number {
+    return this.#numbers.countUnexpired(wallMs);
+  }
+
   has(counter: string): boolean {
     return this.#numbers.find(counter) !== undefined;
   }
@@ -172,8 +185,7 @@ export class CounterTable {
   contribution(writer: string, counter: string): bigint {
     const number = this.#numbers.find(counter) ?? -1;
     let sum = 0n;
-    for (const counterGeneration of this.#generations.all()) {
-      if (counterGeneration.writer !== writer) continue;
+    for (const counterGeneration of this.#generations.of(writer)) {
       const tally = counterGeneration.tallies.get(number);
       if (tally) sum += BigInt(tally.plus) - BigInt(tally.minus);
     }
@@ -188,6 +200,16 @@ export class CounterTable {
   /** A generation, read-only but for its proofs. */
   generation(id: string): CounterGeneration | undefined {
     return this.#generations.get(id);
+  }
+
+  /** Grows with each change of a generation's version or tallies. */
+  get changes(): number {
+    return this.#generations.changes;
+  }
+
+  /** The generations that have changed since `changes` had this value, the latest first. */
+  changedSince(changes: number): readonly CounterGeneration[] {
+    return this.#generations.changedSince(changes);
   }
 
   get generations(): number {
@@ -206,14 +228,9 @@ export class CounterTable {
    * of generations compacted.
    */
   compact(writer: string): number {
-    let count = 0;
-    for (const counterGeneration of this.#generations.all()) {
-      if (counterGeneration === this.#own || counterGeneration.compacted || counterGeneration.writer !== writer)
-        continue;
-      counterGeneration.compact();
-      count++;
-    }
-    return count;
+    const ended = this.#generations.of(writer).filter((one) => one !== this.#own);
+    for (const one of ended) this.#generations.compact(one);
+    return ended.length;
   }
 
   /**
@@ -225,11 +242,12 @@ export class CounterTable {
     if (gone.length === 0) return 0;
     this.#dropCount++;
     const numbers = new Set(gone.map((name) => this.#numbers.find(name)!));
-    for (const counterGeneration of [...this.#generations.all()]) this.#dropFrom(counterGeneration, numbers);
-    for (const number of numbers) {
-      this.#numbers.remove(number);
-      this.#totals[number] = 0n;
-    }
+    if (gone.map(parseInstance).some(({ born, end }) => end - born > deletionKeptMs)) this.erasures++;
+    const createdAt = [...numbers].reduce((first, number) => Math.min(first, this.#createdAt[number]!), this.changes);
+    const holders = this.changedSince(createdAt);
+    for (const one of holders) this.#dropFrom(one, numbers);
+    this.#generations.delete(holders.filter(({ tallies }) => tallies.size === 0));
+    for (const number of numbers) this.#numbers.remove(number);
     return gone.length;
   }
 
@@ -265,7 +283,7 @@ export class CounterTable {
     const counterGeneration = this.#generations.get(id);
     if (!counterGeneration || counterGeneration.version <= from) return undefined;
     const found = counterGeneration.tallies.since(from, most);
-    const tallies = found.map(({ counter, ...tally }) => ({ counter: this.#numbers.nameOf(counter), ...tally }));
+    const tallies = found.map((tally) => ({ ...tally, counter: this.#numbers.nameOf(tally.counter) }));
     const to = found.length < most ? counterGeneration.version : found.at(-1)!.version;
     return { id, writer: counterGeneration.writer, from, to, tallies };
   }
@@ -276,16 +294,17 @@ export class CounterTable {
     const delta = tallies.length === received.tallies.length ? received : { ...received, tallies };
     const known = this.#generations.get(delta.id);
     if (delta.from > (known?.version ?? 0)) return "gap";
-    if (!known && this.#generations.size >= this.limits.maxGenerations) return "full";
+    if (!known && this.#generations.size >= withReserve(this.limits.maxGenerations)) return "full";
     // Merge all tallies or none: if one were omitted while the version rose, it would never be sent again.
     const fresh = new Set(delta.tallies.map(({ counter }) => counter).filter((name) => !this.has(name)));
-    if (this.#numbers.size + fresh.size > this.limits.maxCounters)
-      return this.makeRoom() ? this.merge(received) : "full";
+    if (this.size + fresh.size > this.limits.maxCounters && this.makeRoom()) return this.merge(received);
+    if (this.size + fresh.size > withReserve(this.limits.maxCounters)) return "full";
     if (!known && tallies.length === 0) return "known";
     const own = this.#own;
     const ownContent = own.content;
     const counterGeneration = known ?? this.#admit(delta.id, delta.writer);
     if (!this.#mergeTallies(counterGeneration, delta)) return "known";
+    if (!known) counterGeneration.tallies.trim();
     if (counterGeneration !== own) return "news";
     this.#startGeneration(ownContent);
     return "own";
@@ -306,15 +325,17 @@ export class CounterTable {
   /** Replaces the contents and the writer of a generation. Its proofs remain. */
   replace(delta: GenerationDelta): void {
     const former = this.#generations.get(delta.id);
+    const proofs = former?.proofs;
     if (former !== undefined) {
       for (const { counter, plus, minus } of former.tallies.all())
         this.#totals[counter]! += BigInt(minus) - BigInt(plus);
-      this.#generations.delete(former);
+      this.#generations.delete([former]);
+      this.erasures++;
     }
     this.merge(delta);
     const present = this.#generations.get(delta.id);
     if (present === undefined || former === undefined) return;
-    present.proofs = former.proofs;
+    present.proofs = proofs;
     present.replacements = former.replacements + 1;
   }
 
@@ -365,8 +386,8 @@ export class CounterTable {
     const before = counterGeneration.checksum();
     let grew = to > counterGeneration.version;
     let latest = counterGeneration.version;
-    for (const { counter, ...received } of tallies) {
-      const number = this.#numberOf(counter)!;
+    for (const received of tallies) {
+      const number = this.#numberOf(received.counter);
       const { plus, minus, version } = counterGeneration.tallies.get(number) ?? none;
       latest = Math.max(latest, received.version);
       if (received.plus <= plus && received.minus <= minus && received.version <= version) continue;
@@ -376,14 +397,14 @@ export class CounterTable {
         version: Math.max(version, received.version),
       };
       counterGeneration.put(number, this.#numbers.hashes[number]!, most);
-      this.#totals[number]! += BigInt(most.plus) - BigInt(plus) - BigInt(most.minus) + BigInt(minus);
+      this.#totals[number]! += BigInt(most.plus - plus - (most.minus - minus));
       grew = true;
     }
     counterGeneration.version = Math.max(counterGeneration.version, to);
     // If the latest tally belongs to a void counter, it is missing here. Finding the latest remaining one takes a pass
     // over all tallies.
     if (latest !== counterGeneration.version) keepLatest(counterGeneration, this.#numbers.hashes);
-    this.#generations.onChange(counterGeneration, before);
+    if (grew) this.#generations.onChange(counterGeneration, before);
     return grew;
   }
 
@@ -396,7 +417,6 @@ export class CounterTable {
     this.#generations.onChange(counterGeneration, before);
     if (counterGeneration.tallies.size > 0) return;
     if (counterGeneration === this.#own) this.#startGeneration(counterGeneration.version);
-    this.#generations.delete(counterGeneration);
     this.#ownIds = this.#ownIds.filter((id) => id !== counterGeneration.id);
   }
 
@@ -421,15 +441,16 @@ export class CounterTable {
   #admit(id: string, writer: string): CounterGeneration {
     const counterGeneration = new CounterGeneration(id, writer);
     this.#generations.add(counterGeneration);
-    // An empty name means that the sender has compacted the generation.
-    if (writer === "") counterGeneration.compact();
     return counterGeneration;
   }
 
-  /** Number of a counter, which is added if it is new. Undefined if the table is full. Throws on an invalid name. */
-  #numberOf(counter: string): number | undefined {
-    const number = this.#numbers.findOrAdd(counter);
-    if (number !== undefined) this.#totals[number] ??= 0n;
+  /** Number of a counter, which is added if it is new. The caller has checked the limit. Throws on an invalid name. */
+  #numberOf(counter: string): number {
+    const known = this.#numbers.find(counter);
+    if (known !== undefined) return known;
+    const number = this.#numbers.findOrAdd(counter)!;
+    this.#totals[number] = 0n;
+    this.#createdAt[number] = this.changes;
     return number;
   }
 }

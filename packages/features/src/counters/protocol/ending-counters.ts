@@ -12,12 +12,11 @@ import { CounterError } from "./counter-errors.ts";
 import {
   CounterInstances,
   decodeDeletion,
-  deletionKeptMs,
   deletionKey,
   encodeDeletion,
   watermarkKey,
 } from "./counter-instances.ts";
-import { firstReleaseCounters } from "./counter-limits.ts";
+import { deletionKeptMs, firstReleaseCounters } from "./counter-limits.ts";
 import type { CounterTable } from "./counter-table.ts";
 
 /**
@@ -50,8 +49,7 @@ export class EndingCounters {
     );
     // If one member kept void counters and others dropped them, every exchange would find a difference.
     table.isVoid = (name) => this.#oldMember === undefined && this.instances.isVoid(name);
-    const knowsWatermark = (name: string) => (peers.find(name)!.revision ?? 0) >= watermarkRevision;
-    table.makeRoom = () => peers.living(Capability.counters).every(knowsWatermark) && this.instances.dropExpired();
+    table.makeRoom = () => this.#knowsWatermark && this.instances.dropExpired();
   }
 
   /** Sets the time for the methods below: monotonic ms. To be called first on every input. */
@@ -84,6 +82,13 @@ export class EndingCounters {
     return true;
   }
 
+  /** The used share of the limit on counters. An expired counter frees its place on demand. */
+  get counterUsage(): number {
+    const { table } = this.instances;
+    const used = this.#knowsWatermark ? table.countUnexpired(this.#state.wallAt(this.#now)) : table.size;
+    return used / (this.#oldMember === undefined ? table.limits.maxCounters : firstReleaseCounters);
+  }
+
   /** Drops void counters, at most once in each interval of the wall clock. */
   sweep(): void {
     this.#shareWatermark();
@@ -111,6 +116,11 @@ export class EndingCounters {
       if (!(error instanceof StateError)) throw error;
     }
     this.#sharedWatermark = instances.watermark;
+  }
+
+  get #knowsWatermark(): boolean {
+    const peers = this.#peers;
+    return peers.living(Capability.counters).every((name) => (peers.find(name)!.revision ?? 0) >= watermarkRevision);
   }
 
   /** A live member that supports counters but not their deletion and expiry. */

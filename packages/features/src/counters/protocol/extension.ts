@@ -5,6 +5,8 @@ import { Capability } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
 import type { Extension, ExtensionFactory, Packet, Scope } from "@hearsay/mesh/extension";
 import { StateExtension } from "../../state/protocol/extension.ts";
+import { CounterError } from "./counter-errors.ts";
+import { earlierGenerations, historyRevision } from "./counter-limits.ts";
 import { CounterSync, type CounterSyncSettings } from "./counter-sync.ts";
 import { type CounterLimits, CounterTable } from "./counter-table.ts";
 import { EndingCounters } from "./ending-counters.ts";
@@ -49,6 +51,28 @@ export class Counters extends EndingCounters implements Extension {
     const settings = { ...table.limits, maxPacketBytes: scope.get(StateExtension).replica.config.maxPacketBytes };
     const rng = scope.rng.fork(`wide-state ${scope.kind}`).fork("counters");
     return new Counters(scope, table.generation(table.ownId)!.number!, settings, rng, now);
+  }
+
+  override add(counter: string, amount: number, ttlMs: number | undefined): void {
+    const { table } = this;
+    if (table.versionOf(table.ownId) === 0 && this.processUsage > 1) {
+      const remedy = this.#earlierPeer === undefined ? "delete old counters" : `upgrade member "${this.#earlierPeer}"`;
+      const problem = `the pool keeps the counts of ${table.generations - 1} processes, and has no room for this one`;
+      throw new CounterError("counters-full", `cannot add to "${counter}": ${problem}; ${remedy}`);
+    }
+    super.add(counter, amount, ttlMs);
+  }
+
+  /** The used share of the limit on generations. A member of an earlier revision has no reserve, so each peer takes a place. */
+  get processUsage(): number {
+    const { generations, limits } = this.table;
+    if (this.#earlierPeer === undefined) return generations / limits.maxGenerations;
+    return (generations + this.#scope.peers.living(this.letter).length) / earlierGenerations;
+  }
+
+  get #earlierPeer(): string | undefined {
+    const { peers } = this.#scope;
+    return peers.living(this.letter).find((name) => (peers.find(name)!.revision ?? 0) < historyRevision);
   }
 
   letters(): string {

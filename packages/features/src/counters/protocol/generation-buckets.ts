@@ -1,15 +1,24 @@
 /**
  * The generations of a counter table by id. They are grouped into buckets with a checksum each, by which two members find
- * the generations that differ.
+ * the generations that differ. Indexes by writer and by last change keep daily work independent of the number of generations.
  */
+import { fnvText } from "@hearsay/core";
 import type { CounterGeneration } from "./counter-generation.ts";
 import { bucketCount } from "./counter-limits.ts";
 
+/** Number of lists in the index by writer. A list for each writer would take much memory where each process has a new name. */
+const writerSlots = 1024;
+
 export class GenerationBuckets {
+  /** Number of changes so far. */
+  changes = 0;
+  /** The end of a doubly linked list in the order of changes. */
+  #latest: CounterGeneration | undefined;
+  readonly #byWriter = new Map<number, Set<CounterGeneration>>();
   readonly #generations = new Map<string, CounterGeneration>();
   readonly #sums = new Uint32Array(bucketCount);
   /** Ids by bucket; undefined for an empty one. A bucket is sorted when it is read. */
-  readonly #buckets: ({ readonly ids: string[]; sorted: boolean } | undefined)[] = [];
+  readonly #buckets: ({ ids: string[]; sorted: boolean } | undefined)[] = [];
 
   get size(): number {
     return this.#generations.size;
@@ -23,20 +32,44 @@ export class GenerationBuckets {
     return this.#generations.values();
   }
 
+  /** The generations that have changed since `changes` had this value, the latest first. */
+  changedSince(changes: number): CounterGeneration[] {
+    const changed: CounterGeneration[] = [];
+    for (let one = this.#latest; one && one.changedAt > changes; one = one.earlier) changed.push(one);
+    return changed;
+  }
+
+  /** The generations of a writer that are not compacted. */
+  of(writer: string): CounterGeneration[] {
+    return [...(this.#byWriter.get(slotOf(writer)) ?? [])].filter((one) => one.writer === writer);
+  }
+
   /** Adds a generation that has no tallies yet. */
   add(generation: CounterGeneration): void {
     this.#generations.set(generation.id, generation);
     const bucket = (this.#buckets[bucketOf(generation.id)] ??= { ids: [], sorted: true });
+    bucket.sorted &&= (bucket.ids.at(-1) ?? "") < generation.id;
     bucket.ids.push(generation.id);
-    bucket.sorted = bucket.ids.length === 1;
+    const slot = slotOf(generation.writer);
+    if (!generation.compacted) this.#byWriter.set(slot, (this.#byWriter.get(slot) ?? new Set()).add(generation));
   }
 
-  delete(generation: CounterGeneration): void {
-    const bucket = bucketOf(generation.id);
-    this.#sums[bucket]! -= generation.checksum();
-    this.#generations.delete(generation.id);
-    const { ids } = this.#buckets[bucket]!;
-    ids.splice(ids.indexOf(generation.id), 1);
+  compact(generation: CounterGeneration): void {
+    const slot = slotOf(generation.writer);
+    const listed = this.#byWriter.get(slot);
+    if (listed?.delete(generation) && listed.size === 0) this.#byWriter.delete(slot);
+    generation.compact();
+  }
+
+  delete(generations: readonly CounterGeneration[]): void {
+    for (const generation of generations) {
+      this.#sums[bucketOf(generation.id)]! -= generation.checksum();
+      this.#generations.delete(generation.id);
+      this.#unlink(generation);
+      this.compact(generation);
+    }
+    for (const bucket of new Set(generations.map(({ id }) => this.#buckets[bucketOf(id)]!)))
+      bucket.ids = bucket.ids.filter((id) => this.#generations.has(id));
   }
 
   /**
@@ -45,6 +78,11 @@ export class GenerationBuckets {
    */
   onChange(generation: CounterGeneration, before: number): void {
     this.#sums[bucketOf(generation.id)]! += generation.checksum() - before;
+    generation.changedAt = ++this.changes;
+    this.#unlink(generation);
+    generation.earlier = this.#latest;
+    if (this.#latest) this.#latest.later = generation;
+    this.#latest = generation;
   }
 
   /** A copy of the buckets' checksums. */
@@ -62,6 +100,18 @@ export class GenerationBuckets {
     }
     return entry.ids;
   }
+
+  #unlink(generation: CounterGeneration): void {
+    const { earlier, later } = generation;
+    if (earlier) earlier.later = later;
+    if (later) later.earlier = earlier;
+    if (generation === this.#latest) this.#latest = earlier;
+    generation.earlier = generation.later = undefined;
+  }
+}
+
+function slotOf(writer: string): number {
+  return fnvText(writer) % writerSlots;
 }
 
 export function bucketOf(id: string): number {
