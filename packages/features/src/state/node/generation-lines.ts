@@ -19,6 +19,10 @@ export interface SavedGeneration {
 /** What the state file and its log need of the table of counters. */
 export interface SavedTable {
   readonly ownIds: readonly string[];
+  readonly generations: number;
+  readonly changes: number;
+  readonly erasures: number;
+  changedSince(changes: number): readonly { readonly id: string }[];
   versionOf(id: string): number;
   deltaOf(id: string, from: number): SavedGeneration | undefined;
   deltas(): Iterable<SavedGeneration>;

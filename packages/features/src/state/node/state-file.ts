@@ -5,6 +5,8 @@
  *     {"hearsay":"state","version":1,"generation":…,"savedMs":…,"sharedBytes":…,"sharedCrc32":…,"lives":…}
  *     the shared map: `sharedBytes` bytes (`ReplicatedState.saveShared`)
  *     a line for each counter generation (generation-lines.ts)
+ *
+ * With the field `history`, that many generations are in a second file (history-file.ts).
  */
 
 import zlib from "node:zlib";
@@ -30,6 +32,7 @@ interface SavedState {
   readonly savedMs: number;
   readonly shared: Uint8Array;
   readonly lives: Iterable<SavedGeneration>;
+  readonly history?: number;
 }
 
 interface Header {
@@ -40,6 +43,7 @@ interface Header {
   readonly sharedBytes: number;
   readonly sharedCrc32: number;
   readonly lives: number;
+  readonly history?: number;
 }
 
 /** The data that could be read. After damage `shared` may be missing, and `lives` may have fewer entries than were written. */
@@ -48,6 +52,7 @@ interface LoadedState {
   readonly savedMs: number;
   readonly shared: Uint8Array | undefined;
   readonly lives: readonly SavedGeneration[];
+  readonly history?: number | undefined;
   /** Describes the lost data, for the end of a log line. Undefined if the file is intact. */
   readonly damage: string | undefined;
 }
@@ -90,6 +95,7 @@ export async function readStateFile(path: string, disk: Disk): Promise<LoadedSta
     savedMs,
     shared: isSharedWhole ? Uint8Array.from(shared) : undefined,
     lives,
+    history: header.history,
     damage: damageOf(isSharedWhole, Math.max(header.lives, lines.length), lives.length),
   };
 }
@@ -147,7 +153,7 @@ export function stateFileError(path: string, problem: string, cause?: unknown): 
   return new NodeError("STATE_FILE", `stateFile: ${JSON.stringify(path)} ${problem}`, details);
 }
 
-function* partsOf({ generation, savedMs, shared, lives }: SavedState): Generator<string | Uint8Array> {
+function* partsOf({ generation, savedMs, shared, lives, history }: SavedState): Generator<string | Uint8Array> {
   const lines = Array.from(lives, generationLine);
   const header: Header = {
     hearsay: "state",
@@ -157,6 +163,7 @@ function* partsOf({ generation, savedMs, shared, lives }: SavedState): Generator
     sharedBytes: shared.length,
     sharedCrc32: zlib.crc32(shared),
     lives: lines.length,
+    ...(history ? { history } : {}),
   };
   yield `${JSON.stringify(header)}\n`;
   yield shared;
@@ -206,6 +213,7 @@ function headerOf(line: string): Header | undefined {
     header.sharedBytes,
     header.sharedCrc32,
     header.lives,
+    header.history ?? 0,
   ];
   const isHeader = header.hearsay === "state" && numbers.every((n) => Number.isSafeInteger(n) && n >= 0);
   return isHeader && header.generation < MAX_GENERATION ? header : undefined;

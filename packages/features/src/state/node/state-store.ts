@@ -15,6 +15,7 @@ import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/time/scheduler";
 import { StateError } from "../protocol/config/errors.ts";
 import type { ReplicatedState } from "../protocol/replicated-state.ts";
 import type { SavedGeneration, SavedTable } from "./generation-lines.ts";
+import { HistoryFile } from "./history-file.ts";
 import { keepDamagedFile, readStateFile, stateFileError, writerOfStateFile, writeStateFile } from "./state-file.ts";
 import type { StateSettings } from "./state-options.ts";
 import type { LogFormat, TableLog } from "./table-log.ts";
@@ -33,8 +34,11 @@ interface SavedData {
   readonly savedMs: number;
   readonly shared: Uint8Array | undefined;
   readonly lives: readonly SavedGeneration[];
+  readonly history: HistoryFile;
+  /** Number of generations that the history file should have. */
+  readonly historySize: number;
   /** Damaged files, which are kept under a second name before they are replaced. */
-  readonly damaged: readonly string[];
+  readonly damaged: string[];
 }
 
 export class StateStore {
@@ -49,6 +53,7 @@ export class StateStore {
   readonly #conditions: ConditionLog;
   readonly #logPath: string;
   readonly #logFormat: LogFormat;
+  readonly #history: HistoryFile;
   #savedData: SavedData | undefined;
   #machine: StoredMachine | undefined;
   /** Undefined until the state file was written for the first time. If the disk is full, that can be long after the start. */
@@ -78,6 +83,8 @@ export class StateStore {
     const path = resolve(settings.file);
     const saved = await readStateFile(path, disk);
     const log = await logFormat.read(`${path}.log`, disk);
+    const history = new HistoryFile(path, disk);
+    await history.read();
     const damaged: string[] = [];
     if (saved?.damage !== undefined) {
       logger?.warn({ file: path }, `stateFile: ${JSON.stringify(path)} ${saved.damage}`);
@@ -94,6 +101,8 @@ export class StateStore {
       savedMs: saved?.savedMs ?? 0,
       shared: saved?.shared,
       lives: [...(saved?.lives ?? []), ...log.generations],
+      history,
+      historySize: saved?.history ?? 0,
       damaged,
     };
     return new StateStore(
@@ -126,6 +135,7 @@ export class StateStore {
     this.#logFormat = logFormat;
     this.#intervalMs = intervalMs;
     this.#savedData = savedData;
+    this.#history = savedData.history;
     this.#logger = logger;
     this.#conditions = new ConditionLog(logger, () => time.now());
   }
@@ -228,7 +238,11 @@ export class StateStore {
       // still save them.
       this.#closeLog();
       if (!this.#machine) return;
-      await within(this.#time, DISK_TIMEOUT_MS, this.save(), () => {
+      // The short save comes first, in case the time does not suffice for the whole history.
+      const saved = this.save().then(() =>
+        this.#history.fitsStateFile ? this.#do(() => this.#write(true)) : undefined,
+      );
+      await within(this.#time, DISK_TIMEOUT_MS, saved, () => {
         throw stateFileError(this.#path, `was not brought to the disk: that took longer than ${DISK_TIMEOUT_MS} ms`);
       });
     } catch (error) {
@@ -245,7 +259,7 @@ export class StateStore {
   }
 
   #restore(machine: StoredMachine, now: number): void {
-    const { savedMs, shared, lives } = this.#savedData!;
+    const { savedMs, shared, lives, history, historySize, damaged } = this.#savedData!;
     this.#savedData = undefined;
     this.#savedMs = savedMs;
     // Some computers have a wrong clock until they have contacted a time server. This node's own keys would then seem to come
@@ -260,7 +274,14 @@ export class StateStore {
       const problem = `cannot be taken over: ${error.message}; does it hold values over state.maxValueBytes (${maxValueBytes})?`;
       throw stateFileError(this.#path, problem, error);
     }
-    const refused = lives.filter((generation) => ["gap", "full"].includes(machine.counters.merge(generation))).length;
+    let refused = 0;
+    for (const generations of [history.take(), lives])
+      for (const generation of generations) if (["gap", "full"].includes(machine.counters.merge(generation))) refused++;
+    if (history.size < historySize) {
+      const lost = `${historySize - history.size} of ${historySize} counter records in it are lost here`;
+      this.#logger?.warn({ file: history.path }, `stateFile: ${JSON.stringify(history.path)} is damaged: ${lost}`);
+      if (this.#disk.sync.exists(history.path)) damaged.push(history.path);
+    }
     const cause = "earlier records of the same run are missing, or the counter table is full";
     if (refused > 0) this.#logger?.warn({ refused }, `stateFile: skipped ${refused} saved counter records: ${cause}`);
   }
@@ -295,7 +316,8 @@ export class StateStore {
     return this.#highestGeneration;
   }
 
-  async #write(): Promise<void> {
+  /** @param isWhole without a history file */
+  async #write(isWhole = false): Promise<void> {
     try {
       this.#requireOwnership();
     } catch (error) {
@@ -304,13 +326,11 @@ export class StateStore {
     const { state, counters } = this.#machine!;
     const checksum = this.#checksum();
     const generation = this.#generation();
-    const lives = counters.deltas();
     // The time never decreases, so that saved keys do not seem to come from the future after the next start.
     this.#savedMs = Math.max(this.#time.wallNow(), this.#savedMs);
-    await writeStateFile(
-      this.#path,
-      { generation, savedMs: this.#savedMs, shared: state.saveShared(), lives },
-      this.#disk,
+    const saved = { generation, savedMs: this.#savedMs, shared: state.saveShared() };
+    await this.#history.save(counters, isWhole, (lives, history) =>
+      writeStateFile(this.#path, { ...saved, lives, history }, this.#disk),
     );
     this.#savedChecksum = checksum;
   }
