@@ -39,6 +39,7 @@ export const parts = {
   files: "bench/content-speed.mjs",
   "files-capped": "bench/content.mjs",
   state: "--expose-gc bench/state.mjs",
+  "old-pool": "bench/old-pool.mjs --tenfold --million",
   leave: "bench/leave.mjs",
 
   package: "bench/package.mjs",

@@ -1,9 +1,18 @@
 /**
- * Splits deltas into packets, up to a number of packets. The tallies of each generation start with the oldest and have
- * no gaps.
+ * Splits deltas into packets, up to a number of packets, or into batches for streams. The tallies of each generation start with the
+ * oldest and have no gaps.
  */
-import { generationBytes, signedDeltaBytes, tallyBytes } from "./counter-codec.ts";
+
+import {
+  type Batch,
+  generationBytes,
+  type IdVersion,
+  maxItems,
+  signedDeltaBytes,
+  tallyBytes,
+} from "./counter-codec.ts";
 import type { GenerationDelta, SignedDelta } from "./counter-generation.ts";
+import type { CounterTable } from "./counter-table.ts";
 
 /** Bytes of a message in addition to its generations. */
 const headBytes = 8;
@@ -69,6 +78,38 @@ export function packSigned(deltas: readonly SignedDelta[], packetBytes: number, 
     remainingBytes -= bytes;
   }
   return packets;
+}
+
+/** The changes above these versions, in their order, up to about this size. */
+export function batchOf(
+  table: CounterTable,
+  have: readonly IdVersion[],
+  bytes: number,
+  signedOf: (id: string, from: number) => readonly SignedDelta[] | undefined,
+): Batch {
+  const generations: GenerationDelta[] = [];
+  const deltas: SignedDelta[] = [];
+  const upTo = (done: number, reached: number): Batch => ({ type: "batch", generations, deltas, done, reached });
+  let left = bytes;
+  for (const [done, { id, version }] of have.entries()) {
+    if (left <= 0) return upTo(done, version);
+    const signed = signedOf(id, version);
+    for (const one of signed ?? []) {
+      if (left <= 0) return upTo(done, one.above);
+      deltas.push(one);
+      left -= signedDeltaBytes(one);
+    }
+    const delta = signed ? undefined : table.deltaOf(id, version, maxItems);
+    if (delta === undefined) continue;
+    let count = fitting(delta, left);
+    // A receiver takes no new generation from void tallies alone, and would see a gap before the next part.
+    while (count < delta.tallies.length && (count === 0 || table.isVoid(delta.tallies[count - 1]!.counter))) count++;
+    const [part] = cut(delta, count);
+    generations.push(part);
+    if (part.to < table.versionOf(id)) return upTo(done, part.to);
+    left -= bytesOf(part);
+  }
+  return upTo(have.length, 0);
 }
 
 /** Number of tallies that fit, the oldest first. */

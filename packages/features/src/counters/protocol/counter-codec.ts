@@ -10,6 +10,13 @@
  *     signed   [5, [[generation as above, with from 0, proof, above, is last, number | nil], ...]]
  *                                                 signed changes: see `counter-proofs.ts`
  *
+ * From revision 5 on (`counter-digests.ts`; on streams only, `counter-bulk.ts`):
+ *
+ *     digest   [6, the fields of a digest, checksum, count, is final]   some generations of a bucket, and a summary of the rest
+ *     list     [7, first, bytes]                  requests a digest from this id on
+ *     pull     [8, {id: version}, bytes]          requests a batch
+ *     batch    [9, generations, signed deltas, done, reached]
+ *
  * Ids and bounds are 8 bytes. A malformed message is refused as a whole, before any part is applied.
  */
 import { counterMessageType } from "@hearsay/core";
@@ -23,24 +30,45 @@ export interface IdVersion {
   readonly version: number;
 }
 
+export interface Digest {
+  readonly type: "digest";
+  readonly first: string;
+  readonly last: string;
+  readonly have: readonly IdVersion[];
+  /** Content hash of each generation in `have`. */
+  readonly contents: Uint32Array;
+  /** The generations of the bucket that `have` omits. `isFinal`: the receiver must not answer with a digest. */
+  readonly rest?: { readonly checksum: number; readonly count: number; readonly isFinal: boolean };
+}
+
+/** The changes of the first `done` generations of a list, and the changes of the next generation up to version `reached`. */
+export interface Batch {
+  readonly type: "batch";
+  readonly generations: readonly GenerationDelta[];
+  readonly deltas: readonly SignedDelta[];
+  readonly done: number;
+  readonly reached: number;
+}
+
 export type CounterMessage =
   | { readonly type: "summary"; readonly checksum: number }
   | { readonly type: "buckets"; readonly checksums: Uint32Array }
-  | {
-      readonly type: "digest";
-      readonly first: string;
-      readonly last: string;
-      readonly have: readonly IdVersion[];
-      /** Content hash of each generation in `have`. */
-      readonly contents: Uint32Array;
-    }
+  | Digest
+  | Batch
+  | { readonly type: "list"; readonly first: string; readonly bytes: number }
+  | { readonly type: "pull"; readonly have: readonly IdVersion[]; readonly bytes: number }
   | { readonly type: "wants"; readonly have: readonly IdVersion[] }
   | { readonly type: "delta"; readonly generations: readonly GenerationDelta[] }
   | { readonly type: "signed"; readonly deltas: readonly SignedDelta[] };
 
 const max = Number.MAX_SAFE_INTEGER;
 /** A message with more items is malformed: a packet of 64 KiB could not hold them. */
-const maxItems = 8_192;
+export const maxItems = 8_192;
+/** Largest size that a request may ask for, by the upper bounds below: bytes. A merge of such a batch takes a few ms. */
+export const maxBatchBytes = 256 * 1024;
+/** Length of the array, by kind of message. */
+const fieldCounts = [2, 2, 5, 2, 2, 2, 8, 3, 3, 5];
+const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 /** Maximum number of bytes of one id, version and content hash. */
 export const idVersionBytes = 23;
 /** Higher versions are refused. With a million additions a second a version gets there after nine years. */
@@ -53,27 +81,47 @@ export function encodeCounterMessage(message: CounterMessage): Uint8Array {
       return writer.array(2).uint(0).uint(message.checksum).finish();
     case "buckets":
       return writer.array(2).uint(1).bytes(bytesOfWords(message.checksums)).finish();
-    case "digest":
-      writer.array(5).uint(2).bytes(idBytes(message.first)).bytes(idBytes(message.last));
-      writeVersions(writer, message.have);
-      return writer.bytes(bytesOfWords(message.contents)).finish();
+    case "digest": {
+      const { rest } = message;
+      writer.array(rest ? 8 : 5).uint(rest ? 6 : 2);
+      writeVersions(writer.bytes(idBytes(message.first)).bytes(idBytes(message.last)), message.have);
+      writer.bytes(bytesOfWords(message.contents));
+      if (rest) writer.uint(rest.checksum).uint(rest.count).bool(rest.isFinal);
+      return writer.finish();
+    }
     case "wants":
       writeVersions(writer.array(2).uint(3), message.have);
       return writer.finish();
     case "delta":
-      writer.array(2).uint(4).array(message.generations.length);
-      for (const counterGeneration of message.generations) writeGeneration(writer, counterGeneration);
-      return writer.finish();
+      return writeGenerations(writer.array(2).uint(4), message.generations).finish();
     case "signed":
-      writer.array(2).uint(5).array(message.deltas.length);
-      for (const { delta, proof, above, isLast, number } of message.deltas) {
-        writeGeneration(writer.array(5), delta);
-        writer.bytes(proof).uint(above).bool(isLast);
-        if (number === undefined) writer.nil();
-        else writer.uint(number);
-      }
-      return writer.finish();
+      return writeSigned(writer.array(2).uint(5), message.deltas).finish();
+    case "list":
+      return writer.array(3).uint(7).bytes(idBytes(message.first)).uint(message.bytes).finish();
+    case "pull":
+      writeVersions(writer.array(3).uint(8), message.have);
+      return writer.uint(message.bytes).finish();
+    case "batch":
+      writeGenerations(writer.array(5).uint(9), message.generations);
+      return writeSigned(writer, message.deltas).uint(message.done).uint(message.reached).finish();
   }
+}
+
+function writeGenerations(writer: Writer, generations: readonly GenerationDelta[]): Writer {
+  writer.array(generations.length);
+  for (const counterGeneration of generations) writeGeneration(writer, counterGeneration);
+  return writer;
+}
+
+function writeSigned(writer: Writer, deltas: readonly SignedDelta[]): Writer {
+  writer.array(deltas.length);
+  for (const { delta, proof, above, isLast, number } of deltas) {
+    writeGeneration(writer.array(5), delta);
+    writer.bytes(proof).uint(above).bool(isLast);
+    if (number === undefined) writer.nil();
+    else writer.uint(number);
+  }
+  return writer;
 }
 
 /** Undefined if the message is malformed. The bytes are borrowed for the call. */
@@ -81,8 +129,8 @@ export function decodeCounterMessage(bytes: Uint8Array): CounterMessage | undefi
   if (bytes[0] !== counterMessageType) return undefined;
   const reader = new Reader(bytes, 1);
   const fields = reader.array();
-  const kind = reader.uint(5);
-  const message = fields === (kind === 2 ? 5 : 2) ? readBody(reader, kind) : undefined;
+  const kind = reader.uint(fieldCounts.length - 1);
+  const message = fields === fieldCounts[kind] ? readBody(reader, kind) : undefined;
   return reader.ok && reader.remaining === 0 ? message : undefined;
 }
 
@@ -113,7 +161,17 @@ function readBody(reader: Reader, kind: number): CounterMessage | undefined {
   if (kind === 2) return readDigest(reader);
   if (kind === 3) return { type: "wants", have: readVersions(reader) };
   if (kind === 5) return { type: "signed", deltas: readSignedDeltas(reader) };
-  return { type: "delta", generations: readGenerations(reader) };
+  if (kind === 6) {
+    const digest = readDigest(reader);
+    const rest = { checksum: reader.uint(0xffff_ffff), count: reader.uint(max), isFinal: reader.bool() };
+    return digest && { ...digest, rest };
+  }
+  if (kind === 7) return { type: "list", first: readId(reader), bytes: reader.int(1, maxBatchBytes) };
+  if (kind === 8) return { type: "pull", have: readVersions(reader), bytes: reader.int(1, maxBatchBytes) };
+  const generations = readGenerations(reader);
+  if (kind === 4) return { type: "delta", generations };
+  const deltas = readSignedDeltas(reader);
+  return { type: "batch", generations, deltas, done: reader.uint(maxItems), reached: reader.uint(maxVersion) };
 }
 
 function readSigned(reader: Reader): SignedDelta {
@@ -131,7 +189,7 @@ function readSigned(reader: Reader): SignedDelta {
   };
 }
 
-function readDigest(reader: Reader): CounterMessage | undefined {
+function readDigest(reader: Reader): Digest | undefined {
   const first = readId(reader);
   const last = readId(reader);
   const have = readVersions(reader);
@@ -195,7 +253,7 @@ function readShort(reader: Reader, least: number, most: number): string {
 }
 
 function idBytes(id: string): Uint8Array {
-  return Uint8Array.from({ length: 8 }, (_, i) => Number.parseInt(id.slice(2 * i, 2 * i + 2), 16));
+  return new Uint8Array(8).map((_, i) => Number.parseInt(id.slice(2 * i, 2 * i + 2), 16));
 }
 
 function readId(reader: Reader): string {
@@ -204,7 +262,7 @@ function readId(reader: Reader): string {
     reader.fail("field-range");
     return "";
   }
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return [...bytes].map((byte) => hexOfByte[byte]).join("");
 }
 
 function bytesOfWords(words: Uint32Array): Uint8Array {

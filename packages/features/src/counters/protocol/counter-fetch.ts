@@ -1,63 +1,60 @@
 /**
- * Checks that this node holds every count that one peer held when it was asked: the reverse of `counter-handoff.ts`. Deliberately
- * wrong checksums make the peer list its generations, and the usual exchange (`counter-sync.ts`) requests the missing ones. Only the
- * first list of a generation counts, so that the check also ends while members keep counting.
+ * Checks that this node holds every count that one peer held when it was asked: the reverse of `counter-handoff.ts`. A peer without bulk
+ * transfers lists its generations in digests, and the usual exchange (`counter-sync.ts`) requests the missing ones. Only the first list of a
+ * generation counts, so that the check also ends while members keep counting.
  */
-import type { CounterMessage } from "./counter-codec.ts";
-import { questionFor } from "./counter-handoff.ts";
-import { bucketCount } from "./counter-limits.ts";
-import type { CounterTable } from "./counter-table.ts";
-import { bucketOf } from "./generation-buckets.ts";
+import { BucketCheck } from "./bucket-check.ts";
+import type { CounterMessage, Digest } from "./counter-codec.ts";
+import type { GenerationDelta } from "./counter-generation.ts";
+import { boundsOf, bucketOf } from "./generation-buckets.ts";
 
 /** While more listed generations of a bucket are missing, further lists of it are ignored. */
 const maxListed = 1024;
-/** Number of possible ids in a bucket. */
-const bucketWidth = 2n ** 64n / BigInt(bucketCount);
 
-interface OpenBucket {
+interface Listing {
   /** The peer has listed all of its generations with lower ids. */
   next: bigint;
-  /** The listed versions, by id. */
+  /** The listed versions that this node lacks, by id. */
   readonly versions: Map<string, number>;
 }
 
-export class CounterFetch {
-  readonly peer: string;
-  readonly #table: CounterTable;
-  /** Bucket checksums of the peer, once received. */
-  #sums: Uint32Array | undefined;
-  readonly #open = new Map<number, OpenBucket>();
+export class CounterFetch extends BucketCheck {
+  readonly direction = "pull";
+  readonly #listings = new Map<number, Listing>();
 
-  constructor(peer: string, table: CounterTable) {
-    this.peer = peer;
-    this.#table = table;
-    for (let i = 0; i < bucketCount; i++) this.#open.set(i, { next: BigInt(i) * bucketWidth, versions: new Map() });
-  }
-
-  /** Whether this node holds everything. Closes the buckets that are complete. */
-  review(): boolean {
-    const ours = this.#table.checksums();
-    for (const [bucket, { next, versions }] of this.#open) {
-      for (const [id, version] of versions) if (this.#table.versionOf(id) >= version) versions.delete(id);
-      const isHeld = next >= BigInt(bucket + 1) * bucketWidth && versions.size === 0;
-      if (isHeld || ours[bucket] === this.#sums?.[bucket]) this.#open.delete(bucket);
+  override take(message: CounterMessage): void {
+    super.take(message);
+    if (message.type === "digest") this.#note(message);
+    if (message.type !== "buckets") return;
+    for (const [bucket, { next, versions }] of this.#listings) {
+      for (const [id, version] of versions) {
+        if (this.table.versionOf(id) < version) break;
+        versions.delete(id);
+      }
+      if (versions.size === 0 && next > BigInt(`0x${boundsOf(bucket).last}`)) this.close(bucket);
     }
-    return this.#open.size === 0;
   }
 
-  question(): CounterMessage {
-    return questionFor(this.#table, this.#sums, this.#open.keys(), (bucket) => bucket);
+  /** Notes a delta that the table has accepted. Returns whether it is a missing generation, or a part of a long one. */
+  onMerged({ id, from, to }: GenerationDelta): boolean {
+    const versions = this.#listings.get(bucketOf(id))?.versions;
+    const isPart = to < (versions?.get(id) ?? 0);
+    // A generation with only void tallies never enters the table.
+    if (!isPart && versions?.delete(id)) this.steps++;
+    return this.open.has(bucketOf(id)) && (from === 0 || isPart);
   }
 
-  /** Evaluates a message from the peer. */
-  take(message: CounterMessage): void {
-    if (message.type === "buckets") this.#sums = message.checksums;
-    if (message.type !== "digest") return;
-    const open = this.#open.get(bucketOf(message.first));
-    const first = BigInt(`0x${message.first}`);
-    const last = BigInt(`0x${message.last}`);
-    if (open === undefined || first > open.next || last < open.next || open.versions.size > maxListed) return;
-    open.next = last + 1n;
-    for (const { id, version } of message.have) open.versions.set(id, version);
+  #note(digest: Digest): void {
+    const bucket = bucketOf(digest.first);
+    const listing = this.#listings.get(bucket) ?? { next: BigInt(`0x${boundsOf(bucket).first}`), versions: new Map() };
+    const first = BigInt(`0x${digest.first}`);
+    const last = BigInt(`0x${digest.last}`);
+    if (!this.open.has(bucket) || first > listing.next || last < listing.next || listing.versions.size > maxListed)
+      return;
+    this.#listings.set(bucket, listing);
+    this.steps++;
+    listing.next = last + 1n;
+    for (const { id, version } of digest.have)
+      if (this.table.versionOf(id) < version) listing.versions.set(id, version);
   }
 }

@@ -1,78 +1,45 @@
 /**
- * Checks that one peer holds every count that this node holds, so that this node can leave without losing one. As in
- * `handoff.ts`, deliberately wrong checksums make the peer answer with its own checksums, and then with the generations
- * in each bucket.
+ * Checks that one peer holds every count that this node holds, so that this node can leave without losing one. A peer without bulk
+ * transfers confirms generations by its digests, and the usual exchange (`counter-sync.ts`) sends the missing ones.
  */
-import type { CounterMessage } from "./counter-codec.ts";
-import { bucketCount } from "./counter-limits.ts";
+import { BucketCheck } from "./bucket-check.ts";
+import type { CounterMessage, Digest } from "./counter-codec.ts";
 import type { CounterTable } from "./counter-table.ts";
 import { bucketOf } from "./generation-buckets.ts";
 
-/** Maximum number of buckets in one question: about as many as one answer can describe. */
-const maxQuestions = 8;
-
-/**
- * Asks for the peer's checksums, or for its generations in the buckets of the first open items.
- * @param sums bucket checksums of the peer, once received
- */
-export function questionFor<T>(
-  table: CounterTable,
-  sums: Uint32Array | undefined,
-  open: Iterable<T>,
-  bucketFor: (item: T) => number,
-): CounterMessage {
-  if (sums === undefined)
-    return { type: "summary", checksum: ~table.checksums().reduce((all, one) => (all + one) >>> 0, 0) >>> 0 };
-  const asked = new Set<number>();
-  for (const item of open) if (asked.add(bucketFor(item)).size === maxQuestions) break;
-  return { type: "buckets", checksums: sums.map((sum, bucket) => (asked.has(bucket) ? ~sum : sum)) };
-}
-
-export class CounterHandoff {
-  readonly peer: string;
-  readonly #table: CounterTable;
-  /** Bucket checksums of the peer, once received. */
-  #sums: Uint32Array | undefined;
-  /** Ids of generations that the peer has not confirmed. */
-  readonly #open = new Set<string>();
+export class CounterHandoff extends BucketCheck {
+  readonly direction = "push";
+  /** By bucket and id: this node's version at the first digest of the bucket, and the peer's. Later additions do not prolong the check. */
+  readonly #unconfirmed: Map<string, { readonly needed: number; held: number }>[] = [];
 
   constructor(peer: string, table: CounterTable) {
-    this.peer = peer;
-    this.#table = table;
-    for (let bucket = 0; bucket < bucketCount; bucket++) {
-      for (const id of table.idsOf(bucket)) if (table.versionOf(id) > 0) this.#open.add(id);
-    }
+    super(peer, table);
+    for (const bucket of this.open)
+      if (!table.idsOf(bucket).some((id) => table.versionOf(id) > 0)) this.open.delete(bucket);
   }
 
-  /** Whether the peer has confirmed everything. */
-  get isDone(): boolean {
-    return this.#open.size === 0;
+  override take(message: CounterMessage): void {
+    super.take(message);
+    if (message.type !== "digest") return;
+    for (const bucket of this.open)
+      if (bucket >= bucketOf(message.first) && bucket <= bucketOf(message.last)) this.#confirm(bucket, message);
   }
 
-  /** Number of generations that the peer has not confirmed. */
-  get remaining(): number {
-    return this.#open.size;
-  }
-
-  question(): CounterMessage {
-    return questionFor(this.#table, this.#sums, this.#open, bucketOf);
-  }
-
-  /** Evaluates a message from the peer. */
-  take(message: CounterMessage): void {
-    if (message.type === "buckets") {
-      this.#sums = message.checksums;
-      const ours = this.#table.checksums();
-      for (const id of this.#open) {
-        const bucket = bucketOf(id);
-        if (ours[bucket] === message.checksums[bucket]) this.#open.delete(id);
-      }
-    } else if (message.type === "digest") {
-      message.have.forEach(({ id, version }, i) => {
-        const ours = this.#table.versionOf(id);
-        const isSame = version === ours && message.contents[i] === this.#table.contentOf(id);
-        if (isSame || version > ours) this.#open.delete(id);
-      });
-    }
+  #confirm(bucket: number, { have, contents }: Digest): void {
+    const { table } = this;
+    this.#unconfirmed[bucket] ??= new Map(
+      table.idsOf(bucket).map((id) => [id, { needed: table.versionOf(id), held: 0 }]),
+    );
+    const unconfirmed = this.#unconfirmed[bucket];
+    have.forEach(({ id, version }, i) => {
+      const entry = unconfirmed.get(id);
+      if (entry === undefined) return;
+      if (version > entry.held) this.steps++;
+      entry.held = Math.max(entry.held, version);
+      const isConflict = version === table.versionOf(id) && contents[i] !== table.contentOf(id);
+      if (version >= entry.needed && !isConflict) unconfirmed.delete(id);
+    });
+    for (const id of unconfirmed.keys()) if (table.versionOf(id) > 0) return;
+    this.close(bucket);
   }
 }

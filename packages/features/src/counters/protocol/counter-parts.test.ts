@@ -65,7 +65,7 @@ test("a peer confirms a count by the same contents, or by a later version", () =
   expect(equal.isDone).toBe(true);
 });
 
-test("a question of a handover concerns at most eight of the buckets", () => {
+test("a question of a handover inverts the checksums of all open buckets", () => {
   const table = new CounterTable({ writer: "me", counterGeneration: 1 });
   for (let i = 0; i < 200; i++) {
     const other = new CounterTable({ writer: `w${i}`, counterGeneration: 1 });
@@ -76,7 +76,7 @@ test("a question of a handover concerns at most eight of the buckets", () => {
   const theirs = new Uint32Array(64);
   handoff.take({ type: "buckets", checksums: theirs });
   const question = handoff.question() as { checksums: Uint32Array };
-  expect(question.checksums.filter((sum) => sum !== 0)).toHaveLength(8);
+  expect(question.checksums).toEqual(table.checksums().map((sum) => (sum === 0 ? 0 : ~0)));
   expect(theirs.every((sum) => sum === 0)).toBe(true);
 });
 

@@ -259,6 +259,11 @@ export class CounterTable {
     return this.#generations.checksums();
   }
 
+  /** The sum of `checksums`. */
+  summary(): number {
+    return this.checksums().reduce((all, one) => (all + one) >>> 0, 0);
+  }
+
   /** Sorted ids of a bucket. Borrowed until the next change. */
   idsOf(bucket: number): readonly string[] {
     return this.#generations.idsOf(bucket);

@@ -60,7 +60,8 @@ export class Tallies {
    */
   since(from: number, most: number): NumberedTally[] {
     const found: NumberedTally[] = [];
-    for (let at = 0; at < this.#numbers.length; at += stride) if (this.#numbers[at + 3]! > from) found.push(this.#at(at));
+    for (let at = 0; at < this.#numbers.length; at += stride)
+      if (this.#numbers[at + 3]! > from) found.push(this.#at(at));
     return found.sort((a, b) => a.version - b.version).slice(0, most);
   }
 

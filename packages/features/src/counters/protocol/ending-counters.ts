@@ -9,13 +9,7 @@ import type { CapablePeers } from "@hearsay/mesh/capable-peers";
 import { StateError } from "../../state/protocol/config/errors.ts";
 import type { ReplicatedState } from "../../state/protocol/replicated-state.ts";
 import { CounterError } from "./counter-errors.ts";
-import {
-  CounterInstances,
-  decodeDeletion,
-  deletionKey,
-  encodeDeletion,
-  watermarkKey,
-} from "./counter-instances.ts";
+import { CounterInstances, decodeDeletion, deletionKey, encodeDeletion, watermarkKey } from "./counter-instances.ts";
 import { deletionKeptMs, firstReleaseCounters } from "./counter-limits.ts";
 import type { CounterTable } from "./counter-table.ts";
 
@@ -33,7 +27,7 @@ export class EndingCounters {
   readonly instances: CounterInstances;
   readonly #state: ReplicatedState;
   readonly #peers: CapablePeers;
-  #now = 0;
+  protected now = 0;
   /** Number of the wall-clock interval of the last drop. */
   #droppedIn = 0;
   /** The highest watermark that was written to or read from the shared key. */
@@ -45,7 +39,7 @@ export class EndingCounters {
     this.instances = new CounterInstances(
       table,
       (key) => state.getShared(key)?.value,
-      () => state.wallAt(this.#now),
+      () => state.wallAt(this.now),
     );
     // If one member kept void counters and others dropped them, every exchange would find a difference.
     table.isVoid = (name) => this.#oldMember === undefined && this.instances.isVoid(name);
@@ -54,7 +48,7 @@ export class EndingCounters {
 
   /** Sets the time for the methods below: monotonic ms. To be called first on every input. */
   onInput(now: number): void {
-    this.#now = now;
+    this.now = now;
   }
 
   /**
@@ -78,21 +72,21 @@ export class EndingCounters {
     this.#requireNew("delete a counter");
     const ms = this.instances.deletionFor(counter);
     if (ms === undefined) return false;
-    this.#state.setShared(deletionKey(counter), encodeDeletion(ms), this.#now, deletionKeptMs);
+    this.#state.setShared(deletionKey(counter), encodeDeletion(ms), this.now, deletionKeptMs);
     return true;
   }
 
   /** The used share of the limit on counters. An expired counter frees its place on demand. */
   get counterUsage(): number {
     const { table } = this.instances;
-    const used = this.#knowsWatermark ? table.countUnexpired(this.#state.wallAt(this.#now)) : table.size;
+    const used = this.#knowsWatermark ? table.countUnexpired(this.#state.wallAt(this.now)) : table.size;
     return used / (this.#oldMember === undefined ? table.limits.maxCounters : firstReleaseCounters);
   }
 
   /** Drops void counters, at most once in each interval of the wall clock. */
   sweep(): void {
     this.#shareWatermark();
-    const interval = Math.floor(this.#state.wallAt(this.#now) / dropEveryMs);
+    const interval = Math.floor(this.#state.wallAt(this.now) / dropEveryMs);
     if (interval === this.#droppedIn) return;
     this.#droppedIn = interval;
     this.instances.table.drop();
@@ -104,13 +98,13 @@ export class EndingCounters {
     const stored = this.#state.getShared(watermarkKey)?.value;
     const shared = decodeDeletion(stored);
     // The watermark of a member with a fast clock waits for this node's clock, because it would void live counters.
-    if (shared > instances.watermark && shared <= this.#state.wallAt(this.#now)) {
+    if (shared > instances.watermark && shared <= this.#state.wallAt(this.now)) {
       instances.watermark = shared;
       instances.table.drop();
     }
     try {
       if (instances.watermark > (stored ? shared : this.#sharedWatermark))
-        this.#state.setShared(watermarkKey, encodeDeletion(instances.watermark), this.#now, watermarkKeptMs);
+        this.#state.setShared(watermarkKey, encodeDeletion(instances.watermark), this.now, watermarkKeptMs);
     } catch (error) {
       // With a full shared map the tables differ until the grace time ends.
       if (!(error instanceof StateError)) throw error;

@@ -5,22 +5,26 @@ import { Capability } from "@hearsay/mesh/capabilities";
 import { type CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
 import type { Extension, ExtensionFactory, Packet, Scope } from "@hearsay/mesh/extension";
 import { StateExtension } from "../../state/protocol/extension.ts";
+import { type CounterMessage, decodeCounterMessage, encodeCounterMessage } from "./counter-codec.ts";
 import { CounterError } from "./counter-errors.ts";
 import { earlierGenerations, historyRevision } from "./counter-limits.ts";
 import { CounterSync, type CounterSyncSettings } from "./counter-sync.ts";
 import { type CounterLimits, CounterTable } from "./counter-table.ts";
+import type { CounterTransfers } from "./counter-transfers.ts";
 import { EndingCounters } from "./ending-counters.ts";
 
 export type CounterSettings = Partial<CounterLimits & CounterSyncSettings>;
 
 const types = [counterMessageType];
+/** Time limit for one step of a bulk transfer: ms. */
+const streamTimeoutMs = 10_000;
 
 /** @param generation must never be reused: 0 … 2^53 - 1 (see `CounterOptions`) */
 export function countersExtension(generation: number, settings: CounterSettings = {}): ExtensionFactory {
   return (scope) => {
     const maxPacketBytes = Math.min(settings.maxPacketBytes ?? scope.maxBytes, scope.maxBytes);
     const rng = scope.rng.fork("extension-counters");
-    return new Counters(scope, generation, { ...settings, maxPacketBytes }, rng, 0, scope.attestor);
+    return new Counters(scope, generation, { ...settings, maxPacketBytes }, rng, 0, scope.revision, scope.attestor);
   };
 }
 
@@ -28,13 +32,24 @@ export function countersExtension(generation: number, settings: CounterSettings 
 export class Counters extends EndingCounters implements Extension {
   readonly label = "counters";
   readonly types = types;
+  readonly streamTypes = types;
   readonly mayDetour = true;
   readonly letter: string;
   readonly table: CounterTable;
   readonly #scope: Scope;
-  readonly data: CounterSync;
+  readonly #revision: number;
+  readonly #sync: CounterSync;
+  readonly data: CounterTransfers;
 
-  constructor(scope: Scope, generation: number, settings: CounterSettings, rng: Rng, now: number, attestor?: Attestor) {
+  constructor(
+    scope: Scope,
+    generation: number,
+    settings: CounterSettings,
+    rng: Rng,
+    now: number,
+    revision: number,
+    attestor?: Attestor,
+  ) {
     const table = new CounterTable({ writer: scope.name, counterGeneration: generation, ...settings });
     const state = scope.get(StateExtension);
     // Over several zones all members drop deleted and expired counters, so no member is an old one.
@@ -42,7 +57,13 @@ export class Counters extends EndingCounters implements Extension {
     this.letter = scope.kind === "zone" ? Capability.counters : state.letter;
     this.table = table;
     this.#scope = scope;
-    this.data = new CounterSync(table, rng, now, settings, attestor, scope.zone);
+    this.#revision = revision;
+    this.#sync = new CounterSync(table, rng, now, settings, attestor, scope.zone, {
+      now: () => this.now,
+      isCurrent: (name) => this.#isCurrent(name),
+      request: (name, message, onReply) => this.#request(name, message, onReply),
+    });
+    this.data = this.#sync.transfers;
     this.onInput(now);
   }
 
@@ -50,7 +71,7 @@ export class Counters extends EndingCounters implements Extension {
     const { table } = this;
     const settings = { ...table.limits, maxPacketBytes: scope.get(StateExtension).replica.config.maxPacketBytes };
     const rng = scope.rng.fork(`wide-state ${scope.kind}`).fork("counters");
-    return new Counters(scope, table.generation(table.ownId)!.number!, settings, rng, now);
+    return new Counters(scope, table.generation(table.ownId)!.number!, settings, rng, now, this.#revision);
   }
 
   override add(counter: string, amount: number, ttlMs: number | undefined): void {
@@ -71,8 +92,22 @@ export class Counters extends EndingCounters implements Extension {
   }
 
   get #earlierPeer(): string | undefined {
-    const { peers } = this.#scope;
-    return peers.living(this.letter).find((name) => (peers.find(name)!.revision ?? 0) < historyRevision);
+    return this.#scope.peers.living(this.letter).find((name) => !this.#isCurrent(name));
+  }
+
+  #isCurrent(name: string): boolean {
+    return Math.min(this.#revision, this.#scope.peers.find(name)?.revision ?? 0) >= historyRevision;
+  }
+
+  #request(name: string, message: CounterMessage, onReply: (reply: CounterMessage | undefined) => void): void {
+    const onEnd = (bytes: Uint8Array | undefined) => {
+      const reply = bytes && decodeCounterMessage(bytes);
+      if (bytes && !reply) this.#sync.stats.malformed++;
+      // The peer may be gone, or have restarted with an earlier revision.
+      onReply(this.#isCurrent(name) ? reply : undefined);
+    };
+    const to = this.#scope.peers.find(name)!.endpoint;
+    this.#scope.open({ to, timeoutMs: streamTimeoutMs, payload: () => encodeCounterMessage(message), onEnd });
   }
 
   letters(): string {
@@ -80,7 +115,11 @@ export class Counters extends EndingCounters implements Extension {
   }
 
   onPeer(): void {
-    this.data.setPeers(this.#scope.peers.living(this.letter));
+    this.#sync.setPeers(this.#scope.peers.living(this.letter));
+  }
+
+  onRestart(name: string): void {
+    this.data.onRestart(name);
   }
 
   onReap(name: string): void {
@@ -88,31 +127,37 @@ export class Counters extends EndingCounters implements Extension {
   }
 
   onMessage({ name }: CapablePeer, body: Uint8Array, now: number): boolean {
-    if (!this.data.handlePacket(name, body, now, this.#scope.serves?.(name))) this.#scope.refuse?.(name);
+    // A comparison with a peer that has just dropped void counters must find no difference.
+    if (this.data.holdsAnything) this.sweep();
+    if (!this.#sync.handlePacket(name, body, now, this.#scope.serves?.(name))) this.#scope.refuse?.(name);
     return true;
+  }
+
+  onRequest({ name }: CapablePeer, body: Uint8Array): Uint8Array | undefined {
+    return !this.data.isLeaving || this.#scope.serves?.(name) ? this.#sync.handleRequest(name, body) : undefined;
   }
 
   // Without counters there is nothing to compare. Peers with counters will contact this node.
 
   handleTimeout(now: number): void {
     if (this.data.holdsAnything) this.sweep();
-    if (now >= this.nextDeadline()) this.data.handleTimeout(now);
+    if (now >= this.nextDeadline()) this.#sync.handleTimeout(now);
   }
 
   nextDeadline(): number {
-    return this.data.holdsAnything ? this.data.nextDeadline() : Number.POSITIVE_INFINITY;
+    return this.data.holdsAnything ? this.#sync.nextDeadline() : Number.POSITIVE_INFINITY;
   }
 
   latestDeadline(slackMs: number): number {
-    return this.data.holdsAnything ? this.data.latestDeadline(slackMs) : Number.POSITIVE_INFINITY;
+    return this.data.holdsAnything ? this.#sync.latestDeadline(slackMs) : Number.POSITIVE_INFINITY;
   }
 
   pollPacket(): Packet | undefined {
-    return this.data.pollTransmit();
+    return this.#sync.pollTransmit();
   }
 
   drops(): Record<string, number> {
-    const { gap, full, own, malformed, unsent } = this.data.stats;
+    const { gap, full, own, malformed, unsent } = this.#sync.stats;
     return { gap, full, own, malformed, unsent };
   }
 }

@@ -114,6 +114,17 @@ function slotOf(writer: string): number {
   return fnvText(writer) % writerSlots;
 }
 
+/** The lowest and the highest possible id of a bucket. */
+export function boundsOf(bucket: number): { readonly first: string; readonly last: string } {
+  const prefix = (byte: number) => byte.toString(16).padStart(2, "0");
+  return { first: prefix(bucket * 4).padEnd(16, "0"), last: prefix(bucket * 4 + 3).padEnd(16, "f") };
+}
+
+/** The next lower or higher id. */
+export function idBeside(id: string, step: -1n | 1n): string {
+  return (BigInt(`0x${id}`) + step).toString(16).padStart(16, "0");
+}
+
 export function bucketOf(id: string): number {
   return Number.parseInt(id.slice(0, 2), 16) >> 2;
 }
