@@ -13,6 +13,10 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["ClosedChannels.#places[].marks", 32], // maxMarks
   ["DeletionRecord.#byId", 16_384], // maxDeletions
   ["DeletionRecord.#lines", 16_384],
+  ["CounterDigests.#recent", 64], // bucketCount
+  ["CounterDigests.#recent[]", 256], // maxRecent
+  ["CounterSync.#pulled", 64], // bucketCount
+  ["CounterTransfers.#told", 64], // maxTold
   ["EvidenceLog.#byName", 4096], // maxNames
   ["EvidenceLog.#byName[]", 64], // evidencePerMember
   ["EvidenceLog.#byName[][]: fields", 12], // the largest kind of evidence

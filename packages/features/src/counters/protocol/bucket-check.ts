@@ -43,6 +43,9 @@ export abstract class BucketCheck {
 
   /** For a peer without bulk transfers: deliberately wrong checksums make it list its generations in the open buckets. */
   question(): CounterMessage {
-    return { type: "buckets", checksums: this.sums!.map((sum, bucket) => (this.open.has(bucket) ? ~sum : sum)) };
+    const sums = this.sums!;
+    // A leaving peer takes its own checksums in a question for a confirmation.
+    const others = this.direction === "pull" ? this.table.checksums() : sums;
+    return { type: "buckets", checksums: others.map((sum, bucket) => (this.open.has(bucket) ? ~sums[bucket]! : sum)) };
   }
 }

@@ -28,7 +28,7 @@ export class Tallies {
 
   get(counter: number): Tally | undefined {
     const at = this.#place(counter);
-    return this.#numbers[at] === counter ? this.#at(at) : undefined;
+    return at < this.#numbers.length && this.#numbers[at] === counter ? this.#at(at) : undefined;
   }
 
   /** Replaces the counter's tally. */

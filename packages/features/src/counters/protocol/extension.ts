@@ -96,15 +96,17 @@ export class Counters extends EndingCounters implements Extension {
   }
 
   #isCurrent(name: string): boolean {
-    return Math.min(this.#revision, this.#scope.peers.find(name)?.revision ?? 0) >= historyRevision;
+    const peer = this.#scope.peers.find(name);
+    return Math.min(this.#revision, peer?.revision ?? peer?.linkRevision ?? 0) >= historyRevision;
   }
 
   #request(name: string, message: CounterMessage, onReply: (reply: CounterMessage | undefined) => void): void {
     const onEnd = (bytes: Uint8Array | undefined) => {
       const reply = bytes && decodeCounterMessage(bytes);
       if (bytes && !reply) this.#sync.stats.malformed++;
-      // The peer may be gone, or have restarted with an earlier revision.
-      onReply(this.#isCurrent(name) ? reply : undefined);
+      // The peer may be gone, or have restarted with an earlier revision. A handoff would miss counts that are pulled now.
+      const isWanted = this.#isCurrent(name) && !(this.data.isLeaving && message.type === "pull");
+      onReply(isWanted ? reply : undefined);
     };
     const to = this.#scope.peers.find(name)!.endpoint;
     this.#scope.open({ to, timeoutMs: streamTimeoutMs, payload: () => encodeCounterMessage(message), onEnd });

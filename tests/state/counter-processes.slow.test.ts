@@ -1,0 +1,39 @@
+/** The limit on processes that have counted, also beside a member of an earlier revision. */
+import { generationId } from "@hearsay/features/counters/protocol/counter-generation";
+import { Counters } from "@hearsay/features/counters/protocol/extension";
+import type { Facade } from "@hearsay/sim/facade";
+import { expect, test } from "vitest";
+import { Network } from "../machine-network.ts";
+
+const full = expect.objectContaining({ code: "counters-full" });
+
+function age({ counters }: Facade, processes: number): void {
+  const tallies = [{ counter: "n", plus: 1, minus: 0, version: 1 }];
+  for (let i = 0; i < processes; i++) counters.merge({ id: generationId("w", i), writer: "", from: 0, to: 1, tallies });
+}
+
+test("processes that take the last place at the same time count, and the next process is refused", () => {
+  const network = new Network();
+  const add = () => network.add({ counters: { maxGenerations: 100 } });
+  const [a, b] = [add(), add()];
+  age(a, 99);
+  for (const machine of [a, b]) machine.addTo("n", 1, network.now);
+  const c = add();
+  network.run(20_000);
+  expect(() => c.addTo("n", 1, network.now)).toThrow(full);
+  a.addTo("n", 1, network.now);
+  network.run(10_000);
+  expect(network.machines.map(({ counters }) => counters.value("n"))).toEqual([102n, 102n, 102n]);
+});
+
+test.each([4, 5])("beside a member of revision %i, its limit counts", (revision) => {
+  const network = new Network();
+  const machine = network.add({});
+  network.add({}, {}, { revision });
+  age(machine, 65_540);
+  expect(machine.counters.value("n")).toBe(65_540n);
+  expect(machine.scope.get(Counters).processUsage).toBeCloseTo(revision === 4 ? 1 : 1 / 16);
+  const add = () => machine.addTo("n", 1, network.now);
+  if (revision === 4) expect(add).toThrow(full);
+  else add();
+});
