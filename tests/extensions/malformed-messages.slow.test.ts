@@ -171,7 +171,7 @@ describe("a message", () => {
     side.scope.handleMessage(new Sealer("a").seal(Uint8Array.of(0xe0)), from, 0);
     for (const type of [0x00, 0xe1, 0xe2, 0xff])
       side.scope.handleMessage(new Sealer("b").seal(Uint8Array.of(type)), from, 0);
-    side.scope.handleRequest(new Sealer("b").seal(Uint8Array.of(0xe8)), from, 0);
+    side.scope.handleRequest(new Sealer("b").seal(Uint8Array.of(0xe9)), from, 0);
     expect(side.drops).toEqual([
       ...new Array(2).fill("extension-stranger"),
       ...new Array(5).fill("extension-unknown-type"),

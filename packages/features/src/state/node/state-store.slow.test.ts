@@ -123,6 +123,8 @@ test("without changes nothing is written; a failure is reported, and the save re
   // A removed file is written again without a change.
   rmSync(path);
   await expect.poll(() => existsSync(path)).toBe(true);
+  // On a slow disk the timer has queued a second save.
+  await store.save();
   // A folder has the path of the temporary file.
   mkdirSync(`${path}.new/x`, { recursive: true });
   state.setShared("k", value, 5);
