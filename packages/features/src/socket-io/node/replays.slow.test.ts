@@ -1,5 +1,6 @@
 /** The cost of late joins and of replays, on a pool in memory. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { Peer } from "./peers.ts";
 import { type Client, range, startCluster } from "./testing/cluster.ts";
 import { runThinLinks } from "./testing/thin-links.ts";
 
@@ -71,39 +72,42 @@ test("a replay keeps its progress while its sender falls silent again and again"
   const cluster = await startCluster({ routing, node: { profile: "wan" } });
   const { pool, servers } = cluster;
   const client = await cluster.client(1);
-  await cluster.client(0, range(10).map(String));
-  pool.setLink(1, { bytesPerSecond: 500_000 });
+  await cluster.client(0, range(4).map(String));
+  pool.setLink(1, { bytesPerSecond: 1_000_000 });
   await pool.advance("1s");
   const before = cluster.streamBytes();
-  for (const round of range(10)) {
-    pool.partition([0]);
-    await pool.until(Promise.resolve(client.socket.join(`${round}`)));
-    for (const i of range(20)) servers[0]!.to(`${round}`).emit("said", 20 * round + i, text);
-    pool.heal();
+  for (const round of range(4)) {
+    pool.pause(0, "3s");
+    const joining = client.socket.join(`${round}`);
+    await pool.advance(2900);
+    await pool.until(Promise.resolve(joining), 1);
+    expect(client.heard.length).toBeGreaterThanOrEqual(10 * round);
+    for (const i of range(100)) servers[0]!.to(`${round}`).emit("said", 100 * round + i, text);
     await pool.advance(700);
   }
-  expect(client.heard.length).toBeGreaterThan(0);
   await pool.advance("20s");
-  expect([client.heard, cluster.errors]).toEqual([range(200), []]);
-  expect(cluster.streamBytes() - before).toBeLessThan(1.1 * 200 * text.length);
+  expect([client.heard, cluster.errors]).toEqual([range(400), []]);
+  expect(cluster.streamBytes() - before).toBeLessThan(1.1 * 400 * text.length);
 });
 
 test("the replay for one moved session puts no later session behind", async () => {
   const cluster = await startCluster({ routing, server: { connectionStateRecovery: {} } });
   const { pool, servers } = cluster;
-  const listener = await cluster.client(1);
   const movers: Client[] = [];
   for (const _ of range(120)) movers.push(await cluster.client(0));
   for (const { socket } of movers) socket.emit("said", "first");
-  cluster.slowDown(1_000_000);
+  cluster.slowDown(1_000_000, 0);
+  const tell = vi.spyOn(Peer.prototype, "tell");
+  onTestFinished(() => tell.mockRestore());
   pool.pause(2, "2s");
   for (const [i, mover] of movers.entries()) {
+    if (i === 80) tell.mockClear();
     mover.cut();
     mover.begin(1);
     servers[2]!.emit("said", i);
     await pool.advance(75);
   }
-  expect(listener.heard.length).toBeGreaterThan(90);
+  expect(tell.mock.calls.filter(([{ is }]) => is === "resume")).toEqual([]);
   await pool.advance("5s");
   for (const { heard } of movers) expect(heard).toEqual(["first", ...range(120)]);
 });

@@ -96,17 +96,17 @@ test("init waits for the node's join, and for at most 10 s", async () => {
 });
 
 test("a server that closes during the handshake of a link does not count as crashed", async () => {
-  const cluster = await startCluster({ size: 2, server: { connectionStateRecovery: {} } });
-  const { pool, servers } = cluster;
-  const client = await cluster.client(0);
-  client.socket.emit("said", "first");
+  const { cluster, pool, servers, client } = await start({ size: 2 });
+  await pool.add({ name: "job" });
+  await pool.advance("2s");
+  cluster.slowDown(1_000_000, 0);
   client.close();
-  for (let ms = 0; ms < 4; ms += 0.2) {
-    await pool.until(cluster.stop(1));
-    await cluster.restart(1);
-    await pool.advance(ms);
-  }
-  await pool.until(servers[1]!.close());
+  // The question greets the job, which closes between its own hello and the third one.
+  const asking = servers[0]!.fetchSockets();
+  await pool.advance(50);
+  const job = cluster.serve(2);
+  await pool.advance(50);
+  await pool.until(Promise.all([job.close(), asking]));
   await pool.advance("1s");
   expect((await client.connect(0)).recovered).toBe(true);
 });

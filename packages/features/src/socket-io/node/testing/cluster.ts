@@ -173,10 +173,10 @@ export class Cluster {
     world.network.cut(world.nodes[b], world.nodes[a]);
   }
 
-  /** Gives each server a link of this bandwidth, with round trips of 150 ms and 1 % loss for UDP and TCP. */
-  slowDown(bytesPerSecond: number): void {
+  /** Gives each server a link of this bandwidth, with round trips of 150 ms and this share of lost packets and TCP segments. */
+  slowDown(bytesPerSecond: number, loss = 0.01): void {
     const { world } = this.pool as unknown as { world: { network: { set(conditions: object): void } } };
-    world.network.set({ latency: { kind: "constant", ms: 75 }, loss: 0.01 });
+    world.network.set({ latency: { kind: "constant", ms: 75 }, loss });
     for (const i of this.servers.keys()) this.pool.setLink(i, { bytesPerSecond });
   }
 
