@@ -107,7 +107,7 @@ test("numbers of members, samples and outages are whole", () => {
 });
 
 test("a counter table has no more counters than a member of the first release can number", () => {
-  expect(table({}).limits).toEqual({ maxCounters: 16_384, maxGenerations: 65_536 });
+  expect(table({}).limits).toEqual({ maxCounters: 16_384, maxGenerations: 1_048_576 });
   expect(table({ maxCounters: 1e6 }).limits.maxCounters).toBe(65_535);
   const code = expect.objectContaining({ name: "CounterError", code: "counter-writer" });
   for (const wrong of [

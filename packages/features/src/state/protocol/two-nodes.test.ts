@@ -224,19 +224,19 @@ describe("counters of two nodes", () => {
 
   it("are handed over by a node that leaves, and another leaving node does not confirm them", () => {
     const [a, b] = [start("a", 100), start("b", 3)];
-    a.beginLeaving();
-    a.handOff({ name: "b" });
-    for (let i = 0; i < 100 && !a.isHandedOff; i++) {
-      a.askHandoff();
+    a.transfers.beginLeaving();
+    a.transfers.handOff({ name: "b" });
+    for (let i = 0; i < 100 && !a.transfers.isHandedOff; i++) {
+      a.transfers.askHandoff();
       while (deliver(a, b) + deliver(b, a) > 0);
     }
-    expect([a.isHandedOff, b.table.size]).toEqual([true, 100]);
-    a.askHandoff();
+    expect([a.transfers.isHandedOff, b.table.size]).toEqual([true, 100]);
+    a.transfers.askHandoff();
     expect(a.pollTransmit()).toBeUndefined();
     const [c, d] = [start("c", 1), start("d", 1)];
-    for (const node of [c, d]) node.beginLeaving();
-    c.handOff({ name: "d" });
-    c.askHandoff();
+    for (const node of [c, d]) node.transfers.beginLeaving();
+    c.transfers.handOff({ name: "d" });
+    c.transfers.askHandoff();
     const question = c.pollTransmit()!.bytes;
     expect([d.handlePacket("c", question), d.pollTransmit()]).toEqual([false, undefined]);
     d.handlePacket("c", question, 0, true);
