@@ -21,7 +21,9 @@ interface EventWeights<T> {
 type Counted<T> = T & { readonly dropped: number };
 
 export class EventStream<T extends object> implements AsyncIterableIterator<Counted<T>> {
-  readonly #queue = new AsyncQueue<T, Counted<T>>((event) => this.#withDropped(event));
+  /** If set, gets the events that exceed the limits, which then do not count as dropped. */
+  onOverflow: ((oldest: T) => void) | undefined;
+  readonly #queue = new AsyncQueue<T, Counted<T>>((event) => this.withDropped(event));
   readonly #limit: number;
   readonly #weights: EventWeights<T> | undefined;
   /** Called once when the stream has ended. */
@@ -47,8 +49,9 @@ export class EventStream<T extends object> implements AsyncIterableIterator<Coun
     }
     this.#queue.push(event, bytes);
     while (this.#isOverLimit) {
-      this.#queue.takeOldest();
-      this.#dropped++;
+      const oldest = this.#queue.takeOldest();
+      if (this.onOverflow) this.onOverflow(oldest);
+      else this.#dropped++;
     }
   }
 
@@ -63,7 +66,8 @@ export class EventStream<T extends object> implements AsyncIterableIterator<Coun
     return length > this.#limit + this.#extra.events || (length > 1 && bytes > maxBytes);
   }
 
-  #withDropped(event: T): Counted<T> {
+  /** Adds the number of the events that were dropped since the last call. */
+  withDropped(event: T): Counted<T> {
     const dropped = this.#dropped;
     this.#dropped = 0;
     return { ...event, dropped };

@@ -72,19 +72,3 @@ test("each key is sent once, with its latest value", () => {
   expect(sync()).toEqual(["a/k 8 > -", "shared by a/s 3 > -"]);
   expect([[...main.owners()], main.entries("a"), main.getShared("s"), sync()]).toEqual([["w"], [], undefined, []]);
 });
-
-test("after lost changes everything is sent again, and only differences are changes", () => {
-  const { mirror, maps, shared, set, setShared, sync } = pair();
-  set("a", "same", bytes(1));
-  set("a", "dropped", bytes(2));
-  set("b", "of one forgotten", bytes(3));
-  setShared("old", bytes(4), "a");
-  sync();
-  maps.get("a")!.delete("dropped");
-  maps.get("a")!.set("new", bytes(5));
-  maps.delete("b");
-  shared.delete("old");
-  mirror.lost();
-  expect(mirror.isDue()).toBe(true);
-  expect(sync()).toEqual(["a/dropped 2 > -", "b/of one forgotten 3 > -", "a/new - > 5", "shared by a/old 4 > -"]);
-});

@@ -19,8 +19,6 @@ interface SharedUpdate {
 
 /** The changes since the last batch. Each key has its latest value only. */
 interface StateBatch {
-  /** Whether the batch contains all keys: others have been deleted. */
-  readonly isWhole: boolean;
   /** Undefined: deleted. */
   readonly keys: readonly (readonly [owner: string, key: string, value: Uint8Array | undefined])[];
   readonly shared: readonly SharedUpdate[];
@@ -37,7 +35,7 @@ class StateCollector implements Collector<StateBatch>, StateListener {
   readonly #keys = new Map<string, Set<string>>();
   /** Changed shared keys, with the last writer of each. */
   readonly #shared = new Map<string, string>();
-  /** Whether the next batch must contain everything: it is the first one, or changes were lost. */
+  /** Whether the next batch must contain everything: it is the first one. */
   #isWhole = true;
 
   constructor(state: StatePort) {
@@ -51,10 +49,6 @@ class StateCollector implements Collector<StateBatch>, StateListener {
 
   sharedChanged({ key, writer }: RawSharedChange): void {
     this.#shared.set(key, writer);
-  }
-
-  lost(): void {
-    this.#isWhole = true;
   }
 
   isDue(): boolean {
@@ -74,7 +68,7 @@ class StateCollector implements Collector<StateBatch>, StateListener {
     const keys = Array.from(state.owners()).flatMap((owner) =>
       Array.from(state.entries(owner), ({ key, value }) => [owner, key, value] as const),
     );
-    return { isWhole: true, keys, shared: [...state.sharedEntries()] };
+    return { keys, shared: [...state.sharedEntries()] };
   }
 
   #changes(): StateBatch {
@@ -83,7 +77,7 @@ class StateCollector implements Collector<StateBatch>, StateListener {
       Array.from(changed, (key) => [owner, key, state.get(owner, key)] as const),
     );
     const shared = Array.from(this.#shared, ([key, writer]) => state.getShared(key) ?? deletion(key, writer));
-    return { isWhole: false, keys, shared };
+    return { keys, shared };
   }
 }
 
@@ -143,12 +137,8 @@ class MirroredState implements StatePort, Copy<StateBatch> {
 
   apply(batch: StateBatch): void {
     const time = this.date();
-    this.#changes = [...(batch.isWhole ? this.#missing(batch) : []), ...batch.keys].flatMap(([owner, key, value]) =>
-      this.#put(owner, key, value, time),
-    );
-    this.#sharedChanges = [...(batch.isWhole ? this.#missingShared(batch) : []), ...batch.shared].flatMap((one) =>
-      this.#putShared(one, time),
-    );
+    this.#changes = batch.keys.flatMap(([owner, key, value]) => this.#put(owner, key, value, time));
+    this.#sharedChanges = batch.shared.flatMap((one) => this.#putShared(one, time));
   }
 
   report(): void {
@@ -173,22 +163,6 @@ class MirroredState implements StatePort, Copy<StateBatch> {
     else this.#shared.delete(key);
     if (!before && !after) return [];
     return [{ key, before, after, writer, isLocal: writer === this.name, time }];
-  }
-
-  #missing(batch: StateBatch): [owner: string, key: string, value: undefined][] {
-    const there = new Set(batch.keys.map(([owner, key]) => JSON.stringify([owner, key])));
-    return Array.from(this.#maps).flatMap(([owner, map]) =>
-      Array.from(map.keys())
-        .filter((key) => !there.has(JSON.stringify([owner, key])))
-        .map((key) => [owner, key, undefined] as [string, string, undefined]),
-    );
-  }
-
-  #missingShared(batch: StateBatch): StateBatch["shared"] {
-    const there = new Set(batch.shared.map(({ key }) => key));
-    return Array.from(this.#shared.values())
-      .filter(({ key }) => !there.has(key))
-      .map(({ key, writer }) => deletion(key, writer));
   }
 }
 

@@ -118,16 +118,14 @@ describe.each(scopes)("the shared keys of Hearsay itself (%s)", (scope) => {
   });
 });
 
-test("lost changes are counted by the watches that may have missed them, and all watches end with the node", async () => {
+test("all watches end with the node", async () => {
   const { api, report, end } = setUp();
   const all = [api.state.watch(), ...scopes.map((scope) => api.shared.watch("", { scope }))];
   const readers = all.map((changes) => changes[Symbol.asyncIterator]());
-  report("zone", (one) => one.lost?.(2));
-  report("all", (one) => one.lost?.(3));
   report("zone", (one) => one.changed?.(change("k")));
   for (const scope of scopes) report(scope, (one) => one.sharedChanged?.(change("k")));
   const first = await Promise.all(readers.map((reader) => reader.next()));
-  expect(first.map(({ value }) => value.dropped)).toEqual([2, 2, 0, 3]);
+  expect(first.map(({ value }) => value.dropped)).toEqual([0, 0, 0, 0]);
   end!();
   const last = await Promise.all(readers.map((reader) => reader.next()));
   expect(last.every(({ done }) => done)).toBe(true);

@@ -51,7 +51,6 @@ export function stateApi(host: ApiHost, portOf: (scope: Scope) => StatePort | un
       changes.push(change);
       emit("state-change", change, changeFor);
     },
-    lost: (count) => changes.skip(count),
   });
   const sharedIn = (scope: Scope) => {
     const ofScope = new Watches<RawSharedChange, SharedChange>(sharedChangeFor, budget);
@@ -62,7 +61,6 @@ export function stateApi(host: ApiHost, portOf: (scope: Scope) => StatePort | un
         ofScope.push(change);
         if (scope === "zone") emit("shared-change", change, sharedChangeFor);
       },
-      lost: (count) => ofScope.skip(count),
     });
     return sharedState(() => needed(scope), ofScope);
   };

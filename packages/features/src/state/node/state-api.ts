@@ -82,7 +82,7 @@ export interface SharedChange extends Omit<StateChange, "member"> {
 
 /** A change as `watch` yields it. */
 export type Watched<Change> = Change & {
-  /** Number of changes lost before this one, because the reader was too slow. If it is above 0, read the whole map again. */
+  /** Number of intermediate changes that were skipped because the buffer was full. The latest state of each key still arrives. */
   readonly dropped: number;
 };
 
@@ -147,7 +147,7 @@ export interface NodeState extends MemberState, WriteValue {
   members(): string[];
   /**
    * Changes of all members' keys from this call on, until `signal` aborts or the node closes. The buffer holds 1024 changes and
-   * 4 MiB of values. If the reader is slower, the oldest are dropped, and the next change has their number in `dropped`. With
+   * 4 MiB of values. Beyond that, the older changes of each key are merged into one, and `dropped` counts the skipped ones. With
    * `isolate`, several changes of a key in quick succession can arrive as one.
    * @param prefix only keys that begin with it; default: all
    */

@@ -13,7 +13,7 @@ function setUp(scope: Scope = "zone", store?: object) {
   const calls = new StateCalls(stand.host, store as never);
   const changes: unknown[] = [];
   const push = (change: unknown) => void changes.push(change);
-  calls.listen({ changed: push, sharedChanged: push, lost: push });
+  calls.listen({ changed: push, sharedChanged: push });
   return { ...stand, calls, log, changes };
 }
 
@@ -81,12 +81,10 @@ test("changes have no value where a key did not exist or does not any more", () 
     before: value,
     after: null,
   });
-  calls.onEvent({ type: "state-overflow", lost: 7 });
   const time = expect.any(Date);
   expect(changes).toEqual([
     { member: "b", key: "k", before: undefined, after: value, isLocal: true, time },
     { writer: "b", key: "k", before: value, after: undefined, isLocal: true, time },
-    7,
   ]);
 });
 

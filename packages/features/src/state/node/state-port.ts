@@ -33,8 +33,6 @@ export interface RawSharedChange extends Omit<RawChange, "member"> {
 export interface StateListener {
   changed?(change: RawChange): void;
   sharedChanged?(change: RawSharedChange): void;
-  /** Called when this number of changes was lost, of both kinds together. */
-  lost?(count: number): void;
 }
 
 /**

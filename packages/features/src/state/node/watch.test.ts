@@ -49,13 +49,12 @@ test("each reader gets the changes of its prefix, existing keys first", async ()
   expect(all.size).toBe(0);
 });
 
-test("a slow reader loses the oldest changes and gets their number; waiting changes are not decoded", async () => {
+test("a slow reader gets the oldest changes of a key as one; waiting changes are not decoded", async () => {
   const { all, made } = watches();
   const slow = all.open("", [{ key: "first", n: 0 }], undefined);
-  for (let n = 0; n < 1030; n++) all.push({ key: "k", n });
+  for (let n = 0; n < 1030; n++) all.push({ key: "k", n, after: Uint8Array.of(n) });
   expect(made()).toBe(0);
-  all.skip(3);
-  expect(await names(slow, 3)).toEqual(["first=0", "k=6 after 9", "k=7"]);
+  expect(await names(slow, 3)).toEqual(["first=0 after 5", "k=5", "k=6"]);
 });
 
 test("large values: as many wait as fit the buffer, and always the newest", async () => {
@@ -64,12 +63,12 @@ test("large values: as many wait as fit the buffer, and always the newest", asyn
   const value = new Uint8Array(WATCH_BUFFER_BYTES / 4);
   for (let n = 0; n < 6; n++) all.push({ key: "k", n, after: value });
   all.push({ key: "k", n: 6, before: value });
-  expect(await names(slow, 4)).toEqual(["k=3 after 3", "k=4", "k=5", "k=6"]);
+  expect(await names(slow, 5)).toEqual(["k=2 after 2", "k=3", "k=4", "k=5", "k=6"]);
   const next = all.open("", [], undefined);
   all.push({ key: "k", n: 7 });
   all.push({ key: "k", n: 8, after: new Uint8Array(2 * WATCH_BUFFER_BYTES) });
   for (let n = 9; n < 12; n++) all.push({ key: "k", n });
-  expect(await names(next, 3)).toEqual(["k=9 after 2", "k=10", "k=11"]);
+  expect(await names(next, 4)).toEqual(["k=8 after 1", "k=9", "k=10", "k=11"]);
   const one = all.open("", [], undefined);
   all.push({ key: "k", n: 12, after: new Uint8Array(2 * WATCH_BUFFER_BYTES) });
   expect(await names(one, 1)).toEqual(["k=12"]);

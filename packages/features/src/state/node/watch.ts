@@ -9,6 +9,7 @@ export const WATCH_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /** The fields of a stored change that a watch reads. */
 interface Stored {
+  readonly member?: string;
   readonly key: string;
   readonly isLocal?: boolean;
   readonly before?: Uint8Array | undefined;
@@ -23,7 +24,10 @@ class Watch<Raw extends Stored, Change extends object>
   implements AsyncIterableIterator<Change & { readonly dropped: number }>
 {
   readonly prefix: string;
-  readonly #first: Raw[];
+  /** The changes that precede all others, in reverse order. */
+  #first: Raw[];
+  /** The changes that have overflowed `#rest`: one for each key that exists now, or existed for the reader. */
+  readonly #merged = new Map<string, Raw>();
   readonly #rest: EventStream<Raw>;
   readonly #make: (raw: Raw) => Change;
   readonly #budget: TurnBudget;
@@ -36,6 +40,7 @@ class Watch<Raw extends Stored, Change extends object>
     this.prefix = prefix;
     this.#first = first;
     this.#rest = new EventStream<Raw>(onEnd, EVENT_BUFFER, weights);
+    this.#rest.onOverflow = (raw) => this.#merge(raw);
     this.#make = make;
   }
 
@@ -48,8 +53,12 @@ class Watch<Raw extends Stored, Change extends object>
     if (this.#rest.isNearLimit) this.#deferred.shift()?.();
   }
 
-  skip(count: number): void {
-    this.#rest.skip(count);
+  #merge(raw: Raw): void {
+    const id = JSON.stringify([raw.member, raw.key]);
+    const { before } = this.#merged.get(id) ?? raw;
+    if (this.#merged.delete(id)) this.#rest.skip(1);
+    if (before || raw.after) this.#merged.set(id, { ...raw, before });
+    else this.#rest.skip(1);
   }
 
   end(): void {
@@ -57,8 +66,12 @@ class Watch<Raw extends Stored, Change extends object>
   }
 
   async next(): Promise<IteratorResult<Change & { readonly dropped: number }>> {
+    if (this.#first.length === 0 && this.#merged.size > 0) {
+      this.#first = [...this.#merged.values()].reverse();
+      this.#merged.clear();
+    }
     const first = this.#first.pop();
-    const { done, value } = first ? { done: false, value: { ...first, dropped: 0 } } : await this.#rest.next();
+    const { done, value } = first ? { done: false, value: this.#rest.withDropped(first) } : await this.#rest.next();
     // A loop of local writes may never end its turn.
     const isExempt = done || (value.isLocal && !first) || this.#rest.isNearLimit;
     if (this.isDeferred || (!isExempt && !this.#budget.admitsReader(this.#resume)))
@@ -73,6 +86,7 @@ class Watch<Raw extends Stored, Change extends object>
   /** Called when the reader leaves its loop (`break`). */
   async return(): Promise<IteratorResult<Change & { readonly dropped: number }>> {
     this.#first.length = 0;
+    this.#merged.clear();
     await this.#rest.return();
     return { done: true, value: undefined };
   }
@@ -130,11 +144,6 @@ export class Watches<Raw extends Stored, Change extends object> {
 
   push(raw: Raw): void {
     for (const watch of this.#all) if (raw.key.startsWith(watch.prefix)) watch.push(raw);
-  }
-
-  /** Counts changes that were lost before they reached the watches. Their keys are unknown, so each watch counts them. */
-  skip(count: number): void {
-    for (const watch of this.#all) watch.skip(count);
   }
 
   /** Ends all watches. Buffered changes can still be read. */

@@ -118,7 +118,7 @@ export interface StateConfig {
   readonly flow: Partial<FlowSettings> | undefined;
   /**
    * Maximum number of events that wait to be polled. When the queue is full, the oldest event is dropped and
-   * `state-overflow` reports the number dropped.
+   * `state-overflow` reports the number dropped. Has no effect in a node, which drops no event.
    */
   readonly maxEvents: number;
 }
