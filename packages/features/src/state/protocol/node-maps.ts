@@ -42,6 +42,9 @@ const earliestWallMs = 1_767_225_600_000;
 /** Most owners whose present generation is remembered until their map arrives. */
 const maxAnnounced = 32;
 
+/** Peers before revision 5 do not mark partial deltas. Beside them, a replaced key has this long to arrive again: ms. */
+const replacementGraceMs = 10_000;
+
 /** The highest generation that is credible at this wall-clock time. */
 export const latestGenerationAt = (wallMs: number): number => Math.max(wallMs, earliestWallMs) + maxLeadMs;
 
@@ -50,10 +53,15 @@ export class NodeMaps {
   /** Undefined until heartbeats are used. */
   #generations: ProcessGenerations | undefined;
   readonly own: OwnerMap;
+  /** Whether a live peer has a revision below 5. */
+  hasOlderPeers = false;
+  readonly #commonMaxKeys: number;
   #latestGeneration = maxCounter;
   #now = 0;
   /** Bytes in the maps of all other nodes. */
   #othersBytes = 0;
+  /** The share of dead owners in `#othersBytes`. */
+  #deadBytes = 0;
   /** When this node may begin a new generation again: monotonic ms. */
   #nextRefuteAt = Number.NEGATIVE_INFINITY;
   readonly #config: StateConfig;
@@ -63,8 +71,12 @@ export class NodeMaps {
    */
   readonly #others: NameMap<OwnerMap | number | null>;
   readonly #baseGeneration: number;
-  /** Times of death of dead owners: monotonic ms. */
+  /** Times of death of dead owners, oldest first: monotonic ms. */
   readonly #diedAt = new Map<string, number>();
+  /** The entries of `#diedAt` that `collect` has not unlisted yet. */
+  readonly #recentDeaths = new Map<string, number>();
+  /** The maps with writes that take part in exchanges, or have keys that will expire. Timers visit only these. */
+  readonly #active = new Set<OwnerMap>();
   /** Dead owners whose maps no longer take part in exchanges. */
   readonly #unlisted = new Set<string>();
   /** Generations that live owners have announced, and that have not arrived yet. Earlier ones are refused. */
@@ -78,6 +90,7 @@ export class NodeMaps {
    * @param generation of this node: 1 … 2^52, higher than in any earlier run
    * @param proofs undefined: maps are neither signed nor checked
    * @param isListed whether this node's map takes part in exchanges before its first write
+   * @param commonMaxKeys the keys of a map, and the tombstones, that peers of all revisions accept
    */
   constructor(
     name: string,
@@ -87,10 +100,12 @@ export class NodeMaps {
     proofs?: MapProofs,
     isListed = true,
     names = new NameTable(),
+    commonMaxKeys = 1024,
   ) {
     if (!Number.isSafeInteger(generation) || generation < 1 || generation > maxCounter)
       throw new RangeError(`generation: ${generation} is not a whole number, 1 … 2^52`);
     this.#config = config;
+    this.#commonMaxKeys = commonMaxKeys;
     this.#onChange = onChange;
     this.#proofs = proofs;
     this.own = new OwnerMap(name, generation);
@@ -119,8 +134,12 @@ export class NodeMaps {
 
   /** Whether any member whose map is kept here has ever written a key. */
   get hasWrites(): boolean {
-    if (this.own.maxVersion > 0) return true;
-    return this.#others.some((map) => map instanceof OwnerMap && map.maxVersion > 0);
+    return this.#active.size > 0 || this.#deadBytes > 0;
+  }
+
+  /** The most keys that this node may have now. */
+  get maxKeys(): number {
+    return this.hasOlderPeers ? this.#commonMaxKeys : this.#config.maxKeysPerOwner;
   }
 
   /** Changes of the returned map are kept only if it has keys: see `apply`. */
@@ -180,7 +199,7 @@ export class NodeMaps {
     if (map === undefined || map === this.own) return true;
     if (map.generation < generation) setNewest(this.#announced, owner, generation, maxAnnounced);
     else this.#announced.delete(owner);
-    const before = Array.from(map.entries(), ({ key }) => [key, map.get(key)] as const);
+    const before = map.readable().map(({ key }) => [key, map.get(key)] as const);
     map.isOutdated = map.maxVersion > 0 && map.generation !== generation;
     for (const [key, value] of before)
       if (value !== map.get(key)) this.#onChange(owner, key, value, map.get(key), false);
@@ -203,23 +222,17 @@ export class NodeMaps {
     for (const [owner, map] of this.#others.entries()) yield this.#opened(owner, map);
   }
 
-  /** The maps that may have keys, that of this node first. */
-  *#written(): IterableIterator<OwnerMap> {
-    yield this.own;
-    for (const map of this.#others.values()) if (map instanceof OwnerMap) yield map;
-  }
-
   /**
    * Writes a key of this node's map. Throws StateError before any change. Returns whether a new version was written.
+   * @param isAdmitted the write has passed `checkRoom` earlier. The limit may have fallen since
    */
-  set(key: string, value: Uint8Array, ttlMs: number | undefined, now: number): boolean {
+  set(key: string, value: Uint8Array, ttlMs: number | undefined, now: number, isAdmitted = false): boolean {
     checkKey(key);
     checkValue(value, this.#config);
     const ttl = checkedTtl(ttlMs);
     const before = this.own.get(key);
-    const { maxKeysPerOwner, maxOwnerBytes } = this.#config;
-    if (before === null && this.own.liveCount >= maxKeysPerOwner)
-      throw new StateError("too-many-keys", `this node has ${maxKeysPerOwner} keys, the most that it may have`);
+    const { maxOwnerBytes } = this.#config;
+    if (before === null && !isAdmitted) this.checkRoom(this.own.liveCount);
     const bytes = this.own.bytes + entryBytes(key, value) - (before === null ? 0 : entryBytes(key, before));
     if (bytes > maxOwnerBytes)
       throw new StateError("too-many-keys", `this node's map would take ${bytes} bytes, it may take ${maxOwnerBytes}`);
@@ -231,6 +244,13 @@ export class NodeMaps {
     if (sameBytes(before, value) && !isRenewal) return false;
     this.#write(key, before, value.slice(), now);
     return true;
+  }
+
+  /** Throws StateError if this node may not add a key to this many. */
+  checkRoom(keys: number): void {
+    if (keys < this.maxKeys) return;
+    const cause = this.maxKeys < this.#config.maxKeysPerOwner ? " beside members of 0.4.0 or earlier" : "";
+    throw new StateError("too-many-keys", `this node has ${keys} keys, the most that it may have${cause}`);
   }
 
   /**
@@ -264,25 +284,41 @@ export class NodeMaps {
     if (delta.generation < announced && this.isCredible(announced)) return "stale";
     const { maxKeysPerOwner, maxOwnerBytes, maxOwnersBytes } = this.#config;
     const { bytes } = map;
+    const takenBytes = this.#othersBytes - (this.#diedAt.has(map.owner) ? 0 : this.#deadBytes);
     const outcome = map.apply(
       this.#proofs?.received(delta) ?? delta,
       maxKeysPerOwner,
       now,
       (key, before, after) => this.#onChange(map.owner, key, before, after, false),
-      Math.min(2 * maxOwnerBytes, bytes + maxOwnersBytes - this.#othersBytes),
+      Math.min(2 * maxOwnerBytes, bytes + maxOwnersBytes - takenBytes),
       this.#proofs && ((change, live) => this.#proofs!.check(change, live)),
+      this.hasOlderPeers ? replacementGraceMs : 0,
     );
     // A known write may also bring a time to live that was missing.
-    if (delta.writes.some(({ leftMs }) => leftMs !== undefined))
+    if (this.hasOlderPeers || delta.writes.some(({ leftMs }) => leftMs !== undefined))
       this.#expiresAt = Math.min(this.#expiresAt, map.endsAt);
     if (outcome === "applied") {
       this.#announced.delete(map.owner);
-      map.collect(Number.NEGATIVE_INFINITY, maxKeysPerOwner);
+      map.collect(Number.NEGATIVE_INFINITY, this.#commonMaxKeys);
       this.#list(map);
     }
-    this.#othersBytes += map.bytes - bytes;
+    this.#countBytes(map.owner, map.bytes - bytes);
     this.#keep(map);
+    this.#forgetDeadWhile(() => this.#othersBytes > maxOwnersBytes);
     return outcome;
+  }
+
+  #countBytes(owner: string, change: number): void {
+    this.#othersBytes += change;
+    if (this.#diedAt.has(owner)) this.#deadBytes += change;
+  }
+
+  /** Forgets dead owners in the order of their deaths. */
+  #forgetDeadWhile(isDue: (diedAt: number) => boolean): void {
+    for (const [owner, at] of this.#diedAt) {
+      if (!isDue(at)) return;
+      this.forget(owner);
+    }
   }
 
   /**
@@ -306,10 +342,12 @@ export class NodeMaps {
   admit(owner: string): boolean {
     if (owner === this.own.owner) return true;
     if (this.#others.has(owner)) {
-      this.#diedAt.delete(owner);
+      if (this.#diedAt.delete(owner)) this.#deadBytes -= this.find(owner)!.bytes;
+      this.#recentDeaths.delete(owner);
       if (this.#unlisted.delete(owner)) this.#list(this.find(owner)!);
       return true;
     }
+    this.#forgetDeadWhile(() => this.#others.size + 1 >= maxOwners);
     if (this.#others.size + 1 >= maxOwners) return false;
     // Generation 0 is below all real ones: the first one received replaces it.
     this.#keep(new OwnerMap(owner, 0));
@@ -318,7 +356,10 @@ export class NodeMaps {
 
   markDead(owner: string, now: number): void {
     this.#announced.delete(owner);
-    if (this.#others.has(owner) && !this.#diedAt.has(owner)) this.#diedAt.set(owner, now);
+    if (!this.#others.has(owner) || this.#diedAt.has(owner)) return;
+    this.#diedAt.set(owner, now);
+    this.#recentDeaths.set(owner, now);
+    this.#deadBytes += this.find(owner)!.bytes;
   }
 
   /** The map of a dead owner takes no part in exchanges any more. */
@@ -334,12 +375,14 @@ export class NodeMaps {
     if (map === undefined) return;
     this.#others.delete(owner);
     this.#announced.delete(owner);
-    this.#othersBytes -= map.bytes;
+    this.#countBytes(owner, -map.bytes);
+    this.#active.delete(map);
+    this.#recentDeaths.delete(owner);
     this.#diedAt.delete(owner);
     this.#unlisted.delete(owner);
     this.tree.delete(owner);
     this.#generations?.end(owner);
-    for (const { key } of map.entries()) {
+    for (const { key } of map.readable()) {
       const value = map.get(key);
       if (value !== null) this.#onChange(owner, key, value, null, false);
     }
@@ -350,7 +393,7 @@ export class NodeMaps {
     if (now < this.#expiresAt) return false;
     this.#expiresAt = Number.POSITIVE_INFINITY;
     let any = false;
-    for (const map of this.#written()) {
+    for (const map of this.#active) {
       for (const key of map.ended(now)) {
         if (map === this.own) any = this.delete(key, now) || any;
         else this.#hide(map, key);
@@ -361,16 +404,19 @@ export class NodeMaps {
   }
 
   collect(now: number): void {
-    const { tombstoneGraceMs, maxKeysPerOwner, deadListedMs, deadKeptMs } = this.#config;
-    for (const map of this.#written()) {
+    const { tombstoneGraceMs, deadListedMs, deadKeptMs } = this.#config;
+    for (const map of this.#active) {
       const { bytes } = map;
-      map.collect(now - tombstoneGraceMs, maxKeysPerOwner);
-      if (map !== this.own) this.#othersBytes += map.bytes - bytes;
+      map.collect(now - tombstoneGraceMs, this.#commonMaxKeys);
+      if (map !== this.own) this.#countBytes(map.owner, map.bytes - bytes);
+      if (this.#unlisted.has(map.owner) && map.endsAt === Number.POSITIVE_INFINITY) this.#active.delete(map);
     }
-    for (const [owner, at] of this.#diedAt) {
-      if (now >= at + deadKeptMs) this.forget(owner);
-      else if (now >= at + deadListedMs) this.unlist(owner);
+    for (const [owner, at] of this.#recentDeaths) {
+      if (now < at + deadListedMs) continue;
+      this.#recentDeaths.delete(owner);
+      this.unlist(owner);
     }
+    this.#forgetDeadWhile((at) => now >= at + deadKeptMs);
   }
 
   line(owner: string): OwnerLine | undefined {
@@ -387,12 +433,14 @@ export class NodeMaps {
     const end = this.own.endOf(key);
     const until = end === Number.POSITIVE_INFINITY ? undefined : this.#proofs?.endIn(end - now);
     this.own.write(key, value, now, until);
-    this.own.collect(Number.NEGATIVE_INFINITY, this.#config.maxKeysPerOwner);
+    this.own.collect(Number.NEGATIVE_INFINITY, this.#commonMaxKeys);
     this.#list(this.own);
     if (!sameBytes(before, value)) this.#onChange(this.own.owner, key, before, value, true);
   }
 
   #list(map: OwnerMap): void {
+    if (map.maxVersion > 0) this.#active.add(map);
+    else this.#active.delete(map);
     if (map.generation === 0) return;
     this.#generations?.begin(map);
     const { owner, generation, maxVersion, hash } = map;

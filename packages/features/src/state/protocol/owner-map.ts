@@ -3,7 +3,7 @@
  * line of a digest describes it completely (scuttlebutt reconciliation: van Renesse et al., "Efficient Reconciliation
  * and Flow Control for Anti-Entropy Protocols", 2008). Deleted keys stay as tombstones for a while. When tombstones are
  * dropped, the highest of their versions becomes a watermark; a copy that ends below the watermark has to be replaced
- * completely, as in chitchat.
+ * completely, as in chitchat. A replacement may take many deltas, and the replaced keys stay readable until the last one.
  */
 import { finish, hashBytes, hashNumber, hashText } from "@hearsay/mesh/hash";
 import type { NodeWrite, OwnerDelta, OwnerLine } from "./codec/messages.ts";
@@ -50,9 +50,14 @@ export class OwnerMap {
   hash = 0;
   /** The copy is of an earlier process of its owner: its keys are hidden here, but still sent to peers. */
   isOutdated = false;
+  /** The owner is known to have versions above `maxVersion`. */
+  isPartial = false;
   /** In order of versions: rewriting a key moves it to the end. */
   #entries: Map<string, NodeEntry> = noEntries;
-  #live = 0;
+  /** The keys of the tombstones, in order of versions. */
+  #tombstones: Set<string> | undefined;
+  /** The live keys of a replaced copy that have not arrived again. They are readable here, but not sent to peers. */
+  #replaced: Map<string, NodeEntry> | undefined;
   /**
    * Expiry times of keys with a time to live: monotonic ms. In a copy, expired keys stay until the owner deletes them.
    */
@@ -78,15 +83,16 @@ export class OwnerMap {
   }
 
   get liveCount(): number {
-    return this.#live;
+    return this.#entries.size - this.tombstoneCount;
   }
 
   get tombstoneCount(): number {
-    return this.#entries.size - this.#live;
+    return this.#tombstones?.size ?? 0;
   }
 
   get(key: string): Uint8Array | null {
-    return this.isOutdated || this.#expired?.has(key) ? null : (this.#entries.get(key)?.value ?? null);
+    if (this.isOutdated || this.#expired?.has(key)) return null;
+    return (this.#entries.get(key) ?? this.#replaced?.get(key))?.value ?? null;
   }
 
   /** Monotonic ms of the first expiry. Infinity: none. */
@@ -120,7 +126,8 @@ export class OwnerMap {
   hide(key: string): Uint8Array | null {
     const value = this.get(key);
     this.#expired ??= new Set();
-    this.#expired.add(key);
+    if (this.#replaced?.delete(key)) this.setEnd(key, Number.POSITIVE_INFINITY);
+    else this.#expired.add(key);
     return value;
   }
 
@@ -153,6 +160,11 @@ export class OwnerMap {
   /** In order of versions, tombstones included. */
   entries(): IterableIterator<NodeEntry> {
     return this.#entries.values();
+  }
+
+  /** The entries for which `get` may have a value. */
+  readable(): NodeEntry[] {
+    return [...(this.#replaced?.values() ?? []), ...this.#entries.values()];
   }
 
   line(): OwnerLine {
@@ -202,6 +214,7 @@ export class OwnerMap {
    * @param maxKeys maximum number of live keys
    * @param maxBytes maximum number of bytes of keys and values afterwards
    * @param check default: every delta is believed
+   * @param graceMs how long replaced keys outlast a delta that is neither proven nor known to be partial
    */
   apply(
     received: OwnerDelta,
@@ -210,6 +223,7 @@ export class OwnerMap {
     onChange: OnChange,
     maxBytes: number = Number.POSITIVE_INFINITY,
     check?: DeltaCheck,
+    graceMs = 0,
   ): DeltaOutcome {
     if (received.generation < this.generation) return "stale";
     const isReplacement = received.generation > this.generation || this.#mustReplace(received);
@@ -232,9 +246,11 @@ export class OwnerMap {
     const live = isProvable ? () => this.#liveAfter(received, isReplacement) : undefined;
     const delta = check ? check(received, live) : received;
     if (delta === undefined) return "unproven";
-    const former = isReplacement ? this.#visible() : undefined;
-    if (isReplacement) this.#clear();
+    // An owner that refutes false data keeps its keys, in the next generation. A restarted owner does not.
+    let mayKeep = delta.to > 0 && delta.generation <= this.generation + 1;
     if (isReplacement) {
+      const replacedBytes = this.#beginReplacement();
+      mayKeep &&= replacedBytes <= maxBytes;
       if (delta.generation > this.generation) [this.heartbeat, this.isOutdated] = [0, false];
       this.generation = delta.generation;
       this.lastGcVersion = delta.lastGcVersion;
@@ -242,8 +258,8 @@ export class OwnerMap {
     const known = this.maxVersion;
     for (const write of delta.writes) {
       if (write.version <= known) continue;
-      const before = former ? (former.get(write.key)?.value ?? null) : this.get(write.key);
-      former?.delete(write.key);
+      const before = this.get(write.key);
+      this.#replaced?.delete(write.key);
       this.#put(write.value === null ? { ...write, deadSince: now } : write);
       this.setEnd(write.key, write.leftMs === undefined ? Number.POSITIVE_INFINITY : now + write.leftMs);
       // The write was received only after its expiry.
@@ -251,7 +267,8 @@ export class OwnerMap {
       const after = this.get(write.key);
       if (!sameBytes(before, after)) onChange(write.key, before, after);
     }
-    if (former) for (const { key, value } of former.values()) if (value !== null) onChange(key, value, null);
+    this.isPartial = !delta.proof && (delta.isPartial === true || delta.to < this.lastGcVersion);
+    if (!mayKeep || !this.isPartial) this.#endReplacement(mayKeep && !delta.proof ? graceMs : 0, now, onChange);
     this.maxVersion = delta.to;
     if (check) this.setProof(delta.proof);
     return "applied";
@@ -263,14 +280,11 @@ export class OwnerMap {
    */
   collect(since: number, most: number): boolean {
     let surplus = this.tombstoneCount - most;
-    // This is called for every write with `since` = -Infinity and little surplus: stop early instead of visiting all
-    // entries.
-    const isDone = () => surplus <= 0 && since === Number.NEGATIVE_INFINITY;
-    if (this.tombstoneCount === 0 || isDone()) return false;
     const before = this.#entries.size;
-    for (const { key, version, value, deadSince } of this.#entries.values()) {
-      if (isDone()) break;
-      if (value !== null || (deadSince! > since && surplus <= 0)) continue;
+    for (const key of this.#tombstones ?? []) {
+      const { version, value, deadSince } = this.#entries.get(key)!;
+      if (deadSince! > since && surplus <= 0) break;
+      this.#tombstones!.delete(key);
       this.#entries.delete(key);
       this.bytes -= entryBytes(key, value);
       this.lastGcVersion = Math.max(this.lastGcVersion, version);
@@ -289,13 +303,6 @@ export class OwnerMap {
       if (leftMs === undefined || this.#ends?.has(key) || this.#entries.get(key)?.version !== version) continue;
       this.setEnd(key, now + leftMs);
     }
-  }
-
-  /** The entries that are not hidden. */
-  #visible(): Map<string, NodeEntry> {
-    const entries = new Map(this.isOutdated ? [] : this.#entries);
-    for (const key of this.#expired ?? []) entries.delete(key);
-    return entries;
   }
 
   /** The live keys after a delta, in order of versions. */
@@ -326,25 +333,39 @@ export class OwnerMap {
     return bytes;
   }
 
-  #clear(): void {
+  /** Empties the copy, and keeps its readable keys as replaced ones. Returns their bytes. */
+  #beginReplacement(): number {
+    const visible = this.readable().filter(({ key }) => this.get(key) !== null);
+    this.#replaced = new Map(visible.map((entry) => [entry.key, entry]));
+    for (const key of this.#ends?.keys() ?? []) if (!this.#replaced.has(key)) this.#ends!.delete(key);
     this.#entries = noEntries;
-    this.#ends = undefined;
     this.#expired = undefined;
-    this.#live = 0;
+    this.#tombstones = undefined;
     this.hash = 0;
     this.bytes = 0;
     this.maxVersion = 0;
+    return visible.reduce((sum, { key, value }) => sum + entryBytes(key, value), 0);
+  }
+
+  /** Deletes the replaced keys, or lets them expire after a grace time. */
+  #endReplacement(graceMs: number, now: number, onChange: OnChange): void {
+    for (const key of this.#replaced?.keys() ?? []) {
+      this.setEnd(key, Math.min(this.endOf(key), now + graceMs));
+      const value = graceMs === 0 ? this.hide(key) : null;
+      if (value !== null) onChange(key, value, null);
+    }
+    if (this.#replaced?.size === 0) this.#replaced = undefined;
   }
 
   #put(entry: NodeEntry): void {
     const before = this.#entries.get(entry.key);
     this.hash = (this.hash + hashOf(entry) - (before ? hashOf(before) : 0)) >>> 0;
     this.bytes += entryBytes(entry.key, entry.value) - (before ? entryBytes(before.key, before.value) : 0);
-    if (before !== undefined && before.value !== null) this.#live--;
+    this.#tombstones?.delete(entry.key);
     if (this.#entries === noEntries) this.#entries = new Map();
     this.#entries.delete(entry.key);
     this.#entries.set(entry.key, entry);
-    if (entry.value !== null) this.#live++;
+    if (entry.value === null) this.#tombstones = (this.#tombstones ?? new Set<string>()).add(entry.key);
   }
 }
 

@@ -166,17 +166,18 @@ class Draft {
     this.wholeBytes = bytes;
     if (bytes > remainingBytes) return 0;
     this.#hasHead = true;
-    this.#writes.push(...writes);
+    for (const write of writes) this.#writes.push(write);
     return bytes;
   }
 
-  /** Encodes the delta. Undefined if nothing was added. */
-  finish(): PackedDelta | undefined {
+  /** Encodes the delta. Undefined if nothing was added. `marksPartial`: whether the peer takes `OwnerDelta.isPartial`. */
+  finish(marksPartial: boolean): PackedDelta | undefined {
     if (!this.#hasHead) return undefined;
     const { owner, generation, maxVersion, lastGcVersion } = this.map;
     const isComplete = this.#writes.length === this.#pending.length;
     const to = isComplete ? maxVersion : this.#pending[this.#writes.length - 1]!.version;
-    const head = { owner, generation, from: this.#from, to, lastGcVersion, proof: this.#proof };
+    const isPartial = marksPartial && (!isComplete || this.map.isPartial);
+    const head = { owner, generation, from: this.#from, to, lastGcVersion, proof: this.#proof, isPartial };
     const bytes = encodeDelta(head, this.#writes);
     return { bytes, to, writes: this.#writes.length, isComplete };
   }
@@ -195,10 +196,11 @@ export function packDelta(
   mostWrites: number,
   now: number,
   proof?: Uint8Array,
+  marksPartial = false,
 ): PackedDelta | undefined {
   const draft = new Draft(map, from, now, proof);
   fill([draft], remainingBytes, mostWrites);
-  return draft.finish();
+  return draft.finish(marksPartial);
 }
 
 /** @param totalBytes space in an empty message: a larger write never fits */
@@ -211,6 +213,7 @@ export function packDeltas(
   rng: Rng,
   now: number,
   proofOf?: ProofOf,
+  marksPartial = false,
 ): void {
   const drafts = Array.from(wanted, ([map, from]) => new Draft(map, from, now, proofOf?.(map)));
   shuffle(drafts, rng);
@@ -220,7 +223,7 @@ export function packDeltas(
     fill(drafts, builder.remainingBytes, builder.writesLeft);
   }
   for (const draft of drafts) {
-    const packed = draft.finish();
+    const packed = draft.finish(marksPartial);
     if (packed !== undefined) builder.add(Section.deltas, packed.bytes, packed.writes);
     if (!packed?.isComplete) addOverflow(draft, totalBytes, overflowed);
   }

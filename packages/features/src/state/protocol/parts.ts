@@ -97,6 +97,7 @@ export class StateParts {
       attestor && new MapProofs(attestor, this.config.maxDriftMs),
       hasOwners,
       names,
+      config.maxKeysPerOwner,
     );
     this.shared = new SharedMap(
       this.config,

@@ -16,11 +16,9 @@ export interface Peer {
 
 export class Peers {
   readonly #byName: NameMap<Peer>;
-  #alive: Peer[] = [];
+  readonly #alive: Peer[] = [];
   readonly #zoned: ZonedPeers<Peer>;
-  #dead: Peer[] = [];
-  #isSorted = true;
-  #aliveCount = 0;
+  readonly #dead: Peer[] = [];
   /** The peers that take proofs, by address. */
   readonly #takingProofs = new Map<string, Peer>();
   /** The live peers below `recordRevision`, by address. The address of a dead peer may belong to a newer member. */
@@ -32,7 +30,11 @@ export class Peers {
   }
 
   get aliveCount(): number {
-    return this.#aliveCount;
+    return this.#alive.length;
+  }
+
+  get hasOlder(): boolean {
+    return this.#older.size > 0;
   }
 
   /** Whether no peer is known, not even a dead one. */
@@ -44,10 +46,10 @@ export class Peers {
   set(peer: Peer, takesProofs = false): void {
     this.delete(peer.name);
     this.#byName.set(peer.name, peer);
-    if (peer.alive) this.#aliveCount++;
+    (peer.alive ? this.#alive : this.#dead).push(peer);
     if (takesProofs) this.#takingProofs.set(addressOf(peer.endpoint), peer);
     if (peer.alive && isOlder(peer)) this.#older.set(addressOf(peer.endpoint), peer);
-    this.#isSorted = false;
+    this.#zoned.set(this.#alive);
   }
 
   takesProofs(endpoint: Endpoint): boolean {
@@ -72,8 +74,9 @@ export class Peers {
       if (this.#takingProofs.get(address) === peer) this.#takingProofs.delete(address);
       if (this.#older.get(address) === peer) this.#older.delete(address);
     }
-    if (peer.alive) this.#aliveCount--;
-    this.#isSorted = false;
+    const list = peer.alive ? this.#alive : this.#dead;
+    list.splice(list.indexOf(peer), 1);
+    this.#zoned.set(this.#alive);
   }
 
   /**
@@ -81,7 +84,6 @@ export class Peers {
    * @param perMember choices that each member makes, while its whole zone makes `perZone` outside
    */
   someAlive(count: number, perMember: number, perZone: number, rng: Rng): readonly Peer[] {
-    this.#sort();
     if (count >= this.#alive.length) return this.#alive;
     const chosen = new Set<Peer>();
     for (let draws = 0; chosen.size < count; draws++) {
@@ -93,17 +95,7 @@ export class Peers {
   }
 
   oneDead(rng: Rng): Peer | undefined {
-    this.#sort();
     return this.#dead[rng.below(this.#dead.length)];
-  }
-
-  #sort(): void {
-    if (this.#isSorted) return;
-    this.#isSorted = true;
-    this.#alive = [];
-    this.#dead = [];
-    for (const peer of this.#byName.values()) (peer.alive ? this.#alive : this.#dead).push(peer);
-    this.#zoned.set(this.#alive);
   }
 }
 

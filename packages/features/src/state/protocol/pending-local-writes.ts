@@ -6,7 +6,6 @@
 
 import type { RateLine } from "./codec/messages.ts";
 import { checkedTtl, checkKey, checkValue, type StateConfig } from "./config/config.ts";
-import { StateError } from "./config/errors.ts";
 import type { NodeMaps } from "./node-maps.ts";
 import { sameBytes } from "./owner-map.ts";
 import type { WriteRate } from "./write-rate.ts";
@@ -95,7 +94,7 @@ export class PendingLocalWrites {
       else if (all || this.#rate!.take(now)) {
         this.#held.delete(key);
         if (isOver) this.#maps.delete(key, now);
-        else this.#maps.set(key, value, leftMs(expiresAt, now), now);
+        else this.#maps.set(key, value, leftMs(expiresAt, now), now, true);
       } else return;
     }
   }
@@ -112,7 +111,7 @@ export class PendingLocalWrites {
 
   /** The oldest queued key. If the map is full, new keys wait for a deletion. */
   #nextKey(): string {
-    const isFull = this.#maps.own.liveCount >= this.#config.maxKeysPerOwner;
+    const isFull = this.#maps.own.liveCount >= this.#maps.maxKeys;
     let first: string | undefined;
     for (const [key, { value }] of this.#held) {
       first ??= key;
@@ -124,15 +123,13 @@ export class PendingLocalWrites {
 
   /** Checks the limit on keys, with queued writes counted as written. */
   #checkLimits(key: string): void {
-    const { own } = this.#maps;
-    const { maxKeysPerOwner } = this.#config;
-    if (this.get(key) !== null || own.liveCount + this.#held.size < maxKeysPerOwner) return;
+    const { own, maxKeys } = this.#maps;
+    if (this.get(key) !== null || own.liveCount + this.#held.size < maxKeys) return;
     let live = own.liveCount;
     for (const [other, { value }] of this.#held) {
       live += (value === null ? 0 : 1) - (own.get(other) === null ? 0 : 1);
     }
-    if (live < maxKeysPerOwner) return;
-    throw new StateError("too-many-keys", `this node has ${maxKeysPerOwner} keys, the most that it may have`);
+    this.#maps.checkRoom(live);
   }
 }
 

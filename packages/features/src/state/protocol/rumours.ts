@@ -118,7 +118,15 @@ export class Rumours {
       return;
     }
     const proof = takesProofs ? this.#maps.proofOf(map) : undefined;
-    const packed = packDelta(map, from, builder.remainingBytes, builder.writesLeft, now, proof);
+    const packed = packDelta(
+      map,
+      from,
+      builder.remainingBytes,
+      builder.writesLeft,
+      now,
+      proof,
+      !this.#maps.hasOlderPeers,
+    );
     if (packed === undefined) {
       // Too large for any packet: an exchange will send it on a stream.
       if (builder.remainingBytes === totalBytes) this.#owners.delete(owner);

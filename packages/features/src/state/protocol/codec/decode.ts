@@ -167,11 +167,12 @@ class Decoder {
       if (to < from) this.refuse("field-range");
       const delta = { owner, generation, from, to, lastGcVersion, writes };
       const proof = count > 6 ? this.reader.blobView() : null;
-      if (proof === null) return delta;
+      const isPartial = count > 7 && this.reader.bool();
+      if (proof === null) return isPartial ? { ...delta, isPartial } : delta;
       if (proof.length > maxProofBytes) this.refuse("field-range");
       return { ...delta, proof: proof.slice(0, maxProofBytes) };
     };
-    return this.record(6, read, 1);
+    return this.record(6, read, 2);
   }
 
   nodeWrite(): NodeWrite {

@@ -77,6 +77,8 @@ export interface OwnerDelta {
   readonly writes: readonly NodeWrite[];
   /** The owner's proof of its map at version `to`: see `map-proofs.ts`. */
   readonly proof?: Uint8Array | undefined;
+  /** The owner has versions above `to`, so a key that is missing up to `to` may have been rewritten. Since revision 5. */
+  readonly isPartial?: boolean;
 }
 
 export interface SharedWrite extends Stamp {

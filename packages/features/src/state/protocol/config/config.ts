@@ -60,7 +60,10 @@ export interface StateConfig {
   readonly streamTimeoutMs: number;
   /** Largest value: bytes. */
   readonly maxValueBytes: number;
-  /** Maximum number of live keys in one node's map. The same number of tombstones is kept in addition. */
+  /**
+   * Maximum number of live keys in one node's map. If it is set, the same number of tombstones is kept in addition. Otherwise
+   * 1,024 tombstones are kept, and a node writes at most 1,024 keys while a member of 0.4.0 or earlier is alive.
+   */
   readonly maxKeysPerOwner: number;
   /** Maximum number of live keys in the shared map. The same number of tombstones is kept in addition. */
   readonly maxSharedKeys: number;
@@ -70,8 +73,8 @@ export interface StateConfig {
    */
   readonly maxOwnerBytes: number;
   /**
-   * Maximum number of bytes in the maps of all other nodes together, counted in the same way. Deltas that would exceed
-   * it are refused.
+   * Maximum number of bytes in the maps of all other nodes together, counted in the same way. The maps of dead
+   * owners give way to those of live ones. Deltas that would still exceed it are refused.
    */
   readonly maxOwnersBytes: number;
   /**
@@ -138,7 +141,7 @@ export const stateDefaults: StateConfig = {
   streamThresholdBytes: 8 * 1024,
   streamTimeoutMs: 10_000,
   maxValueBytes: 64 * 1024,
-  maxKeysPerOwner: 1024,
+  maxKeysPerOwner: 65_536,
   maxSharedKeys: 16_384,
   maxOwnerBytes: 16 * 1024 * 1024,
   maxOwnersBytes: 512 * 1024 * 1024,
