@@ -98,10 +98,10 @@ export class Membership {
    * The list of left members for this node's push/pull state. It omits members whose join intent has arrived since they left:
    * their status time is that of the join. A peer that does not know such a member would take it for leaving at that time, and
    * never correct that.
+   * @param ids of left members. Default: all
    */
-  leftNames(): string[] {
-    const { left, names } = this.members;
-    return Array.from(left.keys()).flatMap((id) => (this.#returning.has(id) ? [] : names.nameOf(id)));
+  leftNames(ids = [...this.members.left.keys()]): string[] {
+    return ids.flatMap((id) => (this.#returning.has(id) ? [] : this.members.names.nameOf(id)));
   }
 
   // ---- events of the failure detector

@@ -49,7 +49,7 @@ import type { CrossingEvent, EventOrigin } from "./event-origin.ts";
 import { Intents } from "./intents.ts";
 import { type LeavePhase, LeaveSequence } from "./leave.ts";
 import { MemberViews } from "./member-views.ts";
-import { Status } from "./members.ts";
+import { type MemberStatus, Status } from "./members.ts";
 import { Membership } from "./membership.ts";
 import { MessageDispatcher } from "./message-dispatcher.ts";
 import { SerfType } from "./messages.ts";
@@ -492,9 +492,9 @@ export class Serf implements Machine<SerfEvent> {
 
   // Inspection
 
-  /** All known members of any status, in no particular order. */
-  members(): SerfMember[] {
-    return Array.from(this.#membership.members.ids(), (id) => this.#views.of(id, undefined));
+  /** The known members with these statuses, in no particular order. Default: all. */
+  members(statuses?: readonly MemberStatus[]): SerfMember[] {
+    return this.#membership.members.ids(statuses).map((id) => this.#views.of(id, undefined));
   }
 
   member(name: string): SerfMember | undefined {

@@ -327,8 +327,9 @@ export class MemoryPool implements TestPool {
   /** The first node of each zone is a seed of the others. */
   #levelsFor(index: number): Pick<NodeOptions, "levels"> {
     const { levels } = this.#options[index]!;
+    if (!levels) return {};
     const seeds = [...this.#options.keys()].filter((other) => this.#zoneMates(other)[0] === other);
-    return levels ? { levels: { ...levels, seeds: seeds.map((seed) => endpointOf(seed).address) } } : {};
+    return { levels: { ...levels, seeds: seeds.map((seed) => endpointOf(seed).address) } };
   }
 
   /** The addresses of other nodes, running ones first. */

@@ -2,6 +2,7 @@
 
 import type { MessagePort } from "node:worker_threads";
 import type { QueryRequest } from "@hearsay/serf";
+import { presentStatuses } from "@hearsay/serf";
 import type { Logger } from "../api/api.ts";
 import type { NodeError } from "../api/errors.ts";
 import type { QueryCall, Scope } from "../api/serf-api.ts";
@@ -47,7 +48,7 @@ export class WorkerHost implements NodeListener {
   /** Open queries, by the main thread's number. */
   readonly #queries = new Map<number, QueryCall>();
   /** The last compared status, state and incarnation of each member. */
-  readonly #reported = new Map<string, string>();
+  #reported = new Map<string, string>();
   #node: LocalPort | undefined;
   /** The latest call of the seed function. Earlier ones have ended, or have taken too long. */
   #seeds = { id: 0, settle: (_result: readonly string[] | string) => {} };
@@ -222,12 +223,13 @@ export class WorkerHost implements NodeListener {
   }
 
   #compare(): void {
-    for (const member of this.#node?.members() ?? []) {
+    const before = this.#reported;
+    this.#reported = new Map();
+    for (const member of this.#node?.members(presentStatuses) ?? []) {
       const line = `${member.status} ${member.state} ${member.incarnation}`;
-      if (this.#reported.get(member.name) !== line) this.onChanged(member.name);
+      if (before.get(member.name) !== line) this.onChanged(member.name);
       this.#reported.set(member.name, line);
     }
-    for (const name of this.#reported.keys()) if (!this.#node?.member(name)) this.#reported.delete(name);
   }
 
   /** Sends a batch after this turn of the event loop, so that the changes of several packets go together. */

@@ -12,6 +12,7 @@ import { Candidates } from "@hearsay/node/rendezvous";
 import { SafeEmitter } from "@hearsay/node/safe-emitter";
 import { pause } from "@hearsay/node/time/pause";
 import { keyOfCopies, VERSION } from "@hearsay/node/version";
+import { presentStatuses } from "@hearsay/serf";
 import { type NodeRequests, requestOptions } from "../../requests/node/node-requests.ts";
 import type { RequestOptions } from "../../requests/node/request-api.ts";
 import { checkHandlerName, encodeLimited, failureOf } from "../../requests/node/request-errors.ts";
@@ -85,7 +86,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
     if (node.membersVersion === this.#version) return;
     this.#version = node.membersVersion;
     const [before, candidates] = [this.#members, this.#candidates];
-    const members = node.members().filter((one) => this.#includes(one));
+    const members = node.members(presentStatuses).filter((one) => this.#includes(one));
     this.#members = new Map(members.map((one) => [one.name, one]));
     const added = [...this.#members.keys()].filter((name) => !before.has(name)).sort();
     const removed = candidates.names.filter((name) => !this.#members.has(name));
@@ -182,7 +183,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
         else await attempts.wait(new NodeError("TIMED_OUT", text));
       }
     };
-    for (let waiting: Member[]; (waiting = node.members().filter(mustConfirm)).length > 0; )
+    for (let waiting: Member[]; (waiting = node.members(presentStatuses).filter(mustConfirm)).length > 0; )
       await Promise.all(waiting.slice(0, DRAIN_WIDTH).map(confirm));
   }
 
