@@ -40,6 +40,7 @@ export const parts = {
   "files-capped": "bench/content.mjs",
   state: "--expose-gc bench/state.mjs",
   "old-pool": "bench/old-pool.mjs --tenfold --million",
+  visitors: "bench/visitors.mjs",
   leave: "bench/leave.mjs",
 
   package: "bench/package.mjs",

@@ -1,27 +1,34 @@
 // The users that are connected to any member. Each member has one key for each of its users, so the users of a failed member go offline.
-// For more than 1,024 users in one process, raise `state.maxKeysPerOwner` on all members.
 const prefix = "online/";
 
-// Calls onChange(user, isOnline) for a user's first connection in the pool, and after the last one.
-export function createPresence(node, onChange) {
+// Calls onChange(user, isOnline) for a user's first connection in the pool, and graceMs after the last one.
+export function createPresence(node, onChange, { graceMs = 10_000 } = {}) {
   const online = new Set();
+  const servers = new Set();
+  const timers = new Map(); // of the users in their grace time
   const connections = new Map(); // of this process, by user
 
-  function review(key) {
-    const user = key.slice(prefix.length);
-    const isOnline = node.members().some(({ name, status }) => status === "alive" && node.state.of(name).get(key));
+  function report(user, isOnline) {
+    clearTimeout(timers.get(user));
+    timers.delete(user);
     if (isOnline === online.has(user)) return;
-    if (isOnline) online.add(user);
-    else online.delete(user);
+    online[isOnline ? "add" : "delete"](user);
     onChange(user, isOnline);
   }
-  function reviewMember(name) {
-    for (const { key } of node.state.of(name).entries(prefix)) review(key);
+  function review({ key }) {
+    const user = key.slice(prefix.length);
+    for (const name of servers) if (node.state.of(name).get(key)) return report(user, true);
+    if (online.has(user) && !timers.has(user)) timers.set(user, setTimeout(report, graceMs, user, false).unref());
   }
-  node.on("state-change", ({ key }) => key.startsWith(prefix) && review(key));
+  function onServers({ added, removed = [] }) {
+    for (const name of added) servers.add(name);
+    for (const name of removed) servers.delete(name);
+    for (const name of [...added, ...removed]) node.state.of(name).entries(prefix).forEach(review);
+  }
+  node.on("state-change", (change) => change.key.startsWith(prefix) && review(change));
   // Unlike member events, a ring also reports members that flap.
-  node.ring({}).on("change", ({ added, removed }) => [...added, ...removed].forEach(reviewMember));
-  for (const { name } of node.members()) reviewMember(name);
+  node.ring({}).on("change", onServers);
+  onServers({ added: node.members().flatMap(({ name, status }) => (status === "alive" ? name : [])) });
 
   async function count(user, change) {
     const open = (connections.get(user) ?? 0) + change;

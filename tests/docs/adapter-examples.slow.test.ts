@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { buildSchema, type ExecutionResult, parse, subscribe } from "graphql";
 import { createTestPool } from "hearsay/testing";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { HearsayPubSub } from "../../examples/adapters/graphql-subscriptions.mjs";
 import { createEmitter } from "../../examples/adapters/mqemitter.mjs";
 import { createPresence } from "../../examples/adapters/presence.mjs";
@@ -93,8 +93,37 @@ test("graphql-subscriptions: a subscription receives the events of another membe
   expect(await pool.until(pool.nodes[1]!.channel("graphql/POSTED").subscribers())).toEqual([]);
 });
 
+function poolWithTimers(nodes: number) {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  return createTestPool({ nodes, advanceTimers: (ms) => vi.advanceTimersByTime(ms) });
+}
+
+test("presence: three servers hold 50,000 users, and a new one learns of all", async () => {
+  await using pool = await createTestPool(3);
+  const servers = pool.nodes.map((node) => createPresence(node, () => {}));
+  const lists = vi.spyOn(pool.nodes[1]!, "members");
+  for (let i = 0; i < 50_000; i++) await servers[i % 3]!.connect(`user-${i}`);
+  servers.push(createPresence(await pool.add(), () => {}));
+  await pool.until(() => servers.every(({ online }) => online.size === 50_000), "20s");
+  expect(lists).not.toHaveBeenCalled();
+}, 120_000);
+
+test("presence: a user who reconnects during a deploy stays online", async () => {
+  await using pool = await poolWithTimers(2);
+  const changes: unknown[] = [];
+  createPresence(pool.nodes[0], (...change: unknown[]) => changes.push(change));
+  await createPresence(pool.nodes[1], () => {}).connect("ann");
+  await pool.advance("2s");
+  await pool.until(pool.nodes[1]!.leave());
+  await pool.advance("3s");
+  await createPresence(await pool.add(), () => {}).connect("ann");
+  await pool.advance("20s");
+  expect(changes).toEqual([["ann", true]]);
+});
+
 test("presence: a user is online from the first connection to the last, and not after a crash or a restart", async () => {
-  await using pool = await createTestPool(4);
+  await using pool = await poolWithTimers(4);
   const changes: string[] = [];
   const watcher = createPresence(pool.nodes[0], (user: string, isOnline: boolean) =>
     changes.push(`${user} ${isOnline}`),
@@ -102,7 +131,7 @@ test("presence: a user is online from the first connection to the last, and not 
   const [one, two, three] = pool.nodes.slice(1).map((node) => createPresence(node, () => {}));
   const after = async (...calls: unknown[]) => {
     await pool.until(Promise.all(calls));
-    await pool.advance("5s");
+    await pool.advance("15s");
     return changes.splice(0).sort();
   };
   expect(await after(one!.connect("ann"), one!.connect("ann"), two!.connect("ann"))).toEqual(["ann true"]);

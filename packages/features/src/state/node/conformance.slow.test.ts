@@ -65,6 +65,18 @@ describe.each(variants)("$where", (variant) => {
     expect(again.state.entries()).toEqual([]);
   });
 
+  here("listeners and idle watches get every key of a transfer that exceeds their buffers", async () => {
+    const [a, b] = [await start("a"), await start("b", { state: { maxEvents: 100 } })];
+    const keys = Array.from({ length: 1500 }, (_, i) => `k${i}`).sort();
+    await Promise.all(keys.flatMap((key) => [a.state.set(key, 1), a.shared.set(key, 1)]));
+    let events = 0;
+    b.on("state-change", () => events++).on("shared-change", () => events++);
+    const watches: AsyncIterable<{ key: string }>[] = [b.state.watch(), b.shared.watch()];
+    await b.join([at(a)]);
+    await until(() => events === 2 * keys.length, "all events");
+    for (const watch of watches) expect((await take(watch, keys.length)).map(({ key }) => key).sort()).toEqual(keys);
+  });
+
   here("values are copied when they are written and read", async () => {
     const a = await start("a");
     const value = { list: [1] };

@@ -97,3 +97,15 @@ test("it ends with the signal, with the node, or when the reader stops", async (
   all.end();
   expect([await last, await names(all.open("", [], undefined), 9), all.size]).toEqual([[], [], 0]);
 });
+
+test("keys that come and go take no room beyond the buffer of a slow reader", async () => {
+  const { all } = watches();
+  const slow = all.open("", [], undefined);
+  const value = new Uint8Array(1);
+  all.push({ key: "deleted", n: 0, before: value });
+  for (let n = 0; n < 1000; n++) {
+    all.push({ key: `k${n}`, n, after: value });
+    all.push({ key: `k${n}`, n, before: value });
+  }
+  expect(await names(slow, 2)).toEqual(["deleted=0 after 976", "k488=488"]);
+});

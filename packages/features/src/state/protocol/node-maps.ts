@@ -43,7 +43,7 @@ const earliestWallMs = 1_767_225_600_000;
 const maxAnnounced = 32;
 
 /** Peers before revision 5 do not mark partial deltas. Beside them, a replaced key has this long to arrive again: ms. */
-const replacementGraceMs = 10_000;
+const replacementGraceMs = 30_000;
 
 /** The highest generation that is credible at this wall-clock time. */
 export const latestGenerationAt = (wallMs: number): number => Math.max(wallMs, earliestWallMs) + maxLeadMs;

@@ -35,9 +35,11 @@ describe("OwnerMap", () => {
     expect(copy.apply({ ...owner.line(), from: 0, to: 2, writes }, 9, 0, (...change) => changes.push(change))).toBe(
       "applied",
     );
-    expect(changes).toEqual([["a", value, null]]);
+    expect(changes).toEqual([]);
     // The truncated delta ends below the watermark, but the next one can continue from there.
     expect(owner.neededFrom(copy.line())).toBe(2);
+    copy.apply({ ...owner.line(), from: 2, to: 3, writes: [] }, 9, 0, (...change) => changes.push(change));
+    expect(changes).toEqual([["a", value, null]]);
   });
 
   it("of a restarted owner is the same in an old copy and in a new one", () => {

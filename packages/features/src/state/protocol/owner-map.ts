@@ -189,6 +189,8 @@ export class OwnerMap {
   neededFrom(line: OwnerLine | undefined): number | undefined {
     if (line === undefined || line.generation < this.generation) return 0;
     if (line.generation > this.generation) return undefined;
+    // This copy may hold deleted keys, which must not get into the peer's replacement.
+    if (this.maxVersion < line.lastGcVersion && this.lastGcVersion < line.lastGcVersion) return undefined;
     // The peer may hold keys whose tombstones were dropped here, unless it has replaced its copy under the same
     // watermark.
     if (line.maxVersion < this.lastGcVersion && line.lastGcVersion < this.lastGcVersion) return 0;

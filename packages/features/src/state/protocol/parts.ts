@@ -207,16 +207,18 @@ export class StateParts {
   /** @param asked the stream that this node opened, if the message is the answer on it */
   answerOnStream(peer: Endpoint, bytes: Uint8Array, now: number, asked?: OpenStream): Uint8Array | undefined {
     const message = this.receiver.receive(bytes, this.wallAt(now), now);
-    asked?.onEnd?.(message && bytes.length);
+    const { maxStreamBytes } = this.config;
+    const mostWrites = this.receiver.maxItems / 2;
+    // Small keys fill a message by their number before they fill its bytes.
+    const writes = message?.deltas.reduce((sum, delta) => sum + delta.writes.length, message.writes.length) ?? 0;
+    asked?.onEnd?.(message && (writes >= mostWrites / 2 ? maxStreamBytes : bytes.length));
     if (message === undefined) return undefined;
     if (asked !== undefined && !asked.onEnd) this.streams.onAnswer(asked, message, now);
     this.counters.streams++;
-    const everything = Number.POSITIVE_INFINITY;
-    const { maxStreamBytes } = this.config;
     const takesProofs = this.peers.takesProofs(peer);
     const isOlder = this.peers.isOlder(peer);
     const wallMs = this.wallAt(now);
-    return this.exchange.answer(message, maxStreamBytes, everything, wallMs, now, undefined, takesProofs, isOlder)
+    return this.exchange.answer(message, maxStreamBytes, mostWrites, wallMs, now, undefined, takesProofs, isOlder)
       .bytes;
   }
 

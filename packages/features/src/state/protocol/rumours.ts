@@ -92,7 +92,7 @@ export class Rumours {
     waiting.sort((a, b) => a.sent - b.sent);
     for (const { owner, key } of waiting) {
       if (builder.remainingBytes < 32 || builder.writesLeft === 0) break;
-      if (owner !== undefined) this.#addDelta(builder, owner, totalBytes, limit, now, takesProofs);
+      if (owner !== undefined) this.#addDelta(builder, owner, totalBytes, limit, now, takesProofs, isOlder);
       else this.#addWrite(builder, key!, totalBytes, limit, isOlder);
     }
     fill?.(builder);
@@ -108,6 +108,7 @@ export class Rumours {
     limit: number,
     now: number,
     takesProofs: boolean,
+    isOlder: boolean,
   ): void {
     const waiting = this.#owners.get(owner)!;
     const map = this.#maps.find(owner);
@@ -118,15 +119,7 @@ export class Rumours {
       return;
     }
     const proof = takesProofs ? this.#maps.proofOf(map) : undefined;
-    const packed = packDelta(
-      map,
-      from,
-      builder.remainingBytes,
-      builder.writesLeft,
-      now,
-      proof,
-      !this.#maps.hasOlderPeers,
-    );
+    const packed = packDelta(map, from, builder.remainingBytes, builder.writesLeft, now, proof, !isOlder);
     if (packed === undefined) {
       // Too large for any packet: an exchange will send it on a stream.
       if (builder.remainingBytes === totalBytes) this.#owners.delete(owner);
