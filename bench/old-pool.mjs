@@ -129,7 +129,9 @@ async function member({ checkout, counters, options }) {
   /** @type {import("node:net").Socket[]} */
   const sockets = [];
   for (const channel of ["net.client.socket", "net.server.socket"])
-    subscribe(channel, (message) => sockets.push(/** @type {{ socket: import("node:net").Socket }} */ (message).socket));
+    subscribe(channel, (message) =>
+      sockets.push(/** @type {{ socket: import("node:net").Socket }} */ (message).socket),
+    );
   const sent = () => node.stats().bytesSent + sockets.reduce((sum, { bytesWritten }) => sum + bytesWritten, 0);
   const bytes = sent();
   await sleep(seconds * 1000);
