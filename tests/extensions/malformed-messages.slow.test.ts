@@ -368,7 +368,7 @@ describe("the capability tag", () => {
   it("is added to the program's tags, and cannot be overridden", () => {
     expect(announcedTags({ role: "web", [capabilityTag]: "9zz" }, {})).toEqual({
       role: "web",
-      [capabilityTag]: `4${all}`,
+      [capabilityTag]: `5${all}`,
     });
   });
 
@@ -378,8 +378,8 @@ describe("the capability tag", () => {
     const long = Array.from({ length: 20 }, (_, i) => ({ t: tags.t + "x".repeat(i) })).filter(
       (value) => used(value) === "5sca",
     );
-    expect(used({ t: "x" })).toBe(`4${all}`);
-    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`4${all.replace("q", "")}`);
+    expect(used({ t: "x" })).toBe(`5${all}`);
+    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`5${all.replace("q", "")}`);
     expect(announcedTags({ t: "x" }, { detector: "cut" })[capabilityTag]).toContain(Capability.cuts);
     expect(long.length).toBeGreaterThan(0);
   });
