@@ -294,6 +294,7 @@ test("malformed frames and items do not stop a server", async () => {
     { is: "find", id: 1 },
     { is: "release", id: 1, pids: 5 },
     { is: "release", id: 1, pids: [], until: [["x", 1], null], deadline: 0 },
+    { is: "settle", id: 1, move: 1, taken: [], refused: 5 },
     { is: "rooms", keys: [{}], state: "firm" },
     { is: "resume", token: 1, after: "x" },
     { is: "relay", id: "x", at: 0, call: "{" },

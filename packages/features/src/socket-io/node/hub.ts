@@ -14,14 +14,12 @@ import { OldServers, type ServerNode } from "./old-servers.ts";
 import { type Peer, SILENCE_MS } from "./peers.ts";
 import type { Asking } from "./question.ts";
 import { SessionMoves } from "./session-moves.ts";
-import { type LoggedEvent, Sessions } from "./sessions.ts";
+import { type LoggedEvent, Sessions, type Socket } from "./sessions.ts";
 
 /** Longest time for which `init` waits for a silent member: ms. */
 const READY_MS = 3000;
 /** Longest time for which `close` waits for messages and questions: ms. PM2 kills a process after 1.6 s. */
 const CLOSE_MS = 500;
-/** Longest time for which `close` hands over sessions before that: ms. */
-const HAND_OVER_MS = 5000;
 /** A volatile event that is older than this is dropped: ms. */
 const VOLATILE_MS = 1000;
 /** Engine.IO's defaults: ms. */
@@ -30,6 +28,7 @@ const PING = { pingInterval: 25_000, pingTimeout: 20_000 };
 /** The parts of Socket.IO's `Server` that the adapter uses. */
 export interface SocketServer {
   readonly _opts: { readonly connectionStateRecovery?: { readonly maxDisconnectionDuration: number } };
+  readonly _nsps: ReadonlyMap<string, { readonly _preConnectSockets?: ReadonlyMap<string, Socket> }>;
   readonly engine?: { readonly opts?: Partial<typeof PING> };
   close(...args: unknown[]): unknown;
   of(name: string): { readonly adapter: Adapter };
@@ -55,6 +54,8 @@ export class Hub implements ExchangeHost {
   readonly #timer: TimerHandle;
   readonly #key: string;
   readonly #counts: ServerCounts;
+  /** By private id: the latest open attempt to restore a session. */
+  readonly #attempts = new Map<string, symbol>();
   #closing: Promise<void> | undefined;
   #hasReportedBacklog = false;
   #closedError: NodeError | undefined;
@@ -74,7 +75,8 @@ export class Hub implements ExchangeHost {
         routes: this.exchange.routes,
         maxAwayMs: recovery.maxDisconnectionDuration,
         now: () => this.now(),
-        doubtfulUntil: () => this.exchange.origins.doubtfulUntil,
+        origins: this.exchange.origins,
+        entrant: (nsp, sid) => server._nsps.get(nsp)?._preConnectSockets?.get(sid),
         pingMs() {
           const { pingInterval, pingTimeout } = { ...PING, ...server.engine?.opts };
           return pingInterval + pingTimeout;
@@ -195,11 +197,16 @@ export class Hub implements ExchangeHost {
 
   async restoreSession(nsp: string, pid: string, offset: string): Promise<Persisted | null> {
     const [sessions, moves] = [this.sessions!, this.#moves!];
-    if (!sessions.byPid.has(pid) && !moves.isClosing && (await this.#mayMove())) await moves.fetch(pid);
+    const attempt = Symbol();
+    this.#attempts.set(pid, attempt);
+    if (!sessions.holds(pid) && !moves.isClosing && (await this.#mayMove())) await moves.fetch(pid, offset);
     // A lost link prevents the recovery, but may be back soon.
     await this.exchange.peers.greeted(SILENCE_MS);
     // Any result would use up the client's secret. The server is about to end the connection, and the client then tries another one.
     if (moves.isClosing) return new Promise(() => {});
+    // The client has given up this connection, and waits on a later one.
+    if (this.#attempts.get(pid) !== attempt) return null;
+    this.#attempts.delete(pid);
     const session = sessions.restore(nsp, pid, offset);
     this.#counts.recoveries[session ? "recovered" : "failed"]++;
     return session;
@@ -217,6 +224,7 @@ export class Hub implements ExchangeHost {
 
   onMembers(members: readonly Member[]): void {
     this.#oldServers.onMembers(members);
+    this.exchange.origins.onMembers(members);
   }
 
   onNodeEnd(): void {
@@ -235,7 +243,7 @@ export class Hub implements ExchangeHost {
   async #close(): Promise<void> {
     if (this.#moves) {
       this.#moves.isClosing = true;
-      await this.#moves.handOver(HAND_OVER_MS);
+      await this.#moves.handOver();
     }
     // The node's clock stands still in a test pool that is not advanced.
     let timer: NodeJS.Timeout | undefined;

@@ -76,7 +76,18 @@ export type Request =
   | { is: "sync"; isUrgent?: true }
   | { is: "find"; pid: string }
   | { is: "watch"; holder: string }
-  | { is: "release"; pids: string[]; until: Positions; deadline: number }
+  /** From revision 5 on with the ids of the move and of its table of events, and the offsets of the first `pids`. */
+  | {
+      is: "release";
+      pids: string[];
+      until: Positions;
+      deadline: number;
+      move?: number;
+      table?: number;
+      offsets?: string[];
+    }
+  /** From revision 5 on: ends a move. The sender has not used the refused sessions, and never will. */
+  | { is: "settle"; move: number; taken: string[]; refused: string[] }
   | { is: "adopt"; pids: string[] };
 
 /** Times are by the clock of the message's sender. */
@@ -115,6 +126,7 @@ const shapes: Record<Control["is"], Record<string, string>> = {
   find: { id: "number", pid: "string" },
   watch: { id: "number", holder: "string" },
   release: { id: "number", pids: "array", until: "array", deadline: "number" },
+  settle: { id: "number", move: "number", taken: "array", refused: "array" },
   adopt: { id: "number", pids: "array" },
   reply: { id: "number" },
   resume: { token: "number", after: "number", since: "number" },

@@ -4,6 +4,7 @@
  */
 
 import { Fifo } from "@hearsay/core";
+import type { Member } from "@hearsay/node/api/api";
 import { Backlog, type BacklogItem } from "@hearsay/node/time/backlog";
 import { CallLog, KEEP_MS } from "./call-log.ts";
 import { type Control, type Hello, MiB } from "./messages.ts";
@@ -18,6 +19,9 @@ const MAX_ORIGINS = 1024;
 const RELAY_MS = 2000;
 /** Allowance for the transit times in a comparison of times of different servers: ms. */
 const TRANSIT_MS = 500;
+/** Longest wait for the reply to a contact: ms. */
+const CONTACT_MS = 10_000;
+const NEVER = Number.NEGATIVE_INFINITY;
 
 /** A time in which this process did not run. */
 export interface Pause {
@@ -45,6 +49,10 @@ export class Origin {
   /** When the last link to the origin was lost, and when its member failed, left or restarted. */
   lostAt = 0;
   goneAt: number | undefined;
+  /** When this server got proof that the origin has ended: its host refused connections, or its member runs without it. */
+  provenAt: number | undefined;
+  /** The origin has confirmed that this server has its calls up to this time. */
+  contactAt = 0;
   /** Whether the origin cannot return, as a failed one may. */
   isFinal = false;
   /** Whether the origin has closed in an orderly way, or its member has left. A server that is gone otherwise counts as crashed. */
@@ -60,6 +68,14 @@ export class Origin {
 
   get hasBacklog(): boolean {
     return this.#seqsBefore.length > 0;
+  }
+
+  /** When this server found the origin gone, with last calls that may be lost. */
+  get detectedAt(): number {
+    const isOrderly = this.hasClosed ? this.knownSeq <= this.seq : this.hasLeft;
+    if (isOrderly || this.goneAt === undefined) return NEVER;
+    // The reaping of a failed member, a day later, is no new loss.
+    return Math.min(this.provenAt ?? this.goneAt, this.lostAt + KEEP_MS);
   }
 
   /** The clients and sessions have had all calls up to this one. */
@@ -88,19 +104,26 @@ export class Origin {
 
 export class Origins {
   readonly all = new Map<string, Origin>();
+  /** Set by a recovery. The next review contacts each origin, so that a later crash casts no doubt on that recovery. */
+  needsContact = false;
   readonly #peers: Peers;
   readonly #onCrash: (origin: Origin) => void;
-  /** `doubtfulUntil` for the origins that are forgotten. */
-  #forgottenUntil = Number.NEGATIVE_INFINITY;
+  /** The latest `detectedAt` of the origins that are forgotten. */
+  #forgottenUntil = NEVER;
 
   constructor(peers: Peers, onCrash: (origin: Origin) => void) {
     this.#peers = peers;
     this.#onCrash = onCrash;
   }
 
-  /** A client that connected before this time may lack the last calls of a server that has crashed, or whose link is lost. */
+  /** A session that began before this time may lack calls that a silent server can still deliver. */
   get doubtfulUntil(): number {
-    return Math.max(this.#forgottenUntil, ...Array.from(this.all.values(), (origin) => this.#doubtOf(origin)));
+    return Math.max(...Array.from(this.all.values(), (origin) => this.#doubtOf(origin)));
+  }
+
+  /** A client whose outage began before this time may lack the last calls of a server that is gone. */
+  get lastDetectedAt(): number {
+    return Math.max(this.#forgottenUntil, ...Array.from(this.all.values(), ({ detectedAt }) => detectedAt));
   }
 
   /** The origin on the peer's present or last link. */
@@ -113,6 +136,7 @@ export class Origins {
     const origin = this.all.get(hello.id) ?? new Origin(peer.name, hello, this.#backlogOf(peer.name));
     peer.backlog = origin.backlog;
     origin.goneAt = undefined;
+    origin.provenAt = undefined;
     origin.isFinal = false;
     this.all.set(hello.id, origin);
     for (const other of this.all.values()) if (other.goneAt !== undefined) tellProgress(peer, other);
@@ -126,9 +150,17 @@ export class Origins {
       origin.hasLeft = hasLeft;
       if (!origin.hasClosed && !hasLeft) this.#onCrash(origin);
     }
+    // A failed member that is only removed from the list may still run.
+    const isRemoved = origin.goneAt !== undefined && !this.#peers.all.has(origin.name);
+    if (isFinal && !isRemoved) origin.provenAt ??= this.#peers.now();
     origin.isFinal = isFinal;
     origin.goneAt = this.#peers.now();
     for (const peer of this.#peers.linked()) tellProgress(peer, origin);
+  }
+
+  onMembers(members: readonly Member[]): void {
+    const crashed = new Set(members.filter(({ cause }) => cause === "connection refused").map(({ name }) => name));
+    for (const origin of this.all.values()) if (crashed.has(origin.name)) origin.provenAt ??= this.#peers.now();
   }
 
   onProgress(peer: Peer, { id, seq, at, hasClosed, isAnswer }: Control & { is: "progress" }): void {
@@ -154,6 +186,8 @@ export class Origins {
   review(pause: Pause): [name: string, count: number][] {
     const now = this.#peers.now();
     const missed: [string, number][] = [];
+    if (this.needsContact) for (const peer of this.#peers.linked()) void this.#contact(peer, now);
+    this.needsContact = false;
     for (const origin of this.all.values()) {
       const { kept, goneAt } = origin;
       if (kept) kept.maxBytes = Math.min(ORIGIN_BYTES, ALL_BYTES / this.all.size);
@@ -163,7 +197,7 @@ export class Origins {
       const isForgotten = (origin.isFinal && now > goneAt + KEEP_MS) || this.all.size > MAX_ORIGINS;
       if (isForgotten) {
         this.all.delete(origin.id);
-        this.#forgottenUntil = Math.max(this.#forgottenUntil, this.#doubtOf(origin));
+        this.#forgottenUntil = Math.max(this.#forgottenUntil, origin.detectedAt);
       }
       if (origin.lostAt > pause.start && origin.lostAt < pause.end + RELAY_MS) origin.lostAt = pause.start;
       // If a routing server crashes with its link intact, the positions differ by the calls that were for other servers.
@@ -184,12 +218,20 @@ export class Origins {
     });
   }
 
-  #doubtOf({ name, seq, knownSeq, lostAt, goneAt, hasClosed, hasLeft }: Origin): number {
-    if (hasClosed ? knownSeq <= seq : hasLeft) return Number.NEGATIVE_INFINITY;
-    // The reaping of a failed member, a day later, is no new loss.
-    if (goneAt !== undefined) return Math.min(goneAt, lostAt + KEEP_MS);
+  async #contact(peer: Peer, now: number): Promise<void> {
+    const hasReplied = peer.intake === "live" && (await this.#peers.request(peer, { is: "sync" }, CONTACT_MS));
+    const origin = this.of(peer);
+    if (origin && hasReplied && peer.holdBack?.hasGap === false) origin.contactAt = now;
+  }
+
+  #doubtOf({ name, goneAt, provenAt, detectedAt, hasClosed, seq, knownSeq }: Origin): number {
+    if (goneAt !== undefined) {
+      // Other servers may yet pass on the last calls of a closed server. A silent server keeps its calls for `KEEP_MS`.
+      const mayDeliver = hasClosed || (provenAt === undefined && this.#peers.now() < detectedAt + KEEP_MS);
+      return mayDeliver ? detectedAt : NEVER;
+    }
     const peer = this.#peers.all.get(name);
-    return peer && !peer.link.isUp ? peer.downSince : Number.NEGATIVE_INFINITY;
+    return peer && !peer.link.isUp && !(hasClosed && knownSeq <= seq) ? peer.downSince : NEVER;
   }
 }
 

@@ -2,61 +2,66 @@
  * Moves sessions between servers, as a snapshot with a replay:
  *
  * 1. The taker records all calls from now on, and asks each server to send it all calls (`watch`). Each names its latest call.
- * 2. The holder waits for these calls, and then gives up the sessions, with its position in the calls of each server (`release`).
+ * 2. The holder waits for these calls, and then sends the sessions, with its position in the calls of each server (`release`).
  * 3. The taker applies the recorded calls after these positions, announces the sessions' rooms, and ends the watch.
+ * 4. The taker names the sessions that it has taken, and refuses the others (`settle`). To repeat a move, it refuses all.
  *
  * A silent server delays a move by less than a second. The sessions are then behind that server, until it has replayed its calls.
  */
 
 import type { Exchange } from "./exchange.ts";
-import {
-  type Delivery,
-  decode,
-  encode,
-  MiB,
-  malformed,
-  type Positions,
-  type Report,
-  type Request,
-  readCall,
-} from "./messages.ts";
+import { type Delivery, malformed, type Positions, type Report, type Request, readCall } from "./messages.ts";
 import { type Peer, SILENCE_MS } from "./peers.ts";
-import { type LoggedEvent, Session, type Sessions } from "./sessions.ts";
+import { type Release, SessionReader } from "./session-codec.ts";
+import { BATCH_SESSIONS, SessionReleases } from "./session-releases.ts";
+import { MAX_LOG_BYTES, MAX_STORED, Session, type Sessions } from "./sessions.ts";
 
-/** Longest wait for the server that has a session, in each step: ms. */
+/** The first revision of the protocol with offsets and `settle`. */
+const SETTLE_REVISION = 5;
+/** Longest wait for the server that has a session, in each step, while that server is silent and while its bytes arrive: ms. */
 const HOLDER_MS = 3000;
-/** A session that is on its way between two servers can escape a search. */
-const SEARCHES = 3;
-/** Most sessions in one move. */
-const BATCH_SESSIONS = 2000;
-/** Most bytes of one session's events and data in a move. A move of this size takes no further session. */
-const BATCH_BYTES = 8 * MiB;
-/** Bytes that an event counts in addition to its text, and for each session that logs it. */
-const EVENT_COST_BYTES = 64;
-const REFERENCE_BYTES = 8;
-/** Socket.IO's private ids have 20 characters. */
-const MAX_PID_LENGTH = 100;
+const SLOW_HOLDER_MS = 20_000;
+/** A hand-over ends after this time without progress, and after this time in all: ms. */
+const STALLED_MS = 5000;
+const HAND_OVER_MS = 20_000;
+/** Most attempts to move a session, and to settle a move. */
+const ATTEMPTS = 3;
+/** Exponential backoff of the search for a session that is between two other servers: ms. */
+const FIRST_BACKOFF_MS = 20;
+const MAX_BACKOFF_MS = 10_000;
+/** Socket.IO's private ids have 20 characters, and offsets fewer. */
+const MAX_ID_LENGTH = 100;
 
-/** Times are by the holder's clock. */
-interface MovedSession {
-  nsp: string;
-  sid: string;
-  pid: string;
-  since: number;
-  storedAt: number;
-  /** The encoded rooms and data. */
-  state: Uint8Array;
-  floor: string | undefined;
-  /** Indexes into `Release.events`. */
-  events: number[];
-  positions: Positions;
+/** The sessions that this server wants of one holder. They move in batches, one at a time. */
+class Queue {
+  /** By private id: the sessions whose clients wait here. They move first. */
+  readonly claimed = new Map<string, { readonly offset: string; resolve(): void }>();
+  /** The sessions that a closing holder has offered. */
+  readonly offered = new Set<string>();
+  done: Promise<void> | undefined;
+
+  next(): string[] {
+    const pids = new Set([...this.claimed.keys()].slice(0, BATCH_SESSIONS));
+    for (const pid of this.offered) {
+      if (pids.size === BATCH_SESSIONS) break;
+      pids.add(pid);
+    }
+    return [...pids];
+  }
+
+  delete(pid: string): void {
+    this.claimed.get(pid)?.resolve();
+    this.claimed.delete(pid);
+    this.offered.delete(pid);
+  }
 }
 
-interface Release {
-  sessions: MovedSession[];
-  events: [offset: string, bytes: Uint8Array][];
-  /** The ids of the servers that cannot return. */
-  ended: string[];
+interface Move {
+  readonly id: number;
+  readonly pids: string[];
+  readonly offsets: string[];
+  readonly reader: SessionReader;
+  readonly taken: Set<string>;
 }
 
 export class SessionMoves {
@@ -65,7 +70,10 @@ export class SessionMoves {
   readonly #report: Report;
   /** By private id: the sessions that this server searches for, and those that it is taking. */
   readonly #searches = new Map<string, Promise<void>>();
-  readonly #incoming = new Map<string, Promise<void>>();
+  readonly #incoming = new Map<string, Promise<unknown>>();
+  readonly #queues = new Map<Peer, Queue>();
+  readonly #releases: SessionReleases;
+  #lastId = 0;
   /** For each open move: the calls since its beginning. */
   readonly #recordings = new Set<Delivery[]>();
   isClosing = false;
@@ -74,6 +82,7 @@ export class SessionMoves {
     this.#exchange = exchange;
     this.#sessions = sessions;
     this.#report = report;
+    this.#releases = new SessionReleases(exchange, sessions, report);
   }
 
   record(delivery: Delivery): void {
@@ -82,80 +91,147 @@ export class SessionMoves {
   }
 
   /** Brings a session to this server, if another server has it. */
-  fetch(pid: string): Promise<void> {
-    const search = this.#searches.get(pid) ?? this.#search(pid).finally(() => this.#searches.delete(pid));
+  fetch(pid: string, offset: string): Promise<void> {
+    const search = this.#searches.get(pid) ?? this.#search(pid, offset).finally(() => this.#searches.delete(pid));
     this.#searches.set(pid, search);
     return search;
   }
 
-  /** Hands the stored sessions to other servers, for at most `ms`. */
-  async handOver(ms: number): Promise<void> {
+  /** Hands the stored sessions to other servers. */
+  async handOver(): Promise<void> {
     const { peers, origins } = this.#exchange;
-    const end = peers.now() + ms;
+    const { stored } = this.#sessions;
+    const end = peers.now() + HAND_OVER_MS;
+    let [fewest, progressAt] = [Number.POSITIVE_INFINITY, peers.now()];
+    const leftMs = () => {
+      if (stored.size < fewest) [fewest, progressAt] = [stored.size, peers.now()];
+      return Math.min(end, progressAt + STALLED_MS) - peers.now();
+    };
     await Promise.all(this.#incoming.values());
     const refusers = new Set<Peer>();
-    const { stored } = this.#sessions;
-    while (stored.size > 0 && peers.now() < end) {
+    while (stored.size > 0 && leftMs() > 0) {
+      await peers.greeted(SILENCE_MS);
       // The first server that answers is not frozen, and probably the least busy one.
       const candidates = peers.linked().filter((peer) => peer.hello?.recovers && !refusers.has(peer));
-      const heir = await firstToAgree(candidates, (peer) => peers.request(peer, { is: "sync" }, end - peers.now()));
+      const heir = await firstToAgree(candidates, (peer) => peers.request(peer, { is: "sync" }, leftMs()));
       if (!heir) return;
       const { doubtfulUntil } = origins;
-      const batch = [...stored].filter(({ since }) => since > doubtfulUntil).slice(0, BATCH_SESSIONS);
-      await peers.request(heir, { is: "adopt", pids: batch.map(({ pid }) => pid) }, end - peers.now());
-      if (batch.every((session) => stored.has(session))) refusers.add(heir);
+      const batch = [...stored].filter(({ since }) => since > doubtfulUntil);
+      const pids = batch.slice(0, settles(heir) ? MAX_STORED : BATCH_SESSIONS).map(({ pid }) => pid);
+      const reply = await peers.request(heir, { is: "adopt", pids }, leftMs(), end - peers.now());
+      if (reply !== undefined && batch.every((session) => stored.has(session))) refusers.add(heir);
+      // A taker may yet refuse the sessions that it was sent.
+      await peers.until(() => [...stored].every(({ sentIn }) => sentIn === undefined), Math.min(HOLDER_MS, leftMs()));
     }
   }
 
   async onRequest(peer: Peer, request: Request): Promise<unknown> {
-    if (request.is === "find") return this.#sessions.byPid.has(request.pid) || this.#incoming.has(request.pid);
-    if (request.is === "release") return this.#release(peer, request);
+    if (request.is === "find") {
+      if (this.#sessions.holds(request.pid)) return true;
+      return this.#incoming.has(request.pid) && (settles(peer) ? "moving" : true);
+    }
+    if (request.is === "release") {
+      const arrivals = settles(peer) ? [] : request.pids.map((pid) => this.#incoming.get(pid));
+      return this.#releases.release(peer, request, arrivals);
+    }
+    if (request.is === "settle") return this.#releases.settle(peer, request);
     if (request.is !== "adopt" || this.isClosing) return false;
-    await this.#take(peer, request.pids.slice(0, BATCH_SESSIONS));
+    const { offered, done } = this.#queueOf(peer);
+    for (const pid of request.pids) if (isId(pid) && offered.size < MAX_STORED) offered.add(pid);
+    await done;
     return true;
   }
 
-  async #search(pid: string): Promise<void> {
+  async #search(pid: string, offset: string): Promise<void> {
+    if (!isId(pid) || !isId(offset)) return;
     const { peers } = this.#exchange;
-    const isHere = () => this.#sessions.byPid.has(pid) || this.isClosing;
-    for (let search = 1, misses = 0; search <= SEARCHES && misses < 2 && pid.length <= MAX_PID_LENGTH; search++) {
+    const isHere = () => this.#sessions.holds(pid) || this.isClosing;
+    let [attempts, misses, backoffMs] = [0, 0, FIRST_BACKOFF_MS];
+    // A session that is on its way between two servers can escape one search.
+    while (attempts < ATTEMPTS && misses < 2 && backoffMs < MAX_BACKOFF_MS) {
       await this.#incoming.get(pid);
       if (isHere()) return;
       const holder = await this.#findHolder(pid);
-      if (holder && !isHere()) await this.#take(holder, [pid]);
-      else if (++misses === 1) await peers.greeted(HOLDER_MS);
+      if (holder === "moving") {
+        await peers.until(isHere, backoffMs);
+        backoffMs *= 2;
+      } else if (holder) {
+        attempts++;
+        await new Promise<void>((resolve) => this.#queueOf(holder).claimed.set(pid, { offset, resolve }));
+      } else if (++misses === 1) await peers.greeted(HOLDER_MS);
     }
     await this.#incoming.get(pid);
   }
 
-  async #findHolder(pid: string): Promise<Peer | undefined> {
+  async #findHolder(pid: string): Promise<Peer | "moving" | undefined> {
     const { peers } = this.#exchange;
     const candidates = peers.linked().filter(({ hello, intake }) => hello?.recovers && intake !== "silent");
-    return firstToAgree(candidates, async (peer) => {
-      const has = await peers.request(peer, { is: "find", pid }, HOLDER_MS);
+    let isMoving = false;
+    const holder = await firstToAgree(candidates, async (peer) => {
+      const has = await peers.request(peer, { is: "find", pid }, HOLDER_MS, SLOW_HOLDER_MS);
       if (has === undefined) peer.distrust(peers.now());
+      isMoving ||= has === "moving";
       return has;
     });
+    return holder ?? (isMoving ? "moving" : undefined);
   }
 
-  /** Never rejects. */
-  async #take(holder: Peer, wanted: readonly string[]): Promise<void> {
-    const running = wanted.map((pid) => this.#incoming.get(pid));
-    const pids = wanted.filter((pid) => !this.#incoming.has(pid) && !this.#sessions.byPid.has(pid));
-    if (pids.length > 0) {
-      const move = this.#move(holder, pids)
-        .catch((error) => this.#report(`sessions of ${holder.name} are lost`, error))
-        .finally(() => {
-          for (const pid of pids) this.#incoming.delete(pid);
-        });
-      for (const pid of pids) this.#incoming.set(pid, move);
-      running.push(move);
+  #queueOf(holder: Peer): Queue {
+    const queue = this.#queues.get(holder) ?? new Queue();
+    this.#queues.set(holder, queue);
+    queue.done ??= Promise.resolve().then(() => this.#drain(holder, queue));
+    return queue;
+  }
+
+  /** Moves the sessions of a queue until a move fails. Searches and hand-overs then try again. Never rejects. */
+  async #drain(holder: Peer, queue: Queue): Promise<void> {
+    let reader: SessionReader | undefined;
+    for (let wanted = queue.next(); wanted.length > 0 && !this.isClosing; wanted = queue.next()) {
+      const pids: string[] = [];
+      for (const pid of wanted) {
+        if (this.#incoming.has(pid) || this.#sessions.holds(pid)) queue.delete(pid);
+        else pids.push(pid);
+      }
+      if (pids.length === 0) continue;
+      const id = ++this.#lastId;
+      if (!reader || reader.bytes > MAX_LOG_BYTES) reader = new SessionReader(id);
+      const offsets = pids.flatMap((pid) => queue.claimed.get(pid)?.offset ?? []);
+      const taking = this.#take(holder, { id, pids, offsets, reader, taken: new Set() });
+      for (const pid of pids) this.#incoming.set(pid, taking);
+      const handled = await taking;
+      for (const pid of pids) this.#incoming.delete(pid);
+      for (const pid of handled) queue.delete(pid);
+      if (handled.length === 0) break;
     }
-    await Promise.all(running);
+    this.#queues.delete(holder);
+    for (const { resolve } of queue.claimed.values()) resolve();
   }
 
-  async #move(holder: Peer, pids: string[]): Promise<void> {
+  /** Returns the private ids that need no further move, or none if the move has failed. */
+  async #take(holder: Peer, move: Move): Promise<string[]> {
+    const onError = (error: unknown) => this.#report(`sessions of ${holder.name} cannot move`, error);
+    const handled = await this.#move(holder, move).catch(onError);
+    const settling = this.#settle(holder, move, handled ?? move.pids);
+    // The holder denies having a session until it gets the refusal.
+    if (!handled || move.taken.size < handled.length) await settling;
+    return handled ?? [];
+  }
+
+  async #settle(holder: Peer, { id, taken }: Move, pids: string[]): Promise<void> {
+    const { peers } = this.#exchange;
+    const refused = pids.filter((pid) => !taken.has(pid));
+    for (let attempt = 0; attempt < ATTEMPTS && settles(holder); attempt++) {
+      const hasReplied = await peers.request(holder, { is: "settle", move: id, taken: [...taken], refused }, HOLDER_MS);
+      // On an intact link, the request arrives when the holder runs again.
+      if (hasReplied || holder.link.isUp) return;
+      await peers.greeted(HOLDER_MS);
+    }
+  }
+
+  /** Returns the private ids that the holder has dealt with, if it answers. */
+  async #move(holder: Peer, move: Move): Promise<string[] | undefined> {
     const { peers, origins } = this.#exchange;
+    const { pids, offsets, reader } = move;
     const recording: Delivery[] = [];
     this.#recordings.add(recording);
     // The recording has the calls after these positions. No server can replay the calls of a server that is gone.
@@ -170,15 +246,18 @@ export class SessionMoves {
       this.#exchange.tellPosition(holder);
       const until = [...required, ...marks.map(({ id, seq }): Positions[number] => [id, seq])];
       const deadline = peers.now() + HOLDER_MS;
-      const release = (await peers.request(holder, { is: "release", pids, until, deadline }, HOLDER_MS + SILENCE_MS)) as
+      const additions = settles(holder) && { move: move.id, table: reader.table, offsets };
+      const request: Request = { is: "release", pids, until, deadline, ...additions };
+      const release = (await peers.request(holder, request, HOLDER_MS + SILENCE_MS, SLOW_HOLDER_MS)) as
         | Release
         | undefined;
-      if (!release) return;
+      if (!release) return undefined;
+      if (release.sessions.length > pids.length) throw malformed();
       // The holder's times convert too late by the transit time. A late `since` would exclude calls made just after the connection.
       const tripMs = marks.find(({ peer }) => peer === holder)?.tripMs ?? HOLDER_MS;
       for (const moved of release.sessions) moved.since -= tripMs;
       const current = marks.filter(({ peer, subscription }) => peer.subscription === subscription);
-      const sessions = this.#install(holder, release, required, new Map(current.map(({ id, seq }) => [id, seq])));
+      const sessions = this.#install(holder, move, release, required, new Map(current.map(({ id, seq }) => [id, seq])));
       for (const delivery of recording) {
         const lacking = [...sessions].filter(({ behind }) => !behind.has(delivery.source!.id));
         // The program may have changed the arguments of its own calls since.
@@ -187,6 +266,9 @@ export class SessionMoves {
       for (const peer of peers.linked()) {
         if ([...sessions].some(({ behind }) => behind.has(peer.hello!.id))) this.#exchange.catchUp(peer);
       }
+      // A holder of revision 4 releases the sessions in order, and does not say where it has stopped.
+      const last = release.sessions.at(-1);
+      return pids.slice(0, release.handled ?? (last ? pids.indexOf(last.pid) + 1 : pids.length));
     } finally {
       this.#recordings.delete(recording);
       for (const [i, peer] of watched.entries())
@@ -197,9 +279,9 @@ export class SessionMoves {
   /** Returns the peer's latest call before the watch, if the peer answers. */
   async #watch(peer: Peer, holder: Peer) {
     const { peers } = this.#exchange;
-    const timeoutMs = peer === holder ? HOLDER_MS : SILENCE_MS;
+    const [timeoutMs, maxMs] = peer === holder ? [HOLDER_MS, SLOW_HOLDER_MS] : [SILENCE_MS, 0];
     const askedAt = peers.now();
-    const seq = await peers.request(peer, { is: "watch", holder: holder.name }, timeoutMs);
+    const seq = await peers.request(peer, { is: "watch", holder: holder.name }, timeoutMs, maxMs);
     const tripMs = peers.now() - askedAt;
     if (typeof seq === "number") return [{ peer, id: peer.hello!.id, seq, subscription: peer.subscription, tripMs }];
     peer.distrust(peers.now());
@@ -207,28 +289,24 @@ export class SessionMoves {
   }
 
   /** @param marks by the id of a server: the call after which the recording has all of its calls */
-  #install(holder: Peer, release: Release, required: Positions, marks: ReadonlyMap<string, number>): Set<Session> {
+  #install(
+    holder: Peer,
+    move: Move,
+    release: Release,
+    required: Positions,
+    marks: ReadonlyMap<string, number>,
+  ): Set<Session> {
     const { peers, origins } = this.#exchange;
-    const events = release.events.map(
-      ([offset, bytes]): LoggedEvent => ({
-        offset,
-        text: Buffer.from(bytes).toString("latin1"),
-        at: peers.now(),
-        bytes: 0,
-      }),
-    );
     const installed = new Set<Session>();
-    for (const moved of release.sessions) {
-      const [rooms, data] = decode(Buffer.from(moved.state).toString("latin1")) as [string[], unknown];
-      const hasTexts = [moved.nsp, moved.sid, moved.pid].every((text) => typeof text === "string");
-      const hasEvents = moved.events.every((index) => Number.isInteger(index) && events[index]);
-      if (!hasTexts || !hasEvents || !Array.isArray(rooms) || !Number.isFinite(moved.since + moved.storedAt))
-        throw malformed();
-      const positions = new Map(moved.positions);
+    for (const moved of move.reader.read(release, peers.now())) {
+      const { positions } = moved;
       const isTooEarly = required.some(([id, seq]) => (positions.get(id) ?? seq) < seq);
-      if (isTooEarly || !positions.has(peers.hello.id) || this.#sessions.byPid.has(moved.pid)) continue;
+      if (isTooEarly || !positions.has(peers.hello.id) || this.#sessions.holds(moved.pid)) continue;
 
       const session = new Session(moved.nsp, moved.sid, moved.pid, holder.link.localTime(moved.since));
+      // The holder may yet receive the last calls of a server that this one has found gone.
+      const living = release.living ?? [...positions.keys()];
+      if (living.some((id) => session.since <= (origins.all.get(id)?.detectedAt ?? Number.NaN))) continue;
       const mayReturn = (id: string) => !origins.all.get(id)?.isFinal && !release.ended.includes(id);
       const isCovered = (id: string) =>
         id === peers.hello.id || (positions.get(id) ?? 0) >= (marks.get(id) ?? Number.NaN);
@@ -238,81 +316,21 @@ export class SessionMoves {
       if ([...session.behind].some((id) => origins.all.get(id)?.hasBacklog)) continue;
       session.positions = positions;
       session.floor = moved.floor;
-      for (const index of moved.events) this.#sessions.log(session, events[index]!);
-      this.#sessions.store(session, rooms, data, holder.link.localTime(moved.storedAt));
+      move.taken.add(moved.pid);
+      for (const event of moved.events) this.#sessions.log(session, event);
+      this.#sessions.store(session, moved.rooms, moved.data, holder.link.localTime(moved.storedAt));
       installed.add(session);
     }
     return installed;
   }
+}
 
-  async #release(taker: Peer, { pids, until, deadline }: Request & { is: "release" }): Promise<Release | undefined> {
-    const { peers, origins } = this.#exchange;
-    const { subscription } = taker;
-    const end = taker.link.localTime(deadline);
-    await Promise.all(pids.map((pid) => this.#incoming.get(pid)));
-    const isAwaited = ([id, seq]: Positions[number]) => {
-      const origin = origins.all.get(id);
-      if (!origin || origin.appliedSeq >= seq) return false;
-      return origin.goneAt !== undefined || peers.all.get(origin.name)?.intake !== "silent";
-    };
-    // No server can replay the calls of a server that has ended.
-    const hasLastCalls = () => [...origins.all.values()].some(({ isFinal, hasBacklog }) => isFinal && hasBacklog);
-    await Promise.all([
-      peers.until(() => !until.some(isAwaited) && !hasLastCalls(), SILENCE_MS),
-      peers.greeted(SILENCE_MS),
-    ]);
-    // The taker no longer waits, and the client may be back on this server.
-    if (peers.now() > end || subscription !== taker.subscription || hasLastCalls()) return undefined;
+function settles(peer: Peer): boolean {
+  return peer.revision >= SETTLE_REVISION;
+}
 
-    // The program's handlers of "disconnect" make calls, so all connections end before the positions are read.
-    const claimed = pids.slice(0, BATCH_SESSIONS).flatMap((pid) => this.#sessions.claim(pid) ?? []);
-    const ended = [...origins.all.values()].filter(({ isFinal }) => isFinal).map(({ id }) => id);
-    const release: Release = { sessions: [], events: [], ended };
-    const indexes = new Map<LoggedEvent, number>();
-    let bytes = 0;
-    for (const session of claimed) {
-      if (bytes > BATCH_BYTES || !this.#sessions.stored.has(session)) continue;
-      try {
-        bytes += this.#export(session, release, indexes);
-      } catch (error) {
-        this.#report(`the session of socket ${session.sid} cannot move to ${taker.name}`, error);
-      }
-      this.#sessions.remove(session);
-    }
-    return release;
-  }
-
-  /** Adds a session to the release, with the newest events that fit. Returns the added bytes. */
-  #export(session: Session, release: Release, indexes: Map<LoggedEvent, number>): number {
-    const { nsp, sid, pid, since, storedAt } = session;
-    const state = Buffer.from(encode([this.#sessions.roomsOf(session), session.data]), "latin1");
-    const events: number[] = [];
-    let { floor } = session;
-    let bytes = state.length;
-    for (const event of session.events.toReversed()) {
-      const { offset, text } = event;
-      bytes += REFERENCE_BYTES + (indexes.has(event) ? 0 : (text?.length ?? 0) + EVENT_COST_BYTES);
-      if (text === undefined || bytes > BATCH_BYTES) {
-        floor = offset;
-        break;
-      }
-      if (!indexes.has(event)) indexes.set(event, release.events.push([offset, Buffer.from(text, "latin1")]) - 1);
-      events.push(indexes.get(event)!);
-    }
-    const positions = this.#positionsOf(session);
-    release.sessions.push({ nsp, sid, pid, since, storedAt, state, floor, events: events.reverse(), positions });
-    return bytes + positions.length * EVENT_COST_BYTES;
-  }
-
-  #positionsOf({ positions, behind }: Session): Positions {
-    const { peers, origins, seq: ownSeq } = this.#exchange;
-    const all: Positions = [[peers.hello.id, ownSeq]];
-    for (const id of behind) all.push([id, positions.get(id) ?? 0]);
-    for (const { id, appliedSeq } of origins.all.values()) {
-      if (!behind.has(id)) all.push([id, Math.max(appliedSeq, positions.get(id) ?? 0)]);
-    }
-    return all;
-  }
+function isId(value: unknown): boolean {
+  return typeof value === "string" && value.length <= MAX_ID_LENGTH;
 }
 
 async function firstToAgree(peers: Peer[], ask: (peer: Peer) => Promise<unknown>): Promise<Peer | undefined> {

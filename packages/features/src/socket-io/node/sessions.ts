@@ -7,17 +7,17 @@ import { randomBytes } from "node:crypto";
 import { Fifo } from "@hearsay/core";
 import { Adapter, type Session as Persisted } from "socket.io-adapter";
 import { type Call, CallType, type Delivery, decode, encode, MiB, type Packet } from "./messages.ts";
-import type { Origin } from "./origins.ts";
+import type { Origin, Origins } from "./origins.ts";
 import type { Routes } from "./routes.ts";
 import { concerns, optionsOf, select } from "./selection.ts";
 
 /** Most bytes of all logged events. */
-const MAX_LOG_BYTES = 64 * MiB;
+export const MAX_LOG_BYTES = 64 * MiB;
 /** Bytes that an event counts in addition to its text, and for each session that logs it. */
 const EVENT_COST_BYTES = 192;
 const REFERENCE_BYTES = 12;
 /** Most stored sessions. */
-const MAX_STORED = 100_000;
+export const MAX_STORED = 100_000;
 /** Interval at which dropped events and expired sessions are removed: ms. */
 const SWEEP_MS = 1000;
 /** Longest time for which the crash of a server goes unnoticed: ms. */
@@ -40,6 +40,7 @@ export interface Socket {
   leave(room: string): unknown;
   packet(packet: object): void;
   _onclose(reason: string): void;
+  _cleanup(): void;
 }
 
 /** An event for one or more sessions. */
@@ -73,6 +74,8 @@ export class Session {
   data: unknown;
   storedAt = 0;
   restoredAt = Number.NEGATIVE_INFINITY;
+  /** The move that has sent this session to another server. Unless that server refuses it, this copy serves no client. */
+  sentIn: string | undefined;
   /** Set while a recovered client passes the middlewares: what to do when it is connected. */
   deferred: ((socket: Socket) => void)[] | undefined;
 
@@ -105,8 +108,9 @@ export interface SessionHost {
   readonly maxAwayMs: number;
   /** Longest time for which a lost connection goes unnoticed: ms. */
   pingMs(): number;
-  /** A session from before this time may lack a call. */
-  doubtfulUntil(): number;
+  readonly origins: Origins;
+  /** The socket with this id that passes the middlewares. */
+  entrant(nsp: string, sid: string): Socket | undefined;
   now(): number;
 }
 
@@ -131,6 +135,11 @@ export class Sessions {
 
   of({ pid }: Socket): Session | undefined {
     return this.byPid.get(pid!);
+  }
+
+  holds(pid: string): boolean {
+    const session = this.byPid.get(pid);
+    return session !== undefined && session.sentIn === undefined;
   }
 
   /**
@@ -158,12 +167,7 @@ export class Sessions {
 
   log(session: Session, event: LoggedEvent): void {
     session.events.push(event);
-    if (session.deferred) {
-      const { text, offset } = event;
-      session.deferred.push((socket) =>
-        text === undefined ? this.#abandon(session) : socket.packet({ type: EVENT, data: argumentsOf(text, offset) }),
-      );
-    }
+    session.deferred?.push(this.#deliveryOf(session, event));
     if (event.text === undefined) return;
     const bytes = REFERENCE_BYTES + (event.bytes === 0 ? event.text.length + EVENT_COST_BYTES : 0);
     if (event.bytes === 0) this.#events.push(event);
@@ -179,7 +183,7 @@ export class Sessions {
     const session = this.of(socket);
     if (!session) {
       // The session has ended while its client passed the middlewares.
-      if (socket.recovered) queueMicrotask(() => socket.conn.close());
+      if (socket.recovered) hangUp(socket);
       return now;
     }
     const { deferred = [] } = session;
@@ -208,6 +212,8 @@ export class Sessions {
   }
 
   store(session: Session, rooms: string[], data: unknown, storedAt: number): void {
+    const copy = this.byPid.get(session.pid);
+    if (copy && copy !== session) this.remove(copy);
     Object.assign(session, { socket: undefined, data, storedAt });
     if (!this.#stores.has(session.nsp)) this.#stores.set(session.nsp, new Store());
     this.#stores.get(session.nsp)!.sessions.set(session.sid, session);
@@ -221,29 +227,41 @@ export class Sessions {
     }
   }
 
-  /** The stored session with this secret. Ends the connection of a client that still counts as connected. */
-  claim(pid: string): Session | undefined {
-    const socket = this.byPid.get(pid)?.socket;
+  /**
+   * The stored session with this secret, if its client can recover. Ends the client's previous connection.
+   * @param offset the client's last event, if known. The session keeps only the later events
+   */
+  claim(pid: string, offset: string | undefined): Session | undefined {
+    const session = this.byPid.get(pid);
+    if (!session || session.sentIn !== undefined) return undefined;
+    const { socket, since, restoredAt } = session;
+    const { origins } = this.#host;
     socket?._onclose("transport close");
     socket?.conn.close(true);
-    const session = this.byPid.get(pid);
-    const isUsable = session && !session.socket && !session.deferred && !this.#isExpired(session);
-    return isUsable && session.since > this.#host.doubtfulUntil() ? session : undefined;
+    if (session.deferred) this.#dismissEntrant(session);
+    if (!this.stored.has(session) || session.deferred || this.#isExpired(session)) return undefined;
+    if (since <= origins.doubtfulUntil) return undefined;
+
+    const received = session.events.splice(0, session.events.findLastIndex((event) => event.offset === offset) + 1);
+    if (received.length > 0) session.floor = offset;
+    const hasMissedEvents = session.floor === offset && session.events.every(({ text }) => text !== undefined);
+    // An outage that this server has not noticed may have begun with the client's last event.
+    const seenAt = Math.max(since, restoredAt, received.at(-1)?.at ?? since, session.storedAt - this.#host.pingMs());
+    const awaySince = socket ? seenAt : session.storedAt;
+    if ((offset === undefined || hasMissedEvents) && awaySince > origins.lastDetectedAt) return session;
+    this.remove(session);
+    return undefined;
   }
 
-  /** The session with the events after `offset`, or null if one of them is missing. */
+  /** The session of a client whose last event has this offset, or null if a later event is missing. */
   restore(nsp: string, pid: string, offset: string): Persisted | null {
-    const session = this.byPid.get(pid)?.nsp === nsp ? this.claim(pid) : undefined;
+    const session = this.byPid.get(pid)?.nsp === nsp ? this.claim(pid, offset) : undefined;
     if (!session) return null;
-    const next = session.events.findLastIndex((event) => event.offset === offset) + 1;
-    const missed = session.events.slice(next);
-    if ((next === 0 && session.floor !== offset) || missed.some(({ text }) => text === undefined)) {
-      this.remove(session);
-      return null;
-    }
-    Object.assign(session, { events: missed, floor: offset, deferred: [], restoredAt: this.#host.now() });
-    const missedPackets = missed.map(({ text, offset }) => argumentsOf(text!, offset));
-    return { sid: session.sid, pid, rooms: this.roomsOf(session), data: session.data, missedPackets };
+    session.restoredAt = this.#host.now();
+    this.#host.origins.needsContact = true;
+    // Socket.IO sends `missedPackets` before the middlewares. A client buffers them across attempts, and would emit them twice.
+    session.deferred = session.events.map((event) => this.#deliveryOf(session, event));
+    return { sid: session.sid, pid, rooms: this.roomsOf(session), data: session.data, missedPackets: [] };
   }
 
   roomsOf({ nsp, sid }: Session): string[] {
@@ -278,8 +296,8 @@ export class Sessions {
   }
 
   /** Ends the sessions that have recovered since the last news of a crashed server, because its last calls will not follow. */
-  onCrash({ id, at, lostAt }: Origin): void {
-    const aliveAt = Math.max(at, lostAt - UNNOTICED_MS);
+  onCrash({ id, at, contactAt, lostAt }: Origin): void {
+    const aliveAt = Math.max(at, contactAt, lostAt - UNNOTICED_MS);
     for (const session of this.byPid.values()) {
       if (session.since < lostAt && (session.restoredAt > aliveAt || session.behind.has(id))) this.#abandon(session);
     }
@@ -306,11 +324,25 @@ export class Sessions {
     return this.#host.now() > storedAt + this.#host.maxAwayMs;
   }
 
+  #deliveryOf(session: Session, { text, offset }: LoggedEvent): (socket: Socket) => void {
+    return (socket) =>
+      text === undefined ? this.#abandon(session) : socket.packet({ type: EVENT, data: argumentsOf(text, offset) });
+  }
+
+  /** Ends an attempt that still passes the middlewares. Their end must not affect the next socket, which has the same id. */
+  #dismissEntrant({ nsp, sid }: Session): void {
+    const entrant = this.#host.entrant(nsp, sid);
+    if (!entrant) return;
+    entrant.conn.close(true);
+    entrant._cleanup();
+    entrant._cleanup = entrant.leave = () => {};
+  }
+
   /** Ends a session that lacks events. Its client reconnects, and finds `recovered` false. */
   #abandon(session: Session): void {
     const { socket } = session;
     this.remove(session);
-    if (socket) queueMicrotask(() => socket.conn.close());
+    if (socket) hangUp(socket);
   }
 
   /** Socket.IO recovers neither volatile events nor those with an acknowledgement. */
@@ -377,6 +409,12 @@ export class Sessions {
       if (count > 0) session.floor = session.events.splice(0, count).at(-1)!.offset;
     }
   }
+}
+
+/** Ends a connection without a further packet, which could tell the client that it has recovered. */
+function hangUp(socket: Socket): void {
+  socket.packet = () => {};
+  queueMicrotask(() => socket.conn.close());
 }
 
 function argumentsOf(text: string, offset: string): unknown[] {

@@ -50,6 +50,7 @@ export class Client {
   at = 0;
   #connection = new Connection();
   #isAccepted = false;
+  readonly #early: string[] = [];
   readonly #cluster: Cluster;
   readonly #nsp: string;
 
@@ -75,11 +76,10 @@ export class Client {
     this.at = at;
     this.#isAccepted = false;
     this.#connection = new Connection();
-    const early: string[] = [];
     this.#connection.receive = (text) => {
-      // A real client holds events back until it is connected.
-      if (!this.#isAccepted && text[0] !== "0") early.push(text);
-      else for (const packet of [text, ...early.splice(0)]) this.#onPacket(packet);
+      // A real client holds events back until it is connected, also across attempts.
+      if (!this.#isAccepted && text[0] !== "0") this.#early.push(text);
+      else for (const packet of [text, ...this.#early.splice(0)]) this.#onPacket(packet);
     };
     this.#cluster.connections[at]!.push(this.#connection);
     (io as unknown as { onconnection(connection: Connection): void }).onconnection(this.#connection);

@@ -1,0 +1,107 @@
+/** The holder's side of a move of sessions, which `session-moves.ts` describes. */
+
+import type { Exchange } from "./exchange.ts";
+import { MiB, type Positions, type Report, type Request } from "./messages.ts";
+import { type Peer, SILENCE_MS, type Subscription } from "./peers.ts";
+import { type Release, SESSION_BYTES, SessionWriter } from "./session-codec.ts";
+import type { Session, Sessions } from "./sessions.ts";
+
+/** Most sessions in one move. */
+export const BATCH_SESSIONS = 2000;
+/** A move of this size takes no further session. On a thin link, a larger one would make this server seem silent to the others. */
+const BATCH_BYTES = MiB / 4;
+/** The size after a full batch that took less than `FAST_MS`. */
+const FAST_BATCH_BYTES = MiB;
+const FAST_MS = 600;
+
+type ReleaseRequest = Request & { is: "release" };
+
+export class SessionReleases {
+  readonly #exchange: Exchange;
+  readonly #sessions: Sessions;
+  readonly #report: Report;
+  /** The latest writer on each link, and when it has filled its batch. */
+  readonly #writers = new WeakMap<Subscription, { writer: SessionWriter; filledAt: number }>();
+
+  constructor(exchange: Exchange, sessions: Sessions, report: Report) {
+    this.#exchange = exchange;
+    this.#sessions = sessions;
+    this.#report = report;
+  }
+
+  /** @param arrivals the moves that still bring requested sessions to this server */
+  async release(taker: Peer, request: ReleaseRequest, arrivals: unknown[]): Promise<Release | undefined> {
+    const { peers, origins } = this.#exchange;
+    const { subscription } = taker;
+    const { until, deadline } = request;
+    const end = taker.link.localTime(deadline);
+    await Promise.all(arrivals);
+    const isAwaited = ([id, seq]: Positions[number]) => {
+      const origin = origins.all.get(id);
+      if (!origin || origin.appliedSeq >= seq) return false;
+      return origin.goneAt !== undefined || peers.all.get(origin.name)?.intake !== "silent";
+    };
+    // No server can replay the calls of a server that is gone.
+    const hasLastCalls = () =>
+      [...origins.all.values()].some(({ goneAt, hasBacklog }) => goneAt !== undefined && hasBacklog);
+    await Promise.all([
+      peers.until(() => !until.some(isAwaited) && !hasLastCalls(), SILENCE_MS),
+      peers.greeted(SILENCE_MS),
+    ]);
+    // The taker no longer waits, and the client may be back on this server.
+    if (peers.now() > end || subscription !== taker.subscription || hasLastCalls()) return undefined;
+    return this.#write(taker, request);
+  }
+
+  settle(taker: Peer, { move, taken, refused }: Request & { is: "settle" }): true {
+    const copiesOf = (pids: string[]) =>
+      pids.flatMap((pid) => this.#sessions.byPid.get(pid) ?? []).filter(({ sentIn }) => sentIn === keyOf(taker, move));
+    for (const session of copiesOf(taken)) this.#sessions.remove(session);
+    for (const session of copiesOf(refused)) session.sentIn = undefined;
+    return true;
+  }
+
+  #write(taker: Peer, { pids, move, table, offsets }: ReleaseRequest): Release {
+    // The program's handlers of "disconnect" make calls, so all connections end before the positions are read.
+    const claimed = pids.slice(0, BATCH_SESSIONS).map((pid, i) => this.#sessions.claim(pid, offsets?.[i]));
+    const origins = [...this.#exchange.origins.all.values()];
+    const common = new Map(origins.map(({ id, appliedSeq }) => [id, appliedSeq]));
+    common.set(this.#exchange.peers.hello.id, this.#exchange.seq);
+    const isOld = move === undefined;
+    const previous = this.#writers.get(taker.subscription);
+    const writer = previous && !isOld && previous.writer.table === table ? previous.writer : new SessionWriter(table);
+    const now = this.#exchange.peers.now();
+    const maxBytes = previous && now < previous.filledAt + FAST_MS ? FAST_BATCH_BYTES : BATCH_BYTES;
+
+    const ended = origins.filter(({ isFinal }) => isFinal).map(({ id }) => id);
+    const release: Release = { sessions: [], events: [], ended };
+    const first = writer.eventCount;
+    let [handled, bytes] = [0, 0];
+    while (handled < claimed.length && bytes <= (isOld ? SESSION_BYTES : maxBytes)) {
+      const session = claimed[handled++];
+      if (!session || !this.#sessions.stored.has(session)) continue;
+      try {
+        const positions = [...new Map([...(isOld ? common : []), ...ownPositions(session, common)])];
+        bytes += writer.write(release, session, this.#sessions.roomsOf(session), positions);
+        if (!isOld) session.sentIn = keyOf(taker, move);
+      } catch (error) {
+        this.#report(`the session of socket ${session.sid} cannot move to ${taker.name}`, error);
+      }
+      if (session.sentIn === undefined) this.#sessions.remove(session);
+    }
+    this.#writers.set(taker.subscription, { writer, filledAt: bytes > maxBytes ? now : Number.NEGATIVE_INFINITY });
+    const living = origins.filter(({ goneAt }) => goneAt === undefined).map(({ id }) => id);
+    return isOld ? release : { ...release, first, positions: [...common], living, handled };
+  }
+}
+
+function keyOf(taker: Peer, move: number): string {
+  return `${taker.hello!.id} ${move}`;
+}
+
+/** The positions in which a session is behind its server, or ahead of it. */
+function ownPositions({ positions, behind }: Session, common: ReadonlyMap<string, number>): Positions {
+  const own = [...positions].filter(([id, seq]) => !behind.has(id) && seq > (common.get(id) ?? seq));
+  for (const id of behind) own.push([id, positions.get(id) ?? 0]);
+  return own;
+}
