@@ -6,6 +6,8 @@ import { Fifo } from "@hearsay/core";
 export const KEEP_MS = 600_000;
 /** Bytes that each call counts in addition to its text. */
 export const ENTRY_COST_BYTES = 192;
+/** Bytes that each room of a call counts, except the first. */
+const KEY_COST_BYTES = 64;
 
 export interface LoggedCall {
   readonly seq: number;
@@ -17,6 +19,10 @@ export interface LoggedCall {
   /** With routing: the keys of the rooms that select the clients, and of the rooms that a `socketsJoin` adds. */
   readonly keys?: readonly string[] | undefined;
   readonly joins?: readonly string[] | undefined;
+}
+
+function bytesOf({ text, keys, joins }: LoggedCall): number {
+  return text.length + ENTRY_COST_BYTES + KEY_COST_BYTES * ((keys?.length ?? 1) - 1 + (joins?.length ?? 0));
 }
 
 export class CallLog {
@@ -35,8 +41,8 @@ export class CallLog {
 
   add(call: LoggedCall): void {
     this.#calls.push(call);
-    this.#bytes += call.text.length + ENTRY_COST_BYTES;
-    this.totalBytes += call.text.length + ENTRY_COST_BYTES;
+    this.#bytes += bytesOf(call);
+    this.totalBytes += bytesOf(call);
     this.trim(call.at);
   }
 
@@ -47,7 +53,7 @@ export class CallLog {
   trim(now: number): void {
     for (let call = this.#calls.first; call; call = this.#calls.first) {
       if (this.#bytes <= this.maxBytes && call.at > now - KEEP_MS) break;
-      this.#bytes -= call.text.length + ENTRY_COST_BYTES;
+      this.#bytes -= bytesOf(call);
       this.droppedSeq = call.seq;
       this.droppedAt = call.at;
       this.#calls.shift();

@@ -23,3 +23,11 @@ test("a small call does not keep the large answer that arrived with it", async (
   for (const _ of range(60)) await pool.until(servers[0]!.serverSideEmitWithAck("report"));
   expect(heapBytes() - before).toBeLessThan(10 * MiB);
 });
+
+test("the limit of the log includes the rooms of its calls", async () => {
+  const { servers } = await startCluster({ size: 1, routing: "rooms" });
+  const rooms = range(10_000).map(String);
+  const before = heapBytes();
+  for (const _ of range(100)) servers[0]!.to(rooms).emit("said");
+  expect(heapBytes() - before).toBeLessThan(20 * MiB);
+});
