@@ -230,7 +230,9 @@ export class Membership {
   reap(now: number, aloneAt = Number.NEGATIVE_INFINITY): void {
     const { reconnectTimeoutMs } = this.#config;
     if (now - aloneAt >= reconnectTimeoutMs) this.#reapList(this.members.failed, now - reconnectTimeoutMs);
-    this.#reapList(this.members.left, now - this.#config.tombstoneTimeoutMs);
+    const leftBefore = now - this.#config.tombstoneTimeoutMs;
+    this.#reapList(this.members.left, leftBefore);
+    for (const [id, { at }] of this.members.backdated) if (at <= leftBefore) this.#erase(id);
     this.recent.expire(now, this.#config.recentIntentTimeoutMs);
   }
 
@@ -252,7 +254,10 @@ export class Membership {
   }
 
   #reapList(list: ReadonlyMap<number, { readonly at: number }>, before: number): void {
-    for (const [id, gone] of list) if (gone.at <= before) this.#erase(id);
+    for (const [id, gone] of list) {
+      if (gone.at > before) return;
+      this.#erase(id);
+    }
   }
 
   #erase(id: number): void {

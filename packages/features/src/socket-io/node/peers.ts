@@ -332,7 +332,7 @@ export class Peers implements FrameListener, LinkHost {
     const { node } = this.#switchboard;
     if (this.#isClosed || node.membersVersion === this.#membersVersion) return;
     this.#membersVersion = node.membersVersion;
-    const members = node.members().filter(({ name }) => name !== this.#host.ownName);
+    const members = node.members(["alive", "leaving", "failed"]).filter(({ name }) => name !== this.#host.ownName);
     const missing = new Map(this.all);
     for (const { name, status, reservedTags } of members) {
       if (status === "left" || revisionOf(reservedTags) < linkRevision) continue;
