@@ -49,7 +49,8 @@ const delta: fc.Arbitrary<OwnerDelta> = fc
   .map(([{ owner, generation, lastGcVersion }, versions, values, times, proof]) => {
     versions.sort((a, b) => a - b);
     const writes = versions.map((version, i) => ({ key: `k${i}`, version, value: values[i]!, ...times }));
-    return { owner, generation, lastGcVersion, from: 0, to: versions.at(-1) ?? 0, writes, proof };
+    const mark = !proof && generation % 2 === 1 && { isPartial: true };
+    return { owner, generation, lastGcVersion, from: 0, to: versions.at(-1) ?? 0, writes, proof, ...mark };
   });
 const few = <T>(of: fc.Arbitrary<T>) => fc.array(of, { maxLength: 4 });
 const message: fc.Arbitrary<StateMessage> = fc.record({
