@@ -78,6 +78,23 @@ const incrementWith = (
   replace: (real: ExpressStore["increment"], node: HearsayNode) => ExpressStore["increment"],
 ): RunOptions => ({ plantInStore: (store, node) => patch(store, "increment", (real) => replace(real, node)) });
 
+/** An aged pool of two nodes with state files, and a guest. */
+const agedHistoryOf = (steps: readonly Step[]): History =>
+  historyOf(steps, {
+    age: { counters: 1 },
+    nodes: [
+      ...["n0", "n1"].map((name) => ({ name, hasStateFile: true, formerProcesses: 1000 })),
+      { name: "g0", isGuest: true },
+    ],
+  });
+const put: Step[] = [{ do: "put", on: "n0", key: "k0" }, wait(1000)];
+const users: Step[] = [{ do: "users", on: "n0", staying: 3, visiting: 3 }, wait(1000)];
+const slowJoin: Step[] = [
+  ...["n0", "n1"].map((on): Step => ({ do: "link", on, bytesPerSecond: 16_000 })),
+  { do: "start", on: "g0" },
+  { do: "await", on: "g0" },
+];
+
 export const cases: Case[] = [
   ["members: list", (node) => patch(node, "members", (real) => () => real().slice(1)), historyOf([])],
   [
@@ -293,6 +310,48 @@ export const cases: Case[] = [
     "calls: saveState never settles",
     (node) => patch(node, "saveState", () => () => new Promise(() => {})),
     historyOf([{ do: "save", on: "n2" }]),
+  ],
+  ["old counters: ready", (node) => patch(node, "ready", () => async () => {}), agedHistoryOf(slowJoin)],
+  [
+    "old counters: health",
+    (node) => patch(node, "health", (real) => () => ({ ...real(), ready: true })),
+    agedHistoryOf(slowJoin),
+  ],
+  [
+    "old keys: deleted key returns",
+    losesWrites,
+    agedHistoryOf([
+      ...put,
+      wait(15_000),
+      { do: "remove", on: "n0", key: "k0" },
+      { do: "save", on: "n0" },
+      { do: "downtime", ms: 259_200_000 },
+    ]),
+  ],
+  [
+    "old keys: lost",
+    (node) => patch(node.shared, "set", (real) => (key: string, value: number) => real(key, value, { ttl: 500 })),
+    agedHistoryOf(put),
+  ],
+  [
+    "listeners: missed",
+    (node) =>
+      patch(
+        node,
+        "on",
+        (real) => (name: string, listener: never) => (name === "state-change" ? node : real(name as never, listener)),
+      ),
+    agedHistoryOf(users),
+  ],
+  [
+    "listeners: false deletion",
+    (node) =>
+      patch(node.state, "set", (real) => async (key: string, value: string) => {
+        await real(key, value);
+        await node.state.delete(key);
+        await real(key, value);
+      }),
+    agedHistoryOf(users),
   ],
   [
     "memory: Leak",
