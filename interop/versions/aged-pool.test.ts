@@ -1,5 +1,6 @@
 /** Old data beside the builds of all releases: counters of many former processes, deletions, expired keys, and large own maps. */
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -88,7 +89,6 @@ beforeAll(async () => {
 
 describe.concurrent.each(["unsigned", "signed"])("with %s claims", (claims) => {
   test.each(releases)("a deploy from %s and back keeps a long history of counters", async (release) => {
-    // 0.4.0 needs more than 10 s to send this history.
     const processes = release === "0.4.0" ? 5000 : 500;
     await using pool = new MixedPool(claims);
     pool.writeHistory(release, processes);
@@ -204,4 +204,23 @@ describe.concurrent.each(["unsigned", "signed"])("with %s claims", (claims) => {
     }
     expect([pool.warnings, readdirSync(pool.folder).filter((name) => name.includes("damaged"))]).toEqual([[], []]);
   });
+});
+
+test("a rollback to 0.4.0 after a crash needs one clean stop, and an attempt without it destroys no count", async () => {
+  await using pool = new MixedPool("unsigned");
+  const input = readFileSync(new URL("../../tests/compatibility/stored-aged.tar.gz", import.meta.url));
+  for (const name of ["state", "state.log", "state.history"])
+    writeFileSync(join(pool.folder, `a.${name}`), execFileSync("tar", ["-xzOf", "-", name], { input }));
+  // 0.4.0 ignores the 300 processes in the history file.
+  for (const [version, count] of [
+    ["0.4.0", 7n],
+    ["current", 308n],
+    ["0.4.0", 309n],
+  ] as const) {
+    const node = await pool.start(version, "a");
+    expect([sharedKeys(node), node.counter(oldCounter(0)).value()], version).toEqual([["kept"], count]);
+    await addToAll(node);
+    await pool.stop(node);
+  }
+  expect(pool.warnings).toEqual([]);
 });
