@@ -62,7 +62,7 @@ export interface Context {
   createStore(node: HearsayNode): ExpressStore;
   report(kind: string, text: string): void;
   /** Whether no fault lies between two nodes now, and the first one knows that the second one is alive. */
-  reaches(from: Process, to: Process): boolean;
+  reaches(from: Process, to: Process, allowsThinLinks?: boolean): boolean;
   /**
    * Watches a call. It has to settle before the history ends. It may reject only with these codes, because its process ends, or
    * because its disk was full. Resolves to its result, or to undefined after a rejection.

@@ -150,10 +150,10 @@ class Run implements Context {
     this.#options.trace?.(`${this.#time} VIOLATION ${kind}: ${text}`);
   }
 
-  reaches(from: Process, to: Process): boolean {
+  reaches(from: Process, to: Process, allowsThinLinks = false): boolean {
     const isUndisturbed = (machine: Machine) =>
       this.#side.includes(machine.name) === this.#side.includes(from.machine.name) &&
-      !this.#badLinks.has(machine) &&
+      (!this.#badLinks.has(machine) || (allowsThinLinks && "bytesPerSecond" in this.#badLinks.get(machine)!)) &&
       machine.pausedUntil <= this.pool.now();
     // The way to another zone can lead through any machine.
     if (from.machine.spec.zone !== to.machine.spec.zone)

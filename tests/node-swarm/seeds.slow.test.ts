@@ -1,4 +1,6 @@
 /** The seeds of the swarm that CI runs. */
+import { AGED_SEEDS } from "./draw-aged.ts";
 import { testSeeds } from "./seed-tests.ts";
 
 testSeeds(1, 40);
+testSeeds(AGED_SEEDS + 1, AGED_SEEDS + 12);

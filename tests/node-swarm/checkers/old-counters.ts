@@ -41,7 +41,7 @@ export class OldCounterChecker implements Checker {
     const count = this.#look(process);
     if (count < saved) this.#run.report("old counters: state file", `${name} starts with ${count} of ${saved}`);
     const elders = eldersOf(this.#run, process);
-    if (elders.some((elder) => this.#run.reaches(process, elder)))
+    if (elders.some((elder) => this.#run.reaches(process, elder, true)))
       this.#owed.set(process, { elders, count: Math.min(...elders.map((elder) => this.#look(elder))) });
   }
 
@@ -55,7 +55,7 @@ export class OldCounterChecker implements Checker {
     const run = this.#run;
     const { machine, name, ending } = process;
     const [count, since, heirs] = [this.#look(process), run.pool.now(), eldersOf(run, process)];
-    const hasHeir = heirs.some((heir) => run.reaches(process, heir));
+    const hasHeir = heirs.some((heir) => run.reaches(process, heir, true));
     void ended.then((isOrderly) => {
       if (isOrderly && machine.spec.hasStateFile) this.#saved.set(machine, count);
       if (!isOrderly || ending !== "leave" || heirs.length === 0 || heirs.some((heir) => heir.ending)) return;

@@ -76,7 +76,7 @@ export class OldKeyChecker implements Checker {
     this.#learn(process, this.#saved.get(process.machine) ?? []);
     const elders = eldersOf(this.#run, process);
     const versions = this.#versions.filter((one) => elders.every((elder) => this.#known.get(elder)!.has(one)));
-    if (this.#where.scope === "zone" && elders.some((elder) => this.#run.reaches(process, elder)))
+    if (this.#where.scope === "zone" && elders.some((elder) => this.#run.reaches(process, elder, true)))
       this.#owed.set(process, { elders, versions });
   }
 
@@ -122,7 +122,7 @@ export class OldKeyChecker implements Checker {
     const run = this.#run;
     const { machine, ending } = process;
     const [known, since] = [[...this.#known.get(process)!.keys()], run.pool.now()];
-    const heir = run.nodes.length === 1 && eldersOf(run, process).find((other) => run.reaches(process, other));
+    const heir = run.nodes.length === 1 && eldersOf(run, process).find((other) => run.reaches(process, other, true));
     void ended.then((isOrderly) => {
       if (isOrderly && machine.spec.hasStateFile) this.#saved.set(machine, known);
       if (isOrderly && ending === "leave" && heir && run.nodes.length === 1 && isCalmSince(run, since))
