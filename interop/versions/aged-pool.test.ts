@@ -170,7 +170,8 @@ describe.concurrent.each(["unsigned", "signed"])("with %s claims", (claims) => {
   });
 
   test("older members that join a node with too many own keys get its other data, and its keys once they fit", async () => {
-    await using pool = new MixedPool(claims);
+    // A member that has refused a map skips it in the next 64 exchanges.
+    await using pool = new MixedPool(claims, { state: { syncIntervalMs: 50 } });
     const current = await pool.start("current");
     const keys = Array.from({ length: 5000 }, (_, i) => `user/${i}`);
     await Promise.all(keys.map((key) => current.state.set(key, true)));
@@ -181,6 +182,14 @@ describe.concurrent.each(["unsigned", "signed"])("with %s claims", (claims) => {
     await vi.waitFor(() => expect(current.health().reasons.map(({ code }) => code)).toContain("near-limit"), 90_000);
     await Promise.all(keys.slice(500).map((key) => current.state.delete(key)));
     await pool.agreesOn((node) => node.state.of("current").entries().length, 500);
+  });
+
+  test("older members take a large own map if all members set maxKeysPerOwner", async () => {
+    await using pool = new MixedPool(claims, { state: { maxKeysPerOwner: 5000 } });
+    const current = await pool.start("current");
+    for (const release of releases) await pool.start(release);
+    await Promise.all(Array.from({ length: 5000 }, (_, i) => current.state.set(`user/${i}`, true)));
+    await pool.agreesOn((node) => node.state.of("current").entries().length, 5000);
   });
 
   test.each(releases)("the files of %s stay whole through two upgrades and a rollback", async (release) => {
