@@ -26,6 +26,7 @@ export const parts = {
   "channels-nats": "bench/channels.mjs --with nats --runs 3 --ms 400",
   "channels-ten": "bench/channels.mjs --with redis --subscribers 10 --ms 400",
   "channels-encrypted": "bench/channels.mjs --with redis --encrypt --runs 3 --ms 400",
+  "quiet-channels": "bench/quiet-channels.mjs",
   connections: "bench/connections.mjs",
   "socket-io": "bench/socket-io.mjs",
   "socket-io-rooms": "bench/socket-io-rooms.mjs",

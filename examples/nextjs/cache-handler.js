@@ -34,14 +34,14 @@ async function subscribe() {
 }
 
 async function follow(node) {
-  const messages = node.channel("revalidate").subscribe({ self: false });
+  const messages = node.channel("revalidate").subscribe({ self: false, onMissed: () => entries.clear() });
   void evictFor(messages);
   await messages.ready;
 }
 
 async function evictFor(messages) {
-  for await (const { value: tags, missed, restarted } of messages) {
-    if (missed > 0 || restarted) entries.clear();
+  for await (const { value: tags, restarted } of messages) {
+    if (restarted) entries.clear();
     else evict(tags);
   }
 }

@@ -1,8 +1,9 @@
 /** Channels: records the publications and subscriptions of a history, and lets the model in `tests/channel-model.ts` judge them. */
 import type { ChannelMessage, ChannelSubscription } from "hearsay";
-import { breachesOf, type Delivery, type Publication, type Stream } from "../../channel-model.ts";
+import { breachesOf, type Delivery, EARLY_MS, type Publication, type Stream } from "../../channel-model.ts";
 import { type Checker, type Context, idOf, type Machine, type Process, type Violation, valueFor } from "../checker.ts";
 import { type Call, has, type Scope } from "../history.ts";
+import { brokenInvariants, channelsOf } from "./channel-states.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
@@ -43,6 +44,8 @@ interface Reader {
   readonly process: Process;
   readonly subscription: Subscription;
   readonly stop: AbortController;
+  /** By sender: the sum of the counts of `onMissed`. */
+  readonly told: Map<string, number>;
 }
 
 export class ChannelChecker implements Checker {
@@ -52,6 +55,7 @@ export class ChannelChecker implements Checker {
   readonly #readers: Reader[] = [];
   readonly #scopes: readonly Scope[];
   readonly #endedAt = new Map<Process, number>();
+  readonly #insides = new WeakMap<Process, ReturnType<typeof channelsOf>>();
   #lastStamp = 0;
 
   constructor(run: Context) {
@@ -78,6 +82,15 @@ export class ChannelChecker implements Checker {
     if (call.do === "subscribe") this.#subscribe(process, call.scope, call.resumes ?? false);
   }
 
+  check(): void {
+    for (const process of this.#scopes.includes("zone") ? this.#run.nodes : []) {
+      const channels = this.#insides.get(process) ?? channelsOf(process.api);
+      this.#insides.set(process, channels);
+      for (const channel of channels.values())
+        for (const text of brokenInvariants(channel)) this.#run.report("channels: state", `${process.name}: ${text}`);
+    }
+  }
+
   /** A loss is reported by the next message of the sender. */
   onHealed(): void {
     for (const process of this.#run.nodes)
@@ -97,7 +110,24 @@ export class ChannelChecker implements Checker {
           if (promise === "never delivered") waiting.push(violation);
           else this.#run.report(violation.kind, violation.text);
         }
+    for (const reader of this.#readers) if (reader.subscription.scope === "zone") this.#checkTold(reader);
     return waiting;
+  }
+
+  /** `onMissed` counts no message twice, no old one, and none that has arrived. */
+  #checkTold(reader: Reader): void {
+    const { scope, begunAt } = reader.subscription;
+    const lost = this.#messages.filter(
+      (one) => one.scope === scope && one.settledAt >= begunAt - EARLY_MS && !one.receivers.has(reader),
+    );
+    for (const [from, told] of reader.told) {
+      const most = lost.filter(({ sender }) => sender.machine.name === from).length;
+      if (told > most)
+        this.#run.report(
+          "channels: false missed",
+          `${reader.process.name} is told of ${told} messages of ${from}, but lacks ${most}`,
+        );
+    }
   }
 
   #streamOf(subscription: Subscription, sender: Machine): Stream<Reading> {
@@ -142,11 +172,15 @@ export class ChannelChecker implements Checker {
       resumes && earlier?.clockOffsetMs === clockOffsetMs
         ? earlier
         : { machine, scope, begunAt: this.#stamp(), clockOffsetMs, readings: [], readyAt: NEVER };
-    const reader: Reader = { process, subscription, stop: new AbortController() };
+    const reader: Reader = { process, subscription, stop: new AbortController(), told: new Map() };
     const { position } = subscription;
     const messages = api
       .channel("news", { scope })
-      .subscribe({ signal: reader.stop.signal, ...(position && { position }) });
+      .subscribe({
+        signal: reader.stop.signal,
+        onMissed: ({ from, missed }) => reader.told.set(from, (reader.told.get(from) ?? 0) + missed),
+        ...(position && { position }),
+      });
     subscription.position = messages.position;
     this.#readers.push(reader);
     process.handles = [...(process.handles ?? []), messages];

@@ -41,6 +41,11 @@ export interface SubscribeOptions {
   readonly position?: SavedPosition;
   /** Whether the messages of this node are received too. Default: true. */
   readonly self?: boolean;
+  /**
+   * Called as soon as this subscription is known to have lost messages of a sender, also if no further message arrives. The field
+   * `missed` of that sender's next message counts the same messages.
+   */
+  readonly onMissed?: (loss: { readonly from: string; readonly missed: number }) => void;
   /** Ends the subscription. */
   readonly signal?: AbortSignal;
 }

@@ -24,6 +24,8 @@ function setUp() {
     withdraw() {},
     setJoining() {},
     setBackpressure() {},
+    backlog() {},
+    handOver() {},
   };
   const commands = { closed: false, requireOpen() {} };
   const time = { now: () => 0, wallNow: () => 0 } as TimeSource;

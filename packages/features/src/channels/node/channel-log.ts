@@ -8,8 +8,16 @@ import { tracingChannel } from "node:diagnostics_channel";
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
 import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { decodeValue } from "../../state/node/value-codec.ts";
+import type { MissedMessages, ReceivedMessage } from "../protocol/common/types.ts";
 import { isSameProcess } from "../protocol/peers/messages.ts";
-import { BEGIN, type ChannelMessage, type ChannelSubscription, type SavedPosition } from "./channel-api.ts";
+import type { BacklogEntry } from "../protocol/resume/backlog.ts";
+import {
+  BEGIN,
+  type ChannelMessage,
+  type ChannelSubscription,
+  type SavedPosition,
+  type SubscribeOptions,
+} from "./channel-api.ts";
 import type { LogEntry } from "./channel-port.ts";
 import type { DeliveryCounts } from "./metrics.ts";
 
@@ -51,12 +59,15 @@ interface ReaderStart {
   readonly exempt?: string | undefined;
   /** The names under which deliveries appear on the tracing channel. */
   readonly traced?: { readonly node: string; readonly channel: string };
+  readonly onMissed?: SubscribeOptions["onMissed"] | undefined;
 }
+
+type Cause = keyof DeliveryCounts["missed"];
 
 /** Counts what the subscriptions of a log read and lose. */
 export interface LogObserver {
   readonly totals: { delivered: number };
-  onMissed(from: string, count: number, cause: keyof DeliveryCounts["missed"]): void;
+  onMissed(from: string, count: number, cause: Cause): void;
   onBackpressure(isOn: boolean): void;
 }
 
@@ -132,6 +143,10 @@ export class ChannelLog {
     await this.budget.waitWhile(() => [...this.#readers].some((reader) => reader.lags(BACKPRESSURE_SHARE)));
     this.#hasBackpressure = false;
     this.observer.onBackpressure(false);
+  }
+
+  onLoss(loss: MissedMessages): void {
+    for (const reader of this.#readers) reader.onLoss(loss);
   }
 
   push(message: LogEntry): void {
@@ -219,12 +234,19 @@ class LogReader implements ChannelSubscription {
   readonly #exempt: string | undefined;
   readonly #log: ChannelLog;
   readonly #traced: ReaderStart["traced"];
+  readonly #onMissed: ReaderStart["onMissed"];
   readonly #stopAbortListener: StopListening;
   readonly #onEnd: () => void;
   readonly #position: Map<string, readonly [generation: number, index: number, seq: number]>;
   readonly #places: Map<string, Place>;
-  /** By sender: messages that were reported as lost when the log dropped them, and that the next `missed` includes. */
+  /** By sender: messages that were reported as lost, and that the next `missed` includes. */
   #reported: Map<string, number> | undefined;
+  /** Messages that are read before the log, the next one last. Undefined while they are collected. */
+  #backlog: ReceivedMessage[] | undefined = [];
+  /** By sender: messages that are lost before the first one that it reads in the log. */
+  #lostBefore: Map<string, number> | undefined;
+  /** Whether it has resumed in a running log, whose ordinals count from another start. */
+  #hasJoined = false;
   #place: number;
   /** Its place when it last waited for a message. */
   #waitedAt: number;
@@ -235,7 +257,7 @@ class LogReader implements ChannelSubscription {
   constructor(
     log: ChannelLog,
     ready: Promise<void>,
-    { begin, saved, ignored, exempt, traced }: ReaderStart,
+    { begin, saved, ignored, exempt, traced, onMissed }: ReaderStart,
     signal: AbortSignal | undefined,
     onEnd: () => void,
   ) {
@@ -244,6 +266,7 @@ class LogReader implements ChannelSubscription {
     this.ignored = ignored;
     this.#exempt = exempt;
     this.#traced = traced;
+    this.#onMissed = onMissed;
     this.#position = new Map(Object.entries({ [BEGIN]: [begin, 0, 0], ...saved }));
     this.#place = saved ? log.start : log.end;
     this.#waitedAt = this.#place;
@@ -272,6 +295,7 @@ class LogReader implements ChannelSubscription {
   end(error?: Error): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    this.#backlog = [];
     this.#stopAbortListener();
     const first = this.#waiting.shift();
     if (error && first) first.reject(error);
@@ -281,6 +305,57 @@ class LogReader implements ChannelSubscription {
     }
     for (const { resolve } of this.#waiting.splice(0)) resolve({ done: true, value: undefined });
     this.#onEnd();
+  }
+
+  /** Reads a backlog before the log. @param isFirst whether the log began at this reader's position */
+  async prepend(collecting: Promise<BacklogEntry[]>, isFirst: boolean): Promise<void> {
+    this.#backlog = undefined;
+    this.#hasJoined = !isFirst;
+    // A failure also closes the log.
+    const entries = await collecting.catch(() => []);
+    if (this.#hasEnded) return;
+    const firstInLog = new Map<string, Place>();
+    for (let place = this.#log.end - 1; entries.length > 0 && place >= this.#log.start; place--) {
+      const entry = this.#log.at(place)!;
+      if (entry.type === "channel-message") firstInLog.set(entry.from, entry);
+    }
+    this.#backlog = [];
+    for (const entry of entries.reverse()) {
+      const first = firstInLog.get(entry.from);
+      if (entry.from === this.ignored || (first && isKnown(first, entry))) continue;
+      if (entry.type === "channel-message") this.#backlog.push(entry);
+      else {
+        this.#lostBefore = (this.#lostBefore ?? new Map()).set(entry.from, entry.missed);
+        this.onLoss({ ...entry, missed: entry.missed - (this.#reported?.get(entry.from) ?? 0) });
+      }
+    }
+    this.wake();
+  }
+
+  /** Messages are lost that no later message reports yet. */
+  onLoss({ from, generation, seq, missed }: MissedMessages): void {
+    const last = this.#places.get(from);
+    const isSame = last !== undefined && isSameProcess(last.generation, generation);
+    const isSaved = last !== undefined && last.ordinal === undefined;
+    // A saved position can be after the lost messages.
+    if (from === this.ignored || (isSaved && isKnown({ generation, seq }, last))) return;
+    this.#reportAhead(from, isSaved && isSame ? Math.min(missed, seq - last.seq) : missed, "not-kept");
+  }
+
+  /** Reports lost messages before the reader comes to the gap. */
+  #reportAhead(from: string, missed: number, cause: Cause): void {
+    if (missed <= 0) return;
+    this.#reported ??= new Map();
+    this.#reported.set(from, (this.#reported.get(from) ?? 0) + missed);
+    this.#report(from, missed, cause);
+  }
+
+  #report(from: string, missed: number, cause: Cause): void {
+    if (missed <= 0) return;
+    this.#log.observer.onMissed(from, missed, cause);
+    const onMissed = this.#onMissed;
+    // The protocol machine takes no command while it delivers.
+    if (onMissed) queueMicrotask(() => onMissed({ from, missed }));
   }
 
   /** Called when the log has a new message. */
@@ -301,7 +376,8 @@ class LogReader implements ChannelSubscription {
 
   #mayTake(ask: "admits" | "admitsReader"): boolean {
     const log = this.#log;
-    const next = log.at(Math.max(this.#place, log.start));
+    if (!this.#backlog) return false;
+    const next = this.#backlog.at(-1) ?? log.at(Math.max(this.#place, log.start));
     if (!next) return false;
     if (next.from === this.#exempt) return true;
     if (!this.isDeferred) {
@@ -323,10 +399,9 @@ class LogReader implements ChannelSubscription {
     this.unreadBytes -= bytesOf(entry);
     if (entry.type === "channel-forgotten") this.#reported?.delete(from);
     else if (from !== this.ignored && !isKnown(entry, this.#places.get(from))) {
-      this.#reported ??= new Map();
-      this.#reported.set(from, (this.#reported.get(from) ?? 0) + 1 + entry.missed);
-      if (entry.missed > 0) this.#log.observer.onMissed(from, entry.missed, "not-kept");
-      this.#log.observer.onMissed(from, 1, "slow-reader");
+      this.#reportAhead(from, entry.missed - (entry.told ?? 0), "not-kept");
+      this.#reportAhead(from, 1, "slow-reader");
+      if (this.#hasJoined) this.#lostBefore = (this.#lostBefore ?? new Map()).set(from, this.#reported!.get(from)!);
     }
   }
 
@@ -353,6 +428,13 @@ class LogReader implements ChannelSubscription {
   }
 
   #take(): ChannelMessage | undefined {
+    const early = this.#backlog?.pop();
+    if (early) {
+      this.#report(early.from, early.missed, "not-kept");
+      const delivered = this.#deliver(early, early.missed, this.#places.get(early.from));
+      this.#places.get(early.from)!.ordinal = undefined;
+      return delivered;
+    }
     this.#place = Math.max(this.#place, this.#log.start);
     for (let message = this.#log.at(this.#place); message; message = this.#log.at(this.#place)) {
       this.#place++;
@@ -361,9 +443,10 @@ class LogReader implements ChannelSubscription {
         this.#places.delete(message.from);
         this.#position.delete(message.from);
         this.#reported?.delete(message.from);
+        this.#lostBefore?.delete(message.from);
         continue;
       }
-      const { from, generation, index, seq, ordinal, value } = message;
+      const { from, generation, seq, ordinal } = message;
       if (from === this.ignored) continue;
       const last = this.#places.get(from);
       const isSame = last !== undefined && isSameProcess(last.generation, generation);
@@ -372,38 +455,50 @@ class LogReader implements ChannelSubscription {
         if (isSame) last.ordinal = ordinal + last.seq - seq;
         continue;
       }
-      this.#position.set(from, [generation, index, seq]);
       // A sender that was removed from the member list begins to count again.
       const before = (last?.ordinal ?? 0) < ordinal ? (last?.ordinal ?? 0) : ordinal - message.missed - 1;
       // Also counts the messages that were dropped from the log before this reader came to them.
-      const missed = isSame && last.ordinal === undefined ? seq - last.seq - 1 : ordinal - before - 1;
-      const restarted = last === undefined ? message.restarted : !isSame;
-      if (missed > 0) this.#reportGap(from, missed, isSame && last.ordinal === undefined ? missed : message.missed);
-      moveTo(this.#places, from, last, message);
-      this.#log.delivered++;
-      this.#log.observer.totals.delivered++;
-      const delivered = { from, seq, value: decodeValue(value), missed, restarted };
-      if (deliveries.hasSubscribers) deliveries.traceSync(() => delivered, { ...this.#traced, from, seq, missed });
-      return delivered;
+      let missed = ordinal - before - 1;
+      let notKept = message.missed;
+      if (last?.ordinal === undefined) {
+        const lost = this.#lostBefore?.get(from) ?? 0;
+        if (isSame) missed = notKept = seq - last.seq - 1;
+        else if (this.#hasJoined) missed = notKept = Math.max(message.missed, last ? seq - 1 : 0, lost);
+        else missed += lost;
+      }
+      if (missed > 0) this.#reportGap(from, missed, notKept);
+      return this.#deliver(message, missed, last);
     }
     return undefined;
   }
 
+  #deliver(message: ReceivedMessage, missed: number, last: Place | undefined): ChannelMessage {
+    const { from, generation, index, seq, value } = message;
+    const restarted = last === undefined ? message.restarted : !isSameProcess(last.generation, generation);
+    this.#position.set(from, [generation, index, seq]);
+    moveTo(this.#places, from, last, message);
+    this.#log.delivered++;
+    this.#log.observer.totals.delivered++;
+    const delivered = { from, seq, value: decodeValue(value), missed, restarted };
+    if (deliveries.hasSubscribers) deliveries.traceSync(() => delivered, { ...this.#traced, from, seq, missed });
+    return delivered;
+  }
+
   /**
-   * Reports the part of a gap that `lose` has not reported.
+   * Reports the part of a gap that was not reported ahead.
    * @param notKept most messages of the gap that never reached this node. With `isolate`, the worker drops others while the main thread is blocked
    */
   #reportGap(from: string, missed: number, notKept: number): void {
     const rest = missed - (this.#reported?.get(from) ?? 0);
-    this.#reported?.delete(from);
-    const { observer } = this.#log;
-    if (Math.min(rest, notKept) > 0) observer.onMissed(from, Math.min(rest, notKept), "not-kept");
-    if (rest > notKept) observer.onMissed(from, rest - notKept, "slow-reader");
+    if (rest < 0) this.#reported!.set(from, -rest);
+    else this.#reported?.delete(from);
+    this.#report(from, Math.min(rest, notKept), "not-kept");
+    this.#report(from, rest - notKept, "slow-reader");
   }
 }
 
 /** Whether a subscription at the place `last` has passed the message. */
-function isKnown({ generation, seq }: Readonly<Place>, last: Place | undefined): boolean {
+function isKnown({ generation, seq }: Omit<Place, "ordinal">, last: Omit<Place, "ordinal"> | undefined): boolean {
   if (last === undefined) return false;
   return isSameProcess(last.generation, generation) ? seq <= last.seq : generation < last.generation;
 }

@@ -4,6 +4,7 @@
  */
 
 import type { ChannelEvent } from "../protocol/common/types.ts";
+import type { BacklogEntry } from "../protocol/resume/backlog.ts";
 import type { SavedPosition } from "./channel-api.ts";
 
 /** The channels of one scope. */
@@ -12,6 +13,8 @@ export interface ChannelPort {
   publish(channel: string, value: Uint8Array, receivers: number, signal: AbortSignal | undefined): Promise<void>;
   /** Begins to receive a channel. Resolves when all living members know of it. */
   subscribe(channel: string, start: SavedPosition, signal: AbortSignal | undefined): Promise<void>;
+  /** The messages after a position that a ready subscription does not bring. @param isFirst whether it began at that position */
+  backlog(channel: string, start: SavedPosition, isFirst: boolean): Promise<BacklogEntry[]>;
   unsubscribe(channel: string): Promise<void>;
   /** While backpressure is on, this node confirms no messages of the channel, so that their senders wait. */
   setBackpressure(channel: string, isOn: boolean): Promise<void>;

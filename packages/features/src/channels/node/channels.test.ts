@@ -41,6 +41,7 @@ function start() {
     publish: () => call("publish"),
     subscribe: (_name, position) => call(`subscribe ${JSON.stringify(position)}`),
     setBackpressure: async () => {},
+    backlog: async () => [],
     subscribers: async () => [],
     unsubscribe: () => call("unsubscribe"),
   };
@@ -97,6 +98,7 @@ it("a subscription that the node refuses ends with the error, and all others end
     publish: async () => {},
     subscribe,
     setBackpressure: async () => {},
+    backlog: async () => [],
     subscribers: async () => [],
     unsubscribe: async () => {},
   };

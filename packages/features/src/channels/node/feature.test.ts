@@ -14,8 +14,8 @@ function setUp(changes: object = {}) {
   });
   const settings = { ...zone!.host.settings, place: { zone: "eu-1", region: "eu" }, ...changes };
   const port = (_: unknown, scope: Scope) => (scope === "zone" ? zone : all)!.calls;
-  const api = channelsFeature.api!({ settings, port, node: zone!.host.platform } as never, zone!.calls)
-    .members as ChannelApi;
+  const node = { ...zone!.host.platform, date: () => new Date(0) };
+  const api = channelsFeature.api!({ settings, port, node } as never, zone!.calls).members as ChannelApi;
   return { api, log, zone: zone!, all: all! };
 }
 

@@ -6,6 +6,7 @@ import type { Scope } from "@hearsay/node/api/serf-api";
 import { callOptions } from "@hearsay/node/options/call-options";
 import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { encodeValue } from "../../state/node/value-codec.ts";
+import type { MissedMessages } from "../protocol/common/types.ts";
 import {
   BEGIN,
   type Channel,
@@ -20,6 +21,7 @@ import type { DeliveryCounts } from "./metrics.ts";
 
 const publishes = tracingChannel("hearsay:publish");
 const publishOptions = ["signal", "minReceivers"];
+const subscribeOptions = ["position", "self", "onMissed", "signal"];
 
 /** After this many messages to one channel, as many share a buffer of at most this size. */
 const BURST = 64;
@@ -59,6 +61,8 @@ export class ChannelsImplementation {
   readonly #subscribed = new Map<string, Subscribed>();
   /** Channels whose last subscription has ended. Until the port confirms that, its messages may still arrive. */
   readonly #ending = new Map<string, Promise<void>>();
+  /** An older position can lack messages of an earlier process of this name: ms since 1970. */
+  readonly #startedAt: number;
   #unswept = 0;
   /** The latest messages, if they all went to one channel. */
   #burst = { channel: "", count: 0, slab: noBytes, used: 0 };
@@ -66,6 +70,7 @@ export class ChannelsImplementation {
   constructor(port: ChannelPort, settings: Settings) {
     this.#port = port;
     this.#settings = settings;
+    this.#startedAt = settings.date().getTime();
   }
 
   /** @param text the channel's name in the protocol machine */
@@ -90,8 +95,13 @@ export class ChannelsImplementation {
     };
   }
 
-  onMessage(message: LogEntry): void {
-    if (!this.#ending.has(message.channel)) this.#subscribed.get(message.channel)?.log.push(message);
+  onMessage(message: LogEntry | MissedMessages): void {
+    const log = this.#ending.has(message.channel) ? undefined : this.#subscribed.get(message.channel)?.log;
+    if (message.type === "channel-missed") {
+      log?.onLoss(message);
+      return;
+    }
+    log?.push(message);
     this.#unswept += bytesOf(message) + ENTRY_BYTES;
     if (this.#unswept < SWEEP_BYTES) return;
     this.#unswept = 0;
@@ -150,14 +160,24 @@ export class ChannelsImplementation {
 
   /** @param channel the name that the program uses */
   #subscribe(name: string, channel: string, options?: SubscribeOptions) {
-    const { position, self = true, signal } = callOptions("channel.subscribe", options, ["position", "self", "signal"]);
+    const { position, self = true, onMissed, signal } = callOptions("channel.subscribe", options, subscribeOptions);
+    if (onMissed !== undefined && typeof onMissed !== "function")
+      throw optionError("onMissed", onMissed, "is no function; want a function");
     if (typeof self !== "boolean") throw optionError("self", self, "is no boolean; want true or false");
     const saved = position === undefined ? undefined : checkPosition(position);
+    const isFirst = !this.#subscribed.has(name);
     const { log, ready } = this.#subscribed.get(name) ?? this.#begin(name, channel, saved ?? {});
     const ignored = self ? undefined : this.#settings.name;
     const exempt = self ? this.#settings.name : undefined;
     const traced = { node: this.#settings.name, channel };
-    return log.open(ready, { begin: this.#settings.date().getTime(), saved, ignored, exempt, traced }, signal);
+    const begin = this.#settings.date().getTime();
+    const reader = log.open(ready, { begin, saved, ignored, exempt, traced, onMissed }, signal);
+    const mayLackOwn = self && this.#settings.scope === "zone" && (saved?.[BEGIN]?.[0] ?? 0) < this.#startedAt;
+    if (saved && (!isFirst || mayLackOwn)) {
+      const backlog = ready.then(() => this.#port.backlog(name, saved, isFirst));
+      void reader.prepend(backlog, isFirst);
+    }
+    return reader;
   }
 
   #begin(name: string, channel: string, start: SavedPosition): Subscribed {

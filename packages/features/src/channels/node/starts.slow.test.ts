@@ -55,6 +55,8 @@ test("a paused subscriber dates messages by their publication, and gives a later
   await using pool = await createTestPool({ nodes: [patient, patient, patient] });
   const kept = await listen(pool, pool.nodes[1]!);
   await publish(pool, "first");
+  // A packet can bring that message before the connection is open.
+  await pool.advance("1s");
   pool.pause(1, "9s");
   pool.nodes[0]!.channel("x")
     .publish("old")

@@ -1,5 +1,6 @@
 /** Keeps the messages of all channels of a node within their common limit, at a cost that does not grow with the number of channels. */
 import type { Channel } from "./channel.ts";
+import type { Archive } from "./resume/archive.ts";
 
 /** The channels that have changed are counted after this many messages, or this share of the limit. */
 const checkEvery = 64;
@@ -11,6 +12,7 @@ export class Budget {
   /** Whether the channels keep more than the limit, although all that may be dropped was dropped. */
   isTight = false;
   readonly #limit: number;
+  readonly #archive: Archive;
   readonly #changed = new Set<Channel>();
   /** The channels that keep messages. */
   readonly #keeping = new Set<Channel>();
@@ -20,15 +22,16 @@ export class Budget {
   #bytes = 0;
   #changes = 0;
 
-  constructor(limit: number) {
+  constructor(limit: number, archive: Archive) {
     this.#limit = limit;
+    this.#archive = archive;
   }
 
   /** Bytes that all channels keep. */
   get bytes(): number {
     for (const channel of this.#changed) this.#count(channel, channel.bytes);
     this.#changed.clear();
-    return this.#total;
+    return this.#total + this.#archive.bytes;
   }
 
   /** Whether `onChange` must not be put off, with this many new bytes. */
@@ -36,9 +39,9 @@ export class Budget {
     return this.isTight || this.#bytes + added >= this.#limit * checkShare;
   }
 
-  /** A channel may keep other messages than before. @param added bytes of the new ones */
-  onChange(channel: Channel, added: number, now: number): void {
-    this.#changed.add(channel);
+  /** A channel, or else the archive, may keep other messages than before. @param added bytes of the new ones */
+  onChange(channel: Channel | undefined, added: number, now: number): void {
+    if (channel) this.#changed.add(channel);
     this.#changes++;
     this.#bytes += added;
     if (++this.#messages < checkEvery && !this.isDue(0)) return;
@@ -60,10 +63,15 @@ export class Budget {
     else this.#keeping.delete(channel);
   }
 
-  /** Drops old messages, beginning with the largest channels. */
+  /** Drops old messages, beginning with the archive and the largest channels. */
   #shrink(now: number): void {
     this.#changes = 0;
     const target = this.#limit * (1 - freedShare);
+    this.#archive.shrink(target - this.#total, now);
+    if (this.#total <= this.#limit) {
+      this.isTight = false;
+      return;
+    }
     for (const channel of [...this.#keeping].sort((a, b) => b.countedBytes - a.countedBytes))
       while (this.#total > target && channel.shrink(now)) this.#count(channel, channel.bytes);
     this.isTight = this.#total > this.#limit;

@@ -7,6 +7,7 @@ type Sink = Pick<ChannelContext, Extract<keyof ChannelContext, `on${string}`>>;
 export function eventSink(events: Fifo<ChannelEvent>, stats: { full: number }): Sink {
   return {
     onMessage: (message) => events.push(message),
+    onMissed: (loss) => events.push(loss),
     onPublished: (id) => events.push({ type: "channel-published", id }),
     onTimeout: (channel, id, holders, needed) => events.push({ type: "channel-timeout", channel, id, holders, needed }),
     onSpace: (channel) => events.push({ type: "channel-space", channel }),

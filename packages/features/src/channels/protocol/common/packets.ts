@@ -65,12 +65,28 @@ export class DataPackets {
   }
 }
 
+/** Divides items into parts of at most this many bytes. A larger item is a part of its own. */
+export function divide<T>(items: Iterable<T>, space: number, bytesOf: (item: T) => number): T[][] {
+  const parts: T[][] = [];
+  let left = 0;
+  for (const item of items) {
+    const bytes = bytesOf(item);
+    if (bytes > left) {
+      parts.push([]);
+      left = space;
+    }
+    parts.at(-1)!.push(item);
+    left -= bytes;
+  }
+  return parts;
+}
+
 /** See `Data.droppedMs`. */
 export function droppedMs({ droppedAt }: SenderLog, now: number): number {
   return droppedAt === Number.NEGATIVE_INFINITY ? 0 : Math.max(1, ageOf(droppedAt, now));
 }
 
 /** Peers can name any age. Longer ones than this make no difference. */
-function ageOf(at: number, now: number): number {
+export function ageOf(at: number, now: number): number {
   return Math.min(0xffff_ffff, Math.max(0, now - at));
 }

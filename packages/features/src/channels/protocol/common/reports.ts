@@ -1,7 +1,9 @@
 /** Informs other members which messages of a channel this node receives and holds. */
 import { utf8Length } from "@hearsay/wire";
+import { callRevision } from "../peers/call-messages.ts";
 import type { Hello, Holding, Position, Positions, Query } from "../peers/messages.ts";
 import { frameBytes } from "../peers/transport.ts";
+import { divide, droppedMs } from "./packets.ts";
 import type { SenderLog } from "./sender-log.ts";
 import type { Senders } from "./senders.ts";
 import { type ChannelContext, isElsewhere } from "./types.ts";
@@ -93,13 +95,13 @@ export class Reports {
 
   /** Sends the positions of these logs, in as many packets as they need. */
   sendLogs(to: string, logs: readonly SenderLog[], options: Options): void {
-    const positions = logs.map(({ position }) => position);
+    const positions = logs.map((log) => (options.more ? log.position : this.#positionOf(log, to)));
     for (const part of this.#divide(to, positions)) this.send(to, part, options);
   }
 
   /** Sends all positions, so that the receiver also notices senders that this node does not know. */
   sendAll(to: string): void {
-    const positions = this.#senders.logs().map(({ position }) => position);
+    const positions = this.#senders.logs().map((log) => this.#positionOf(log, to));
     positions.sort((a, b) => (a.sender < b.sender ? -1 : a.sender > b.sender ? 1 : 0));
     const parts = positions.length > 0 ? this.#divide(to, positions) : [[]];
     let from = "";
@@ -117,18 +119,13 @@ export class Reports {
     // A range has two names.
     const around = reportOverhead + utf8Length(this.#channel) + 2 * longestName;
     const space = (transport.isOpen(to) ? frameBytes : maxBytes) - around;
-    const parts: Position[][] = [];
-    let left = 0;
-    for (const position of positions) {
-      const bytes = positionBytes(position);
-      if (bytes > left) {
-        parts.push([]);
-        left = space;
-      }
-      parts.at(-1)!.push(position);
-      left -= bytes;
-    }
-    return parts;
+    return divide(positions, space, positionBytes);
+  }
+
+  /** The age of the dropped records shows whether a failed sender can still have them. */
+  #positionOf(log: SenderLog, to: string): Position {
+    const isDated = log.first > 1 && (this.#context.revisionOf(to) ?? 0) >= callRevision;
+    return isDated ? { ...log.position, droppedMs: droppedMs(log, this.#context.now()) } : log.position;
   }
 
   /** Tells a subscriber which logs of a sender this node holds, and where the subscription begins in each. */

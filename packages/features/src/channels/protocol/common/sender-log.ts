@@ -262,6 +262,11 @@ export class SenderLog {
     return this.record(this.#last)?.at ?? Number.NEGATIVE_INFINITY;
   }
 
+  /** Whether the last record is known to be older than this time. It may be the front part of a message. */
+  endsBefore(time: number): boolean {
+    return this.record(this.#last) !== undefined && this.latestAt < time;
+  }
+
   record(index: number): Stored | undefined {
     return index >= this.#base ? this.#records[index - this.#base] : undefined;
   }
@@ -308,6 +313,7 @@ export class SenderLog {
 
   /** Reads the messages after a position again, as far as they are kept. */
   rewind({ index, seq }: LogPlace): void {
+    if (this.isEmpty && this.#read.index === this.#last && index < this.#last) this.#partialSeq = this.#droppedSeq;
     this.#read = { index: Math.max(index, this.#first - 1), seq };
     this.counted = seq;
   }
@@ -404,7 +410,7 @@ export class SenderLog {
 }
 
 /** Parts that follow each other in one buffer are not copied. */
-function concat(parts: readonly Uint8Array[]): Uint8Array {
+export function concat(parts: readonly Uint8Array[]): Uint8Array {
   const { buffer, byteOffset } = parts[0]!;
   let length = 0;
   let isBlock = true;

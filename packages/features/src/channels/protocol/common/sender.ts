@@ -4,8 +4,8 @@
  */
 import type { Margin } from "../peers/margin.ts";
 import { isSameProcess, maxLogs } from "../peers/messages.ts";
-import { type Certainty, type LogPlace, type Retention, SenderLog } from "./sender-log.ts";
-import type { ReceivedMessage } from "./types.ts";
+import { type Certainty, type LogPlace, type Retention, SenderLog, unknownSeq } from "./sender-log.ts";
+import type { MissedMessages, ReceivedMessage } from "./types.ts";
 
 /** Longest time for which the messages of a new process wait for the messages of earlier processes: ms. */
 const tailMs = 3000;
@@ -18,17 +18,39 @@ export const farHoldMs = 2000;
 export interface SenderPlace extends LogPlace {
   readonly generation: number;
   /** See `Sender.since`. */
-  readonly since: number;
+  readonly since: number | undefined;
   /** When the latest message that has arrived was published: ms. */
   readonly heardAt: number;
 }
+
+/**
+ * When a process of the sender has run, relative to the start of the subscription.
+ *
+ *     before    it had ended: none of its messages is delivered or counted
+ *     around    it may have run at that time: a member has to name the start in its log
+ *     after     it has started later: its log begins with its first message
+ */
+type Era = "before" | "around" | "after";
+
+/**
+ * The state of the delivery of one process. `#holdEnd` limits the time in the three states that hold messages back.
+ *
+ *     passed      a later process has its turn: further messages count as missed
+ *     flowing     messages are delivered as they arrive
+ *     lacking     held back, because records of an earlier process are missing
+ *     asking      held back, until members have said what they hold of earlier processes
+ *     settling    held back, while records of earlier processes may be on their way
+ */
+type Turn = "passed" | "flowing" | "lacking" | "asking" | "settling";
+
+/** "provisional": the start is an estimate. Until that time, messages wait for the sender's own answer, which may name an earlier one. */
+type StartState = { readonly is: "accepted" } | { readonly is: "provisional"; readonly until: number };
 
 export class Sender {
   readonly name: string;
   /** Time since which no member of that name is expected to return: ms. */
   goneAt: number | undefined;
-  /** Until then its messages wait for its own answer, which may name an earlier start than another member has: ms. */
-  waitsUntil = Number.NEGATIVE_INFINITY;
+  start: StartState = { is: "accepted" };
   /** Set once it has named the start of the subscription: when, and the log that begins there. */
   named: { readonly at: number; readonly log: SenderLog | undefined } | undefined;
   /** Whether it belongs to another zone. */
@@ -37,20 +59,21 @@ export class Sender {
   isLate = false;
   /** Set at the first such answer. */
   margin: Margin | undefined;
-  /** Messages that were published before this time are from before the subscription: ms. */
-  since = Number.NEGATIVE_INFINITY;
+  /** Messages that were published before this time are from before the subscription: ms. Undefined: positions alone decide. */
+  since: number | undefined;
   /** By generation, the oldest first. */
   #logs: SenderLog[] = [];
-  /** Processes before this generation are over: their messages are old, or count as missed. */
+  /** Processes before this generation are "passed". */
   #oldest = 0;
-  /** Processes before this generation have ended before the subscription began. */
+  /** The first and the last generation of the era "around". Undefined: no process is known to be of the era "after". */
   #floor = 0;
-  /** Processes after this generation have started after the subscription began. Between the two, members must be asked. */
-  #ceiling = Number.POSITIVE_INFINITY;
+  #ceiling: number | undefined;
   /** The members were asked for the messages of the processes before this generation, and their answers are due at this time: ms. */
   readonly #asked = { generation: 0, until: 0 };
   /** Number of messages that were delivered or missed since the subscription began. */
   #ordinal = 0;
+  /** Lost messages that `takeLoss` has returned, and that no message has counted yet. */
+  #told = 0;
   /** Delivery continues there when the log of that process exists. */
   #resume: SenderPlace | undefined;
 
@@ -87,11 +110,37 @@ export class Sender {
     return undefined;
   }
 
+  eraOf(generation: number): Era {
+    if (generation < this.#floor) return "before";
+    return this.#ceiling !== undefined && generation > this.#ceiling ? "after" : "around";
+  }
+
+  turnOf(log: SenderLog): Turn {
+    if (log.generation < this.#oldest) return "passed";
+    if (log.generation === this.#oldest || log.readSeq !== 0 || log.last === 0) return "flowing";
+    if (this.#lackingBefore(log).length > 0) return "lacking";
+    return this.needsInquiry(log.generation) ? "asking" : "settling";
+  }
+
+  #lackingBefore({ generation }: SenderLog): SenderLog[] {
+    return this.#logs.filter((log) => log.generation < generation && log.generation >= this.#oldest && !log.isComplete);
+  }
+
+  /** Messages that were published before this time are from before the subscription. */
+  excludeUntil(time: number): void {
+    this.since = Math.max(this.since ?? time, time);
+  }
+
+  /** Only messages before the first delivery are judged by their dates. Dates from other zones are estimates, which need not rise. */
+  #isOld(at: number): boolean {
+    return this.#ordinal === 0 && this.since !== undefined && at < this.since;
+  }
+
   /** The process of a log has taken a higher generation. Its delivery continues. */
   #raise(log: SenderLog, generation: number): SenderLog | undefined {
     this.#logs = this.#logs.filter((other) => other !== log);
     // The subscription has mistaken this process for an ended one.
-    const isUndelivered = log.counted === 0 || log.generation < this.#floor;
+    const isUndelivered = log.counted === 0 || this.eraOf(log.generation) === "before";
     if (log.generation < this.#oldest && isUndelivered) return undefined;
     if (this.#oldest === log.generation) this.#oldest = generation;
     if (this.#floor === log.generation) this.#floor = generation;
@@ -144,12 +193,13 @@ export class Sender {
 
   /** This process has run after the subscription began, so the subscription has all messages of later processes. */
   includeAfter(generation: number): void {
-    this.#ceiling = Math.min(this.#ceiling, Math.max(this.#floor, generation));
+    const last = Math.max(this.#floor, generation);
+    this.#ceiling = Math.min(this.#ceiling ?? last, last);
   }
 
   /** This process has run before the subscription began, so the subscription has no messages of earlier processes. */
   excludeBefore(generation: number, now: number): void {
-    if (generation > this.#ceiling || generation <= this.#floor) return;
+    if (this.eraOf(generation) !== "around" || generation === this.#floor) return;
     this.#floor = generation;
     this.#oldest = Math.max(this.#oldest, generation);
     for (const log of this.#logs)
@@ -187,7 +237,7 @@ export class Sender {
   /** Delivers the messages after a position again, to a new subscription. */
   rewind(position: LogPlace): void {
     this.latest?.rewind(position);
-    this.#ordinal = 0;
+    this.#ordinal = this.#told = 0;
   }
 
   /**
@@ -195,7 +245,7 @@ export class Sender {
    * @param saved where an earlier subscription ended. Undefined: begin with the messages published since a time
    */
   seek(saved: (LogPlace & { readonly generation: number }) | undefined, time: number, now: number): void {
-    this.since = saved ? Number.NEGATIVE_INFINITY : time;
+    this.since = saved ? undefined : time;
     const generation = saved?.generation ?? this.logAt(time)?.generation;
     if (generation === undefined) return;
     if (saved && !this.find(generation)) this.#insert(new SenderLog(this.name, generation, now, saved));
@@ -207,7 +257,7 @@ export class Sender {
     this.#pin(generation);
     this.includeAfter(generation);
     this.onAsked(this.latest!.generation, now);
-    this.#ordinal = 0;
+    this.#ordinal = this.#told = 0;
   }
 
   /** Up to where messages were delivered. Undefined if no process is known. */
@@ -245,12 +295,12 @@ export class Sender {
     let known = this.find(generation);
     if (known && known.generation < generation) known = this.#raise(known, generation);
     const log = known ?? this.#add(generation, now, past);
-    if (log?.certainty === "open" && generation > this.#ceiling && !mayBeOld) log.certainty = "exact";
+    if (log?.certainty === "open" && this.eraOf(generation) === "after" && !mayBeOld) log.certainty = "exact";
     return log;
   }
 
   #add(generation: number, now: number, past: LogPlace | undefined): SenderLog | undefined {
-    const isPast = generation < this.#floor;
+    const isPast = this.eraOf(generation) === "before";
     const isForgotten = this.#logs.length === maxLogs && generation < this.#logs[0]!.generation;
     if (isForgotten || (isPast && !past)) return undefined;
     const log = new SenderLog(this.name, generation, now, isPast ? past : undefined);
@@ -305,8 +355,7 @@ export class Sender {
       if (this.#isHeldBack(i, now)) break;
       for (let message = log.read(); message; message = log.read()) {
         if (log.generation < this.#oldest) continue;
-        // The times of messages from other zones are estimates, which need not rise.
-        if (message.at < this.since && this.#ordinal === 0) {
+        if (this.#isOld(message.at)) {
           log.counted = message.seq;
           this.#oldest = log.generation;
           continue;
@@ -316,11 +365,14 @@ export class Sender {
         log.counted = message.seq;
         this.#oldest = log.generation;
         this.#ordinal += 1 + missed;
+        const told = Math.min(this.#told, missed);
+        this.#told -= told;
         const { generation } = log;
         const { index, seq, value } = message;
         const from = this.name;
         const ordinal = this.#ordinal;
-        emit?.({ type: "channel-message", channel, from, generation, index, seq, value, missed, restarted, ordinal });
+        const type = "channel-message";
+        emit?.({ type, channel, from, generation, index, seq, value, missed, told, restarted, ordinal });
       }
       log.evict(now, retention, keepFrom);
     }
@@ -343,37 +395,56 @@ export class Sender {
     for (let earlier = 0; earlier < i; earlier++) {
       const log = this.#logs[earlier]!;
       if (!this.#isIncluded(log) || log.known.seq <= log.counted) continue;
-      // A process can have ended before the subscription began, in the middle of a message.
-      const isOld = this.#ordinal === 0 && log.record(log.last) !== undefined && log.latestAt < this.since;
-      missed += Math.max(0, log.known.seq - (isOld ? Math.max(log.counted, log.position.seq) : log.counted));
+      missed += this.#uncounted(log);
       log.counted = log.known.seq;
     }
     return missed;
   }
 
+  /** Number of the known messages of a process that were neither delivered nor counted. */
+  #uncounted(log: SenderLog): number {
+    // A process can have ended before the subscription began, in the middle of a message.
+    const isOld = log.record(log.last) !== undefined && this.#isOld(log.latestAt);
+    return Math.max(0, log.known.seq - (isOld ? Math.max(log.counted, log.position.seq) : log.counted));
+  }
+
+  /** The messages that were given up since the last call, and that only a further message would report. */
+  takeLoss(channel: string): MissedMessages | undefined {
+    let missed = -this.#told;
+    let last: SenderLog | undefined;
+    for (const log of this.#logs) {
+      if (log.known.seq <= log.counted || log.readSeq === unknownSeq || !this.#isIncluded(log)) continue;
+      if (log.readPlace.index < log.known.index && this.turnOf(log) !== "passed") continue;
+      missed += this.#uncounted(log);
+      last = log;
+    }
+    if (!last || missed <= 0) return undefined;
+    this.#told += missed;
+    const { generation, known } = last;
+    return { type: "channel-missed", channel, from: this.name, generation, seq: known.seq, missed };
+  }
+
   /** Whether the subscription can have messages of this process. */
   #isIncluded({ generation, certainty }: SenderLog): boolean {
-    return generation >= this.#floor && certainty !== "open";
+    return this.eraOf(generation) !== "before" && certainty !== "open";
   }
 
   #isHeldBack(i: number, now: number): boolean {
-    const log = this.#logs[i]!;
-    const isNext = log.generation > this.#oldest && log.readSeq === 0 && log.last > 0;
-    return isNext && now < this.#holdEnd(i);
+    const turn = this.turnOf(this.#logs[i]!);
+    return turn !== "flowing" && turn !== "passed" && now < this.#holdEnd(i);
   }
 
   /** The first message of a process waits while messages of earlier processes are missing, or members have not said whether they are. */
   #holdEnd(i: number): number {
-    const { generation, createdAt, pausedMs } = this.#logs[i]!;
+    const held = this.#logs[i]!;
+    const { createdAt, pausedMs } = held;
     const waitMs = this.isFar ? farTailMs : tailMs;
-    const lacking = this.#logs.filter((log, k) => k < i && log.generation >= this.#oldest && !log.isComplete);
-    if (lacking.length === 0) {
-      const limit = createdAt + pausedMs + waitMs;
-      return this.needsInquiry(generation) ? limit : Math.min(limit, this.#asked.until + pausedMs);
-    }
+    const turn = this.turnOf(held);
+    if (turn === "asking") return createdAt + pausedMs + waitMs;
+    if (turn === "settling") return Math.min(createdAt + pausedMs + waitMs, this.#asked.until + pausedMs);
     // The wait for the records of an earlier process begins when its start is decided or a gap is skipped, which can take as long.
-    const decidedAt = lacking.map((log) =>
-      log.certainty === "open" ? Number.POSITIVE_INFINITY : Math.max(log.createdAt, log.droppedAt),
+    const decidedAt = this.#lackingBefore(held).map((log) =>
+      log.certainty === "open" ? createdAt + waitMs : Math.max(log.createdAt, log.droppedAt),
     );
     return Math.min(Math.max(createdAt, ...decidedAt), createdAt + waitMs) + pausedMs + waitMs;
   }

@@ -9,7 +9,7 @@ import { type ChannelContext, isElsewhere, type OwnPlace } from "./types.ts";
 const maxSenders = 16_384;
 
 /** A record takes memory even if it is empty: bytes. */
-const recordBytes = 64;
+export const recordBytes = 64;
 
 const weightOf = ({ bytes, size }: SenderLog): number => Math.max(bytes, size * recordBytes);
 
@@ -149,10 +149,20 @@ export class Senders {
 
   /** Checksum of all positions: equal for members that hold the same messages. */
   get checksum(): number {
-    let sum = 0;
-    for (const { sender, generation, last } of this.logs()) {
-      sum = (sum + finish(hashNumber(last, hashNumber(generation, hashText(sender))))) >>> 0;
-    }
-    return sum;
+    return checksumOf(this.logs());
   }
+
+  /** The same for one sender, or "" for all, without the earlier processes of a peer, which the peer does not hold. */
+  checksumFor(peer: string, name: string): number {
+    const running = this.#context.directory?.generationOf(peer) ?? 0;
+    const logs = name === "" ? this.logs() : (this.get(name)?.logs ?? []);
+    return checksumOf(logs.filter((log) => log.last > 0 && (log.sender !== peer || log.generation >= running)));
+  }
+}
+
+function checksumOf(logs: readonly SenderLog[]): number {
+  let sum = 0;
+  for (const { sender, generation, last } of logs)
+    sum = (sum + finish(hashNumber(last, hashNumber(generation, hashText(sender))))) >>> 0;
+  return sum;
 }

@@ -21,10 +21,17 @@ export interface ReceivedMessage {
   readonly value: Uint8Array;
   /** Messages of this sender that were lost before this one, because no member holds them any more. */
   readonly missed: number;
+  /** The part of `missed` that `channel-missed` has reported. */
+  readonly told?: number;
   /** The first message of a new process of the sender. */
   readonly restarted: boolean;
   /** Counts the messages of the sender since the subscription began, with those that were missed. */
   readonly ordinal: number;
+}
+
+/** Messages are lost, up to this `seq`, and no later one has arrived. The sender's next message counts them again. */
+export interface MissedMessages extends Pick<ReceivedMessage, "channel" | "from" | "generation" | "seq" | "missed"> {
+  readonly type: "channel-missed";
 }
 
 /** Where a subscription continues: by sender, the process and the last message received. */
@@ -35,6 +42,7 @@ export type ChannelPosition = ReadonlyMap<
 
 export type ChannelEvent =
   | ReceivedMessage
+  | MissedMessages
   /** A subscriber holds the message, or the channel has no subscriber. */
   | { readonly type: "channel-published"; readonly id: number }
   /** Too few subscribers have confirmed the message in time. It may still arrive. */
@@ -77,6 +85,8 @@ export interface ChannelPeers {
   isAlive(name: string): boolean;
   /** Whether a name is in the member list, also as failed. Default: whether it is alive. */
   isMember?(name: string): boolean;
+  /** Whether a member has left on purpose. Default: it is not known. */
+  hasLeft?(name: string): boolean;
   /** Whether a member announces its subscriptions to the directory. Default: none does. */
   isListed?(name: string): boolean;
   /** The revision of the protocol that a member speaks. Undefined: it is not known, as over several zones. */
@@ -127,6 +137,13 @@ export interface ChannelContext {
   isListed(name: string): boolean;
   /** Whether a name is in the member list, also as failed. */
   isMember(name: string): boolean;
+  hasLeft(name: string): boolean;
+  /** The time of the present input: ms. */
+  now(): number;
+  /** See `Comparisons.add`. */
+  compare(channel: string, peer: string, sender: string, now: number): boolean;
+  /** The logs of a channel that leaving members have handed over. */
+  archived(channel: string): readonly SenderLog[];
   /** Undefined: it is not known, as over several zones. */
   revisionOf(name: string): number | undefined;
   /** Whether this node is still looking for its pool. */
@@ -147,6 +164,7 @@ export interface ChannelContext {
   readonly others: { bridges(): readonly string[]; now(): number } | undefined;
   send(to: string, message: ChannelMessage): void;
   onMessage(message: ReceivedMessage): void;
+  onMissed(loss: MissedMessages): void;
   /** A subscriber holds the message, or the channel has no subscriber. */
   onPublished(id: number): void;
   /** The others are described at `ChannelEvent`. */

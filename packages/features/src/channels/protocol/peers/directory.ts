@@ -64,10 +64,12 @@ class Peer {
   /** Of its process, and since when that is known: ms. */
   generation = 0;
   generationAt = 0;
+  /** When this node has last asked for its whole list: ms. */
+  metAt = 0;
   /** See `Answer`. */
   isFirst = true;
-  /** Its subscriptions, with the time at which each began: ms. */
-  listings: Map<string, { readonly version: number; since: number }> | undefined;
+  /** Its subscriptions, with the time at which each began, and at which it was announced: ms. */
+  listings: Map<string, { readonly version: number; since: number; readonly at: number }> | undefined;
   /** See `OwnList`. */
   version = 0;
   floor = 0;
@@ -162,6 +164,11 @@ export class Directory {
     return this.#peers.get(name)?.listings?.get(channel)?.since;
   }
 
+  /** When a member has announced its subscription: ms. A resumed one began earlier, but lacks the messages before its position. */
+  listedAt(channel: string, name: string): number | undefined {
+    return this.#peers.get(name)?.listings?.get(channel)?.at;
+  }
+
   /** Generation of a member's process; 0 if it is not known. */
   generationOf(name: string): number {
     return this.#peers.get(name)?.generation ?? 0;
@@ -229,6 +236,7 @@ export class Directory {
     this.#unknown.add(peer);
     // The clock of a suspended machine has stood still.
     if (peer.failedAt !== undefined) peer.offsetMs = Number.POSITIVE_INFINITY;
+    peer.metAt = now;
     peer.failedAt = undefined;
     peer.margin = undefined;
     peer.tries = 0;
@@ -327,7 +335,8 @@ export class Directory {
         this.#listings -= listings.size;
         if (listings.delete(channel)) changed.push([channel, false]);
         if (ageMs !== undefined) {
-          listings.set(channel, { version, since: sentAt - ageMs });
+          const since = sentAt - ageMs;
+          listings.set(channel, { version, since, at: this.#unknown.has(peer) ? Math.max(since, peer.metAt) : sentAt });
           changed.push([channel, true]);
         }
         this.#listings += listings.size;

@@ -41,7 +41,7 @@ export interface Position {
   readonly seq: number;
   /** Index of the first record beyond a gap after `last`; 0 if there is no gap. */
   readonly next: number;
-  /** Over several zones: see `Data.droppedMs`. */
+  /** Over several zones, and from revision 5 on: see `Data.droppedMs`. */
   readonly droppedMs?: number;
 }
 
@@ -245,20 +245,24 @@ export function encodeChannelMessage(message: ChannelMessage): Uint8Array {
         .uint(segment[0])
         .uint(segment[1])
         .bool(reply);
-      writer.array(records.length);
-      for (const { seq, isEnd, bytes, ageMs } of records) {
-        writer
-          .array(ageMs === undefined ? 3 : 4)
-          .uint(seq)
-          .bool(isEnd)
-          .bytes(bytes);
-        // Rounding up would date a record before its publication.
-        if (ageMs !== undefined) writer.uint(Math.floor(ageMs));
-      }
+      writeRecords(writer, records);
       if (droppedMs !== undefined) writer.uint(Math.round(droppedMs));
     }
   }
   return writer.finish();
+}
+
+export function writeRecords(writer: Writer, records: readonly ChannelRecord[]): void {
+  writer.array(records.length);
+  for (const { seq, isEnd, bytes, ageMs } of records) {
+    writer
+      .array(ageMs === undefined ? 3 : 4)
+      .uint(seq)
+      .bool(isEnd)
+      .bytes(bytes);
+    // Rounding up would date a record before its publication.
+    if (ageMs !== undefined) writer.uint(Math.floor(ageMs));
+  }
 }
 
 /**
@@ -490,7 +494,7 @@ function decodePosition(reader: Reader): Position | undefined {
   return sender !== "" && first >= 1 && first <= last + 1 && (next === 0 || next > last + 1) ? position : undefined;
 }
 
-function decodeRecord(reader: Reader): ChannelRecord | undefined {
+export function decodeRecord(reader: Reader): ChannelRecord | undefined {
   const fields = reader.array();
   if (fields !== 3 && fields !== 4) return undefined;
   const seq = reader.uint(maxIndex);

@@ -4,6 +4,7 @@
  */
 import { Fifo } from "@hearsay/core";
 import { type Connections, smallFrameBytes } from "@hearsay/mesh/connections/contract";
+import { type CallMessage, encodeCallMessage } from "./call-messages.ts";
 import { encodeListMessage, type List, type Listed } from "./list-messages.ts";
 import { type ChannelMessage, type Data, datedRevision, encodeChannelMessage, encodeRun, split } from "./messages.ts";
 
@@ -17,7 +18,7 @@ const burstMs = 5;
 /** Packets that wait to be sent. Beyond it, new ones are dropped: a comparison sends them again. */
 const maxWaiting = 65_536;
 
-type Message = ChannelMessage | List | Listed;
+type Message = ChannelMessage | List | Listed | CallMessage;
 
 interface Source {
   resume(name: string, now: number): void;
@@ -141,7 +142,8 @@ export class Transport {
     this.#burstLeft--;
     const bytes = encode(message);
     // A list or a report that was made for a connection is repeated later.
-    const isTooLong = bytes.length > this.packetBytes && message.type !== "data";
+    const isWhole = message.type === "data" || ("piece" in message && message.piece?.records.length === 1);
+    const isTooLong = bytes.length > this.packetBytes && !isWhole;
     return isTooLong ? this.pollPacket(now) : { to, bytes };
   }
 
@@ -152,6 +154,7 @@ export class Transport {
 }
 
 function encode(message: Message): Uint8Array {
+  if ("head" in message) return encodeCallMessage(message);
   return message.type === "list" || message.type === "listed"
     ? encodeListMessage(message)
     : encodeChannelMessage(message);

@@ -46,24 +46,30 @@ interface StartParts {
   deliver(sender: string, now: number): void;
 }
 
+/**
+ * The state of the subscription. `begin` leads to "announcing", `onReady` from there to "ready", and `end` to "closed".
+ *
+ *     closed        there is no subscription, and no log of another sender
+ *     announcing    members name their starts; no record is accepted, and no inquiry is sent
+ *     ready         the members had the time to answer; logs with a start take records
+ */
+type Phase = "closed" | "announcing" | "ready";
+
 export class Starts {
-  /** When the subscription began: ms. Undefined: there is none. */
-  since: number | undefined;
-  /** Over several zones, a bridge receives earlier than its program. Since when the program does: ms. */
-  listensSince = Number.NEGATIVE_INFINITY;
-  /** Whether the members had the time to name their starts. Earlier, no records are accepted. */
-  isReady = false;
+  /** Over several zones, a bridge receives earlier than its program. Since when the program does: ms. Undefined: it does not. */
+  listensSince: number | undefined;
   readonly inquiries: Inquiries;
   readonly #channel: string;
   readonly #context: ChannelContext;
   readonly #parts: StartParts;
-  /** The subscription must get every message that is published from this time on: ms. */
-  #owedFrom = Number.POSITIVE_INFINITY;
+  #phase: Phase = "closed";
+  /** "resumed": the subscription began before it was opened, and has to find out what it has missed. */
+  #origin: "new" | "resumed" = "new";
+  /** When the subscription began, and when it became ready: ms. */
+  #since = 0;
   #readyAt = 0;
-  /** This node has forgotten senders whose messages were published before this time: ms. */
-  #forgottenUntil = Number.NEGATIVE_INFINITY;
-  /** Whether the subscription began before it was opened, and has to find out what it has missed. */
-  #isContinued = false;
+  /** This node has forgotten senders whose messages were published before this time: ms. Undefined: it has forgotten none. */
+  #forgottenUntil: number | undefined;
   /** Senders whose messages have arrived before this node could accept them. */
   #early: Set<string> | undefined;
 
@@ -79,46 +85,63 @@ export class Starts {
     });
   }
 
+  get phase(): Phase {
+    return this.#phase;
+  }
+
+  get isReady(): boolean {
+    return this.#phase === "ready";
+  }
+
+  /** The subscription must get every message that is published from this time on: ms. A new one is owed none until it is ready. */
+  get #owedFrom(): number {
+    if (this.#origin === "resumed") return this.#since;
+    return this.isReady ? this.#readyAt : Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether the subscription has received all messages since this time. */
+  covers(time: number): boolean {
+    return this.isReady && this.#readyAt < time;
+  }
+
   begin(ageMs: number, now: number): void {
-    this.since = now - ageMs;
-    this.isReady = false;
-    this.#isContinued = ageMs > 0;
-    this.#forgottenUntil = Number.NEGATIVE_INFINITY;
-    this.#owedFrom = ageMs > 0 ? this.since : Number.POSITIVE_INFINITY;
+    this.#phase = "announcing";
+    this.#origin = ageMs > 0 ? "resumed" : "new";
+    this.#since = now - ageMs;
+    this.#forgottenUntil = undefined;
   }
 
   onReady(now: number): void {
-    this.isReady = true;
+    this.#phase = "ready";
     this.#readyAt = now;
-    this.#owedFrom = Math.min(this.#owedFrom, now);
     this.requestEarly(now);
   }
 
   end(): void {
-    this.since = undefined;
+    this.#phase = "closed";
     this.#early = undefined;
     this.inquiries.clear();
   }
 
   /** By how much the subscription is announced as older than it is to a member that has not answered before it was ready: ms. */
   get marginMs(): number {
-    return this.#isContinued ? 0 : Math.max(0, (this.since ?? 0) + earlyMs - this.#owedFrom);
+    return this.#origin === "resumed" ? 0 : Math.max(0, this.#since + earlyMs - this.#owedFrom);
   }
 
   /** A sender must not take the subscription's beginning for later than this: ms. */
   get #latestSince(): number {
-    return this.#isContinued ? this.since! + earlyMs : this.#owedFrom;
+    return this.#origin === "resumed" ? this.#since + earlyMs : this.#owedFrom;
   }
 
   /** The longest delay of an announcement, sent at this time, that costs the subscription no message: ms. */
   toleratedMs(sentAt: number): number {
-    if (this.since === undefined) return Number.POSITIVE_INFINITY;
-    return this.#latestSince - this.since + (sentAt > this.#readyAt ? this.marginMs : 0);
+    if (this.#phase === "closed") return Number.POSITIVE_INFINITY;
+    return this.#latestSince - this.#since + (sentAt > this.#readyAt ? this.marginMs : 0);
   }
 
   /** The age of the subscription for a hello: ms. */
   ageMs(now: number): number {
-    return this.since === undefined ? 0 : now - this.since + this.marginMs;
+    return this.#phase === "closed" ? 0 : now - this.#since + this.marginMs;
   }
 
   /** Adds a sender. One that is no member is forgotten in time, unless it returns. */
@@ -129,16 +152,16 @@ export class Starts {
   }
 
   /** Removes a sender that is long gone. Other members may still offer its messages, which must not count as missed then. */
-  forget({ name, goneAt = Number.NEGATIVE_INFINITY }: Sender): void {
+  forget({ name, goneAt }: Sender): void {
     this.#parts.senders.remove(name);
-    this.#forgottenUntil = Math.max(this.#forgottenUntil, goneAt);
+    if (goneAt !== undefined) this.#forgottenUntil = Math.max(this.#forgottenUntil ?? goneAt, goneAt);
   }
 
   // Answers of senders
 
   /** A member has answered the announcement in the directory with a start. */
   onStart(from: string, { generation, last, seq }: Start, answer: Answer, now: number): void {
-    if (this.since === undefined) return;
+    if (this.#phase === "closed") return;
     const sender = this.#find(from, now) ?? this.obtain(from, now);
     this.#onOwnStart(sender, { ...answer, generation }, { index: last, seq }, "exact", now);
     this.requestEarly(now);
@@ -163,16 +186,16 @@ export class Starts {
     // After a pause, a member answers several copies of the announcement, and the last one tells it the true age.
     const isCorrected = named?.generation === generation && start.index < named.start.index;
     // A start that is a moment late costs nothing if the subscription was not ready in that moment.
-    const mayHaveCost = this.#owedFrom < this.since! + lateMs;
+    const mayHaveCost = this.#owedFrom < this.#since + lateMs;
     if (isCorrected && mayHaveCost && now < sender.named!.at + lateWaitMs) named.certainty = "estimated";
     sender.log(generation, now);
     const log = sender.propose(generation, start, certainty, now);
     sender.named = { log: log ?? named, at: sender.named?.at ?? now };
     if (certainty === "exact" && (start.index > 0 || knownAt <= this.#owedFrom)) sender.excludeBefore(generation, now);
-    else if (isFirst && (!this.#isContinued || this.#parts.zones.isBridge)) sender.onAsked(generation, now);
+    else if (isFirst && (this.#origin === "new" || this.#parts.zones.isBridge)) sender.onAsked(generation, now);
     // This node has not heard the sender for a while. Subscribers that it has not heard either may return in a moment.
     else if (isFirstAnswer) sender.holdUntil(knownAt + holdMs);
-    if (certainty === "exact") sender.waitsUntil = Number.NEGATIVE_INFINITY;
+    if (certainty === "exact") sender.start = { is: "accepted" };
     sender.includeAfter(generation);
     if (isUndecided) this.#continue(sender);
     if (log && !log.isComplete) this.#request(sender.name, log);
@@ -193,12 +216,12 @@ export class Starts {
     const { announcements, senders } = this.#parts;
     const { handshakes } = announcements;
     // The member may have taken the start of this node's previous subscription, or of its previous process.
-    if (this.since !== undefined && announcements.lacksList(from)) {
+    if (this.#phase !== "closed" && announcements.lacksList(from)) {
       handshakes.add(from, now + greetEveryMs);
       return false;
     }
-    const isLate = this.since !== undefined && this.#isLate(from, helloAgeMs, now);
-    for (const position of this.since === undefined ? [] : positions) {
+    const isLate = this.#phase !== "closed" && this.#isLate(from, helloAgeMs, now);
+    for (const position of this.#phase === "closed" ? [] : positions) {
       const { sender, generation, last, seq, droppedMs = 0 } = position;
       if (sender === this.#context.name || (senders.isFull && !senders.get(sender))) continue;
       if (sender !== from) this.#onThirdStart(from, position, now);
@@ -229,8 +252,8 @@ export class Starts {
     sender.isLate = now - helloAgeMs > this.#latestSince && !isBridge;
     if (!sender.isLate) return false;
     sender.margin ??= new Margin();
-    sender.margin.onLateAnswer(this.since! + helloAgeMs - this.marginMs - sender.margin.ms, now);
-    sender.waitsUntil = now + startMs;
+    sender.margin.onLateAnswer(this.#since + helloAgeMs - this.marginMs - sender.margin.ms, now);
+    sender.start = { is: "provisional", until: now + startMs };
     return true;
   }
 
@@ -271,12 +294,13 @@ export class Starts {
 
   /** A start that other members name must not be after this time: ms. */
   get #countsFrom(): number {
+    if (this.#forgottenUntil === undefined) return this.#owedFrom;
     return Math.max(this.#owedFrom, this.#forgottenUntil + lateMs);
   }
 
   #query(to: string, sender: string, inquiry: Inquiry, now: number): void {
     const since = Math.min(
-      Math.max(this.since!, this.#forgottenUntil),
+      Math.max(this.#since, this.#forgottenUntil ?? this.#since),
       this.#countsFrom - (inquiry.isSlow ? lateMs : earlyMs),
     );
     const ageMs = Math.round(now - since);
@@ -339,7 +363,7 @@ export class Starts {
     if (!log) return;
     if (estimate && !isBounded && isOlder(estimate.from, this.#context)) log.doubtStart();
     this.#excludeOld(sender);
-    if (!sender.named) sender.waitsUntil = now + startMs;
+    if (!sender.named) sender.start = { is: "provisional", until: now + startMs };
     if (!log.isComplete) sender.includeAfter(log.generation);
     const source = log.isComplete ? estimate?.from : (holder ?? estimate?.from);
     if (source !== undefined) this.#request(source, log);
@@ -347,7 +371,7 @@ export class Starts {
 
   /** Another member's start can be too early: it may have dated messages by their arrival, or have had only the front part of one. */
   #excludeOld(sender: Sender): void {
-    sender.since = Math.max(sender.since, this.since! - lateMs);
+    sender.excludeUntil(this.#since - lateMs);
   }
 
   #request(from: string, log: SenderLog): void {
@@ -356,8 +380,25 @@ export class Starts {
 
   /** Over several zones: the delivery of a sender continues where it was, or begins when the program of a bridge subscribed. */
   #continue(sender: Sender): void {
-    if (this.#parts.senders.resume(sender) || this.listensSince <= this.since!) return;
-    sender.since = Math.max(sender.since, this.listensSince);
+    if (this.#parts.senders.resume(sender) || this.listensSince === undefined) return;
+    if (this.listensSince > this.#since) sender.excludeUntil(this.listensSince);
+  }
+
+  /** Takes the start from a log that was handed over. Returns the subscription's log of that process, if its start is decided. */
+  onArchived(archived: SenderLog, now: number): SenderLog | undefined {
+    const { sender: name, generation } = archived;
+    const sender = this.#find(name, now) ?? (this.#parts.senders.isFull ? undefined : this.obtain(name, now));
+    const log = sender && this.#logOf(sender, generation, "", now);
+    if (!sender || !log) return undefined;
+    const since = Math.max(this.#since, this.#forgottenUntil ?? this.#since);
+    const start = archived.startAt(since);
+    if (log.certainty !== "exact" && start.last < archived.last && !archived.endsBefore(since)) {
+      const certainty = archived.isWitness(since, start) ? "exact" : "estimated";
+      sender.propose(generation, { index: start.last, seq: start.seq }, certainty, now);
+      sender.includeAfter(generation);
+    }
+    const decided = sender.find(generation);
+    return decided?.certainty === "open" ? undefined : decided;
   }
 
   // Offers
@@ -417,8 +458,8 @@ export class Starts {
     known.since = this.listensSince;
     const log = known.startAt(generation, { index: first - 1, seq: first === 1 ? 0 : unknownSeq }, now);
     if (droppedMs > 0) log.droppedAt = now - droppedMs;
-    const receivedUntil = Math.max(this.listensSince, senders.heardAt(sender) + transitMs);
-    log.lacksStart = this.listensSince > Number.NEGATIVE_INFINITY && log.droppedAt >= receivedUntil;
+    const receivedUntil = senders.heardAt(sender) + transitMs;
+    log.lacksStart = this.listensSince !== undefined && log.droppedAt >= Math.max(this.listensSince, receivedUntil);
     // Messages of an earlier process are missing.
     if (log.lacksStart && first === 1) log.countBefore({ index: 0, seq: -1 });
     senders.resume(known);

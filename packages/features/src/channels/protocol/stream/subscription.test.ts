@@ -23,6 +23,8 @@ function setUp() {
     rng: new Rng(1),
     retention: { maxMessages: 99, maxBytes: 1e6, maxAgeMs: 1e6 },
     isListed: () => false,
+    hasLeft: () => false,
+    onMissed: () => {},
     isMember: () => true,
     revisionOf: () => 2,
     send: () => {},
@@ -55,7 +57,7 @@ function setUp() {
     repair: () => repair,
   });
   subscription.subscribe(new Map([["a", { generation: 1, index: 0, seq: 0 }]]), 500, 0);
-  subscription.starts.isReady = true;
+  subscription.starts.onReady(0);
   const greeted = (now: number) =>
     handshakes.take(context.isAlive, now).map(({ name, all }) => (all ? `${name} all` : name));
   return { subscription, senders, subscribers, handshakes, dead, received, reported, lacking, greeted };
@@ -167,9 +169,9 @@ test("a sender whose clock was set back learns of its latest process, and nothin
   };
   expect([reportsAfter("a"), reportsAfter("b")]).toEqual([[["a", 9]], []]);
   const { subscription } = setUp();
-  subscription.starts.isReady = false;
+  subscription.starts.begin(500, 0);
   expect(subscription.onData("a", data("a", 1), 0)).toBe(false);
-  subscription.starts.isReady = true;
+  subscription.starts.onReady(0);
   expect(subscription.onData("a", data("a", 1), 0)).toBe(true);
   expect(subscription.onData("a", data("a", 1), 0)).toBe(false);
 });

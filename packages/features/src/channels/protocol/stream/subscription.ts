@@ -55,7 +55,7 @@ export class Subscription {
 
   /** Whether this node receives messages. */
   get isActive(): boolean {
-    return this.starts.since !== undefined;
+    return this.starts.phase !== "closed";
   }
 
   /** Whether this node's program receives them. */
@@ -107,7 +107,7 @@ export class Subscription {
 
   unsubscribe(): void {
     this.#isListening = false;
-    this.starts.listensSince = Number.NEGATIVE_INFINITY;
+    this.starts.listensSince = undefined;
     if (!this.#parts.zones.isBridge) this.#end();
   }
 
@@ -208,6 +208,23 @@ export class Subscription {
     return isNew;
   }
 
+  /** Takes the records of a log that was handed over. */
+  adopt(archived: SenderLog, now: number): void {
+    const { name } = this.#context;
+    const log = this.starts.isReady && archived.sender !== name ? this.starts.onArchived(archived, now) : undefined;
+    if (!log) return;
+    const { known, position } = archived;
+    if (known.index > log.known.index) log.known = known;
+    for (let index = Math.max(log.last + 1, archived.first); index <= archived.last; index++) {
+      const record = archived.record(index)!;
+      log.add(index, record, record.at);
+    }
+    // The handover has omitted the oldest records, or may end before the last ones.
+    const end = { ...position, first: known.index + 1, last: known.index, seq: known.seq };
+    if (log.last < known.index) this.#onGap(name, log, log.last < archived.last ? position : end, now);
+    this.deliver(log.sender, now);
+  }
+
   /** When the records had their ages. A frame may have waited long in the network, or for this node. */
   #datedAt(from: string, { datedBy, datedAt = 0 }: Data, now: number): number {
     return datedBy === undefined ? now : (this.#context.directory?.localTime(from, datedBy, datedAt, now) ?? now);
@@ -237,22 +254,25 @@ export class Subscription {
   }
 
   /** A member holds later records, but not the next one that this node needs. The subscription waits while another member may keep it. */
-  #onGap(from: string, log: SenderLog, { first, last, seq }: Offer, now: number): void {
+  #onGap(from: string, log: SenderLog, { first, last, seq, droppedMs = 0 }: Offer, now: number): void {
     const { maxMessages, maxBytes, maxAgeMs } = this.#context.retention;
     const sender = this.#senders.get(log.sender)!;
     // A restarted sender reports the end of its earlier processes, but holds none of their messages.
-    const isItsProcess = from === log.sender && last >= first;
+    const running = this.#context.directory?.generationOf(from) ?? 0;
+    const isItsProcess = from === log.sender && (last >= first || (running > 0 && log.generation >= running));
     // A large message has many records, each of at most a packet's size.
     const fitsRetention =
       seq - log.position.seq <= maxMessages && (last - log.last) * this.#context.maxBytes <= maxBytes;
     // Otherwise the retention explains the gap, and the other members have dropped the records too.
     const mayBeKept = last - first + 1 < maxMessages || fitsRetention;
     const hasOthers = () => this.#parts.subscribers.living.some((name) => name !== log.sender);
-    const mayReturn = !sender.isFar && sender.goneAt === undefined && log === sender.latest;
+    const isOver = sender.goneAt !== undefined || log !== sender.latest || this.#context.hasLeft(log.sender);
+    const isReplaced = log.generation < (this.#context.directory?.generationOf(log.sender) ?? 0);
+    const mayReturn = !sender.isFar && !isOver && !isReplaced && droppedMs < maxAgeMs;
     const patientMs = mayBeKept && mayReturn && log.sender !== this.#context.name ? Math.max(gapMs, maxAgeMs) : gapMs;
     const waitMs = isItsProcess ? (mayBeKept && hasOthers() ? gapMs : 0) : patientMs;
     // The log of an older member can begin in the middle of a message.
-    const isDoubtful = !isItsProcess && isOlder(from, this.#context);
+    const isDoubtful = !isItsProcess && from !== this.#context.name && isOlder(from, this.#context);
     const to: LogPlace = { index: first - 1, seq: last < first ? seq : isDoubtful ? unknownSeq : 0 };
     const isOffered = last >= first;
     if (log.gap?.last !== log.last) {
@@ -277,14 +297,17 @@ export class Subscription {
     if (!sender) return;
     const context = this.#context;
     const { announcements, sendWindow, zones } = this.#parts;
-    if (now < sender.waitsUntil && announcements.owesAnswer(name) && context.isAlive(name)) {
-      this.#releaseAt = Math.min(this.#releaseAt, sender.waitsUntil);
+    const { start } = sender;
+    if (start.is === "provisional" && now < start.until && announcements.owesAnswer(name) && context.isAlive(name)) {
+      this.#releaseAt = Math.min(this.#releaseAt, start.until);
       return;
     }
     const keepFrom = name === context.name ? sendWindow.keepFrom : zones.keepFrom(sender, now);
     const emit = this.#isListening ? context.onMessage : undefined;
     const skipAt = sender.skipGaps(now);
     sender.deliver(now, context.retention, this.#channel, emit, keepFrom);
+    const loss = emit && sender.takeLoss(this.#channel);
+    if (loss) context.onMissed(loss);
     this.#releaseAt = Math.min(this.#releaseAt, skipAt, sender.heldUntil(now));
   }
 
