@@ -40,6 +40,27 @@ describe.each([4, 5])("beside revision %i", (revision) => {
   });
 });
 
+test("an older member that still counts as dead after a partition causes no false deletion", () => {
+  const net = new Net({ nodes: 2, noStreams: true });
+  const [owner, reader] = [net.nodes[0]!, net.nodes[1]!];
+  // The owner then marks no delta as partial, like an older member.
+  owner.updatePeer(peer(1, 4), 0);
+  for (let i = 0; i < 300; i++) owner.set(`key-${i}`, bytes("old"), net.now);
+  net.run(30_000);
+  net.split((i) => i);
+  reader.updatePeer(peer(0, 4, false), net.now);
+  for (let i = 0; i < 1100; i++) {
+    owner.set(`${i}`, bytes(""), net.now);
+    owner.delete(`${i}`, net.now);
+  }
+  for (let i = 1; i < 300; i++) owner.set(`key-${i}`, bytes("new"), net.now);
+  owner.delete("key-0", net.now);
+  net.run(5000);
+  net.heal();
+  net.run(60_000);
+  expect(net.events[1]!.flatMap((one) => (one.type === "node-change" && !one.after ? one.key : []))).toEqual(["key-0"]);
+});
+
 test("the default limit of older members holds while one of them is alive, unless the limit is set", () => {
   const net = new Net({ nodes: 1 });
   const [node, raised] = [net.nodes[0]!, net.boot(1, wallStartMs, "raised", { maxKeysPerOwner: 2000 })];

@@ -284,7 +284,10 @@ export class NodeMaps {
     if (delta.generation < announced && this.isCredible(announced)) return "stale";
     const { maxKeysPerOwner, maxOwnerBytes, maxOwnersBytes } = this.#config;
     const { bytes } = map;
-    const takenBytes = this.#othersBytes - (this.#diedAt.has(map.owner) ? 0 : this.#deadBytes);
+    const isDead = this.#diedAt.has(map.owner);
+    // After a partition, deltas also come from peers that still count as dead.
+    const graceMs = this.hasOlderPeers || isDead ? replacementGraceMs : 0;
+    const takenBytes = this.#othersBytes - (isDead ? 0 : this.#deadBytes);
     const outcome = map.apply(
       this.#proofs?.received(delta) ?? delta,
       maxKeysPerOwner,
@@ -292,10 +295,10 @@ export class NodeMaps {
       (key, before, after) => this.#onChange(map.owner, key, before, after, false),
       Math.min(2 * maxOwnerBytes, bytes + maxOwnersBytes - takenBytes),
       this.#proofs && ((change, live) => this.#proofs!.check(change, live)),
-      this.hasOlderPeers ? replacementGraceMs : 0,
+      graceMs,
     );
     // A known write may also bring a time to live that was missing.
-    if (this.hasOlderPeers || delta.writes.some(({ leftMs }) => leftMs !== undefined))
+    if (graceMs > 0 || delta.writes.some(({ leftMs }) => leftMs !== undefined))
       this.#expiresAt = Math.min(this.#expiresAt, map.endsAt);
     if (outcome === "applied") {
       this.#announced.delete(map.owner);
