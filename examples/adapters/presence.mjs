@@ -20,15 +20,15 @@ export function createPresence(node, onChange, { graceMs = 10_000 } = {}) {
     for (const name of servers) if (node.state.of(name).get(key)) return report(user, true);
     if (online.has(user) && !timers.has(user)) timers.set(user, setTimeout(report, graceMs, user, false).unref());
   }
-  function onServers({ added, removed = [] }) {
-    for (const name of added) servers.add(name);
-    for (const name of removed) servers.delete(name);
-    for (const name of [...added, ...removed]) node.state.of(name).entries(prefix).forEach(review);
+  function reviewServer(name) {
+    servers[["alive", "leaving"].includes(node.member(name)?.status) ? "add" : "delete"](name);
+    node.state.of(name).entries(prefix).forEach(review);
   }
   node.on("state-change", (change) => change.key.startsWith(prefix) && review(change));
-  // Unlike member events, a ring also reports members that flap.
-  node.ring({}).on("change", onServers);
-  onServers({ added: node.members().flatMap(({ name, status }) => (status === "alive" ? name : [])) });
+  // A ring also reports members that flap. Member events also report members that have drained the ring.
+  node.ring({}).on("change", ({ added, removed }) => [...added, ...removed].forEach(reviewServer));
+  for (const event of ["member-join", "member-leave", "member-failed"]) node.on(event, (one) => reviewServer(one.name));
+  for (const { name } of node.members()) reviewServer(name);
 
   async function count(user, change) {
     const open = (connections.get(user) ?? 0) + change;

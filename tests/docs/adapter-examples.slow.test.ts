@@ -122,6 +122,19 @@ test("presence: a user who reconnects during a deploy stays online", async () =>
   expect(changes).toEqual([["ann", true]]);
 });
 
+test("presence: the users of a server that has drained the ring stay online until that server ends", async () => {
+  await using pool = await poolWithTimers(3);
+  const early = createPresence(pool.nodes[0], () => {});
+  await createPresence(pool.nodes[2], () => {}).connect("ann");
+  await pool.until(pool.nodes[2]!.ring({}).drain());
+  await pool.advance("15s");
+  const late = createPresence(pool.nodes[1], () => {});
+  const drained = [early.online.size, late.online.size];
+  pool.crash(2);
+  await pool.advance("30s");
+  expect([...drained, early.online.size, late.online.size]).toEqual([1, 1, 0, 0]);
+});
+
 test("presence: a user is online from the first connection to the last, and not after a crash or a restart", async () => {
   await using pool = await poolWithTimers(4);
   const changes: string[] = [];
