@@ -98,10 +98,9 @@ export class Membership {
    * The list of left members for this node's push/pull state. It omits members whose join intent has arrived since they left:
    * their status time is that of the join. A peer that does not know such a member would take it for leaving at that time, and
    * never correct that.
-   * @param ids of left members. Default: all
    */
-  leftNames(ids = [...this.members.left.keys()]): string[] {
-    return ids.flatMap((id) => (this.#returning.has(id) ? [] : this.members.names.nameOf(id)));
+  leftNames(leftIds: readonly number[]): string[] {
+    return leftIds.flatMap((id) => (this.#returning.has(id) ? [] : this.members.names.nameOf(id)));
   }
 
   // ---- events of the failure detector
