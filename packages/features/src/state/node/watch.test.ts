@@ -54,7 +54,7 @@ test("a slow reader gets the oldest changes of a key as one; waiting changes are
   const slow = all.open("", [{ key: "first", n: 0 }], undefined);
   for (let n = 0; n < 1030; n++) all.push({ key: "k", n, after: Uint8Array.of(n) });
   expect(made()).toBe(0);
-  expect(await names(slow, 3)).toEqual(["first=0 after 5", "k=5", "k=6"]);
+  expect(await names(slow, 3)).toEqual(["first=0", "k=5 after 5", "k=6"]);
 });
 
 test("large values: as many wait as fit the buffer, and always the newest", async () => {

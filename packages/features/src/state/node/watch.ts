@@ -26,6 +26,8 @@ class Watch<Raw extends Stored, Change extends object>
   readonly prefix: string;
   /** The changes that precede all others, in reverse order. */
   #first: Raw[];
+  /** Whether `#first` holds the initial keys, which precede all skipped changes. */
+  #isInitial = true;
   /** The changes that have overflowed `#rest`: one for each key that exists now, or existed for the reader. */
   readonly #merged = new Map<string, Raw>();
   readonly #rest: EventStream<Raw>;
@@ -69,9 +71,11 @@ class Watch<Raw extends Stored, Change extends object>
     if (this.#first.length === 0 && this.#merged.size > 0) {
       this.#first = [...this.#merged.values()].reverse();
       this.#merged.clear();
+      this.#isInitial = false;
     }
     const first = this.#first.pop();
-    const { done, value } = first ? { done: false, value: this.#rest.withDropped(first) } : await this.#rest.next();
+    const counted = first && (this.#isInitial ? { ...first, dropped: 0 } : this.#rest.withDropped(first));
+    const { done, value } = counted ? { done: false, value: counted } : await this.#rest.next();
     // A loop of local writes may never end its turn.
     const isExempt = done || (value.isLocal && !first) || this.#rest.isNearLimit;
     if (this.isDeferred || (!isExempt && !this.#budget.admitsReader(this.#resume)))
