@@ -17,6 +17,8 @@ const USUAL_ID = /[,#][\w-]{20}$/;
 interface Room {
   members: number;
   ids: number;
+  /** Whether the session with this id was sent to another server, where its client may be connected. */
+  isSent?: boolean;
   /** Undefined: the name is not announced. */
   state: RoomState | undefined;
   /** Set until the peers have confirmed the announcement, or count as silent. */
@@ -93,6 +95,11 @@ export class Routes {
     this.#announce(key, room, undefined);
   }
 
+  setSent(nsp: string, id: string, isSent: boolean): void {
+    const room = this.#rooms.get(keyOf(nsp, id));
+    if (room) room.isSent = isSent;
+  }
+
   /** The peers that need a call for these keys. Undefined: all. */
   select(keys: readonly string[] | undefined): Peer[] | undefined {
     if (!keys?.every((key) => this.#isRouted(key))) return undefined;
@@ -106,7 +113,10 @@ export class Routes {
 
   /** Whether a peer needs a logged call, by its present rooms. */
   needs(peer: Peer, keys: readonly string[], isAddressed: boolean): boolean {
-    const mayBeItsId = (key: string) => USUAL_ID.test(key) && !this.#rooms.get(key)?.ids;
+    const mayBeItsId = (key: string) => {
+      const own = this.#rooms.get(key);
+      return USUAL_ID.test(key) && (!own?.ids || own.isSent);
+    };
     return hasRoom(peer, keys) || (isAddressed && keys.some(mayBeItsId));
   }
 
@@ -154,7 +164,7 @@ export class Routes {
   /** Whether the announcements name all servers that have clients for this name. */
   #isRouted(key: string): boolean {
     const own = this.#rooms.get(key);
-    if (own && own.ids > 0) return true;
+    if (own && own.ids > 0) return !own.isSent;
     let isFirm = own?.state === "firm";
     for (const { subscription } of this.#peers.all.values()) {
       const state = subscription.rooms?.get(key);

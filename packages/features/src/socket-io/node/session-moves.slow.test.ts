@@ -104,6 +104,24 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expectRecovered();
   });
 
+  test.each(["late", "lost"])("the holder's calls for a moved id arrive if the confirmation is %s", async (fate) => {
+    const { pool, servers, client, connectAll } = await start(1, { routing });
+    const { tell } = Peer.prototype;
+    let holder: Peer | undefined;
+    const spy = vi.spyOn(Peer.prototype, "tell").mockImplementation(function (this: Peer, control, maxBytes) {
+      if (control.is === "settle" && !holder) holder = this;
+      else tell.call(this, control, maxBytes);
+    });
+    onTestFinished(() => spy.mockRestore());
+    client.close();
+    await connectAll(1);
+    await pool.advance(100);
+    if (fate === "lost") holder!.link.reset();
+    servers[0]!.to(client.id).emit("said", "private");
+    await pool.advance("3s");
+    expect(client).toMatchObject({ recovered: true, heard: [1, "private"] });
+  });
+
   /** A client whose recovery waits in a middleware of server 1. Later attempts pass at once. */
   async function startInMiddleware() {
     const setup = await start(1, { routing, server: { connectionStateRecovery: { skipMiddlewares: false } } });

@@ -57,8 +57,13 @@ export class SessionReleases {
     const copiesOf = (pids: string[]) =>
       pids.flatMap((pid) => this.#sessions.byPid.get(pid) ?? []).filter(({ sentIn }) => sentIn === keyOf(taker, move));
     for (const session of copiesOf(taken)) this.#sessions.remove(session);
-    for (const session of copiesOf(refused)) session.sentIn = undefined;
+    for (const session of copiesOf(refused)) this.#setSent(session, undefined);
     return true;
+  }
+
+  #setSent(session: Session, sentIn: string | undefined): void {
+    session.sentIn = sentIn;
+    this.#exchange.routes?.setSent(session.nsp, session.sid, sentIn !== undefined);
   }
 
   #write(taker: Peer, { pids, move, table, offsets }: ReleaseRequest): Release {
@@ -83,7 +88,7 @@ export class SessionReleases {
       try {
         const positions = [...new Map([...(isOld ? common : []), ...ownPositions(session, common)])];
         bytes += writer.write(release, session, this.#sessions.roomsOf(session), positions);
-        if (!isOld) session.sentIn = keyOf(taker, move);
+        if (!isOld) this.#setSent(session, keyOf(taker, move));
       } catch (error) {
         this.#report(`the session of socket ${session.sid} cannot move to ${taker.name}`, error);
       }
