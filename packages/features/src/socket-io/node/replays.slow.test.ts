@@ -111,3 +111,33 @@ test("the replay for one moved session puts no later session behind", async () =
   await pool.advance("5s");
   for (const { heard } of movers) expect(heard).toEqual(["first", ...range(120)]);
 });
+
+test.each([1, 20])("steady moves do not repeat a replay of 2 MB in %i calls on a thin link", async (calls) => {
+  const cluster = await startCluster({ routing, server: { connectionStateRecovery: {} } });
+  const { pool, servers } = cluster;
+  const resident = await cluster.client(1, ["large"]);
+  const movers = [await cluster.client(0, ["large"])];
+  for (const _ of range(20)) movers.push(await cluster.client(0));
+  for (const { socket } of movers) socket.emit("said", "first");
+  // The first session leaves its server before the large calls arrive there.
+  pool.cut(0, 2);
+  const large = range(calls).map((i) => `large ${i}`);
+  for (const name of large) servers[2]!.to("large").emit("said", name, "x".repeat(2_000_000 / calls));
+  await pool.until(() => resident.heard.length === calls);
+  pool.setLink(2, { bytesPerSecond: 1_000_000 });
+  const before = cluster.streamBytes();
+  for (const [i, mover] of movers.entries()) {
+    if (i === 2) {
+      pool.heal();
+      pool.setLink(2, { bytesPerSecond: 1_000_000 });
+    }
+    mover.cut();
+    mover.begin(1);
+    servers[2]!.to(resident.id).emit("said", i);
+    await pool.advance(500);
+  }
+  expect(resident.heard).toEqual([...large, ...range(21)]);
+  expect(movers[0]!.heard).toEqual(["first", ...large]);
+  expect(movers.filter(({ recovered }) => !recovered)).toEqual([]);
+  expect(cluster.streamBytes() - before).toBeLessThan(7_000_000);
+});

@@ -279,7 +279,9 @@ export class SessionMoves {
   /** Returns the peer's latest call before the watch, if the peer answers. */
   async #watch(peer: Peer, holder: Peer) {
     const { peers } = this.#exchange;
-    const [timeoutMs, maxMs] = peer === holder ? [HOLDER_MS, SLOW_HOLDER_MS] : [SILENCE_MS, 0];
+    const timeoutMs = peer === holder ? HOLDER_MS : SILENCE_MS;
+    // A running replay delays the reply. Without the reply, the sessions would be behind, and that replay would begin again.
+    const maxMs = peer === holder || peer.intake === "resuming" ? SLOW_HOLDER_MS : 0;
     const askedAt = peers.now();
     const seq = await peers.request(peer, { is: "watch", holder: holder.name }, timeoutMs, maxMs);
     const tripMs = peers.now() - askedAt;
