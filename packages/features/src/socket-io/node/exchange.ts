@@ -210,10 +210,11 @@ export class Exchange implements PeerEvents {
   async drain(ms: number): Promise<void> {
     const { peers } = this;
     const end = peers.now() + ms;
+    const hasNewCalls = this.seq > 0 && peers.now() <= this.#calledAt + QUIET_MS;
     // With routing, a peer that lacks the last position would take the calls for other servers as missed.
-    const isQuiet = this.seq === 0 || (!this.routes && peers.now() > this.#calledAt + QUIET_MS);
+    const isQuiet = this.seq === 0 || (!this.routes && !hasNewCalls);
     if (isQuiet && this.questions.size === 0) return;
-    let isConfirmed = this.seq === 0 || peers.now() > this.#calledAt + QUIET_MS;
+    let isConfirmed = false;
     const confirm = async (peer: Peer) => {
       await peers.until(() => peer.status !== "alive" || peer.subscription.isOpen, end - peers.now());
       // A peer that distrusts this server's routes answers the position with a request for a replay.
@@ -226,8 +227,14 @@ export class Exchange implements PeerEvents {
     };
     await peers.until(() => this.questions.size === 0 && !this.#host.awaitsJoin(), ms / 2);
     await Promise.all([...peers.all.values()].map(confirm));
-    if (!isConfirmed && [...peers.all.values()].some(({ status }) => status === "alive")) {
-      const cause = new NodeError("CLOSED", `no other server has confirmed them within ${ms} ms of the close`);
+    // A server that has had a link learns of its loss from a server that has confirmed the calls.
+    const unaware = [...peers.all.values()].find(
+      ({ status, hello, downSince }) =>
+        status === "alive" && (!isConfirmed || (!hello && downSince < end - SILENCE_MS)),
+    );
+    if (hasNewCalls && (unaware || (!isConfirmed && this.#host.awaitsJoin()))) {
+      const name = unaware?.name ?? "the pool";
+      const cause = new NodeError("CLOSED", `${name} has not confirmed them within ${ms} ms of the close`);
       this.#host.report("the last messages may be lost", cause);
     }
     await peers.until(() => this.questions.size === 0, end - peers.now());

@@ -254,7 +254,9 @@ export class Hub implements ExchangeHost {
       };
       timer = setTimeout(check, CLOSE_MS / 2, Number.NaN);
     });
-    await Promise.race([Promise.all([this.exchange.drain(CLOSE_MS), this.#oldServers.drain(CLOSE_MS)]), limit]);
+    // A job may close before its first links are up.
+    const drainMs = Math.max(CLOSE_MS, Math.ceil(this.exchange.peers.startedAt + READY_MS - this.now()));
+    await Promise.race([Promise.all([this.exchange.drain(drainMs), this.#oldServers.drain(CLOSE_MS)]), limit]);
     clearTimeout(timer);
     this.#end(new NodeError("CLOSED", "the Socket.IO server is closed"));
   }

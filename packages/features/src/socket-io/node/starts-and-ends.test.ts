@@ -110,3 +110,35 @@ test("a server that closes during the handshake of a link does not count as cras
   await pool.advance("1s");
   expect((await client.connect(0)).recovered).toBe(true);
 });
+
+test.each<[string, (cluster: Cluster) => unknown]>([
+  ["a busy server", ({ pool }) => pool.pause(0, "1s")],
+  ["a busy job", ({ pool }) => pool.pause(2, "1s")],
+])("a job that emits and closes before it has links loses nothing with %s", async (_, delay) => {
+  const { cluster, pool, client } = await start({ size: 2, routing: "rooms" });
+  await pool.add({ name: "job" });
+  delay(cluster);
+  cluster.serve(2).to("room").emit("said", "report");
+  await pool.until(cluster.stop(2));
+  await pool.advance("5s");
+  expect([client.heard, cluster.errors]).toEqual([["first", "report"], []]);
+});
+
+test("a job reports that it has not joined its pool", async () => {
+  const cluster = await startCluster({ size: 2 });
+  cluster.crash(1);
+  cluster.pool.partition([0]);
+  await cluster.restart(1);
+  cluster.servers[1]!.emit("said", "report");
+  await cluster.pool.until(cluster.stop(1));
+  expect(cluster.errors).toMatchObject([{ code: "CLOSED" }]);
+});
+
+test("a job reports that one of the servers has never got a link", async () => {
+  const { cluster, pool } = await start({ size: 2, routing: "rooms" });
+  await pool.add({ name: "job" });
+  pool.pause(0, "4s");
+  cluster.serve(2).to("room").emit("said", "report");
+  await pool.until(cluster.stop(2));
+  expect(cluster.errors).toMatchObject([{ code: "CLOSED" }]);
+});
