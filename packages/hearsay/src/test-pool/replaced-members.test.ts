@@ -39,3 +39,14 @@ test("visitors do not hide that most members have failed", async () => {
   }
   expect(codes(pool.nodes[0]!)).toEqual(["minority"]);
 });
+
+test.each(["before", "after"])("a minority remains one if a member leaves %s its successor joins", async (order) => {
+  await using pool = await createTestPool(5);
+  for (const i of [2, 3, 4]) pool.crash(i);
+  await pool.until(() => pool.nodes[0]!.stats().failed === 3);
+  if (order === "after") await pool.add();
+  await pool.until(pool.nodes[1]!.leave());
+  if (order === "before") await pool.add();
+  await pool.advance("3s");
+  expect(codes(pool.nodes[0]!)).toEqual(["minority"]);
+});

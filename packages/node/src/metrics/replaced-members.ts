@@ -7,55 +7,39 @@ import type { MeshEvent } from "@hearsay/mesh/types";
 export class ReplacedMembers {
   readonly #alive = new Set<string>();
   readonly #failed = new Set<string>();
-  /** Members that joined a minority. They replace a member only while they stay, so that visitors do not hide a partition. */
-  readonly #substitutes = new Set<string>();
-  /** Failed members without a replacement. */
-  #missing = 0;
+  /** Places of members that no new member has taken. */
+  #vacancies = 0;
+  /** True from a minority until all vacancies are filled. Meanwhile a leave opens a vacancy, so visitors and deploys hide no partition. */
+  #wasMinority = false;
 
   get count(): number {
-    return this.#failed.size - this.#missing;
+    return Math.max(this.#failed.size - this.#vacancies, 0);
   }
 
   onEvent(event: MeshEvent): void {
     switch (event.type) {
       case "member-join":
-        this.#onJoin(event.member.name);
+        if (!this.#alive.has(event.member.name)) this.#vacancies--;
+        this.#failed.delete(event.member.name);
+        this.#alive.add(event.member.name);
         break;
       case "member-failed":
-        this.#forget(event.member.name);
+        this.#alive.delete(event.member.name);
         this.#failed.add(event.member.name);
-        this.#adjust(1);
+        this.#vacancies++;
         break;
       case "member-leave":
-        this.#onLeave(event.member.name);
+        if (this.#failed.delete(event.member.name)) this.#vacancies--;
+        if (this.#alive.delete(event.member.name) && this.#wasMinority) this.#vacancies++;
         break;
       case "member-reap":
-        this.#forget(event.member.name);
-        this.#adjust(0);
+        this.#alive.delete(event.member.name);
+        if (this.#failed.delete(event.member.name)) this.#vacancies = Math.min(this.#vacancies, this.#failed.size);
         break;
       default:
+        return;
     }
-  }
-
-  #onJoin(name: string): void {
-    if (this.#alive.has(name)) return;
-    const hasReturned = this.#failed.delete(name);
-    if (!hasReturned && this.#missing > this.#alive.size) this.#substitutes.add(name);
-    this.#alive.add(name);
-    this.#adjust(-1);
-  }
-
-  #onLeave(name: string): void {
-    const change = Number(this.#substitutes.has(name)) - Number(this.#failed.has(name));
-    this.#forget(name);
-    this.#adjust(change);
-  }
-
-  #forget(name: string): void {
-    for (const names of [this.#alive, this.#failed, this.#substitutes]) names.delete(name);
-  }
-
-  #adjust(change: number): void {
-    this.#missing = Math.min(Math.max(this.#missing + change, 0), this.#failed.size);
+    if (this.#vacancies < 0 || this.#failed.size === 0) this.#vacancies = 0;
+    this.#wasMinority = this.#vacancies > (this.#wasMinority ? 0 : this.#alive.size);
   }
 }
