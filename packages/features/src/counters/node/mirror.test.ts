@@ -1,5 +1,6 @@
 /** Tests both sides of the mirror of counters: the changes that the worker collects, and the copy in the main thread. */
 import { expect, test } from "vitest";
+import type { CounterInstances } from "../protocol/counter-instances.ts";
 import { CounterTable } from "../protocol/counter-table.ts";
 import { collect, copy } from "./mirror.ts";
 
@@ -59,4 +60,15 @@ test("counters of several zones are sent from their first use on", () => {
   source.table = new CounterTable({ writer: "w", counterGeneration: 1 });
   source.table.add("n", 2);
   expect([mirror.isDue(), mirror.take()]).toEqual([true, [source.table.deltaOf(source.table.ownId, 0)]]);
+});
+
+test("additions arrive after the copy has dropped all counters of their generation before the worker", () => {
+  const { main, counters, sync } = pair();
+  counters.add("deleted", 1);
+  sync();
+  (main.counters as CounterInstances).table.isVoid = (name) => name === "deleted";
+  main.report!();
+  counters.add("n", 5);
+  sync();
+  expect(main.counters.value("n")).toBe(5n);
 });

@@ -34,7 +34,8 @@ export function copy(link: Link): (CounterPort & Copy<readonly GenerationDelta[]
     apply(generations) {
       for (const generation of generations) {
         if (generation.replaces) table.replace(generation);
-        else table.merge(generation);
+        // The copy may have dropped a generation before the worker, so an apparent gap has only void tallies.
+        else table.merge({ ...generation, from: 0 });
       }
     },
     report() {
