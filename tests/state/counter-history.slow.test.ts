@@ -90,6 +90,52 @@ test.each([{ bytesPerSecond: 10_000 }, { loss: 0.2 }])(
   },
 );
 
+describe.each([
+  [1500, 8],
+  [1, 8000],
+])("with %i processes and %i counters on a thin link", (processes, counters) => {
+  const thin = { bytesPerSecond: 5000 };
+
+  test("a member whose source leaves is ready when the history has arrived", async () => {
+    await using pool = await start(aged(processes, counters));
+    pool.setLink(0, thin);
+    const next = await pool.add();
+    await pool.advance("2s");
+    const left = pool.nodes[0]!.leave();
+    await pool.until(next.ready(), "3m");
+    const atReady = total(next);
+    await pool.until(left, "3m");
+    expect([atReady, total(next)]).toEqual([processes * counters, processes * counters]);
+  });
+
+  test("a member whose source restarts without its data waits for another source", async () => {
+    await using pool = await start(aged(processes, counters), {});
+    const next = await pool.add();
+    pool.cut(0, 2);
+    for (const index of [0, 2]) pool.setLink(index, thin);
+    await pool.advance("3s");
+    await pool.restart(1);
+    await pool.advance("3s");
+    pool.heal();
+    await pool.until(next.ready(), "5m");
+    expect([total(next), codes(next).includes("not-synced")]).toEqual([processes * counters, false]);
+  });
+});
+
+test("new members whose only source fails report that they lack its data, until it returns", async () => {
+  await using pool = await start(aged(1000, 8));
+  pool.setLink(0, { bytesPerSecond: 10_000 });
+  const joiners = [await pool.add(), await pool.add()];
+  const lacking = () => joiners.filter((node) => codes(node).includes("not-synced")).length;
+  await pool.advance("2s");
+  pool.partition([0], [1, 2]);
+  await pool.advance("40s");
+  expect(lacking()).toBe(2);
+  pool.heal();
+  await pool.until(() => lacking() === 0, "3m");
+  expect(joiners.map(total)).toEqual([8000, 8000]);
+});
+
 test("a deleted counter that the source has not dropped yet delays no deploy", async () => {
   await using pool = await start(aged(1000, 1));
   await pool.advance("2s");

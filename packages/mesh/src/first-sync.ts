@@ -30,6 +30,8 @@ const slowestAskMs = 500;
 const overdueAskMs = 5000;
 /** After this time without progress, another member is tried: ms. It doubles up to `firstSyncLimitMs`, for slow links. */
 const changeAfterMs = 3000;
+/** A source can restart within this time: ms. */
+const longFetchMs = 1000;
 /** Pause after a member has not answered a stream, which it does if it does not know this node yet: ms. */
 const retryMs = 200;
 /** Time for a ready member to appear, before the data of members that are not ready is enough: ms. */
@@ -64,6 +66,8 @@ export class FirstSync implements Extension {
   #changeAfterMs = changeAfterMs;
   #askAt = Number.POSITIVE_INFINITY;
   #source: Source | undefined;
+  #askedAgain: string | undefined;
+  #lastReadySource: string | undefined;
   #hadPeers = false;
   /** Members that were not ready, and whose data this node has. */
   readonly #fetched = new Set<string>();
@@ -121,6 +125,12 @@ export class FirstSync implements Extension {
     return this.#scope.extensions.some(({ holdsBackMembers }) => holdsBackMembers);
   }
 
+  /** Whether a ready member has failed during the fetch. The data of members that are not ready is then not enough. */
+  get #hasLostSource(): boolean {
+    const name = this.#lastReadySource;
+    return name !== undefined && !this.#fetched.has(name) && this.#scope.serf.member(name)?.status === "failed";
+  }
+
   /** Returns whether this node has the data of its pool. */
   #advance(progress: JoinProgress, now: number): boolean {
     if (this.#isOverdue && !this.#source && now < this.#askAt) return false;
@@ -134,7 +144,7 @@ export class FirstSync implements Extension {
     const isStalled = source && now >= Math.max(source.chosenAt, progressAt) + this.#changeAfterMs;
     const isFetched = source && this.#isFetched();
     if (source && isFetched) {
-      if (source.isReady) return true;
+      if (source.isReady && !this.#askAgain(source, now)) return true;
       this.#fetched.add(source.name);
       this.#dropSource();
       this.#askAt = now;
@@ -143,7 +153,7 @@ export class FirstSync implements Extension {
       this.#askAt = now + (this.#isOverdue ? overdueAskMs : retryMs);
       if (isStalled) this.#changeAfterMs = Math.min(2 * this.#changeAfterMs, firstSyncLimitMs);
     }
-    const isSettled = progress === "settled" && !this.#hasUnproven;
+    const isSettled = progress === "settled" && !this.#hasUnproven && !this.#hasLostSource;
     if (isSettled && !this.#hadPeers) return true;
     if (now < this.#askAt) return false;
     const others = living.filter((name) => !this.#fetched.has(name));
@@ -189,13 +199,33 @@ export class FirstSync implements Extension {
   /** Fetches the data of this member, unless the present source is as good. */
   #offer(peer: CapablePeer, isReady: boolean, now: number): void {
     const { name } = peer;
+    if (name === this.#askedAgain) {
+      this.#askedAgain = undefined;
+      if (isReady) return void this.#end();
+    }
     if (isReady ? this.#source?.isReady : this.#source !== undefined || this.#fetched.has(name)) return;
     this.#source = { name, isReady, chosenAt: now };
+    if (isReady) this.#lastReadySource = name;
     this.#askAt = Math.min(this.#askAt, now + slowestAskMs);
     for (const data of this.#data) {
       data.fetchFrom(peer);
       data.askFetch?.();
     }
+  }
+
+  /** The new process of a source may lack the data. */
+  onRestart(name: string): void {
+    if (name === this.#source?.name) this.#dropSource();
+    if (name === this.#askedAgain) this.#askedAgain = undefined;
+  }
+
+  /** After a long fetch, asks whether the source is still ready: news of its restart may arrive later. Returns whether it has asked. */
+  #askAgain({ name, chosenAt }: Source, now: number): boolean {
+    const peer = this.#scope.peers.find(name);
+    if (now < chosenAt + longFetchMs || !peer?.alive || peer.revision! < 2) return false;
+    this.#askedAgain = name;
+    this.#send(peer, Readiness.question);
+    return true;
   }
 
   #dropSource(): void {

@@ -366,8 +366,8 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   join(targets: readonly string[], options?: CallOptions & { readonly replay?: Replay }): Promise<JoinResult>;
   /**
    * Leaves the pool gracefully, then closes the node. Resolves when another member that stays holds all shared keys and
-   * counters of this node, its user events are sent, and the pool knows of the leave; at the latest after two
-   * `broadcastTimeoutMs` and a second. If no member has taken the data over, the node logs a warning.
+   * counters of this node, its user events are sent, and the pool knows of the leave; at the latest two
+   * `broadcastTimeoutMs` and a second after the handover's last progress. If no member has taken the data over, the node logs a warning.
    * @throws NodeError ABORTED (the leave continues), CLOSED
    * @example
    * process.once("SIGTERM", () => node.leave());

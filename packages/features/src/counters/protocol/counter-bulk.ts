@@ -37,7 +37,9 @@ interface BulkHost {
   readonly digests: CounterDigests;
   proofsFor(peer: string): CounterProofs | undefined;
   /** Returns the ids of the refused generations. */
-  merge(batch: Batch): readonly string[];
+  merge(peer: string, batch: Batch): readonly string[];
+  /** The peer has taken a whole generation, or a part of a long one. */
+  onPushed(peer: string): void;
 }
 
 export interface Job {
@@ -46,8 +48,8 @@ export interface Job {
   readonly direction: "pull" | "push";
   /** The changes to copy. Default: all that the receiver lacks in the bucket. */
   readonly have?: readonly IdVersion[];
-  /** Set if a caller waits for the job. `isHistory`: the step has copied a whole generation, or a part of a long one. */
-  onStep?(isHistory: boolean): void;
+  /** Set if a caller waits for the job. */
+  onStep?(): void;
   /** `isComplete`: the receiver holds all that the sender held at the start. Undefined: a stream has failed. */
   onEnd?(isComplete: boolean | undefined): void;
 }
@@ -89,7 +91,8 @@ export class CounterBulk {
   answer(peer: string, message: CounterMessage): CounterMessage | undefined {
     const { table, digests, merge } = this.#host;
     if (message.type === "pull") return this.#batchFor(peer, message.have, message.bytes);
-    if (message.type === "batch") return { type: "wants", have: merge(message).map((id) => ({ id, version: 0 })) };
+    if (message.type === "batch")
+      return { type: "wants", have: merge(peer, message).map((id) => ({ id, version: 0 })) };
     if (message.type !== "list") return undefined;
     const { first, bytes } = message;
     const start = table.idsOf(bucketOf(first)).filter((id) => id < first).length;
@@ -124,7 +127,7 @@ export class CounterBulk {
     for (;;) {
       const page = yield { type: "list", first, bytes: this.#bytes };
       if (page?.type !== "digest" || page.rest || page.first !== first || page.last < first) return undefined;
-      job.onStep?.(false);
+      job.onStep?.();
       const { wanted, newer } = digests.compare(page, proofsFor(job.peer), () => 0);
       const isCopied = yield* this.#copy(job, job.direction === "pull" ? wanted : newer);
       if (isCopied === undefined) return undefined;
@@ -148,7 +151,8 @@ export class CounterBulk {
       const hasNew = open.splice(0, batch.done).some(({ id, version }) => version === 0 && !refused.has(id));
       const isCut = batch.done < have.length;
       if (isCut) open[0] = { id: open[0]!.id, version: batch.reached };
-      onStep?.(hasNew || (isCut && isComplete));
+      if (direction === "push" && (hasNew || (isCut && isComplete))) this.#host.onPushed(peer);
+      onStep?.();
     }
     return isComplete;
   }

@@ -88,6 +88,13 @@ export class CounterTransfers implements HeldData {
     if (name === this.#handoff?.peer) this.handOff({ name });
   }
 
+  /** A batch has copied a whole generation, or a part of a long one. Anti-entropy or a leaving peer may have started its job. */
+  onHistory(peer: string, direction: BucketCheck["direction"]): void {
+    const check = this.#handoff ?? this.#fetch;
+    const isAwaited = check ? check.peer === peer && !check.isDone : true;
+    if (isAwaited && direction === (this.isLeaving ? "push" : "pull")) this.progress++;
+  }
+
   /** This node has sent its checksums to a peer. */
   onTold(peer: string, sums: Uint32Array): void {
     if (!this.#host.isCurrent(peer)) this.#told = [...this.#told.slice(1 - maxTold), sums];
@@ -138,9 +145,9 @@ export class CounterTransfers implements HeldData {
   #startJobs(check: BucketCheck): void {
     const { peer, direction, open } = check;
     for (const bucket of open) {
-      const onStep = (isHistory: boolean) => {
+      const onStep = () => {
         if (!check.failed.has(bucket)) check.steps++;
-        this.#count(check, isHistory);
+        this.#count(check, false);
       };
       const onEnd = (isComplete: boolean | undefined) => {
         if (isComplete) check.close(bucket);
