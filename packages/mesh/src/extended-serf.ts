@@ -175,7 +175,8 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   leave(now: number): void {
     const scope = this.#scope;
     this.run(now, () => {
-      this.serf.leave(now, () => scope.handoff?.isOver(scope.now) ?? true);
+      const mayLeave = () => scope.extensions.every((extension) => extension.mayLeave?.(scope.now) ?? true);
+      this.serf.leave(now, () => (scope.handoff?.isOver(scope.now) ?? true) && mayLeave());
       if (!this.#holdsAnything || this.#hasLeft) return;
       scope.handoff = new Handoff(scope.list.data, () => this.#receivers());
       scope.handoff.start(now);
@@ -369,9 +370,9 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   drain(): void {
     const scope = this.#scope;
     this.#readSerf();
-    if (scope.handoff && !this.#hasLeft) {
+    if (this.serf.leavePhase === "intent") {
       // The leave continues if the handover is complete, or if the receiving member has gone.
-      this.serf.reviewLeave(scope.now, scope.handoff.progress.latestAt(scope.now));
+      this.serf.reviewLeave(scope.now, scope.handoff?.progress.latestAt(scope.now));
       this.#readSerf();
     }
     scope.list.review(scope.now);

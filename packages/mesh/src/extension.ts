@@ -123,6 +123,8 @@ export interface Extension {
   processIdOf?(name: string): number | undefined;
   /** The identity key of a member was replaced or revoked, so its earlier proofs are void. */
   onKeyWithdrawn?(name: string): void;
+  /** Asked repeatedly in a leave, once the intent is spread and the replicated data is handed over. The leave waits while it is false. */
+  mayLeave?(now: number): boolean;
   /** The message for the held streams before a planned stop. */
   stopNotice?(incarnation: number): Uint8Array;
   /** Makes the instance for several zones. Undefined: the feature has none in this scope. */

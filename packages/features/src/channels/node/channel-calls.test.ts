@@ -25,7 +25,6 @@ function setUp() {
     setJoining() {},
     setBackpressure() {},
     backlog() {},
-    handOver() {},
   };
   const commands = { closed: false, requireOpen() {} };
   const time = { now: () => 0, wallNow: () => 0 } as TimeSource;

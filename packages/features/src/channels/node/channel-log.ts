@@ -8,7 +8,7 @@ import { tracingChannel } from "node:diagnostics_channel";
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
 import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { decodeValue } from "../../state/node/value-codec.ts";
-import type { MissedMessages, ReceivedMessage } from "../protocol/common/types.ts";
+import type { ChannelNotice, MissedMessages, ReceivedMessage } from "../protocol/common/types.ts";
 import { isSameProcess } from "../protocol/peers/messages.ts";
 import type { BacklogEntry } from "../protocol/resume/backlog.ts";
 import {
@@ -145,8 +145,10 @@ export class ChannelLog {
     this.observer.onBackpressure(false);
   }
 
-  onLoss(loss: MissedMessages): void {
-    for (const reader of this.#readers) reader.onLoss(loss);
+  onNotice(notice: ChannelNotice): void {
+    for (const reader of this.#readers)
+      if (notice.type === "channel-missed") reader.onLoss(notice);
+      else void reader.fetchBacklog();
   }
 
   push(message: LogEntry): void {
@@ -241,8 +243,13 @@ class LogReader implements ChannelSubscription {
   readonly #places: Map<string, Place>;
   /** By sender: messages that were reported as lost, and that the next `missed` includes. */
   #reported: Map<string, number> | undefined;
-  /** Messages that are read before the log, the next one last. Undefined while they are collected. */
-  #backlog: ReceivedMessage[] | undefined = [];
+  /** Messages that are read before the log, the next one last. */
+  #backlog: ReceivedMessage[] = [];
+  #collect: ((start: SavedPosition) => Promise<BacklogEntry[]>) | undefined;
+  /** Requests for a backlog that are not served yet. The reader waits for them. */
+  #dueFetches = 0;
+  /** The senders of earlier backlogs. */
+  #fetched: Set<string> | undefined;
   /** By sender: messages that are lost before the first one that it reads in the log. */
   #lostBefore: Map<string, number> | undefined;
   /** Whether it has resumed in a running log, whose ordinals count from another start. */
@@ -308,18 +315,36 @@ class LogReader implements ChannelSubscription {
   }
 
   /** Reads a backlog before the log. @param isFirst whether the log began at this reader's position */
-  async prepend(collecting: Promise<BacklogEntry[]>, isFirst: boolean): Promise<void> {
-    this.#backlog = undefined;
+  prepend(collect: (start: SavedPosition) => Promise<BacklogEntry[]>, isFirst: boolean): void {
+    this.#collect = collect;
     this.#hasJoined = !isFirst;
-    // A failure also closes the log.
-    const entries = await collecting.catch(() => []);
-    if (this.#hasEnded) return;
+    void this.fetchBacklog();
+  }
+
+  /** A repetition adds only the senders of which the reader has had neither a message nor a loss. */
+  async fetchBacklog(): Promise<void> {
+    if (!this.#collect || this.#dueFetches++ > 0) return;
+    while (this.#dueFetches > 0) {
+      const served = this.#dueFetches;
+      // A failure also closes the log.
+      const entries = await this.#collect(this.position).catch(() => []);
+      if (this.#hasEnded) return;
+      const fetched = this.#fetched;
+      const isNew = ({ from }: BacklogEntry) =>
+        !fetched?.has(from) && !this.#reported?.has(from) && this.#places.get(from)?.ordinal === undefined;
+      this.#addBacklog(fetched ? entries.filter(isNew) : entries);
+      this.#fetched = new Set([...(fetched ?? []), ...entries.map(({ from }) => from)]);
+      this.#dueFetches -= served;
+    }
+    this.wake();
+  }
+
+  #addBacklog(entries: BacklogEntry[]): void {
     const firstInLog = new Map<string, Place>();
     for (let place = this.#log.end - 1; entries.length > 0 && place >= this.#log.start; place--) {
       const entry = this.#log.at(place)!;
       if (entry.type === "channel-message") firstInLog.set(entry.from, entry);
     }
-    this.#backlog = [];
     for (const entry of entries.reverse()) {
       const first = firstInLog.get(entry.from);
       if (entry.from === this.ignored || (first && isKnown(first, entry))) continue;
@@ -329,7 +354,6 @@ class LogReader implements ChannelSubscription {
         this.onLoss({ ...entry, missed: entry.missed - (this.#reported?.get(entry.from) ?? 0) });
       }
     }
-    this.wake();
   }
 
   /** Messages are lost that no later message reports yet. */
@@ -376,7 +400,7 @@ class LogReader implements ChannelSubscription {
 
   #mayTake(ask: "admits" | "admitsReader"): boolean {
     const log = this.#log;
-    if (!this.#backlog) return false;
+    if (this.#dueFetches > 0) return false;
     const next = this.#backlog.at(-1) ?? log.at(Math.max(this.#place, log.start));
     if (!next) return false;
     if (next.from === this.#exempt) return true;
@@ -428,7 +452,7 @@ class LogReader implements ChannelSubscription {
   }
 
   #take(): ChannelMessage | undefined {
-    const early = this.#backlog?.pop();
+    const early = this.#backlog.pop();
     if (early) {
       this.#report(early.from, early.missed, "not-kept");
       const delivered = this.#deliver(early, early.missed, this.#places.get(early.from));

@@ -199,3 +199,68 @@ test.each(["leave", "crash", "restart"] as const)(
   },
   300_000,
 );
+
+test.each([
+  [2, 1],
+  [3, 1],
+  [3, 2],
+])("a handover among %i members does not prolong a leave beside the silent member %i", async (size, silent) => {
+  async function leaveMs(...ids: number[]) {
+    const { pool, node, publish, positionAfter } = await setUp(size);
+    await positionAfter();
+    await publish(0, ...ids);
+    await pool.advance("5s");
+    pool.pause(silent, "20s");
+    let [ms, hasLeft] = [0, false];
+    void node(0)
+      .leave()
+      .then(() => (hasLeft = true));
+    for (; !hasLeft; ms += 20) await pool.advance(20);
+    return ms;
+  }
+  expect(await leaveMs(1, 2)).toBeLessThanOrEqual((await leaveMs()) + 100);
+});
+
+test.each(["unsubscribes later", "leaves too"])("messages outlast a sender whose subscriber %s", async (how) => {
+  const { pool, node, publish, follow, positionAfter } = await setUp(3);
+  const { stream } = follow(1);
+  await pool.advance("2s");
+  const saved = await positionAfter(1);
+  await publish(0, 2, 3);
+  await pool.advance("2s");
+  await pool.until(Promise.all((how === "leaves too" ? [0, 1] : [0]).map((i) => node(i).leave())));
+  await pool.advance("1s");
+  stream.close();
+  await pool.advance("1s");
+  await pool.until(node(1).leave());
+  const { seen, told } = follow(2, saved);
+  await pool.advance("10s");
+  expect({ seen, told }).toEqual({ seen: [2, 3], told: [] });
+});
+
+test.each(
+  ["early", "late"].flatMap((visitor) =>
+    [[], [1]].flatMap((read) => [0, 40_000].map((cutMs) => ({ visitor, read, cutMs }))),
+  ),
+)(
+  "a backlog whose sender is cut off arrives or counts as missed: visitor $visitor, read $read, cut for $cutMs ms",
+  async ({ visitor, read, cutMs }) => {
+    const { pool, node, publish, follow, positionAfter } = await setUp(3);
+    const saved = await positionAfter(...read);
+    await publish(0, 2, 3);
+    await pool.advance("5s");
+    if (visitor === "early") await pool.until(follow(1).stream.ready);
+    pool.partition([0], [1, 2]);
+    await pool.advance(cutMs);
+    const [other, { seen, told }] = [follow(1), follow(1, saved)];
+    await pool.advance("20s");
+    pool.heal();
+    await pool.until(() => node(1).alive().length === 2, "5m");
+    await pool.advance("10s");
+    expect({ seen, told }).toEqual(seen.length > 0 ? { seen: [2, 3], told: [] } : { seen: [], told: [2] });
+    await publish(0, 4);
+    await pool.advance("10s");
+    expect({ seen, told }).toEqual(told.length > 0 ? { seen: [-2, 4], told: [2] } : { seen: [2, 3, 4], told: [] });
+    expect(other).toMatchObject({ seen: [4], told: [] });
+  },
+);

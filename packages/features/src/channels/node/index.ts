@@ -6,7 +6,7 @@ import type { Scope } from "@hearsay/node/api/serf-api";
 import { callOptions } from "@hearsay/node/options/call-options";
 import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { encodeValue } from "../../state/node/value-codec.ts";
-import type { MissedMessages } from "../protocol/common/types.ts";
+import type { ChannelNotice } from "../protocol/common/types.ts";
 import {
   BEGIN,
   type Channel,
@@ -95,10 +95,10 @@ export class ChannelsImplementation {
     };
   }
 
-  onMessage(message: LogEntry | MissedMessages): void {
+  onMessage(message: LogEntry | ChannelNotice): void {
     const log = this.#ending.has(message.channel) ? undefined : this.#subscribed.get(message.channel)?.log;
-    if (message.type === "channel-missed") {
-      log?.onLoss(message);
+    if (message.type === "channel-missed" || message.type === "channel-holder") {
+      log?.onNotice(message);
       return;
     }
     log?.push(message);
@@ -174,8 +174,7 @@ export class ChannelsImplementation {
     const reader = log.open(ready, { begin, saved, ignored, exempt, traced, onMissed }, signal);
     const mayLackOwn = self && this.#settings.scope === "zone" && (saved?.[BEGIN]?.[0] ?? 0) < this.#startedAt;
     if (saved && (!isFirst || mayLackOwn)) {
-      const backlog = ready.then(() => this.#port.backlog(name, saved, isFirst));
-      void reader.prepend(backlog, isFirst);
+      reader.prepend((start) => ready.then(() => this.#port.backlog(name, start, isFirst)), isFirst);
     }
     return reader;
   }

@@ -1,4 +1,5 @@
 /** Lets subscriptions resume on any member. Connects the parts in `resume` with the channels of a node and with other members. */
+import type { Silences } from "@hearsay/mesh/silences";
 import { utf8Length } from "@hearsay/wire";
 import type { Channel } from "./channel.ts";
 import { divide } from "./common/packets.ts";
@@ -28,32 +29,59 @@ interface ResumptionHost {
   readonly directory: Directory | undefined;
   readonly transport: Transport;
   readonly calls: Calls;
+  readonly silences: Silences;
+  /** See `ChannelNotice`. */
+  onHolder(channel: string): void;
   takesCalls(name: string): boolean;
   now(): number;
 }
 
 export class Resumption {
   readonly archive: Archive;
-  /** Set from the beginning of a leave. */
+  /** Set from the last step of a leave. */
   handover: Handover | undefined;
   readonly #host: ResumptionHost;
+  /** Members that have failed, or were silent when a backlog asked them. */
+  readonly #absent = new Set<string>();
+  readonly #stays = (name: string) => !this.#host.peers.isLeaving?.(name);
 
   constructor(host: ResumptionHost) {
     this.#host = host;
     this.archive = new Archive(host.settings, host.settings.maxTotalBytes * archiveShare);
   }
 
-  handOver(now: number): void {
-    const { peers, settings, channels, transport, calls, takesCalls } = this.#host;
+  handOver(now: number): Handover {
+    if (this.handover) return this.handover;
+    const { peers, settings, channels, transport, calls, silences, takesCalls } = this.#host;
     const byConnection = (a: string, b: string) => Number(transport.isOpen(b)) - Number(transport.isOpen(a));
     // In a rolling deploy, the member that has joined last stays longest.
-    const candidates = () => peers.living().filter(takesCalls).reverse().sort(byConnection);
-    const spans = [...channels.values()].flatMap((channel) => channel.soleCopies());
+    const candidates = () => peers.living().filter(takesCalls).filter(this.#stays).reverse().sort(byConnection);
+    const spans = [...channels.values()].flatMap((channel) => channel.soleCopies(this.#stays));
     for (const [channel, logs] of this.archive.logs)
       for (const log of logs) if (log.isInherited) spans.push({ channel, log, after: 0, upTo: log.last });
     // The rest of the heir's archive is for the positions of omitted messages, and for other members.
     const share = settings.maxTotalBytes * archiveShare * (3 / 4);
-    this.handover = new Handover(calls, transport.packetBytes, newestOf(spans, share), candidates, now);
+    this.handover = new Handover(calls, silences, transport.packetBytes, newestOf(spans, share), candidates, now);
+    return this.handover;
+  }
+
+  /** A sender that has left relied on its subscribers' copies, so the last subscriber becomes its heir. */
+  beforeUnsubscribe(name: string, now: number): void {
+    const { peers, channels, directory } = this.#host;
+    const hasEnded = ({ sender }: SenderLog) => sender !== peers.name && !this.#absent.has(sender);
+    for (const span of (directory && channels.get(name)?.soleCopies(this.#stays)) ?? [])
+      if (hasEnded(span.log) && span.upTo > span.after && span.upTo >= span.log.first)
+        for (const make of keepsOf(span, true, Number.POSITIVE_INFINITY)) this.onKeep(peers.name, make(now), now, now);
+  }
+
+  /** Has backlogs repeated if the member was absent, before its next message is delivered. */
+  onHeard(name: string): void {
+    if (!this.#absent.has(name) || !this.#host.takesCalls(name)) return;
+    this.#absent.delete(name);
+    for (const channel of this.#host.channels.values()) {
+      if (channel.lacksHolder) this.#host.onHolder(channel.name);
+      channel.lacksHolder = false;
+    }
   }
 
   /** Returns the log of the piece; undefined if it is refused. @param sentAt when the call was sent, by this node's clock */
@@ -75,7 +103,9 @@ export class Resumption {
   }
 
   /** A member has ended, perhaps in the middle of its handover. */
-  onPeerGone(now: number): void {
+  onPeerGone(peer: string, forGood: boolean, now: number): void {
+    if (forGood || this.#host.peers.hasLeft?.(peer)) this.#absent.delete(peer);
+    else this.#absent.add(peer);
     for (const [channel, logs] of this.archive.logs)
       if (logs.some(({ isComplete }) => !isComplete))
         for (const name of this.#host.directory!.subscribers(channel)) this.onSubscriber(name, channel, now);
@@ -108,9 +138,10 @@ export class Resumption {
     isFirst: boolean,
     onEnd: (entries: BacklogEntry[]) => void,
   ): void {
-    const { peers, channels, directory, calls, takesCalls, now } = this.#host;
+    const { peers, channels, directory, calls, silences, takesCalls, now } = this.#host;
     const channel = channels.get(name);
     if (!channel) return void onEnd([]);
+    channel.lacksHolder ||= this.#absent.size > 0 && !channel.covers(since);
     const isAsked = (peer: string) => !channel.covers(since) && takesCalls(peer);
     const heirs = () => [...(channel.heirs ?? [])].filter(isAsked);
     const subscribers = channel.oldestSubscribers.filter(takesCalls).slice(0, askedSubscribers);
@@ -125,7 +156,7 @@ export class Resumption {
         const log = channel.runningLog(sender);
         return log && { generation: log.generation, index: isFirst ? -1 : log.readPlace.index };
       },
-      recall(holder, after, done) {
+      recall: (holder, after, onReply) => {
         const make = (at: number): Recall => ({
           type: "recall",
           channel: name,
@@ -133,6 +164,14 @@ export class Resumption {
           ageMs: Math.ceil(at - since) + 1,
         });
         const patienceMs = holder === after.sender || channel.heirs?.has(holder) ? holderMs : subscriberMs;
+        const done = (reply: Reply | undefined, at: number) => {
+          channel.lacksHolder ||= !reply;
+          if (!reply && silences.silentMs(holder, at) >= patienceMs) {
+            this.#absent.add(holder);
+            directory?.ask(holder, at);
+          }
+          onReply(reply);
+        };
         calls.add(holder, { make, done, patienceMs }, now());
       },
     });

@@ -90,6 +90,7 @@ export class ConfirmedLeave {
       // A member that leaves, too, closes without an answer if it is the last one.
       if (this.#wanted === Kind.leaving || serf.member(name)?.status !== "leaving") this.#open.add(name);
       this.#unanswered.set(name, (this.#unanswered.get(name) ?? 0) + 1);
+      if (this.#wanted === Kind.leaving) this.#scope.silences.expect(name, now);
       if (!waitsForProof) serf.sendLeave(peer.endpoint, now);
       this.#scope.send(peer.endpoint, encode({ kind: Kind.leaveQuestion }));
     }

@@ -34,6 +34,9 @@ export interface MissedMessages extends Pick<ReceivedMessage, "channel" | "from"
   readonly type: "channel-missed";
 }
 
+/** "channel-holder": a member is back that a backlog had to do without. */
+export type ChannelNotice = MissedMessages | { readonly type: "channel-holder"; readonly channel: string };
+
 /** Where a subscription continues: by sender, the process and the last message received. */
 export type ChannelPosition = ReadonlyMap<
   string,
@@ -42,7 +45,7 @@ export type ChannelPosition = ReadonlyMap<
 
 export type ChannelEvent =
   | ReceivedMessage
-  | MissedMessages
+  | ChannelNotice
   /** A subscriber holds the message, or the channel has no subscriber. */
   | { readonly type: "channel-published"; readonly id: number }
   /** Too few subscribers have confirmed the message in time. It may still arrive. */
@@ -87,6 +90,8 @@ export interface ChannelPeers {
   isMember?(name: string): boolean;
   /** Whether a member has left on purpose. Default: it is not known. */
   hasLeft?(name: string): boolean;
+  /** Whether a living member has announced its leave. Default: it is not known. */
+  isLeaving?(name: string): boolean;
   /** Whether a member announces its subscriptions to the directory. Default: none does. */
   isListed?(name: string): boolean;
   /** The revision of the protocol that a member speaks. Undefined: it is not known, as over several zones. */

@@ -1,4 +1,5 @@
 /** A leaving member transfers the messages that no other member has to one member that stays, its heir. */
+import type { Silences } from "@hearsay/mesh/silences";
 import { recordBytes } from "../common/senders.ts";
 import type { Reply } from "../peers/call-messages.ts";
 import type { Calls } from "../peers/calls.ts";
@@ -7,9 +8,13 @@ import { keepsOf, type Span } from "./pieces.ts";
 
 /** An heir that is silent for this time is replaced, if another member is left: ms. */
 const silentMs = 500;
+/** Longest time for which a leave waits: ms. */
+const limitMs = 2000;
 
 export class Handover {
   readonly #calls: Calls;
+  readonly #silences: Silences;
+  readonly #until: number;
   readonly #packetBytes: number;
   readonly #candidates: () => readonly string[];
   readonly #tried = new Set<string>();
@@ -18,21 +23,26 @@ export class Handover {
 
   constructor(
     calls: Calls,
+    silences: Silences,
     packetBytes: number,
     spans: readonly Span[],
     candidates: () => readonly string[],
     now: number,
   ) {
     this.#calls = calls;
+    this.#silences = silences;
+    this.#until = now + limitMs;
     this.#packetBytes = packetBytes;
     this.#spans = spans;
     this.#candidates = candidates;
     this.#choose(now);
   }
 
-  /** Whether the heir has confirmed all pieces, or no member takes them. */
-  get isOver(): boolean {
-    return !this.#heir?.open;
+  /** Whether the leave may continue. It does not wait for a last candidate that is silent, but the calls go on. */
+  isOver(now: number): boolean {
+    const heir = this.#heir;
+    if (!heir?.open || now >= this.#until) return true;
+    return heir.patienceMs === undefined && this.#silences.silentMs(heir.name, now) >= silentMs;
   }
 
   /** The spans that the heir has confirmed. */
@@ -41,7 +51,9 @@ export class Handover {
   }
 
   #choose(now: number): void {
-    const [name, next] = this.#candidates().filter((candidate) => !this.#tried.has(candidate));
+    const [name, next] = this.#candidates()
+      .filter((candidate) => !this.#tried.has(candidate))
+      .sort((a, b) => this.#silences.silentMs(a, now) - this.#silences.silentMs(b, now));
     this.#heir = name === undefined ? undefined : { name, patienceMs: next ? silentMs : undefined, open: 0 };
     for (const span of this.#spans) this.#send(span, now);
   }
