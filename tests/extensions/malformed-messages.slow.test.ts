@@ -227,7 +227,7 @@ describe("two capable members", () => {
 });
 
 function handOver({ scope }: Side, to: Side): Handoff {
-  scope.handoff = new Handoff(scope.list.data, () => [scope.peers.find(to.name)!]);
+  scope.handoff = new Handoff(scope.list.data, () => [scope.peers.find(to.name)!], scope.lateness);
   scope.handoff.start(30_000);
   return scope.handoff;
 }

@@ -235,3 +235,14 @@ test("expired counters cause no warning", async () => {
   await pool.advance("3s");
   expect(codes(pool.nodes[0]!)).toEqual([]);
 });
+
+test.each(["ready", "leave"])("%s() follows a transfer between members with turns of 3 s", async (call) => {
+  await using pool = await start(aged(4000, 8));
+  pool.setTurn(0, 3000);
+  await pool.advance("10s");
+  const next = await pool.add();
+  pool.setTurn(1, 3000);
+  await pool.until(() => pool.nodes[0]!.stats().members === 2);
+  await pool.until(call === "ready" ? next.ready() : pool.nodes[0]!.leave(), "20m");
+  expect(total(next)).toBe(32_000);
+});

@@ -178,7 +178,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
       const mayLeave = () => scope.extensions.every((extension) => extension.mayLeave?.(scope.now) ?? true);
       this.serf.leave(now, () => (scope.handoff?.isOver(scope.now) ?? true) && mayLeave());
       if (!this.#holdsAnything || this.#hasLeft) return;
-      scope.handoff = new Handoff(scope.list.data, () => this.#receivers());
+      scope.handoff = new Handoff(scope.list.data, () => this.#receivers(), scope.lateness);
       scope.handoff.start(now);
     });
   }
@@ -372,7 +372,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     this.#readSerf();
     if (this.serf.leavePhase === "intent") {
       // The leave continues if the handover is complete, or if the receiving member has gone.
-      this.serf.reviewLeave(scope.now, scope.handoff?.progress.latestAt(scope.now));
+      this.serf.reviewLeave(scope.now, scope.handoff?.progressAt(scope.now));
       this.#readSerf();
     }
     scope.list.review(scope.now);

@@ -16,7 +16,7 @@ import { revisionOf } from "./capabilities.ts";
 import type { CapablePeer } from "./capable-peers.ts";
 import type { Extension, HeldData } from "./extension.ts";
 import type { Extensions } from "./extensions.ts";
-import { TransferProgress } from "./transfer-progress.ts";
+import { busyAllowanceMs, TransferProgress } from "./transfer-progress.ts";
 
 const types = [readinessMessageType];
 const Readiness = { question: 0, no: 1, yes: 2 } as const;
@@ -141,7 +141,8 @@ export class FirstSync implements Extension {
     this.#hadPeers ||= living.length > 0;
     const source = this.#source;
     const progressAt = Math.max(this.#since, this.#progress.latestAt(now));
-    const isStalled = source && now >= Math.max(source.chosenAt, progressAt) + this.#changeAfterMs;
+    const allowanceMs = busyAllowanceMs(this.#scope.lateness, now);
+    const isStalled = source && now >= Math.max(source.chosenAt, progressAt) + this.#changeAfterMs + allowanceMs;
     const isFetched = source && this.#isFetched();
     if (source && isFetched) {
       if (source.isReady && !this.#askAgain(source, now)) return true;
@@ -159,21 +160,21 @@ export class FirstSync implements Extension {
     const others = living.filter((name) => !this.#fetched.has(name));
     const hasAll = living.length > 0 && others.length === 0 && this.#source === undefined;
     if (isSettled && hasAll && now >= this.#since + allStartingMs) return true;
-    if (!this.#isOverdue && now >= progressAt + firstSyncLimitMs) {
+    if (!this.#isOverdue && now >= progressAt + firstSyncLimitMs + allowanceMs) {
       if (!this.#hadPeers) return true;
       this.#isOverdue = true;
       this.#scope.emit({ type: "first-sync", isComplete: false });
     }
-    this.#askAt = this.#nextAsk(progressAt, now);
+    this.#askAt = this.#nextAsk(progressAt, allowanceMs, now);
     for (const data of this.#data) data.askFetch?.();
     if (!this.#source?.isReady) this.#ask([others, others, living], now);
     return false;
   }
 
-  #nextAsk(progressAt: number, now: number): number {
+  #nextAsk(progressAt: number, allowanceMs: number, now: number): number {
     const pauseMs = Math.min(Math.max(askEveryMs, (now - progressAt - allStartingMs) / 4), slowestAskMs);
     if (this.#isOverdue) return now + (this.#source ? pauseMs : overdueAskMs);
-    return Math.min(now + pauseMs, progressAt + firstSyncLimitMs);
+    return Math.min(now + pauseMs, progressAt + firstSyncLimitMs + allowanceMs);
   }
 
   /** False: a request has failed. Undefined: data are missing. */

@@ -1,4 +1,5 @@
 /** When a leaving node asks which member, until one has everything. The data themselves: `tests/state/graceful-leave.slow.test.ts`. */
+import { Lateness } from "@hearsay/core";
 import { beforeEach, expect, it } from "vitest";
 import type { CapablePeer } from "./capable-peers.ts";
 import type { HeldData } from "./extension.ts";
@@ -33,7 +34,7 @@ beforeEach(() => {
       return held.counters;
     },
   };
-  handoff = new Handoff([state, counters] as unknown as HeldData[], () => candidates);
+  handoff = new Handoff([state, counters] as unknown as HeldData[], () => candidates, new Lateness());
 });
 
 /** Runs all deadlines up to `end`. Returns the members asked, with the time of the first request to each. */

@@ -3,9 +3,10 @@
  * member has everything. If the member does not answer in time, or leaves too, another one is chosen.
  */
 
+import type { Lateness } from "@hearsay/core";
 import type { CapablePeer } from "./capable-peers.ts";
 import type { HeldData } from "./extension.ts";
-import { TransferProgress } from "./transfer-progress.ts";
+import { busyAllowanceMs, TransferProgress } from "./transfer-progress.ts";
 
 /** Interval between two requests: ms. */
 const askEveryMs = 50;
@@ -18,7 +19,8 @@ const firstRetryMs = 300;
 const leastUnanswered = 4;
 
 export class Handoff {
-  readonly progress: TransferProgress;
+  readonly #lateness: Lateness;
+  readonly #progress: TransferProgress;
   readonly #data: readonly HeldData[];
   /** Capable members that are alive and not about to leave. */
   readonly #living: () => readonly CapablePeer[];
@@ -28,11 +30,13 @@ export class Handoff {
   #changeAt = Number.POSITIVE_INFINITY;
   #retryMs = firstRetryMs;
   #unanswered = 0;
+  #startedAt = 0;
   /** Number of members tried. */
   #tried = 0;
 
-  constructor(data: readonly HeldData[], candidates: () => readonly CapablePeer[]) {
-    this.progress = new TransferProgress(data);
+  constructor(data: readonly HeldData[], candidates: () => readonly CapablePeer[], lateness: Lateness) {
+    this.#lateness = lateness;
+    this.#progress = new TransferProgress(data);
     this.#data = data;
     this.#living = candidates;
   }
@@ -53,7 +57,14 @@ export class Handoff {
     return this.#peer === undefined || this.isDone;
   }
 
+  /** The time from which the leave's time limit counts: the latest progress, or later in a busy process. */
+  progressAt(now: number): number {
+    const allowanceMs = this.#peer && !this.isDone ? busyAllowanceMs(this.#lateness, now) : 0;
+    return Math.max(this.#startedAt, this.#progress.latestAt(now)) + allowanceMs;
+  }
+
   start(now: number): void {
+    this.#startedAt = now;
     for (const data of this.#data) data.beginLeaving();
     this.#review(now);
   }
@@ -65,8 +76,8 @@ export class Handoff {
   handleTimeout(now: number): void {
     this.#review(now);
     if (now < this.nextDeadline()) return;
-    const changeAt = Math.max(this.#changeAt, this.progress.latestAt(now) + this.#retryMs);
-    if (now >= changeAt && this.#unanswered >= leastUnanswered) {
+    const changeAt = Math.max(this.#changeAt, this.#progress.latestAt(now) + this.#retryMs);
+    if (now >= changeAt + this.#lateness.allowanceMs(now) && this.#unanswered >= leastUnanswered) {
       this.#retryMs *= 2;
       this.#choose(now);
     }

@@ -1,5 +1,14 @@
 /** Notes when a fetch or a handoff of replicated data has last made progress, so that a slow transfer is not taken for a failed one. */
+import type { Lateness } from "@hearsay/core";
 import type { HeldData } from "./extension.ts";
+
+/** Round trips between two signs of progress: a stream connects, asks and reads, and may be repeated. */
+const roundTrips = 4;
+
+/** The time that a busy process adds to a wait for progress: ms. */
+export function busyAllowanceMs(lateness: Lateness, now: number): number {
+  return roundTrips * lateness.allowanceMs(now);
+}
 
 export class TransferProgress {
   readonly #data: readonly HeldData[];

@@ -66,7 +66,7 @@ export class Handover implements Extension {
 
   /** When the handover has last made progress: ms. */
   progressAt(now: number): number | undefined {
-    return this.#handoff?.progress.latestAt(now);
+    return this.#handoff?.progressAt(now);
   }
 
   /** From now on this node confirms nothing, because it will not hand over what it gets. */
@@ -109,7 +109,7 @@ export class Handover implements Extension {
   }
 
   #handOff(now: number): void {
-    const handoff = new Handoff(this.#scope.list.data, () => this.#receivers());
+    const handoff = new Handoff(this.#scope.list.data, () => this.#receivers(), this.#scope.lateness);
     this.#handoff = handoff;
     this.#hasMore = false;
     this.#scope.run(now, () => handoff.start(now));
