@@ -74,7 +74,7 @@ const rows: Record<string, Row> = {
     first: { options: { advertise: "10.0.0.98" } },
     node: { options: { advertise: "10.0.0.99" } },
     warning: ["HEARSAY_UNREACHABLE", /10\.0\.0\.99:7946, by UDP or by TCP/],
-    health: ["unreachable not-ready", "isolated warning"],
+    health: ["not-synced warning", "unreachable not-ready", "isolated warning"],
   },
   "UDP is blocked": {
     blocked: "udp dport 7946",

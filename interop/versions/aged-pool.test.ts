@@ -87,7 +87,8 @@ beforeAll(async () => {
   for (const commit of Object.values(commits)) await releasedLibrary(commit);
 });
 
-describe.concurrent.each(["unsigned", "signed"])("with %s claims", (claims) => {
+// The pools share one event loop, so only the tests that mostly sleep run concurrently.
+describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
   test.each(releases)("a deploy from %s and back keeps a long history of counters", async (release) => {
     const processes = release === "0.4.0" ? 5000 : 500;
     await using pool = new MixedPool(claims);
@@ -139,22 +140,25 @@ describe.concurrent.each(["unsigned", "signed"])("with %s claims", (claims) => {
     expect(pool.warnings.filter((text) => text.includes("stopped waiting"))).toEqual([]);
   });
 
-  test.each(releases)("an old file of %s loses a deleted key, and keeps a key that only it has", async (release) => {
-    await using pool = new MixedPool(claims, forgetful);
-    const [old, first] = [await pool.start(release), await pool.start("current")];
-    await setAll(old, ["deleted", "kept"]);
-    await pool.agreesOn(sharedKeys, ["deleted", "kept"]);
-    await pool.stop(first);
-    await setAll(old, ["lone"]);
-    await pool.stop(old);
-    const second = await pool.start("current");
-    await second.shared.delete("deleted");
-    await pool.stop(second);
-    await sleep(FORGET_MS);
-    await pool.start("current");
-    await pool.start(release);
-    await pool.agreesOn(sharedKeys, ["kept", "lone"]);
-  });
+  test.concurrent.each(releases)(
+    "an old file of %s loses a deleted key, and keeps a key that only it has",
+    async (release) => {
+      await using pool = new MixedPool(claims, forgetful);
+      const [old, first] = [await pool.start(release), await pool.start("current")];
+      await setAll(old, ["deleted", "kept"]);
+      await pool.agreesOn(sharedKeys, ["deleted", "kept"]);
+      await pool.stop(first);
+      await setAll(old, ["lone"]);
+      await pool.stop(old);
+      const second = await pool.start("current");
+      await second.shared.delete("deleted");
+      await pool.stop(second);
+      await sleep(FORGET_MS);
+      await pool.start("current");
+      await pool.start(release);
+      await pool.agreesOn(sharedKeys, ["kept", "lone"]);
+    },
+  );
 
   test("beside older members, a node refuses the own keys that they would not take", async () => {
     await using pool = new MixedPool(claims);
