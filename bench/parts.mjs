@@ -30,6 +30,7 @@ export const parts = {
   connections: "bench/connections.mjs",
   "socket-io": "bench/socket-io.mjs",
   "socket-io-rooms": "bench/socket-io-rooms.mjs",
+  "socket-io-deploy": "bench/socket-io-deploy.mjs",
   "rate-limit": "bench/rate-limit.mjs",
   "rate-limit-memory": "--expose-gc bench/rate-limit.mjs --memory",
 
