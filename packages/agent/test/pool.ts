@@ -108,6 +108,7 @@ export class AgentPool implements AsyncDisposable {
 
   /** Lets a member answer all queries with this name. */
   answer(member: string, name: string, payload: string): void {
+    this.keepPacketOrder();
     this.of(member).on("query", (query) => query.name === name && void query.respond(payload));
   }
 
