@@ -2,7 +2,9 @@
  * Sizes of the arrays, queues, maps, sets and dictionaries that an object refers to, directly or not. With these sizes a test
  * can notice a table that only grows. Private fields are read through V8's inspector.
  */
+
 import { type Runtime, Session } from "node:inspector";
+import type { HashTree } from "../packages/features/src/state/protocol/codec/hash-tree.ts";
 
 /** Tables that may grow up to a limit, because they are cleaned only there. The limit is the most entries of one instance. */
 export const limitedTables: ReadonlyMap<string, number> = new Map([
@@ -13,6 +15,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["ClosedChannels.#places[].marks", 32], // maxMarks
   ["DeletionRecord.#byId", 16_384], // maxDeletions
   ["DeletionRecord.#lines", 16_384],
+  ["DeletionRecord.tree", 16_384],
   ["CounterDigests.#recent", 64], // bucketCount
   ["CounterDigests.#recent[]", 256], // maxRecent
   ["CounterSync.#pulled", 64], // bucketCount
@@ -102,6 +105,8 @@ export function tableSizes(
     if (Array.isArray(value)) addTable(name, value.length, value);
     else if (value instanceof Set) addTable(name, value.size, value);
     else if (value instanceof Map) addTable(name, value.size, [...value.keys(), ...value.values()]);
+    // A limited hash tree must not hide the growth of the others.
+    else if (className === "HashTree" && limitedTables.has(name)) countLargest(name, (value as HashTree).count(0));
     else if (className !== "Object") addInstance(value, className, name);
     else {
       const fields = Object.entries(value);
