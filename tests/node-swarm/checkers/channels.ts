@@ -174,13 +174,11 @@ export class ChannelChecker implements Checker {
         : { machine, scope, begunAt: this.#stamp(), clockOffsetMs, readings: [], readyAt: NEVER };
     const reader: Reader = { process, subscription, stop: new AbortController(), told: new Map() };
     const { position } = subscription;
-    const messages = api
-      .channel("news", { scope })
-      .subscribe({
-        signal: reader.stop.signal,
-        onMissed: ({ from, missed }) => reader.told.set(from, (reader.told.get(from) ?? 0) + missed),
-        ...(position && { position }),
-      });
+    const messages = api.channel("news", { scope }).subscribe({
+      signal: reader.stop.signal,
+      onMissed: ({ from, missed }) => reader.told.set(from, (reader.told.get(from) ?? 0) + missed),
+      ...(position && { position }),
+    });
     subscription.position = messages.position;
     this.#readers.push(reader);
     process.handles = [...(process.handles ?? []), messages];

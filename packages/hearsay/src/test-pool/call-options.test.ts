@@ -46,7 +46,7 @@ const methods: readonly (readonly [method: string, options: string, call: Call, 
   ["removeFile", "version everywhere signal", (n, o) => n.removeFile("", o)],
   ["channel", "scope", (n, o) => n.channel("x", o), true],
   ["channel.publish", "signal minReceivers", (n, o) => n.channel("x").publish(1, o)],
-  ["channel.subscribe", "position self signal", (n, o) => n.channel("x").subscribe(o)],
+  ["channel.subscribe", "position self onMissed signal", (n, o) => n.channel("x").subscribe(o)],
   ["rollout", "version apply isHealthy checkTimeoutMs signal", (n, o) => n.rollout("x", o)],
   [
     "rollouts.start",
