@@ -212,3 +212,17 @@ test.each([
   add(sender.log(2, 300), 1, 1, 300);
   expect(delivered(sender, 20_000)).toEqual([expected]);
 });
+
+test.each([
+  { age: "before", at: 0, expected: "1.3 -1" },
+  { age: "after", at: 2000, expected: "1.3 -2" },
+])("a skipped gap cuts a message from $age the start of the subscription: $expected", ({ at, expected }) => {
+  const sender = new Sender("a");
+  const log = sender.startAt(1, { index: 0, seq: 0 }, 2000);
+  sender.excludeUntil(1000);
+  log.add(1, { seq: 1, isEnd: false, bytes: Uint8Array.of(1) }, at);
+  log.add(4, { seq: 3, isEnd: true, bytes: Uint8Array.of(3) }, 2000);
+  log.gap = { last: 1, to: { index: 3, seq: 2 }, isOffered: true, since: 2000, waitMs: 1000, pausedMs: 0 };
+  sender.skipGaps(3000);
+  expect(delivered(sender, 3000)).toEqual([expected]);
+});

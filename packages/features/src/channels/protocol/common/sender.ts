@@ -333,10 +333,16 @@ export class Sender {
       if (gap?.last !== log.last) continue;
       const until = gap.since + gap.pausedMs + gap.waitMs;
       const isPassed = (this.#logs[i + 1]?.last ?? 0) > 0 && !this.#isHeldBack(i + 1, now);
-      if (now >= until || (isPassed && log.generation >= this.#oldest)) log.skipTo(gap.to, now);
+      if (now >= until || (isPassed && log.generation >= this.#oldest)) this.skip(log, gap.to, now);
       else next = Math.min(next, until);
     }
     return next;
+  }
+
+  /** Continues after a gap. This drops the records before it, whose dates may show that their messages are no loss. */
+  skip(log: SenderLog, to: LogPlace, now: number): void {
+    log.counted = this.#settledSeq(log);
+    log.skipTo(to, now);
   }
 
   /**
@@ -403,9 +409,14 @@ export class Sender {
 
   /** Number of the known messages of a process that were neither delivered nor counted. */
   #uncounted(log: SenderLog): number {
+    return Math.max(0, log.known.seq - this.#settledSeq(log));
+  }
+
+  /** Number of the last message that was delivered or counted, or that is older than the subscription. */
+  #settledSeq(log: SenderLog): number {
     // A process can have ended before the subscription began, in the middle of a message.
     const isOld = log.record(log.last) !== undefined && this.#isOld(log.latestAt);
-    return Math.max(0, log.known.seq - (isOld ? Math.max(log.counted, log.position.seq) : log.counted));
+    return isOld ? Math.max(log.counted, log.position.seq) : log.counted;
   }
 
   /** The messages that were given up since the last call, and that only a further message would report. */

@@ -287,7 +287,7 @@ export class Subscription {
     if (isOutdated || (to.index === gap.to.index ? to.seq > gap.to.seq : isBetter)) gap.to = to;
     gap.isOffered ||= isOffered;
     gap.waitMs = Math.min(gap.waitMs, waitMs);
-    if (waitMs === 0) log.skipTo(to, now);
+    if (waitMs === 0) sender.skip(log, to, now);
     this.deliver(log.sender, now);
   }
 
