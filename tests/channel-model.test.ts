@@ -41,6 +41,8 @@ test.each<[string, Case, number[]]>([
   ["a later process counts from its beginning", { owed: "a1 b1 b2 b3", received: "a1 b3" }, [2]],
   ["a first message without a witness may count less", { owed: "a1 a2 a3", received: "a3" }, [0, 1, 2]],
   ["a first message counts from a held one", { owed: "a1 a2 a3 a4", held: "a2", received: "a4" }, [2, 3]],
+  ["a loss before the first message may count later", { old: "a1", owed: "a2 a3 a4", received: "a3 a4" }, [0, 1]],
+  ["a loss with a witness may not count later", { owed: "a1 a2 a3", held: "a1", received: "a2 a3" }, []],
   ["no old message counts in one zone", { old: "a1 a2", owed: "a3 a4", held: "a3", received: "a4" }, [1]],
   [
     "old messages may add to a first loss between zones",

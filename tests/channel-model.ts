@@ -110,7 +110,9 @@ export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Bre
     if (missed < least) yield breach("uncounted", `at least ${least} are lost`);
     if (missed > most) yield breach("false missed", `at most ${most} are lost`);
     // A later message can report the losses of an earlier process, when their holder has returned.
-    const earlier = allowed.filter((one) => one.process !== message.process).length;
+    // The same holds for losses before the first message that no reachable member knew of.
+    const isHidden = (one: Publication) => !last && !hasHolder(one, delivery, true);
+    const earlier = allowed.filter((one) => one.process !== message.process || isHidden(one)).length;
     unreported = Math.max(0, Math.min(unreported + earlier, most - missed));
 
     // An owed message is only passed over if no holder retains it.
