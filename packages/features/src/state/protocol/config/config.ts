@@ -74,7 +74,7 @@ export interface StateConfig {
   readonly maxOwnerBytes: number;
   /**
    * Maximum number of bytes in the maps of all other nodes together, counted in the same way. The maps of dead
-   * owners give way to those of live ones. Deltas that would still exceed it are refused.
+   * owners give way to the maps of live owners. Deltas that would still exceed it are refused.
    */
   readonly maxOwnersBytes: number;
   /**
