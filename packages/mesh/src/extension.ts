@@ -226,6 +226,9 @@ export interface ZoneScope extends Scope {
   readonly config: SwimConfig;
   /** The revision of the protocol that this node speaks. */
   readonly revision: number;
+  /** In a pool with more living members than this, a few members do the work that all do in a small pool. */
+  readonly maxSmallPool: number;
+  readonly isLargePool: boolean;
   /** See `SerfOptions.names`. */
   readonly names: NameTable | undefined;
   /** The generator that `rng` is forked from. */

@@ -9,6 +9,8 @@ export interface MeshOptions extends Omit<SerfOptions, "extensions"> {
   readonly seenPeers?: SeenPeers;
   /** The revision of the protocol to announce. Below 3 the machine has no connections. Default: `protocolRevision`. */
   readonly revision?: number;
+  /** See `ZoneScope.maxSmallPool`. Tests lower it. Default 32. */
+  readonly maxSmallPool?: number | undefined;
   /** A cryptographic source for the nonces of connections. Default: `rng`, which suits only simulations. */
   readonly randomBytes?: (length: number) => Uint8Array;
 }

@@ -54,6 +54,7 @@ export function makeMachine({ settings, features, binding, platform, keyring, re
     randomBytes: platform.randomBytes,
     names: platform.names(),
     seen: platform.seen,
+    maxSmallPool: platform.maxSmallPool,
     wallNow: () => time.wallNow(),
     wallOffsetMs: time.wallNow() - time.now(),
     tags: settings.tags,

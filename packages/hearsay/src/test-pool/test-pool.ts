@@ -93,7 +93,8 @@ export class MemoryPool implements TestPool {
   readonly #turnOffsets: Rng;
   #deviceCount = 0;
 
-  constructor(seed: number, advanceTimers: TestPoolOptions["advanceTimers"], hasDisks: boolean) {
+  /** @param maxSmallPool see `MeshOptions.maxSmallPool` */
+  constructor(seed: number, advanceTimers: TestPoolOptions["advanceTimers"], hasDisks: boolean, maxSmallPool?: number) {
     this.world = new World({ seed });
     this.#time = new VirtualTime(this.world, advanceTimers);
     this.#hasDisks = hasDisks;
@@ -102,7 +103,7 @@ export class MemoryPool implements TestPool {
     const losses = new Rng(seed).fork("losses");
     // A key that follows from the seed must not reach the real disk.
     const randomBytes = (length: number) => Uint8Array.from({ length }, () => keys.below(256));
-    this.#platform = { ...seededPlatform(seed), ...(hasDisks && { randomBytes }) };
+    this.#platform = { ...seededPlatform(seed), ...(hasDisks && { randomBytes }), maxSmallPool };
     const passes = ({ address }: Endpoint, bytes: number) =>
       this.#byAddress.get(address)?.passes(bytes, () => losses.float()) ?? true;
     this.world.network.filter = (from, to, bytes) => passes(from.endpoint, bytes) && passes(to.endpoint, bytes);

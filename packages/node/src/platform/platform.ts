@@ -17,6 +17,8 @@ import { freshRng, seenMembers, sharedNames } from "./shared-parts.ts";
 export interface Platform {
   /** The faults of a simulated network are intended, so its nodes emit no process warnings about them. */
   readonly isSimulated?: boolean;
+  /** See `MeshOptions.maxSmallPool`. */
+  readonly maxSmallPool?: number | undefined;
   /** What identifies this machine. */
   hardware(): Promise<Hardware>;
   readonly scheduler: Scheduler;
