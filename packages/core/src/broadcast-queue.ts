@@ -111,6 +111,11 @@ export class BroadcastQueue {
     return limit - left;
   }
 
+  /** Whether a broadcast about this member waits. */
+  has(name: string): boolean {
+    return this.#byName.has(name);
+  }
+
   /** Drops broadcasts from the end of the send order until `retain` are left. */
   prune(retain: number): void {
     while (this.#waiting.length > retain) this.#finish(this.#waiting.pop()!);

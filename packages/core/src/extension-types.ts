@@ -37,6 +37,8 @@ export const hostMessageType = 0xf3;
 export const dialBackMessageType = 0xf4;
 /** Frames between the Socket.IO servers of two members. */
 export const serverLinkMessageType = 0xf5;
+/** The digest of a member list. No user message: it precedes the payload of an ack. */
+export const digestType = 0xfa;
 
 /** The letters of the tag `hs`: see `mesh/src/capabilities.ts`. */
 export const Capability = {

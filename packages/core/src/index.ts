@@ -1,5 +1,6 @@
 export { evictOldest, setNewest } from "./bounded.ts";
 export { emptyBytes, equalBytes } from "./bytes.ts";
+export type { Carrier, NewsKind } from "./carrier.ts";
 export type { ClaimGuard } from "./claim-guard.ts";
 export type { Codec, PacketSink, StreamError, StreamReader, Transmit } from "./codec.ts";
 export { lanConfig, localConfig, type ProfileName, profiles, type SwimConfig, wanConfig } from "./config.ts";

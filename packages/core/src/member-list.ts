@@ -1,6 +1,8 @@
 /** Member list in probe order (SWIM section 4.3; memberlist's `nodes`). `claims.ts` decides about its contents. */
+
 import { emptyBytes, equalBytes } from "./bytes.ts";
 import { addressText } from "./endpoint.ts";
+import { fnvText } from "./fnv.ts";
 import { isDeadOrLeft, type Member } from "./member.ts";
 import { MemberMap, type MemberStore } from "./member-store.ts";
 import { MemberState } from "./messages.ts";
@@ -17,6 +19,8 @@ export class MemberList {
   #probeIndex = 0;
   #alive = 0;
   #version = 0;
+  /** Computed at its first use, and kept up to date from then on. */
+  #checksum: number | undefined;
   readonly #seen: SeenMembers | undefined;
   /** Version bytes of the last member described. Most members have the same ones, and share this array. */
   #vsn = emptyBytes;
@@ -40,6 +44,12 @@ export class MemberList {
     return this.#version;
   }
 
+  /** Covers the names and incarnations of the living members, in any order: an int32. It is on the wire. */
+  get checksum(): number {
+    this.#checksum ??= this.all().reduce((sum, member) => sum ^ hashOf(member), 0);
+    return this.#checksum;
+  }
+
   get(name: string): Member | undefined {
     return this.#store.get(name);
   }
@@ -53,6 +63,7 @@ export class MemberList {
   load(store: MemberStore, rng: Rng): void {
     this.#store = store;
     this.#alive = store.length;
+    this.#checksum = undefined;
     this.#shuffle(rng);
   }
 
@@ -145,6 +156,7 @@ export class MemberList {
   }
 
   #set(member: Member): void {
+    if (this.#checksum !== undefined) this.#checksum ^= hashOf(this.get(member.name)) ^ hashOf(member);
     this.#store.set(member);
     this.#seen?.set(member.name, member);
     this.#version++;
@@ -154,4 +166,11 @@ export class MemberList {
   #shuffle(rng: Rng): void {
     for (let i = this.length - 1; i > 0; i--) this.#store.swap(i, rng.below(i + 1));
   }
+}
+
+function hashOf(member: Member | undefined): number {
+  if (!member || isDeadOrLeft(member)) return 0;
+  // The last steps keep the hashes of similar names from cancelling each other.
+  const hash = Math.imul(fnvText(member.name) ^ member.incarnation, 0x85ebca6b);
+  return Math.imul(hash ^ (hash >>> 15), 0xc2b2ae35);
 }

@@ -147,12 +147,15 @@ export class Prober {
   }
 
   /** Handles an ack. Returns false if its number is not that of the running probe. */
-  onAck(seqNo: number, payload: Uint8Array | null, from: Endpoint): boolean {
+  onAck(seqNo: number, received: Uint8Array | null, from: Endpoint): boolean {
     const probe = this.#active;
     if (!probe || probe.seqNo !== seqNo) return false;
     const s = this.#s;
     const elapsedMs = s.now - probe.startedAt;
     this.#blocked.clear(probe.name);
+    const own = from.address === probe.endpoint.address && from.port === probe.endpoint.port;
+    const { carrier } = s.options;
+    const payload = carrier ? carrier.readAck(s.members.get(probe.name)!, received, !probe.direct && !own) : received;
     if (probe.direct) {
       if (!probe.patience) this.#roundTripsOf(probe.name).add(elapsedMs);
       s.events.push({
@@ -163,7 +166,6 @@ export class Prober {
         ...(probe.patience && { isLate: true }),
       });
     } else {
-      const own = from.address === probe.endpoint.address && from.port === probe.endpoint.port;
       const base = { at: s.now, incarnation: probe.incarnation, seqNo, elapsedMs };
       s.evidence(
         probe.name,

@@ -84,6 +84,7 @@ export class PushPuller {
   onJoined(): void {
     // A node without peers has expected no packets.
     if (this.#s.members.aliveCount <= 2) this.#heardAt = this.#s.now;
+    if (this.#s.options.carrier?.isBusy) return;
     this.#learned++;
     if (this.#learned < Math.max(1, Math.floor(this.#s.members.length * burstShare))) return;
     this.#unproductiveSyncs = 0;
@@ -131,7 +132,7 @@ export class PushPuller {
   onExchanged(peer: Endpoint | undefined, result: MergeResult): void {
     this.#exchangedAt = this.#s.now;
     this.#learned = 0;
-    if (result.learned === 0 && !result.disagreed) return;
+    if (!result.disagreed && (result.learned === 0 || this.#s.options.carrier?.isBusy)) return;
     if (result.disagreed && peer) this.#preferredPeer = peer;
     this.#earlySyncSoon();
   }
@@ -145,6 +146,13 @@ export class PushPuller {
     const hint = this.#preferredPeer;
     this.#preferredPeer = undefined;
     this.#exchange(hint);
+  }
+
+  /** See `Swim.syncWith`. */
+  syncWith(peer: Endpoint, isPull: boolean): boolean {
+    if (this.#s.now < this.#freeAt) return false;
+    this.#exchange(peer, isPull);
+    return true;
   }
 
   /** Causes an early sync without the usual delay. */
@@ -183,7 +191,7 @@ export class PushPuller {
     s.timers.set(TimerKind.earlySync, 0, s.now + interval * (1 + s.rng.jitter.float()));
   }
 
-  #exchange(hint: Endpoint | undefined): void {
+  #exchange(hint: Endpoint | undefined, isPull = false): void {
     const s = this.#s;
     if (s.leaving) return;
     const to = hint ?? this.#randomPeer();
@@ -191,13 +199,14 @@ export class PushPuller {
     const began = s.now;
     // The time limit applies to connecting, and again to the reply.
     this.#freeAt = began + 2 * s.config.streamTimeoutMs;
-    this.#exchanges.pushPull(to, false, (_error, result) => {
+    const done = (_error: string | undefined, result: MergeResult | undefined) => {
       this.#freeAt = s.now + (result ? Math.min(s.now - began, s.config.streamTimeoutMs) : 0);
       if (!result || result.refused !== undefined || (result.learned === 0 && !result.disagreed))
         this.#unproductiveSyncs++;
       else this.#unproductiveSyncs = 0;
       if (result && result.refused === undefined) this.onExchanged(to, result);
-    });
+    };
+    this.#exchanges.pushPull(to, false, done, isPull ? [s.self] : undefined);
   }
 
   #randomPeer(): Endpoint | undefined {

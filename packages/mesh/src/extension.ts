@@ -34,7 +34,7 @@ export interface ExtensionEvent {
 
 export type SerfHooks = Pick<
   SerfOptions,
-  "guard" | "keyGuard" | "broadcast" | "isJudgedElsewhere" | "holdsReturn" | "leavesQuickly"
+  "guard" | "keyGuard" | "broadcast" | "carrier" | "isJudgedElsewhere" | "holdsReturn" | "leavesQuickly"
 >;
 
 /** A scope calls each method of its extensions in the order of their list. */

@@ -151,6 +151,7 @@ export class Serf implements Machine<SerfEvent> {
     this.#broadcasts = new Broadcasts({
       swim: this.swim,
       broadcast,
+      carrier: options.carrier,
       maxPacketBytes: options.config.maxPacketBytes,
       maxQueueDepth: config.maxQueueDepth,
       onLocal: (id) => this.#events.push({ type: "broadcast-done", id }),

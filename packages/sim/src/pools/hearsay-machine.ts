@@ -1,6 +1,8 @@
 /** The machine of a simulated Hearsay node: Serf with the extensions of all features. */
+
 import { aggregatesExtension } from "@hearsay/features/aggregates/protocol/extension";
 import { treeExtension } from "@hearsay/features/broadcast-tree/protocol/extension";
+import { newsExtension } from "@hearsay/features/broadcast-tree/protocol/member-news";
 import type { ChannelEvent, ChannelSettings } from "@hearsay/features/channels/protocol/channels";
 import { channelsExtension } from "@hearsay/features/channels/protocol/extension";
 import { type CounterSettings, countersExtension } from "@hearsay/features/counters/protocol/extension";
@@ -85,6 +87,7 @@ export class HearsayMachine extends ExtendedSerf<ExtendedEvent> {
 const wholeNodeExtensions: readonly ExtensionFactory[] = [
   (scope) => new Processes(scope),
   (scope) => new DialBack(scope),
+  newsExtension,
 ];
 
 function extensionsOf(settings: ExtensionSettings): ExtensionFactory[] {

@@ -1,9 +1,11 @@
-/** The broadcast tree in a node. It has no API: user events and queries use it by themselves. */
+/** The broadcast tree in a node. It has no API: user events, queries and membership news use it by themselves. */
 
 import type { Feature } from "@hearsay/node/feature";
 import { treeExtension } from "../protocol/extension.ts";
+import { newsExtension } from "../protocol/member-news.ts";
 
 export const treeFeature: Feature = {
   name: "broadcast-tree",
-  extensions: ({ isExtended, config }) => (isExtended && config.gossipIntervalMs > 0 ? [treeExtension] : []),
+  extensions: ({ isExtended, config }) =>
+    isExtended && config.gossipIntervalMs > 0 ? [treeExtension, newsExtension] : [],
 };

@@ -35,13 +35,17 @@ export class Outsiders {
    * @param copies number of copies that each member sends
    */
   pick(others: number, copies: number): readonly string[] {
+    // In a small pool, each member sends to all others, twice.
+    return copies >= others ? [...this.#names] : this.pickRandom(others, copies / 2);
+  }
+
+  /** Chooses the outsiders among the receivers of `copies` random copies. */
+  pickRandom(others: number, copies: number): readonly string[] {
     const { size } = this.#names;
     if (size === 0) return [];
     this.#list ??= [...this.#names];
-    // In a small pool, each member sends to all others, twice.
-    if (copies >= others) return this.#list;
     // A fraction of a copy is sent with that chance.
-    const count = Math.floor((copies * size) / (2 * others) + this.#rng.float());
+    const count = Math.floor((copies * size) / others + this.#rng.float());
     return count === 0 ? [] : pickSome(this.#list, count, this.#rng, this.#zone);
   }
 }

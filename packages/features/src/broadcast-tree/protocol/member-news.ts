@@ -1,0 +1,176 @@
+/**
+ * Spreads the membership news of a large pool along the links of the broadcast tree, in place of gossip. A member sends each new claim
+ * or intent once to its successor on both rings, in batches. The messages are memberlist's and Serf's own, so receivers check them as
+ * they check gossip. `list-digests.ts` finds the news that a member has missed.
+ */
+import { type Carrier, emptyBytes, type Member, MemberState, type NewsKind, type PushPullNode } from "@hearsay/core";
+import { Capability, capabilitiesOf, revisionOf } from "@hearsay/mesh/capabilities";
+import { isAble } from "@hearsay/mesh/capable-peers";
+import type { Extension, ExtensionFactory, SerfHooks, ZoneScope } from "@hearsay/mesh/extension";
+import type { Ring } from "@hearsay/mesh/ring";
+import { decodeTags, type SerfEvent, type Tags } from "@hearsay/serf";
+import { ListDigests } from "./list-digests.ts";
+import { neighbourRing } from "./neighbours.ts";
+import { Outsiders } from "./outsiders.ts";
+
+/** The first revision of the protocol that forwards news along the links, and reads digests. */
+const newsRevision = 5;
+/** With a greater share of other members in the pool, their copies cost about as much as gossip. */
+const maxOutsiderShare = 1 / 8;
+/** The delay of a batch, and the least time between two batches: gossip intervals. */
+const timing = { change: { delay: 0.025, gap: 0.5 }, death: { delay: 0.005, gap: 0.05 } };
+/** How long a lost packet and a failed member count as signs that links may fail: probe intervals. */
+const lossIntervals = 60;
+const failureIntervals = 5;
+
+export const newsExtension: ExtensionFactory = (scope) => {
+  const { gossipIntervalMs, probeIntervalMs } = scope.config;
+  return gossipIntervalMs > 0 && probeIntervalMs > 0 && scope.revision >= newsRevision ? new MemberNews(scope) : {};
+};
+
+function carriesNews(tags: Tags): boolean {
+  return capabilitiesOf(tags).includes(Capability.tree) && revisionOf(tags) >= newsRevision;
+}
+
+class MemberNews implements Extension, Carrier {
+  readonly #scope: ZoneScope;
+  readonly #digests: ListDigests;
+  readonly #outsiders: Outsiders;
+  /** Made at its first use, because a small pool never needs it. */
+  #ring: Ring | undefined;
+  /** The next batch. A claim has its member's name as the key, and an intent is its own key. */
+  readonly #batch = new Map<string | Uint8Array, Uint8Array>();
+  #sendAt = Number.POSITIVE_INFINITY;
+  #sentAt = Number.NEGATIVE_INFINITY;
+  #failureAt = Number.NEGATIVE_INFINITY;
+  /** Until this time the predecessors get the news, too. */
+  #waryUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(scope: ZoneScope) {
+    this.#scope = scope;
+    this.#digests = new ListDigests(scope);
+    this.#outsiders = new Outsiders(scope.zone, scope.rootRng.fork("news"));
+  }
+
+  get #isActive(): boolean {
+    const scope = this.#scope;
+    if (!this.#isAnnounced || !scope.isLargePool) return false;
+    return this.#outsiders.count <= scope.serf.swim.aliveCount * maxOutsiderShare;
+  }
+
+  get #isAnnounced(): boolean {
+    return this.#scope.isRunning && this.#scope.announced.includes(Capability.tree);
+  }
+
+  // Carrier
+
+  offer(message: Uint8Array, kind: NewsKind, name?: string): boolean {
+    if (name !== undefined) this.#batch.delete(name);
+    if (kind === "dispute" || !this.#isActive) return false;
+    const { now, config } = this.#scope;
+    const { delay, gap } = timing[kind];
+    const at = Math.max(now + delay * config.gossipIntervalMs, this.#sentAt + gap * config.gossipIntervalMs);
+    this.#sendAt = Math.min(this.#sendAt, at);
+    this.#batch.set(name ?? message, message);
+    return true;
+  }
+
+  covers(nodes: readonly PushPullNode[]): boolean {
+    if (!this.#isAnnounced || this.#outsiders.count > 0) return false;
+    const living = nodes.filter(({ state }) => state === MemberState.alive);
+    if (living.length <= this.#scope.maxSmallPool) return false;
+    const unknown = living.filter(({ name }) => !this.#isLinkable(name));
+    return [...new Set(unknown.map(({ meta }) => meta))].every((meta) => carriesNews(decodeTags(meta ?? emptyBytes)));
+  }
+
+  get isBusy(): boolean {
+    return this.#isActive && !this.#digests.isSettled;
+  }
+
+  writeAck({ name }: Member, payload: Uint8Array | null): Uint8Array | null {
+    return this.#isActive && this.#isLinkable(name) ? this.#digests.prepend(payload) : payload;
+  }
+
+  readAck({ endpoint }: Member, payload: Uint8Array | null, isRelayed: boolean): Uint8Array | null {
+    if (isRelayed) this.#beWary(lossIntervals);
+    return this.#digests.take(endpoint, payload);
+  }
+
+  // Extension
+
+  serfHooks(): SerfHooks {
+    return { carrier: this };
+  }
+
+  onSerfEvent(event: SerfEvent, now: number): undefined {
+    const { type } = event;
+    if (type !== "member-join" && type !== "member-leave" && type !== "member-failed" && type !== "member-update")
+      return;
+    const { name, status, tags } = event.member;
+    const isOther = name !== this.#scope.name && (status === "alive" || status === "leaving");
+    this.#outsiders.set(name, isOther && !carriesNews(tags));
+    if (type === "member-failed" && this.#isActive) this.#onFailure(name, now);
+  }
+
+  onReap(name: string): void {
+    this.#outsiders.set(name, false);
+  }
+
+  onPeer(name: string): void {
+    if (this.#isLinkable(name)) this.#ring?.add(name);
+    else this.#ring?.remove(name);
+  }
+
+  onZoneChanged(): void {
+    this.#ring = undefined;
+  }
+
+  review(): void {
+    if (this.#scope.isLargePool) this.#digests.noteChange();
+  }
+
+  nextDeadline(): number {
+    return Math.min(this.#sendAt, this.#digests.deadline);
+  }
+
+  handleTimeout(now: number): void {
+    this.#digests.handleTimeout(now);
+    if (now < this.#sendAt) return;
+    const { swim } = this.#scope.serf;
+    const isWary = now < this.#waryUntil || swim.suspectCount > 0;
+    // Each ring lists its successor, then its predecessor.
+    const links = this.#neighbours().filter((_, i) => isWary || i % 2 === 0);
+    // No digest repairs the lists of outsiders, so they get twice the copies of gossip.
+    const outsiders = this.#outsiders.pickRandom(swim.aliveCount - 1, 2 * swim.transmitLimit);
+    swim.sendEncoded([...new Set(links), ...outsiders], [...this.#batch.values()], now);
+    this.#batch.clear();
+    this.#sendAt = Number.POSITIVE_INFINITY;
+    this.#sentAt = now;
+  }
+
+  #onFailure(name: string, now: number): void {
+    const { config, serf } = this.#scope;
+    // A single failure cannot cut both links to a member, but more may follow a second one.
+    if (now - this.#failureAt < failureIntervals * config.probeIntervalMs) this.#beWary(failureIntervals);
+    this.#failureAt = now;
+    // In place of `gossipToTheDead`: a member that still lives must learn of its death, to refute it.
+    if (this.#neighbours().includes(name)) serf.swim.sendDead(name);
+  }
+
+  #beWary(intervals: number): void {
+    const { now, config } = this.#scope;
+    this.#waryUntil = Math.max(this.#waryUntil, now + intervals * config.probeIntervalMs);
+  }
+
+  #neighbours(): readonly string[] {
+    const { name, zone, peers } = this.#scope;
+    const living = () => peers.living(Capability.tree).filter((one) => this.#isLinkable(one));
+    this.#ring ??= neighbourRing(name, (one) => zone.of(one), living);
+    return this.#ring.nearest;
+  }
+
+  #isLinkable(name: string): boolean {
+    const peer = this.#scope.peers.find(name);
+    return isAble(peer, Capability.tree) && (peer.revision ?? 0) >= newsRevision;
+  }
+}
