@@ -1,0 +1,79 @@
+/** Membership news in a large pool: few copies reach every member, and digests repair a loss. */
+import { expect, test } from "vitest";
+import type { TestNodeOptions } from "../../packages/hearsay/src/test-pool/api.ts";
+import { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
+
+const SIZE = 20;
+
+async function largePool(optionsOf: (index: number) => TestNodeOptions = () => ({})) {
+  const pool = new MemoryPool(1, undefined, true, 8);
+  await pool.start(Array.from({ length: SIZE }, (_, i) => optionsOf(i)));
+  await pool.advance("20s");
+  return pool;
+}
+
+const total = (pool: MemoryPool, key: "packetsSent" | "streamsSent") =>
+  pool.nodes.reduce((sum, node) => sum + node.stats()[key], 0);
+
+/** Changes a member's tags. Returns a function that lists the members without the change. */
+function change(pool: MemoryPool, index: number) {
+  const node = pool.nodes[index]!;
+  const version = String(pool.now());
+  node.setTags({ ...node.local().tags, version }).catch(() => {});
+  return () => [...pool.nodes.keys()].filter((i) => pool.nodes[i]!.member(node.name)!.tags.version !== version);
+}
+
+test.each<[string, (index: number) => TestNodeOptions, number]>([
+  ["one zone", () => ({}), 3],
+  ["four zones", (i) => ({ tags: { zone: `zone-${i % 4}` } }), 3],
+  ["a member without extensions", (i) => (i === 3 ? { state: false } : {}), 4],
+])("each tag change reaches all members with few packets: %s", async (_, optionsOf, packets) => {
+  await using pool = await largePool(optionsOf);
+  const before = total(pool, "packetsSent");
+  for (let i = 0; i < SIZE; i++) {
+    const missing = change(pool, i);
+    await pool.advance("1s");
+    expect(missing()).toEqual([]);
+  }
+  const atRest = 2;
+  expect((total(pool, "packetsSent") - before) / SIZE / SIZE - atRest).toBeLessThan(packets);
+});
+
+test("all members gossip if many lack the extensions", async () => {
+  await using pool = await largePool((i) => (i % 2 === 1 ? { state: false } : {}));
+  const missing = change(pool, 0);
+  await pool.until(() => !missing().includes(2));
+  expect(pool.nodes[2]!.stats().memberQueue).toBe(1);
+});
+
+test("a member that has missed a change gets it long before the periodic push/pull", async () => {
+  await using pool = await largePool(() => ({ config: { pushPullIntervalMs: 3_600_000 } }));
+  const padding = Array.from({ length: 90 }, (_, i) => (i * 7919).toString(36)).join("");
+  for (const victim of [5, 6, 7]) {
+    // Probes pass, and the long claim does not.
+    pool.world.network.filter = (_, to, bytes) => to.index !== victim || bytes < 300;
+    pool.nodes[0]!.setTags({ padding, victim: `${victim}` }).catch(() => {});
+    const seen = () => pool.nodes[victim]!.member(pool.nodes[0]!.name)!.tags.victim;
+    await pool.advance(500);
+    expect(seen()).not.toBe(`${victim}`);
+    await pool.advance("4s");
+    expect(seen()).toBe(`${victim}`);
+  }
+  await pool.advance("10s");
+  const before = total(pool, "streamsSent");
+  await pool.advance("20s");
+  expect(total(pool, "streamsSent") - before).toBe(0);
+});
+
+test("the halves of a long partition find each other's members and changes", async () => {
+  await using pool = await largePool();
+  const all = [...pool.nodes.keys()];
+  pool.partition(all.slice(0, SIZE / 2), all.slice(SIZE / 2));
+  await pool.advance("3m");
+  const changes = [change(pool, 0), change(pool, SIZE - 1)];
+  pool.heal();
+  await pool.until(() => pool.nodes.some((node) => node.stats().alive > SIZE / 2), "2m");
+  await pool.advance("10s");
+  expect(pool.nodes.map((node) => node.stats().alive)).toEqual(all.map(() => SIZE));
+  expect(changes.flatMap((missing) => missing())).toEqual([]);
+});
