@@ -74,8 +74,7 @@ test("a common start, a join, a ring, metrics and the first subscriptions cost n
     return members();
   };
   await pool.advance("3s");
-  // The other members send half of these packets.
-  expect((2 * (idPackets() - idsBefore)) / planned("joinIdPackets")).toSatisfy((ratio) => ratio > 0.9 && ratio < 2.1);
+  expect(idPackets()).toBe(idsBefore);
   for (let i = 0; i < 20; i++) joiner.metrics();
   expect(copies).toBeLessThan(10);
   expect(ring.owner("key")!.processId).toBeDefined();
@@ -83,8 +82,8 @@ test("a common start, a join, a ring, metrics and the first subscriptions cost n
 });
 
 test.each([
-  ["while members exchange lists", "4s"],
-  ["after that", "21s"],
+  ["just after a common start", "4s"],
+  ["later", "21s"],
 ])("all members see the quick restarts of three members %s", async (_, age) => {
   await using pool = await startTogether(2);
   await pool.advance(age);

@@ -37,6 +37,7 @@ export * from "./messages.ts";
 export { NameMap } from "./name-map.ts";
 export { NameTable } from "./name-table.ts";
 export { copiesPerZone, exchangesPerZone, probesPerZone, shareOutside, type Zone } from "./peer-choice.ts";
+export { isOtherProcess, namedVersionBytes, processIdIn, versionBytes, withProcessId } from "./process-id.ts";
 export { RateLimiter } from "./rate-limiter.ts";
 export { Rng } from "./rng.ts";
 export { settingWord, swimSettings } from "./settings.ts";

@@ -71,7 +71,7 @@ export class MemberList {
   describe({ name, addr, port, meta, vsn, incarnation, since }: Omit<Member, "endpoint" | "state">): Member {
     const known = this.get(name) ?? this.#seen?.get(name);
     const isSamePlace = known?.port === port && equalBytes(known.addr, addr);
-    if (!equalBytes(this.#vsn, vsn)) this.#vsn = vsn.slice();
+    if (!equalBytes(this.#vsn, vsn)) this.#vsn = known && equalBytes(known.vsn, vsn) ? known.vsn : vsn.slice();
     return {
       name,
       incarnation,

@@ -1,7 +1,9 @@
 /** Member record, with its forms for events (`viewOf`) and for gossip (`aliveOf`). */
+
 import type { Endpoint } from "./endpoint.ts";
 import type { MemberView } from "./events.ts";
-import { type Alive, MemberState, MessageType, memberStateNames } from "./messages.ts";
+import { type Alive, type Dead, MemberState, MessageType, memberStateNames } from "./messages.ts";
+import { processIdIn } from "./process-id.ts";
 
 /** A member as this node sees it. Immutable: a change replaces the record, so that lists and packets may keep it. */
 export interface Member {
@@ -16,6 +18,7 @@ export interface Member {
   readonly meta: Uint8Array;
   /**
    * Six version bytes: lowest, highest and current version of memberlist's protocol, then of the layer above. Zeros if unknown.
+   * The id of the member's process may follow (`process-id.ts`).
    */
   readonly vsn: Uint8Array;
   /** Time of the last state change: ms. */
@@ -28,6 +31,12 @@ export function isDeadOrLeft({ state }: Member): boolean {
 
 export function viewOf(member: Member): MemberView {
   return { ...member, state: memberStateNames[member.state] };
+}
+
+/** The dead message about this member. If `from` is the member itself, it is the leave of its process. */
+export function deadOf({ name, incarnation, vsn }: Member, from = name): Dead {
+  const processId = from === name ? processIdIn(vsn) : undefined;
+  return { type: MessageType.dead, incarnation, node: name, from, processId };
 }
 
 /** The alive message about this member. */

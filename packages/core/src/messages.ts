@@ -80,6 +80,8 @@ export interface Dead {
   node: string;
   /** The member that declares it dead. Equal to `node` if the node leaves. */
   from: string;
+  /** The process that leaves (`process-id.ts`). On the wire `Pid`, which memberlist skips. */
+  processId?: number | undefined;
 }
 
 export interface Alive {
@@ -89,7 +91,7 @@ export interface Alive {
   addr: Uint8Array | null;
   port: number;
   meta: Uint8Array | null;
-  /** Six version bytes, see `Member.vsn`; or null. */
+  /** See `Member.vsn`; or null. */
   vsn: Uint8Array | null;
 }
 

@@ -34,7 +34,15 @@ export interface ExtensionEvent {
 
 export type SerfHooks = Pick<
   SerfOptions,
-  "guard" | "keyGuard" | "broadcast" | "carrier" | "isJudgedElsewhere" | "holdsReturn" | "leavesQuickly"
+  | "guard"
+  | "keyGuard"
+  | "broadcast"
+  | "carrier"
+  | "isJudgedElsewhere"
+  | "holdsReturn"
+  | "leavesQuickly"
+  | "processId"
+  | "onProcessDoubt"
 >;
 
 /** A scope calls each method of its extensions in the order of their list. */

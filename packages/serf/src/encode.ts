@@ -17,9 +17,10 @@ import {
 } from "./messages.ts";
 
 export function encodeLeave(intent: LeaveIntent): Uint8Array {
-  const writer = begin(SerfType.leave).map(3);
+  const writer = begin(SerfType.leave).map(intent.processId === undefined ? 3 : 4);
   writer.text("LTime").uint(intent.lTime);
   writer.text("Node").text(intent.node);
+  if (intent.processId !== undefined) writer.text("Pid").uint(intent.processId >>> 0);
   writer.text("Prune").bool(intent.prune);
   return writer.finish();
 }

@@ -2,6 +2,7 @@
  * Join and leave intents as messages: reads, checks and rebroadcasts those of other members, and broadcasts those of this node.
  * `membership.ts` decides what an intent changes.
  */
+import { isOtherProcess, processIdIn, type Swim } from "@hearsay/core";
 import { Reader } from "@hearsay/wire";
 import { type Broadcasts, Queue } from "./broadcasts.ts";
 import { readJoin, readLeave } from "./decode.ts";
@@ -14,12 +15,12 @@ import type { SerfDropReason } from "./types.ts";
 const maxNameLength = 255;
 
 export class Intents {
-  readonly #self: string;
+  readonly #swim: Swim;
   readonly #membership: Membership;
   readonly #broadcasts: Broadcasts;
 
-  constructor(self: string, membership: Membership, broadcasts: Broadcasts) {
-    this.#self = self;
+  constructor(swim: Swim, membership: Membership, broadcasts: Broadcasts) {
+    this.#swim = swim;
     this.#membership = membership;
     this.#broadcasts = broadcasts;
   }
@@ -33,6 +34,9 @@ export class Intents {
     if (!reader.ok) return "serf-malformed";
     if (!isName(intent.node)) return "serf-name";
     if (!membership.accepts(intent.node, intent.lTime, now)) return "serf-ltime";
+    // This node refutes the intent of its predecessor, which other members have applied.
+    if (leave && leave.node !== this.#swim.name && isOtherProcess(this.#swim.member(leave.node)?.vsn, leave.processId))
+      return undefined;
     const isNew = leave
       ? membership.applyLeave(leave.node, leave.lTime, leave.prune, now)
       : membership.applyJoin(intent.node, intent.lTime, now);
@@ -43,14 +47,15 @@ export class Intents {
   /** Broadcasts that this node has joined. */
   broadcastJoin(now: number): void {
     const lTime = this.#membership.stampJoin(now);
-    this.#broadcasts.send(encodeJoin({ lTime, node: this.#self }), Queue.intents, now);
+    this.#broadcasts.send(encodeJoin({ lTime, node: this.#swim.name }), Queue.intents, now);
   }
 
   /** Applies a new leave intent about any member to this node's table, and returns it encoded for broadcast. */
   declareLeft(name: string, prune: boolean, now: number): Uint8Array {
     const lTime = this.#membership.stampLeave();
     this.#membership.applyOwnLeave(name, lTime, prune, now);
-    return encodeLeave({ lTime, node: name, prune });
+    const processId = name === this.#swim.name ? processIdIn(this.#swim.member(name)?.vsn) : undefined;
+    return encodeLeave({ lTime, node: name, prune, processId });
   }
 }
 

@@ -25,6 +25,8 @@ export interface LeaveIntent {
   node: string;
   /** Erase the member instead of keeping it as left. */
   prune: boolean;
+  /** The process that leaves, if the intent is its own. On the wire `Pid`, which Serf skips and passes on. */
+  processId?: number | undefined;
 }
 
 /** Join intent: `node` is present. Also refutes a false leave intent. */

@@ -169,7 +169,7 @@ export class Serf implements Machine<SerfEvent> {
       onUnwanted: (name) => this.swim.forget(name),
       ...(guard ? { isProtected: (name) => guard.isProtected(name) } : {}),
     });
-    this.#intents = new Intents(options.name, this.#membership, this.#broadcasts);
+    this.#intents = new Intents(this.swim, this.#membership, this.#broadcasts);
     this.#reaper = new Reaper(this.#membership, config.reapIntervalMs);
     this.#views = new MemberViews(this.#membership.members, this.swim);
     this.#userEvents = new UserEvents(config.eventBuffer, config.maxEventBytes, {

@@ -6,8 +6,6 @@ export const maxLabelBytes = 255;
 export const maxNameBytes = 255;
 /** A member's meta. memberlist checks it only when sending; here it is also checked on receipt. */
 export const maxMetaBytes = 512;
-/** Version bytes of a member. */
-export const versionBytes = 6;
 /** Part of a compound message: its length field has 16 bits. */
 export const maxPartBytes = 65_535;
 /** Largest UDP payload over IPv4. */

@@ -96,6 +96,7 @@ export class MessageDecoder {
   }
 
   decodeDead(bytes: Uint8Array, start: number, end: number): DropReason | undefined {
+    this.dead.processId = undefined;
     return this.decodeSuspectOrDead(this.dead, bytes, start, end);
   }
 
@@ -130,10 +131,11 @@ export class MessageDecoder {
     message.incarnation = 0;
     message.node = "";
     message.from = "";
-    this.begin(bytes, start, end).struct(suspectOrDeadFields, (field) => {
+    this.begin(bytes, start, end).struct(message.type === 5 ? deadFields : suspectFields, (field) => {
       if (field === 0) message.incarnation = reader.uint(u32);
       else if (field === 1) message.node = this.readName();
-      else message.from = this.readName();
+      else if (field === 2) message.from = this.readName();
+      else this.dead.processId = reader.uint(u32) | 0;
     });
     return this.outcome();
   }
@@ -379,7 +381,8 @@ const indirectPingFields = [
 ] as const;
 const ackFields = ["SeqNo", "Payload"] as const;
 const nackFields = ["SeqNo"] as const;
-const suspectOrDeadFields = ["Incarnation", "Node", "From"] as const;
+const suspectFields = ["Incarnation", "Node", "From"] as const;
+const deadFields = [...suspectFields, "Pid"] as const;
 const aliveFields = ["Incarnation", "Node", "Addr", "Port", "Meta", "Vsn"] as const;
 
 /** A map key in the old raw form, with the bytes `before` in front of it. */

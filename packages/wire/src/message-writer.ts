@@ -33,7 +33,7 @@ export function messageBound(message: PacketMessage): number {
       return 36 + blobBound(message.payload);
     case 3:
     case 5:
-      return 68 + 3 * (message.node.length + message.from.length);
+      return 80 + 3 * (message.node.length + message.from.length);
     case 4:
       return 84 + blobBound(message.addr) + blobBound(message.meta) + blobBound(message.vsn) + 3 * message.node.length;
     case 8:
@@ -94,7 +94,10 @@ function writeSuspectOrDead(message: Suspect | Dead, writer: ByteWriter, offset:
   writer.bytes[offset] = message.type;
   at = putText(message.from, writer, at);
   at = putUint(message.incarnation, writer.bytes, put(keyIncarnation, writer, at));
-  return putText(message.node, writer, put(keyNode, writer, at));
+  at = putText(message.node, writer, put(keyNode, writer, at));
+  if (message.type === 3 || message.processId === undefined) return at;
+  writer.bytes[offset + 1] = 0x84; // A map of four fields.
+  return putUint(message.processId >>> 0, writer.bytes, put(keyPid, writer, at));
 }
 
 function writeAlive(message: Alive, writer: ByteWriter, offset: number): number {
@@ -192,6 +195,7 @@ const keyMeta = key("Meta");
 const keyName = key("Name");
 const keyNode = key("Node");
 const keyNodes = key("Nodes");
+const keyPid = key("Pid");
 const keyPort = key("Port");
 const keySeqNo = key("SeqNo");
 const keySourceAddr = key("SourceAddr");

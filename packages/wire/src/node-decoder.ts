@@ -8,10 +8,10 @@
  * because then the sender itself is faulty.
  */
 
-import { type DropReason, MemberState, type PushPullNode } from "@hearsay/core";
+import { type DropReason, MemberState, namedVersionBytes, type PushPullNode, versionBytes } from "@hearsay/core";
 import { copyOf } from "./byte-views.ts";
 import { Constant, key, keyBytes } from "./constant.ts";
-import { maxMetaBytes, maxNameBytes, versionBytes } from "./limits.ts";
+import { maxMetaBytes, maxNameBytes } from "./limits.ts";
 import { MessageCursor, nilBlob } from "./message-cursor.ts";
 import { Reader } from "./msgpack-reader.ts";
 import type { NameCache } from "./name-cache.ts";
@@ -104,12 +104,14 @@ export class NodeDecoder {
     if (!cursor.key(aliveVsn)) {
       if (!cursor.key(keyState)) return undefined;
       state = cursor.uint();
-      if (state < 0 || !cursor.key(keyVsn) || cursor.blob() !== versionBytes) return undefined;
-    } else if (cursor.at + versionBytes > end) return undefined;
+      if (state < 0 || !cursor.key(keyVsn)) return undefined;
+    }
+    const vsnBytes = cursor.blob();
+    if (vsnBytes !== versionBytes && vsnBytes !== namedVersionBytes) return undefined;
     const vsnAt = cursor.at;
     const name = this.names.getByWords(cursor.words, bytes, nameAt, nameEnd);
     if (name === undefined) return undefined;
-    this.end = vsnAt + versionBytes;
+    this.end = vsnAt + vsnBytes;
     return {
       name,
       addr: addrEnd - addrAt === 4 ? this.sharedAddr(bytes, addrAt) : copyOf(bytes, addrAt, addrEnd),
@@ -117,7 +119,7 @@ export class NodeDecoder {
       meta: metaLength === nilBlob ? null : (this.meta = shared(this.meta, bytes, metaAt, metaAt + metaLength)),
       incarnation,
       state,
-      vsn: (this.vsn = shared(this.vsn, bytes, vsnAt, vsnAt + versionBytes)),
+      vsn: (this.vsn = shared(this.vsn, bytes, vsnAt, vsnAt + vsnBytes)),
     };
   }
 
@@ -155,7 +157,8 @@ export class NodeDecoder {
     if (nameLength > maxNameBytes) this.refusal = "name-too-long";
     if (node.addr !== null) node.addr = isAddress(node.addr) ? copyOf(node.addr) : null;
     if (node.meta !== null && node.meta.length <= maxMetaBytes) node.meta = copyOf(node.meta);
-    if (node.vsn !== null) node.vsn = copyOf(node.vsn, 0, Math.min(node.vsn.length, versionBytes));
+    if (node.vsn?.length === namedVersionBytes) node.vsn = copyOf(node.vsn);
+    else if (node.vsn !== null) node.vsn = copyOf(node.vsn, 0, Math.min(node.vsn.length, versionBytes));
     if (node.vsn?.length === 0) node.vsn = null;
     return node;
   }
@@ -189,4 +192,4 @@ const keyPort = key("Port");
 const keyState = key("State");
 const keyVsn = key("Vsn");
 const noMetaName = new Constant([...keyBytes("Meta"), 0xc0, ...keyBytes("Name")]);
-const aliveVsn = new Constant([...keyBytes("State"), MemberState.alive, ...keyBytes("Vsn"), 0xa0 | versionBytes]);
+const aliveVsn = new Constant([...keyBytes("State"), MemberState.alive, ...keyBytes("Vsn")]);

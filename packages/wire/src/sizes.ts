@@ -24,8 +24,10 @@ export function messageBytes(message: PacketMessage): number {
     case 2:
       return 2 + 8 + blob(message.payload) + 6 + uint(message.seqNo);
     case 3:
-    case 5:
-      return 2 + 5 + text(message.from) + 12 + uint(message.incarnation) + 5 + text(message.node);
+    case 5: {
+      const pid = message.type === 5 && message.processId !== undefined ? 4 + uint(message.processId >>> 0) : 0;
+      return 2 + 5 + text(message.from) + 12 + uint(message.incarnation) + 5 + text(message.node) + pid;
+    }
     case 4:
       return (
         2 +

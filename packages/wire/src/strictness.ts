@@ -3,15 +3,22 @@
  * because correct peers never send such messages.
  */
 
-import type { Alive, DropReason, IndirectPing, PingSource } from "@hearsay/core";
-import { maxMetaBytes, versionBytes } from "./limits.ts";
+import {
+  type Alive,
+  type DropReason,
+  type IndirectPing,
+  namedVersionBytes,
+  type PingSource,
+  versionBytes,
+} from "@hearsay/core";
+import { maxMetaBytes } from "./limits.ts";
 
-/** Requires a name, an address of 4 or 16 bytes, and a meta within its limit. Changes the version bytes to six, or to null. */
+/** Requires a name, an address of 4 or 16 bytes, and a meta within its limit. Version bytes without a process id become six, or null. */
 export function checkAlive(alive: Alive): DropReason | undefined {
   if (alive.node === "") return "name-invalid";
   if (!isAddress(alive.addr)) return "address-length";
   if (alive.meta !== null && alive.meta.length > maxMetaBytes) return "meta-too-long";
-  if (alive.vsn !== null && alive.vsn.length !== versionBytes)
+  if (alive.vsn !== null && alive.vsn.length !== versionBytes && alive.vsn.length !== namedVersionBytes)
     alive.vsn = alive.vsn.length < versionBytes ? null : alive.vsn.subarray(0, versionBytes);
   return undefined;
 }

@@ -1,7 +1,7 @@
 /**
- * Process ids: each process has a random one, and asks each member for its id when the member appears. A member that answers with
- * another id than before has restarted. Only the answer to the latest question counts, so late packets of an earlier process do not.
- * Many members that start together take their first ids from lists instead (`id-lists.ts`).
+ * Process ids: each process has a random one, which its claims name. In a large pool a node takes a member's first id from the claim.
+ * Otherwise, and at any sign of another id, it asks the member. A member that answers with another id than before has restarted. Only
+ * the answer to the latest question counts, so late packets of an earlier process do not.
  */
 import {
   type Alive,
@@ -9,8 +9,10 @@ import {
   type Endpoint,
   emptyBytes,
   formatEndpoint,
+  isOtherProcess,
   NameMap,
   NameTable,
+  processIdIn,
   processMessageType,
   type Rng,
   TokenBucket,
@@ -21,8 +23,15 @@ import type { Extension, SerfHooks, ZoneScope } from "@hearsay/mesh/extension";
 import { decodeTags } from "@hearsay/serf";
 import { StateExtension } from "../../state/protocol/extension.ts";
 import { ConfirmedLeave } from "./confirmed-leave.ts";
-import { IdLists } from "./id-lists.ts";
-import { decode, encode, encodeIdList, Kind, type ProcessMessage, processRevision } from "./messages.ts";
+import {
+  decode,
+  emptyIdList,
+  encode,
+  Kind,
+  namedClaimRevision,
+  type ProcessMessage,
+  processRevision,
+} from "./messages.ts";
 
 /** `process-id`: the id of a member has changed, or is known now. */
 export interface ProcessEvent {
@@ -78,8 +87,6 @@ export class Processes implements Extension {
   readonly #held = new Map<string, Held>();
   /** Members that have restarted, until they are alive here. */
   #restarted: Set<string> | undefined;
-  /** Undefined after the first seconds, with signed claims, and in a process that has restarted. */
-  #lists: IdLists | undefined;
   #leave: ConfirmedLeave | undefined;
   #signatures: TokenBucket | undefined;
   /** Whether a member has known an earlier process of this node. */
@@ -101,24 +108,19 @@ export class Processes implements Extension {
     return name === this.#scope.name ? this.#id : this.#ids.get(name);
   }
 
-  /** Eight hexadecimal digits. Undefined until the member has answered. */
+  /** Eight hexadecimal digits. Undefined until it is known. */
   idOf(name: string): string | undefined {
     const id = this.processIdOf(name);
     return id === undefined ? undefined : (id >>> 0).toString(16).padStart(8, "0");
   }
 
   serfHooks(): SerfHooks {
-    return { holdsReturn: (claim) => this.#holdsReturn(claim), leavesQuickly: hasRevision };
-  }
-
-  start(now: number): void {
-    if (this.#scope.attestor) return;
-    const onListed = (name: string, id: number, at: number) => this.#onListed(name, id, at);
-    const onExchanged = (resumeAt: number) => {
-      this.#freeAt = resumeAt;
-      this.#askAt = Math.min(this.#askAt, resumeAt);
+    return {
+      processId: this.#scope.revision >= namedClaimRevision ? this.#id : undefined,
+      onProcessDoubt: (name, id) => this.#onDoubt(name, id),
+      holdsReturn: (claim) => this.#holdsReturn(claim),
+      leavesQuickly: hasRevision,
     };
-    this.#lists = new IdLists(this.#scope, this.#id, { onListed, onExchanged }, now);
   }
 
   onPeer(name: string, now: number): void {
@@ -128,8 +130,8 @@ export class Processes implements Extension {
     this.#held.delete(name);
     this.#questions.delete(name);
     if (!canAnswer || !peer!.alive) return void this.#waiting.delete(name);
-    const listed = this.#lists?.ids.get(name);
-    if (listed !== undefined && this.#isPlain(name)) return void this.#setId(name, listed);
+    const claimed = this.#scope.isLargePool ? processIdIn(this.#versionsOf(name)) : undefined;
+    if (claimed !== undefined && this.#isPlain(name, claimed)) return void this.#setId(name, claimed);
     this.#waiting.add(name);
     this.#askAt = Math.min(this.#askAt, Math.max(now, this.#freeAt));
   }
@@ -143,10 +145,8 @@ export class Processes implements Extension {
     return true;
   }
 
-  onRequest(_from: CapablePeer, body: Uint8Array, now: number): Uint8Array {
-    const reply = encodeIdList(this.#lists?.ids ?? new Map());
-    this.#lists?.merge(body, now);
-    return reply;
+  onRequest(): Uint8Array {
+    return emptyIdList;
   }
 
   nextDeadline(): number {
@@ -154,10 +154,7 @@ export class Processes implements Extension {
   }
 
   handleTimeout(now: number): void {
-    if (this.#lists && now >= this.#lists.endsAt) this.#lists = undefined;
     if (now < this.#askAt) return;
-    // No member is asked until the exchange has ended.
-    if (now >= this.#freeAt && this.#lists?.exchange(this.#waiting, now)) this.#freeAt = Number.POSITIVE_INFINITY;
     const gapMs = 1000 / (this.#hasRestarted ? perSecond : poolPerSecond / (this.#scope.serf.swim.aliveCount + 1));
     for (const name of this.#waiting) {
       if (now < this.#freeAt) break;
@@ -249,33 +246,26 @@ export class Processes implements Extension {
     const kind = known === undefined || known === id ? Kind.answer : Kind.answerToRestarted;
     const answer = encode({ kind, nonce, id: this.#id, generation: this.#state.generation });
     this.#scope.send(source, attestor ? Uint8Array.of(...answer, ...attestor.prove(answer)) : answer);
-    if (!this.#isPlain(from.name) || formatEndpoint(source) !== formatEndpoint(from.endpoint))
+    if (
+      known !== undefined ||
+      !this.#isPlain(from.name, id) ||
+      formatEndpoint(source) !== formatEndpoint(from.endpoint)
+    )
       this.#onHint(from, id, now);
     else if (this.#waiting.delete(from.name)) this.#setId(from.name, id);
   }
 
-  /** Whether a member's id may be taken without its answer: the id is the first one, and there are no keys or signatures to check. */
-  #isPlain(name: string): boolean {
-    return this.#ids.get(name) === undefined && !this.#scope.attestor && this.#state.versionOf(name) === 0;
+  /** Whether an id may be taken without the member's answer: no other id is known, and there are no keys or signatures to check. */
+  #isPlain(name: string, id: number): boolean {
+    if ((this.#ids.get(name) ?? id) !== id || isOtherProcess(this.#versionsOf(name), id)) return false;
+    return !this.#scope.attestor && this.#state.versionOf(name) === 0;
   }
 
-  #onListed(name: string, id: number, now: number): void {
-    // An earlier entry of the list, or an answer, may have shown that this process is not the first.
-    if (this.#lists === undefined) return;
-    const peer = this.#scope.peers.find(name);
-    if (name === this.#scope.name) this.#askAll(now);
-    else if (this.#isPlain(name) && this.#waiting.delete(name)) this.#setId(name, id);
-    else if (peer && this.#ids.get(name) !== undefined) this.#onHint(peer, id, now);
-  }
-
-  /** This process may have a predecessor. The members whose ids came from lists learn of that only by a question. */
-  #askAll(now: number): void {
-    for (const name of this.#lists?.ids.keys() ?? []) {
-      const peer = this.#scope.peers.find(name);
-      if (peer?.alive && peer.revision! >= processRevision && !this.#questions.has(name)) this.#waiting.add(name);
-    }
-    this.#lists = undefined;
-    this.#freeAt = this.#askAt = now;
+  #onDoubt(name: string, id: number | undefined): void {
+    const { peers, attestor, now } = this.#scope;
+    const peer = peers.find(name);
+    // A waiting member is asked anyway. Signed claims have no id, and their process asks all members.
+    if (peer && !this.#waiting.has(name) && (id !== undefined || !attestor)) this.#onHint(peer, id, now);
   }
 
   #onAnswer(from: CapablePeer, message: ProcessMessage, now: number): void {
@@ -287,7 +277,7 @@ export class Processes implements Extension {
     this.#answerMs += (Math.min(now - question.openedAt, slowPauseMs) - this.#answerMs) / 8;
     if (message.kind === Kind.answerToRestarted && !this.#hasRestarted) {
       this.#hasRestarted = true;
-      this.#askAll(now);
+      this.#freeAt = this.#askAt = now;
       this.#tellRestart(this.#scope.name);
     }
     this.#setId(name, message.id);
@@ -299,23 +289,31 @@ export class Processes implements Extension {
   }
 
   /** Any peer can send an id, and an earlier process may have sent it. An open question stays valid, or a flood would void each answer. */
-  #onHint({ name, alive, revision = 0 }: CapablePeer, id: number, now: number): void {
+  #onHint({ name, alive, revision = 0 }: CapablePeer, id: number | undefined, now: number): void {
     if (id === this.#ids.get(name) || !alive || revision < processRevision) return;
     const question = this.#questions.get(name);
     if (!question) return void this.#open(name, now);
-    Object.assign(question, { hint: id, pauseMs: firstPauseMs, askAt: Math.min(question.askAt, now + firstPauseMs) });
+    Object.assign(question, {
+      hint: id ?? question.hint,
+      pauseMs: firstPauseMs,
+      askAt: Math.min(question.askAt, now + firstPauseMs),
+    });
     this.#askAt = Math.min(this.#askAt, question.askAt);
   }
 
   #setId(name: string, id: number): void {
+    const { peers, serf } = this.#scope;
+    if ((peers.find(name)?.revision ?? 0) >= namedClaimRevision) serf.swim.setProcessId(name, id);
     const known = this.#ids.get(name);
     if (known === id) return;
     this.#ids.set(name, id);
     this.#scope.emit<ProcessEvent>({ type: "process-id", name });
     if (known === undefined) return;
     this.#restarted = (this.#restarted ?? new Set<string>()).add(name);
-    // A later joiner would take the earlier id from the list, and report a restart that preceded its own start.
-    if (this.#lists?.ids.has(name)) this.#lists.ids.set(name, id);
+  }
+
+  #versionsOf(name: string): Uint8Array | undefined {
+    return this.#scope.serf.swim.member(name)?.vsn;
   }
 
   get #state() {

@@ -6,7 +6,7 @@
  *     0xe7 2   …                                                  the same; the asker had another id before
  *     0xe7 3                                                      question of a leaving node: which status has it there?
  *     0xe7 4 | 5                                                  answer: leaving | left
- *     0xe7 6   (name, id u32)…                                    on a stream, and as its reply: the ids of new processes
+ *     0xe7 6   (name, id u32)…                                    on a stream from revision 4: the ids of new processes
  */
 import { processMessageType } from "@hearsay/core";
 import { FixedReader, FixedWriter } from "@hearsay/wire";
@@ -14,9 +14,11 @@ import { FixedReader, FixedWriter } from "@hearsay/wire";
 /** The first revision of the protocol with these messages. */
 export const processRevision = 3;
 
-/** The first revision with lists of ids. */
-export const idListRevision = 4;
-const idListKind = 6;
+/** The first revision whose claims name their process. */
+export const namedClaimRevision = 5;
+
+/** The reply to a list of ids. Its sender then asks each member directly. */
+export const emptyIdList = Uint8Array.of(processMessageType, 6);
 
 export const Kind = { question: 0, answer: 1, answerToRestarted: 2, leaveQuestion: 3, leaving: 4, left: 5 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
@@ -51,22 +53,4 @@ export function decode(body: Uint8Array): ProcessMessage | undefined {
   const generation = hasGeneration(kind) ? reader.f64() : 0;
   reader.check(kind <= Kind.left && Number.isSafeInteger(generation));
   return reader.ok ? { kind, nonce, id, generation, proof: reader.rest() } : undefined;
-}
-
-export function encodeIdList(ids: ReadonlyMap<string, number>): Uint8Array {
-  const writer = new FixedWriter().u8(processMessageType).u8(idListKind);
-  for (const [name, id] of ids) writer.text(name).u32(id);
-  return writer.finish();
-}
-
-/** Undefined if the message is malformed, or has more than `most` entries. */
-export function decodeIdList(body: Uint8Array, most: number): Map<string, number> | undefined {
-  const reader = new FixedReader(body, 1);
-  const ids = new Map<string, number>();
-  reader.check(reader.u8() === idListKind);
-  for (let count = 1; reader.ok && reader.remaining > 0; count++) {
-    ids.set(reader.name(), reader.i32());
-    reader.check(count <= most);
-  }
-  return reader.ok ? ids : undefined;
 }
