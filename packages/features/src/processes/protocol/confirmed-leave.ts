@@ -2,10 +2,13 @@
  * Shortens the leave of this node. In each phase of Serf's leave, the node sends its message directly to every living member, until
  * the member confirms its new status. The leave does not wait for a silent member, to which the others gossip the messages. If no member
  * confirms, this node may be cut off, and keeps Serf's timing.
+ *
+ * In a large pool only the members with a connection to this node and a sample of the others confirm. The rest learn of it from them.
  */
 import type { CapablePeer } from "@hearsay/mesh/capable-peers";
 import type { ZoneScope } from "@hearsay/mesh/extension";
-import { encode, Kind, processRevision } from "./messages.ts";
+import { pickSome } from "@hearsay/mesh/rapid-gossip";
+import { encode, Kind, namedClaimRevision, processRevision } from "./messages.ts";
 
 /** Time between two rounds of questions: ms. */
 const intervalMs = 50;
@@ -13,12 +16,16 @@ const intervalMs = 50;
 const perRound = 200;
 /** A member counts as silent from this number of unanswered questions on. Not a time, because this process may be the busy one. */
 const silentQuestions = 6;
+/** Number of random members that confirm in a large pool. */
+const sampleSize = 4;
 
 export class ConfirmedLeave {
   readonly #scope: ZoneScope;
   #wanted: Kind | undefined;
   /** The members that have not confirmed this phase, in the order of their next question. */
   #open = new Set<string>();
+  /** The members that are asked only if no staying member confirms this phase. */
+  #reserve: string[] = [];
   /** Number of questions to each member since its last confirmation. */
   readonly #unanswered = new Map<string, number>();
   #hasConfirmation = false;
@@ -41,6 +48,7 @@ export class ConfirmedLeave {
       this.#open.delete(name);
       this.#unanswered.delete(name);
       this.#hasConfirmation = true;
+      if (serf.member(name)?.status === "alive") this.#reserve = [];
       return;
     }
     this.#scope.handoff?.avoid(name);
@@ -59,13 +67,17 @@ export class ConfirmedLeave {
       const others = serf.members().filter(({ name, state }) => name !== own && ["alive", "suspect"].includes(state));
       const canAll = others.every(({ name }) => (peers.find(name)?.revision ?? 0) >= processRevision);
       this.#wanted = wanted;
-      this.#open = new Set(others.map(({ name }) => name));
+      const names = others.map(({ name }) => name);
+      this.#open = new Set(canAll ? this.#confirmers(names) : names);
+      this.#reserve = names.filter((name) => !this.#open.has(name));
       this.#isPhaseConfirmed = false;
       this.#isFirstRound = true;
       this.#askAt = canAll ? now : Number.POSITIVE_INFINITY;
     }
     if (now >= this.#askAt) this.#ask(now);
     if (this.#askAt === Number.POSITIVE_INFINITY) return;
+    if (this.#reserve.length > 0 && this.#areAllSilent())
+      for (const name of this.#reserve.splice(0)) this.#open.add(name);
     if (this.#open.size === 0) this.#askAt = Number.POSITIVE_INFINITY;
     if (this.#isPhaseConfirmed || this.#awaitsMember()) return;
     this.#isPhaseConfirmed = true;
@@ -73,10 +85,22 @@ export class ConfirmedLeave {
     this.review(now);
   }
 
+  #confirmers(names: readonly string[]): readonly string[] {
+    const scope = this.#scope;
+    if (!scope.isLargePool) return names;
+    const { attestor, connections, peers, rng, zone } = scope;
+    const mustConfirm = (name: string) =>
+      connections.isOpen(name) || attestor?.mustProve(name) || peers.find(name)!.revision! < namedClaimRevision;
+    return [...names.filter(mustConfirm), ...pickSome(names, sampleSize, rng.fork("leave"), zone)];
+  }
+
   #awaitsMember(): boolean {
-    for (const name of this.#open)
-      if (!this.#hasConfirmation || (this.#unanswered.get(name) ?? 0) < silentQuestions) return true;
-    return false;
+    return this.#hasConfirmation ? !this.#areAllSilent() : this.#open.size > 0;
+  }
+
+  #areAllSilent(): boolean {
+    for (const name of this.#open) if ((this.#unanswered.get(name) ?? 0) < silentQuestions) return false;
+    return true;
   }
 
   #ask(now: number): void {
