@@ -4,6 +4,7 @@ import type { TestNodeOptions } from "../../packages/hearsay/src/test-pool/api.t
 import { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
 
 const SIZE = 20;
+const padding = Array.from({ length: 90 }, (_, i) => (i * 7919).toString(36)).join("");
 
 async function largePool(optionsOf: (index: number) => TestNodeOptions = () => ({})) {
   const pool = new MemoryPool(1, undefined, true, 8);
@@ -48,7 +49,6 @@ test("all members gossip if many lack the extensions", async () => {
 
 test("a member that has missed a change gets it long before the periodic push/pull", async () => {
   await using pool = await largePool(() => ({ config: { pushPullIntervalMs: 3_600_000 } }));
-  const padding = Array.from({ length: 90 }, (_, i) => (i * 7919).toString(36)).join("");
   for (const victim of [5, 6, 7]) {
     // Probes pass, and the long claim does not.
     pool.world.network.filter = (_, to, bytes) => to.index !== victim || bytes < 300;
@@ -63,6 +63,20 @@ test("a member that has missed a change gets it long before the periodic push/pu
   const before = total(pool, "streamsSent");
   await pool.advance("20s");
   expect(total(pool, "streamsSent") - before).toBe(0);
+});
+
+test("a whole zone that has missed a change gets it", async () => {
+  await using pool = await largePool((i) => ({
+    tags: { zone: `zone-${i % 2}` },
+    config: { pushPullIntervalMs: 3_600_000 },
+  }));
+  pool.world.network.filter = (from, to, bytes) => from.index % 2 === to.index % 2 || bytes < 300;
+  pool.nodes[0]!.setTags({ zone: "zone-0", padding }).catch(() => {});
+  const informed = () => pool.nodes.filter((node) => node.member(pool.nodes[0]!.name)!.tags.padding).length;
+  await pool.advance(500);
+  expect(informed()).toBe(SIZE / 2);
+  await pool.advance("15s");
+  expect(informed()).toBe(SIZE);
 });
 
 test("the halves of a long partition find each other's members and changes", async () => {

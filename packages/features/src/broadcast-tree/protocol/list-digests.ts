@@ -4,7 +4,7 @@
  *
  *     0xfa   living members, u32   checksum, i32   1 if the list has settled, else 0
  */
-import { digestType, type Endpoint } from "@hearsay/core";
+import { digestType, type Endpoint, type Member } from "@hearsay/core";
 import type { ZoneScope } from "@hearsay/mesh/extension";
 
 const digestBytes = 10;
@@ -18,6 +18,8 @@ const aheadFactor = 1.1;
  */
 const settledMismatches = 2;
 const changingMismatches = 15;
+/** Other zones get digests only for this long after a change: probe intervals. */
+const recentIntervals = 15;
 /** Limit of the exponential backoff after exchanges that did not end the difference. */
 const maxBackoff = 16;
 
@@ -49,8 +51,10 @@ export class ListDigests {
     this.#checksum = membersChecksum;
   }
 
-  /** Returns this node's digest, followed by the payload. */
-  prepend(payload: Uint8Array | null): Uint8Array {
+  /** Returns this node's digest, followed by the payload of an ack to a member. */
+  prepend(to: string, payload: Uint8Array | null): Uint8Array | null {
+    const { zone, now, config } = this.#scope;
+    if (!zone.has(to) && now - this.#changedAt > recentIntervals * config.probeIntervalMs) return payload;
     const { aliveCount, membersChecksum } = this.#scope.serf.swim;
     const bytes = new Uint8Array(digestBytes + (payload?.length ?? 0));
     const view = new DataView(bytes.buffer);
@@ -63,7 +67,7 @@ export class ListDigests {
   }
 
   /** Compares the digest in the payload of a peer's ack, if there is one. Returns the rest of the payload. */
-  take(peer: Endpoint, payload: Uint8Array | null): Uint8Array | null {
+  take(peer: Member, payload: Uint8Array | null): Uint8Array | null {
     if (payload?.[0] !== digestType || payload.length < digestBytes) return payload;
     const view = new DataView(payload.buffer, payload.byteOffset);
     this.#compare(peer, view.getUint32(1), view.getInt32(5), view.getUint8(9) === 1);
@@ -77,14 +81,16 @@ export class ListDigests {
     if (this.#isBehind(ahead.count)) this.#sync(ahead.peer, true);
   }
 
-  #compare(peer: Endpoint, count: number, checksum: number, isPeerSettled: boolean): void {
-    const { now, serf } = this.#scope;
+  #compare({ name, endpoint: peer }: Member, count: number, checksum: number, isPeerSettled: boolean): void {
+    const { now, serf, zone } = this.#scope;
     if (checksum === serf.swim.membersChecksum) {
       this.#mismatches = 0;
       this.#backoff = 1;
       return;
     }
-    const mismatches = ++this.#mismatches / this.#backoff;
+    // If this node's whole zone is behind, the next digest will be equal again.
+    this.#mismatches += zone.has(name) ? 1 : settledMismatches;
+    const mismatches = this.#mismatches / this.#backoff;
     if (this.#isBehind(count)) {
       if (mismatches >= 1) this.#ahead ??= { peer, count, at: now + this.#settleMs / 2 };
     } else if (mismatches >= (isPeerSettled && this.isSettled ? settledMismatches : changingMismatches)) {

@@ -88,12 +88,12 @@ class MemberNews implements Extension, Carrier {
   }
 
   writeAck({ name }: Member, payload: Uint8Array | null): Uint8Array | null {
-    return this.#isActive && this.#isLinkable(name) ? this.#digests.prepend(payload) : payload;
+    return this.#isActive && this.#isLinkable(name) ? this.#digests.prepend(name, payload) : payload;
   }
 
-  readAck({ endpoint }: Member, payload: Uint8Array | null, isRelayed: boolean): Uint8Array | null {
+  readAck(from: Member, payload: Uint8Array | null, isRelayed: boolean): Uint8Array | null {
     if (isRelayed) this.#beWary(lossIntervals);
-    return this.#digests.take(endpoint, payload);
+    return this.#digests.take(from, payload);
   }
 
   // Extension
@@ -138,8 +138,8 @@ class MemberNews implements Extension, Carrier {
     if (now < this.#sendAt) return;
     const { swim } = this.#scope.serf;
     const isWary = now < this.#waryUntil || swim.suspectCount > 0;
-    // Each ring lists its successor, then its predecessor.
-    const links = this.#neighbours().filter((_, i) => isWary || i % 2 === 0);
+    // Each ring lists its successor, then its predecessor. A whole zone depends on the few links into it, so all of these are used.
+    const links = this.#neighbours().filter((name, i) => isWary || i % 2 === 0 || !this.#scope.zone.has(name));
     // No digest repairs the lists of outsiders, so they get twice the copies of gossip.
     const outsiders = this.#outsiders.pickRandom(swim.aliveCount - 1, 2 * swim.transmitLimit);
     swim.sendEncoded([...new Set(links), ...outsiders], [...this.#batch.values()], now);
