@@ -206,7 +206,7 @@ export class PushPuller {
       else this.#unproductiveSyncs = 0;
       if (result && result.refused === undefined) this.onExchanged(to, result);
     };
-    this.#exchanges.pushPull(to, false, done, isPull ? [s.self] : undefined);
+    this.#exchanges.pushPull(to, false, done, isPull ? [] : undefined);
   }
 
   #randomPeer(): Endpoint | undefined {
