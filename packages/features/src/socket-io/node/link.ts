@@ -122,6 +122,11 @@ export class Link {
     this.#host.wantFlush(this);
   }
 
+  /** Allows last items without the third hello. The other server counts the link as up from the second one on. */
+  cutHandshakeShort(): void {
+    this.#stream.isUp = this.#stream.peerToken !== undefined;
+  }
+
   /** Drops all items that are under way. */
   reset(): void {
     const wasUp = this.isUp;
@@ -204,8 +209,12 @@ export class Link {
   /** Opens the other server's window, if enough items were handled. */
   confirm(): void {
     const stream = this.#stream;
-    if (stream.readBytes - this.#listener.backlogBytes - stream.reportedBytes < WINDOW_BYTES / 4) return;
-    stream.dueKind ??= FrameKind.data;
+    if (stream.readBytes - this.#listener.backlogBytes - stream.reportedBytes >= WINDOW_BYTES / 4) this.acknowledge();
+  }
+
+  /** Sends a frame, even without items. */
+  acknowledge(): void {
+    this.#stream.dueKind ??= FrameKind.data;
     this.#host.wantFlush(this);
   }
 

@@ -97,6 +97,7 @@ export class StateParts {
       attestor && new MapProofs(attestor, this.config.maxDriftMs),
       hasOwners,
       names,
+      config.maxKeysPerOwner,
     );
     this.shared = new SharedMap(
       this.config,
@@ -206,14 +207,18 @@ export class StateParts {
   /** @param asked the stream that this node opened, if the message is the answer on it */
   answerOnStream(peer: Endpoint, bytes: Uint8Array, now: number, asked?: OpenStream): Uint8Array | undefined {
     const message = this.receiver.receive(bytes, this.wallAt(now), now);
-    asked?.onEnd?.(message && bytes.length);
+    const { maxStreamBytes } = this.config;
+    const mostWrites = this.receiver.maxItems / 2;
+    // Small keys fill a message by their number before they fill its bytes.
+    const writes = message?.deltas.reduce((sum, delta) => sum + delta.writes.length, message.writes.length) ?? 0;
+    asked?.onEnd?.(message && (writes >= mostWrites / 2 ? maxStreamBytes : bytes.length));
     if (message === undefined) return undefined;
     if (asked !== undefined && !asked.onEnd) this.streams.onAnswer(asked, message, now);
     this.counters.streams++;
-    const everything = Number.POSITIVE_INFINITY;
-    const { maxStreamBytes } = this.config;
     const takesProofs = this.peers.takesProofs(peer);
-    return this.exchange.answer(message, maxStreamBytes, everything, this.wallAt(now), now, undefined, takesProofs)
+    const isOlder = this.peers.isOlder(peer);
+    const wallMs = this.wallAt(now);
+    return this.exchange.answer(message, maxStreamBytes, mostWrites, wallMs, now, undefined, takesProofs, isOlder)
       .bytes;
   }
 
@@ -221,7 +226,7 @@ export class StateParts {
   #askOwner(owner: string, now: number): void {
     const peer = this.peers.find(owner);
     if (peer?.alive !== true || this.#ownerRequests.take(owner, now) === 0) return;
-    this.send(peer.endpoint, this.exchange.open(undefined));
+    this.send(peer.endpoint, this.exchange.open(undefined, this.peers.isOlder(peer.endpoint)));
   }
 
   send(to: Endpoint, bytes: Uint8Array): void {

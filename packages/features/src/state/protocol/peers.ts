@@ -1,5 +1,6 @@
 /** The known peers, with random selection among the live and the dead ones. */
 import { type Endpoint, NameMap, NameTable, type Rng, type Zone, ZonedPeers } from "@hearsay/core";
+import { recordRevision } from "./codec/messages.ts";
 
 /** A peer as the caller knows it. Never changed but replaced, so that the caller and this table can share it. */
 export interface Peer {
@@ -7,17 +8,21 @@ export interface Peer {
   readonly endpoint: Endpoint;
   /** Whether packets can be sent to it. A suspected member counts as alive, one that has left as dead. */
   readonly alive: boolean;
+  /** The revision of the protocol that it speaks. Default: the present one. */
+  readonly revision?: number;
+  /** See `CapablePeer.linkRevision`. */
+  readonly linkRevision?: number;
 }
 
 export class Peers {
   readonly #byName: NameMap<Peer>;
-  #alive: Peer[] = [];
+  readonly #alive: Peer[] = [];
   readonly #zoned: ZonedPeers<Peer>;
-  #dead: Peer[] = [];
-  #isSorted = true;
-  #aliveCount = 0;
+  readonly #dead: Peer[] = [];
   /** The peers that take proofs, by address. */
   readonly #takingProofs = new Map<string, Peer>();
+  /** The live peers below `recordRevision`, by address. The address of a dead peer may belong to a newer member. */
+  readonly #older = new Map<string, Peer>();
 
   constructor(zone: Zone | undefined, names = new NameTable()) {
     this.#byName = new NameMap(names);
@@ -25,7 +30,11 @@ export class Peers {
   }
 
   get aliveCount(): number {
-    return this.#aliveCount;
+    return this.#alive.length;
+  }
+
+  get hasOlder(): boolean {
+    return this.#older.size > 0;
   }
 
   /** Whether no peer is known, not even a dead one. */
@@ -37,13 +46,18 @@ export class Peers {
   set(peer: Peer, takesProofs = false): void {
     this.delete(peer.name);
     this.#byName.set(peer.name, peer);
-    if (peer.alive) this.#aliveCount++;
+    (peer.alive ? this.#alive : this.#dead).push(peer);
     if (takesProofs) this.#takingProofs.set(addressOf(peer.endpoint), peer);
-    this.#isSorted = false;
+    if (peer.alive && isOlder(peer)) this.#older.set(addressOf(peer.endpoint), peer);
+    this.#zoned.set(this.#alive);
   }
 
   takesProofs(endpoint: Endpoint): boolean {
     return this.#takingProofs.size > 0 && this.#takingProofs.has(addressOf(endpoint));
+  }
+
+  isOlder(endpoint: Endpoint): boolean {
+    return this.#older.size > 0 && this.#older.has(addressOf(endpoint));
   }
 
   find(name: string): Peer | undefined {
@@ -54,13 +68,15 @@ export class Peers {
     const peer = this.#byName.get(name);
     if (peer === undefined) return;
     this.#byName.delete(name);
-    if (this.#takingProofs.size > 0) {
+    if (this.#takingProofs.size + this.#older.size > 0) {
       // Another member may have the address now.
       const address = addressOf(peer.endpoint);
       if (this.#takingProofs.get(address) === peer) this.#takingProofs.delete(address);
+      if (this.#older.get(address) === peer) this.#older.delete(address);
     }
-    if (peer.alive) this.#aliveCount--;
-    this.#isSorted = false;
+    const list = peer.alive ? this.#alive : this.#dead;
+    list.splice(list.indexOf(peer), 1);
+    this.#zoned.set(this.#alive);
   }
 
   /**
@@ -68,7 +84,6 @@ export class Peers {
    * @param perMember choices that each member makes, while its whole zone makes `perZone` outside
    */
   someAlive(count: number, perMember: number, perZone: number, rng: Rng): readonly Peer[] {
-    this.#sort();
     if (count >= this.#alive.length) return this.#alive;
     const chosen = new Set<Peer>();
     for (let draws = 0; chosen.size < count; draws++) {
@@ -80,18 +95,9 @@ export class Peers {
   }
 
   oneDead(rng: Rng): Peer | undefined {
-    this.#sort();
     return this.#dead[rng.below(this.#dead.length)];
-  }
-
-  #sort(): void {
-    if (this.#isSorted) return;
-    this.#isSorted = true;
-    this.#alive = [];
-    this.#dead = [];
-    for (const peer of this.#byName.values()) (peer.alive ? this.#alive : this.#dead).push(peer);
-    this.#zoned.set(this.#alive);
   }
 }
 
+const isOlder = (peer: Peer): boolean => (peer.revision ?? peer.linkRevision ?? recordRevision) < recordRevision;
 const addressOf = ({ address, port }: Endpoint): string => `${address} ${port}`;
