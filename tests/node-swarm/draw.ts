@@ -13,12 +13,15 @@ const CHANNEL_SEEDS = 3;
 /** Every seed that leaves this remainder when divided by 10 uses only rings and rate limits. */
 const RING_SEEDS = 6;
 
+/** The seeds from here up to `AGED_SEEDS` have 12 to 16 members, which use the paths of a large pool. */
+export const LARGE_SEEDS = 500_000;
+
 /** Draws steps, and the steps that end them if they are a fault. */
 type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Step[] };
 
 export function drawHistory(seed: number): History {
   if (seed > AGED_SEEDS) return drawAgedHistory(seed);
-  const history = drawBaseHistory(seed);
+  const history = { ...drawBaseHistory(seed), ...(seed > LARGE_SEEDS && { maxSmallPool: 8 }) };
   // Dice of its own leave the other draws of the seed as they are.
   const dice = new Dice(seed + 0.75);
   return seed % GUEST_SEEDS === 0 || dice.chance(60) ? history : { ...history, steps: withGreyFailures(dice, history) };
@@ -53,10 +56,11 @@ function withGreyFailures(dice: Dice, { nodes, steps }: History): Step[] {
 /** The history of a seed without `withGreyFailures`. */
 export function drawBaseHistory(seed: number): History {
   const dice = new Dice(seed);
-  if (seed % 4 === CHANNEL_SEEDS) return drawChannelHistory(seed, dice);
+  const isLarge = seed > LARGE_SEEDS;
+  if (!isLarge && seed % 4 === CHANNEL_SEEDS) return drawChannelHistory(seed, dice);
   if (seed % 10 === RING_SEEDS) return drawRingHistory(seed, dice);
-  const zones = dice.chance(30) ? ["eu", "us"] : [];
-  const count = zones.length > 0 ? 4 + dice.below(2) : 3 + dice.below(2);
+  const zones = !isLarge && dice.chance(30) ? ["eu", "us"] : [];
+  const count = isLarge ? largeCount(dice) : zones.length > 0 ? 4 + dice.below(2) : 3 + dice.below(2);
   const devices = Array.from(
     { length: dice.pick([0, 0, 1, 2]) },
     (_, i): DeviceSpec => ({ name: `d${i}`, power: dice.pick(["mains", "battery"]) }),
@@ -94,10 +98,12 @@ export function drawBaseHistory(seed: number): History {
   return { ...pool, nodes, devices, steps: withRings(new Dice(seed + 0.25), nodes, requested) };
 }
 
+const largeCount = (dice: Dice) => 12 + dice.below(5);
+
 /** A rolling deploy, with hits and requests while the owners change. Half of these histories have other faults, too. */
 function drawRingHistory(seed: number, dice: Dice): History {
   const nodes = Array.from(
-    { length: 3 + dice.below(3) },
+    { length: seed > LARGE_SEEDS ? largeCount(dice) : 3 + dice.below(3) },
     (_, i): NodeSpec => ({ name: `n${i}`, ...(i > 1 && dice.chance(20) && { lacksStore: true }) }),
   );
   const traffic = () => [0, 1].flatMap(() => ringTraffic(dice, nodes));

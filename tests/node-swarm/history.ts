@@ -118,6 +118,8 @@ export interface History {
   readonly seed: number;
   readonly signedClaims?: "observe" | "enforce";
   readonly isEncrypted?: boolean;
+  /** Above this number of members, the pool counts as large. */
+  readonly maxSmallPool?: number;
   /** The setting `channels.maxMessages`. */
   readonly keptMessages?: number;
   /** The option of all nodes. */

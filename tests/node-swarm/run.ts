@@ -108,7 +108,12 @@ class Run implements Context {
   async play(): Promise<Outcome> {
     const { seed, steps } = this.history;
     const residents = [...this.#machines.values()].filter(({ spec, device }) => !device && !spec.isGuest);
-    this.pool = await createTestPool({ seed, disk: "memory", nodes: residents.map((one) => this.#optionsOf(one)) });
+    this.pool = await createTestPool({
+      seed,
+      ...{ [Symbol.for("hearsay.maxSmallPool")]: this.history.maxSmallPool },
+      disk: "memory",
+      nodes: residents.map((one) => this.#optionsOf(one)),
+    });
     this.#beganAt = this.pool.now();
     this.#nextPlace = residents.length;
     try {

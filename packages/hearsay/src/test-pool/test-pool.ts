@@ -54,6 +54,9 @@ const needDisk: readonly string[] = [
   "disk",
 ];
 
+/** By this key the swarm, which uses the built package, lowers `MeshOptions.maxSmallPool`. */
+const smallPoolKey = Symbol.for("hearsay.maxSmallPool");
+
 /**
  * Starts a pool in memory, whose members all know each other and are ready. Holds no socket, timer or thread.
  * @throws NodeError BAD_OPTION, and the errors of `createNode`
@@ -68,12 +71,13 @@ export async function createTestPool(options: number | TestPoolOptions): Promise
     seed = 1,
     advanceTimers,
     disk = "real",
-  }: TestPoolOptions = typeof options === "object" ? options : { nodes: options };
+    [smallPoolKey]: maxSmallPool,
+  }: TestPoolOptions & { [smallPoolKey]?: number } = typeof options === "object" ? options : { nodes: options };
   const isCount = typeof nodes === "number" && Number.isInteger(nodes) && nodes > 0;
   if (!isCount && !Array.isArray(nodes))
     throw optionError("nodes", nodes, "is neither a number of nodes nor a list of their options");
   if (disk !== "real" && disk !== "memory") throw optionError("disk", disk, 'is neither "real" nor "memory"');
-  const pool = new MemoryPool(seed, advanceTimers, disk === "memory");
+  const pool = new MemoryPool(seed, advanceTimers, disk === "memory", maxSmallPool);
   await pool.start(isCount ? new Array<TestNodeOptions>(nodes).fill({}) : (nodes as readonly TestNodeOptions[]));
   return pool;
 }

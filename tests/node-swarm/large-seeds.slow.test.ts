@@ -1,0 +1,5 @@
+/** The seeds of the swarm with large pools that CI runs. */
+import { LARGE_SEEDS } from "./draw.ts";
+import { testSeeds } from "./seed-tests.ts";
+
+testSeeds(LARGE_SEEDS + 1, LARGE_SEEDS + 6);
