@@ -40,6 +40,8 @@ export interface Judge {
   answeredAt(name: string): number;
   /** The member has answered this node in an open case. */
   onAnswer?(name: string, endpoint: Endpoint, now: number): void;
+  /** This node has declared a member dead because of this report. */
+  onVerdict?(report: ObserverReport, now: number): void;
   /** Records the refusals, or a silence of this length, as evidence about the member. */
   note(name: string, incarnation: number, observers: readonly string[], silentMs?: number): void;
   /** Declares the member dead, or starts a suspicion. `isPrivate`: the death is gossiped as a suspicion. */
@@ -74,10 +76,10 @@ const pingEveryMs = 30;
 /** Time between two timers in which packets that wait are read: ms. */
 const readMs = 1;
 /** How long a case is kept after the first refusal: ms. */
-const keptMs = 10_000;
+export const keptMs = 10_000;
 /** Shortest time between two cases about one member: ms. Reports cause pings by every member. */
 const betweenCasesMs = 1000;
-const maxCases = 1024;
+export const maxCases = 1024;
 /** Most cases at a time whose verdicts are gossiped. */
 const maxPublicCases = 4;
 
@@ -141,6 +143,16 @@ export class Refusals {
   /** Whether many members are reported at once. */
   get hasMany(): boolean {
     return this.#cases.size > maxPublicCases;
+  }
+
+  /** Whether no member is reported, and the next verdict would be gossiped. */
+  isCalm(now: number): boolean {
+    return this.#cases.size === 0 && now >= this.#privateUntil;
+  }
+
+  /** Whether a member is reported, and has too few observers for a verdict. */
+  lacksObservers(name: string): boolean {
+    return (this.#cases.get(name)?.observers.size ?? this.#needed) < this.#needed;
   }
 
   /** Whether a member is reported, and has not answered since. */
@@ -260,8 +272,10 @@ export class Refusals {
       judge.onAnswer?.(name, one.endpoint, now);
       one.isClosed = true;
     } else if (one.observers.size >= this.#needed) {
+      const report = this.reportAt(name, now)!;
       this.#cases.delete(name);
       judge.report(name, incarnation, true, now < this.#privateUntil);
+      judge.onVerdict?.(report, now);
     } else if (one.observers.has(this.#name)) {
       this.#note(one);
       judge.report(name, incarnation, false);

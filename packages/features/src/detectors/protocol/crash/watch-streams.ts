@@ -16,6 +16,9 @@ const restartMs = 1000;
 const retryMs = [20, 100, 1000, 4000, 15_000, 60_000] as const;
 /** Failures in a row that take over a second. A crashed member is usually declared dead before. */
 const lastingFailures = 4;
+/** Time between two dials while a report about the member is undecided: ms; and the most dials of this kind in a row. */
+const repeatMs = 300;
+const maxRepeats = 12;
 /** A stream that has lasted this long counts as working: the next end is checked at once again. ms. */
 const workingMs = 5000;
 /** Time limit for connecting: ms. */
@@ -32,6 +35,10 @@ interface Watch {
   dialAt: number;
   /** Streams that ended or failed since the last one that worked. */
   failures: number;
+  /** Dials that `repeat` has brought forward since then. They are not counted in `failures`. */
+  repeats: number;
+  /** When the latest dial began. */
+  dialledAt: number;
 }
 
 /** A member's host has refused a connection. */
@@ -42,6 +49,8 @@ export interface Refusal {
   readonly wasOpen: boolean;
   /** Streams to the member have failed for a second or more. */
   readonly isLasting: boolean;
+  /** When the dial began. A lost SYN delays its refusal by a second or more. */
+  readonly dialledAt: number;
 }
 
 type RefusalListener = (refusal: Refusal, now: number) => void;
@@ -90,7 +99,8 @@ export class WatchStreams {
     for (const [name, endpoint] of targets) {
       if (this.#watches.has(name)) continue;
       const dialAt = isUrgent ? now : now + settleMs * (1 + this.#rng.float());
-      this.#watches.set(name, { name, endpoint, id: 0, openedAt: undefined, wasOpen: false, dialAt, failures: 0 });
+      const unopened = { id: 0, openedAt: undefined, wasOpen: false, failures: 0, repeats: 0 };
+      this.#watches.set(name, { name, endpoint, dialAt, dialledAt: now, ...unopened });
     }
     this.#setNext();
   }
@@ -105,6 +115,16 @@ export class WatchStreams {
     this.#setNext();
   }
 
+  /** Dials a member that has just refused again soon, in place of the backoff. */
+  repeat(name: string, now: number): void {
+    const watch = this.#watches.get(name);
+    if (watch?.id !== 0 || watch.dialAt <= now + repeatMs || watch.repeats === maxRepeats) return;
+    watch.repeats++;
+    watch.failures--;
+    watch.dialAt = now + repeatMs;
+    this.#setNext();
+  }
+
   nextDeadline(): number {
     return this.#next;
   }
@@ -114,6 +134,7 @@ export class WatchStreams {
     for (const watch of this.#watches.values()) {
       if (watch.dialAt > now) continue;
       watch.dialAt = Number.POSITIVE_INFINITY;
+      watch.dialledAt = now;
       watch.id = ++this.#lastId;
       this.#byId.set(watch.id, watch);
       this.#dials.push({ id: watch.id, to: watch.endpoint, timeoutMs: connectMs });
@@ -155,12 +176,14 @@ export class WatchStreams {
     const watch = this.#byId.get(id);
     if (!watch) return;
     this.#ended(watch, now);
-    const { name, endpoint, wasOpen, failures } = watch;
-    if (reason === "refused") this.#onRefused({ name, endpoint, wasOpen, isLasting: failures >= lastingFailures }, now);
+    const { name, endpoint, wasOpen, failures, dialledAt } = watch;
+    if (reason === "refused")
+      this.#onRefused({ name, endpoint, wasOpen, dialledAt, isLasting: failures >= lastingFailures }, now);
   }
 
   #ended(watch: Watch, now: number): void {
     if (watch.openedAt !== undefined && now - watch.openedAt >= workingMs) watch.failures = 0;
+    if (watch.failures === 0) watch.repeats = 0;
     const delayMs = retryMs[Math.min(watch.failures, retryMs.length - 1)]!;
     watch.failures++;
     watch.dialAt = now + (delayMs < restartMs ? delayMs : this.#rng.jitter(delayMs, 0.2));

@@ -31,7 +31,7 @@ export class WatchedMembers {
 
   /** Whether a watched member has just crashed, or seems to have. The members after it may have lost their watchers. */
   isSearching(now: number): boolean {
-    return now < this.#searchesUntil;
+    return this.#passed.size > 0 || now < this.#searchesUntil;
   }
 
   /** Adds a living member. Returns whether `names` may have changed. */
@@ -46,7 +46,7 @@ export class WatchedMembers {
 
   /** A member has been declared dead while it was reported and silent. Call before `remove`. */
   onCrashed(name: string, now: number): void {
-    if (this.#ring.nearest.includes(name)) this.#searchesUntil = now + searchMs;
+    if (this.names.includes(name)) this.#searchesUntil = now + searchMs;
   }
 
   /** Looks past the silent members, and stops looking past those that have answered. Returns whether `names` has changed. */
