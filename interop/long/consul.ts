@@ -2,6 +2,7 @@
  * What docs/consul.md says, with a real Consul server: `npm test -- --project long consul`, with `consul` on the PATH. Everything
  * runs on the loopback of a network namespace without a route to the outside.
  */
+
 import { execFile, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,6 +11,7 @@ import { promisify } from "node:util";
 import { decode } from "@msgpack/msgpack";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { canNetns, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
+import { complaintsIn } from "../named-claims.ts";
 import { Network } from "../network.ts";
 
 const hasConsul = (process.env.PATH ?? "").split(delimiter).some((folder) => existsSync(join(folder, "consul")));
@@ -95,5 +97,8 @@ describe.skipIf(!hasConsul || !canNetns)("a Consul server", () => {
     await agent.leave();
     await until(async () => !(await isInCatalog("guest")));
     expect(await consul("members")).toMatch(/^guest .* left /m);
+    // The agent's claims and its leave name its process.
+    const gossipComplaints = complaintsIn(log).filter((line) => /(memberlist|serf): /.test(line));
+    expect(gossipComplaints.filter((line) => !line.includes("wrong datacenter"))).toEqual([]);
   });
 });

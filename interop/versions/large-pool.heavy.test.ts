@@ -1,7 +1,7 @@
 /** A Serf agent and an agent of 0.4.0 among 40 members that send their news along fixed links. */
 import { createNode, type HearsayNode } from "hearsay";
 import { expect, it, onTestFinished } from "vitest";
-import { fourthRelease, released } from "../../scripts/released.mjs";
+import { fourthRelease, released, releasedLibrary } from "../../scripts/released.mjs";
 import { type ListedMember, Pool, runCli, serfMembers, waitFor } from "../harness.ts";
 
 /** Less than the interval of the push/pulls in a pool of this size, which would hide lost news: ms. */
@@ -40,4 +40,16 @@ it("older members see every change, and all members see theirs", async () => {
     await waitFor(() => nodes.every((node) => node.member(agent.name)?.tags.role === "old"), newsMs);
     expect(agent.output).not.toMatch(/ping version|decode coordinate|unknown type|dropped .*coordinate/i);
   }
+
+  // A joiner of 0.4.0 asks for lists of process ids.
+  const { name, address } = pool.place("old");
+  await using old = await (await releasedLibrary(fourthRelease)).createNode({
+    name,
+    bind: `${address}:0`,
+    seeds: [join],
+  });
+  const knows = (a: HearsayNode, b: HearsayNode) => a.member(b.name)?.processId === b.local().processId;
+  await waitFor(() => nodes.every((node) => knows(old, node) && knows(node, old)));
+  const drops = [old, ...nodes].flatMap((node) => Object.keys(node.stats().drops));
+  expect(drops.filter((reason) => /malformed|unknown-type/.test(reason))).toEqual([]);
 });

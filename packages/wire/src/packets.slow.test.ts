@@ -321,6 +321,7 @@ export const anyMessage: fc.Arbitrary<PacketMessage> = fc.oneof(
   fc.record({ type: fc.constant(11 as const), seqNo: u32 }),
   fc.record({ type: fc.constant(3 as const), ...claim }),
   fc.record({ type: fc.constant(5 as const), ...claim }),
+  fc.record({ type: fc.constant(5 as const), ...claim, processId: fc.integer() }),
   fc.record({
     type: fc.constant(4 as const),
     incarnation: u32,

@@ -52,6 +52,7 @@ const packetMessage: fc.Arbitrary<PacketMessage> = fc.oneof(
   fc.record({ type: fc.constant(11 as const), seqNo: uint }),
   fc.record({ type: fc.constant(3 as const), ...claim }),
   fc.record({ type: fc.constant(5 as const), ...claim }),
+  fc.record({ type: fc.constant(5 as const), ...claim, processId: fc.integer() }),
   fc.record({
     type: fc.constant(4 as const),
     incarnation: uint,

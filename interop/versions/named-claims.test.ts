@@ -1,0 +1,31 @@
+/** Serf and all releases accept claims and leaves that name a process. */
+import { createNode } from "hearsay";
+import { expect, it } from "vitest";
+import { firstRelease, fourthRelease, released, secondRelease, thirdRelease } from "../../scripts/released.mjs";
+import { hasSerf, Pool, patient, serfMembers, waitFor } from "../harness.ts";
+import { complaintsIn, liveTwice } from "../named-claims.ts";
+
+it.skipIf(!hasSerf)("older members log no complaint, and no member refutes a claim", async () => {
+  await using pool = new Pool("named");
+  const flags = [patient];
+  const join = await pool.serf({ flags });
+  for (const commit of [firstRelease, secondRelease, thirdRelease, fourthRelease])
+    await pool.hearsay({ join, flags, checkout: await released(commit) });
+  const { agents } = pool;
+  const seeds = agents.map(({ gossip }) => gossip);
+  const logged = agents.map(({ output }) => output.length);
+  const { name, address } = pool.place("witness");
+  await using witness = await createNode({ name, bind: `${address}:7946`, seeds, profile: "wan" });
+  await waitFor(() => agents.every((agent) => witness.member(agent.name)));
+  const incarnations = () => [witness, ...agents].map((one) => witness.member(one.name)!.incarnation);
+  const before = incarnations();
+
+  await liveTwice(pool, seeds, async (member, status, step) => {
+    const lists = await Promise.all(agents.map(serfMembers));
+    return lists.every((list) =>
+      list.some((one) => one.name === member && one.status === status && one.tags.step === step),
+    );
+  });
+  expect(incarnations()).toEqual(before);
+  expect(agents.flatMap(({ output }, i) => complaintsIn(output.slice(logged[i])))).toEqual([]);
+});
