@@ -49,6 +49,23 @@ describe("all survivors know within 1.5 s of", () => {
   });
 });
 
+it("two survivors of ten know of all crashes although their first reports are lost", () => {
+  for (const seed of seeds(3)) {
+    for (const isOneWay of [true, false]) {
+      const pool = new ExtendedPool({ seed, nameOf: (i) => `n${seed}-${i}` });
+      const { world } = pool;
+      pool.addConverged(10);
+      world.run(3000);
+      const lossEnds = world.now + 1500;
+      world.network.filter = (from) => world.now > lossEnds || (isOneWay && from.index === 0);
+      for (const node of pool.nodes.slice(2)) world.crash(node);
+      world.run(2500);
+      const counts = pool.nodes.slice(0, 2).map(({ machine }) => machine.swim.aliveCount);
+      expect(counts, `seed ${seed}, one way: ${isOneWay}`).toEqual([2, 2]);
+    }
+  }
+});
+
 /** Eight members in the order of the ring, and the failures that they report, by places on the ring. */
 function eight(seed: number, prepare?: (ring: ExtendedPool["nodes"], pool: ExtendedPool) => void) {
   const pool = new ExtendedPool({ seed, nameOf: (i) => `n${seed}-${i}` });

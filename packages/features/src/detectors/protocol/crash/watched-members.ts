@@ -31,7 +31,7 @@ export class WatchedMembers {
 
   /** Whether a watched member has just crashed, or seems to have. The members after it may have lost their watchers. */
   isSearching(now: number): boolean {
-    return this.#passed.size > 0 || now < this.#searchesUntil;
+    return now < this.#searchesUntil;
   }
 
   /** Adds a living member. Returns whether `names` may have changed. */
@@ -44,8 +44,8 @@ export class WatchedMembers {
     return this.#passed.delete(name) || this.#ring.remove(name);
   }
 
-  /** A member has been declared dead while it was reported and silent. Call before `remove`. */
-  onCrashed(name: string, now: number): void {
+  /** A reported and silent member has refused again, or has been declared dead. Call before `remove`. */
+  searchPast(name: string, now: number): void {
     if (this.names.includes(name)) this.#searchesUntil = now + searchMs;
   }
 
