@@ -25,7 +25,7 @@ const { values: flags } = parseArgs({
 });
 
 function run(ExtendedPool, count, size, seed) {
-  const pool = new ExtendedPool({ seed, nameOf: (i) => `n${seed}-${i}` });
+  const pool = new ExtendedPool({ seed, nameOf: (i) => `n${seed}-${i}`, extensions: () => ({ isWhole: true }) });
   const { world } = pool;
   pool.addConverged(size);
   world.run(3000 + 37 * seed);

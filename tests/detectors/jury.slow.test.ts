@@ -7,7 +7,7 @@ const size = 64;
 
 /** The members in the order of the ring, and their failures by places on the ring. A round trip takes 30 ms. */
 function largePool() {
-  const pool = new ExtendedPool({ seed: 1 });
+  const pool = new ExtendedPool({ seed: 1, extensions: () => ({ isWhole: true }) });
   const { world } = pool;
   pool.addConverged(size);
   const ring = [...pool.nodes].sort((a, b) => angleOf(a.machine.name) - angleOf(b.machine.name));
