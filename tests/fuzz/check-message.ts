@@ -29,7 +29,8 @@ function checkNode(node: PushPullNode): void {
 
 function checkMember({ meta, vsn }: Pick<PushPullNode, "meta" | "vsn">): void {
   if (meta !== null && meta.length > limits.maxMetaBytes) throw new Violation("meta is too long");
-  if (vsn !== null && vsn.length !== limits.versionBytes) throw new Violation("versions of other than six bytes");
+  if (vsn !== null && vsn.length !== 6 && vsn.length !== 10)
+    throw new Violation("versions of other than six bytes, or ten with a process id");
 }
 
 function checkName(name: unknown, mayBeEmpty: boolean): void {

@@ -140,6 +140,7 @@ describe("names of features", () => {
       "the table of reserved keys, which a node hides even if it lacks their feature",
     ],
     [/^mesh\/(extension|connection-table|connections\/link)\.ts/, /^process id/, "a connection belongs to one process"],
+    [/^(core|serf|wire)\//, /^process id/, "claims and leaves name their process"],
     [/^features\/levels\//, /^aggregate/, "the reports of a zone have a field for summaries of aggregates"],
     [/^node\/log\/diagnostics\.ts/, /^channel/, "`node:diagnostics_channel`"],
     [/^node\/network\/free-buffer\.ts/, /^channel/, "`MessageChannel`"],

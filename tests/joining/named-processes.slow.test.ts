@@ -1,12 +1,12 @@
 /** Claims and leaves name their process. In a large pool that replaces the questions for ids, and a few members confirm a leave. */
 
 import { MessageType, type PacketMessage, processMessageType, withProcessId } from "@hearsay/core";
-import { aliveOf } from "@hearsay/core/member";
-import { encodeLeave } from "@hearsay/serf/encode";
 import type { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import { describe, expect, test } from "vitest";
-import type { TestNodeOptions } from "./api.ts";
-import { MemoryPool } from "./test-pool.ts";
+import { aliveOf } from "../../packages/core/src/member.ts";
+import type { TestNodeOptions } from "../../packages/hearsay/src/test-pool/api.ts";
+import { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
+import { encodeLeave } from "../../packages/serf/src/encode.ts";
 
 const plain: TestNodeOptions = { flapDamping: false };
 const observe: TestNodeOptions = { ...plain, signedClaims: "observe", identityFile: "/identity" };
