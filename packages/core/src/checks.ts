@@ -23,7 +23,7 @@ export interface ReturnPath {
   readonly addr: Uint8Array;
   readonly seqNo: number;
   /** Called for each ack. Must not call the machine. */
-  onAck(): void;
+  onAck(payload: Uint8Array | null): void;
 }
 
 export class Checks {
@@ -79,9 +79,9 @@ export class Checks {
   }
 
   /** Handles an ack. Returns false if no check has its number. */
-  onAck(seqNo: number): boolean {
+  onAck(seqNo: number, payload: Uint8Array | null): boolean {
     const path = this.#returnPaths?.get(seqNo);
-    path?.onAck();
+    path?.onAck(payload);
     const name = this.#names.get(seqNo);
     if (name === undefined) return path !== undefined;
     this.#checks.get(name)!.answeredAt = this.#s.now;

@@ -39,6 +39,8 @@ export const dialBackMessageType = 0xf4;
 export const serverLinkMessageType = 0xf5;
 /** The digest of a member list. No user message: it precedes the payload of an ack. */
 export const digestType = 0xfa;
+/** A seed refers a joiner to another member. No user message: it is the payload of an ack. */
+export const referralType = 0xfb;
 
 /** The letters of the tag `hs`: see `mesh/src/capabilities.ts`. */
 export const Capability = {

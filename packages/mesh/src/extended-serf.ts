@@ -48,6 +48,7 @@ import { Extensions } from "./extensions.ts";
 import { FirstSync } from "./first-sync.ts";
 import { Handoff } from "./handoff.ts";
 import { PacketDetour } from "./packet-detour.ts";
+import { Referrals } from "./referrals.ts";
 import type { MeshEvent, MeshOptions } from "./types.ts";
 import { isLearning, ZoneFinder } from "./zone-finder.ts";
 
@@ -79,10 +80,12 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     let hooks: SerfHooks = {};
     for (const make of extensions) hooks = { ...scope.list.add(make(scope)).serfHooks?.(), ...hooks };
     this.isExtended = scope.extensions.some(({ letters }) => letters);
+    const referrals = this.isExtended ? new Referrals(scope) : undefined;
     const all = this.isExtended ? scope.tagsWith(tags) : tags;
     this.serf = new Serf({
       ...options,
       ...hooks,
+      referral: () => referrals?.next() ?? null,
       zone: scope.zone,
       lateness: scope.lateness,
       tags: all,

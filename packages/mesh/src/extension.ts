@@ -148,6 +148,8 @@ export interface Extension {
 export interface HeldData {
   /** Whether data could be lost if this node left now. */
   readonly holdsAnything: boolean;
+  /** Whether a fetch from this node would get nothing. Default: the opposite of `holdsAnything`. */
+  readonly isEmpty?: boolean;
   /** Changes with the data. */
   readonly checksum: string;
   /**

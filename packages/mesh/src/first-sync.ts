@@ -5,13 +5,19 @@
  * A member that is not ready may have data from its state file, and is asked for it, too. If all members start together, none is
  * ready: the synchronisation then ends when this node has the data of all of them.
  *
+ * In a large pool only the member with the first name hurries to ask all others. The rest ask one member at a time, so that readiness
+ * spreads like a rumour.
+ *
  * The wait lasts while data arrives. Without progress the node becomes ready, but continues to fetch, and tells no peer that it is ready.
  *
  *     0xe4 0       question: is the receiver ready? Only sent to members of revision 2; older ones count as ready
  *     0xe4 1 | 2   answer: no | yes
+ *     0xe4 3 | 4   the same answers from a member without data, which needs no fetch. Revision 5
+ *     0xe4 5       question to a seed, whose only answer is 4: joiners must not all fetch from their seed. Revision 5
  */
 
-import { type Rng, readinessMessageType } from "@hearsay/core";
+import { type Endpoint, type Rng, readinessMessageType } from "@hearsay/core";
+import type { SerfEvent } from "@hearsay/serf";
 import { revisionOf } from "./capabilities.ts";
 import type { CapablePeer } from "./capable-peers.ts";
 import type { Extension, HeldData } from "./extension.ts";
@@ -19,7 +25,8 @@ import type { Extensions } from "./extensions.ts";
 import { TransferProgress } from "./transfer-progress.ts";
 
 const types = [readinessMessageType];
-const Readiness = { question: 0, no: 1, yes: 2 } as const;
+const Readiness = { question: 0, no: 1, yes: 2, noAndEmpty: 3, yesAndEmpty: 4, questionIfEmpty: 5 } as const;
+const knowsEmpty = ({ revision = 0 }: CapablePeer) => revision >= 5;
 
 /** Longest wait without progress: ms. */
 export const firstSyncLimitMs = 10_000;
@@ -34,6 +41,10 @@ const changeAfterMs = 3000;
 const retryMs = 200;
 /** Time for a ready member to appear, before the data of members that are not ready is enough: ms. */
 const allStartingMs = 1000;
+/** Members that the first member of a large pool asks at a time. Node.js reads as many answers in one turn. */
+const surveyWidth = 32;
+/** Rounds of questions that a busy process in a large pool adds to the time limit. */
+const busyRounds = 10;
 
 /**
  * How far the driver is with joining. `unjoined`: no seed has answered, so the time limit has not begun. `searching`: members may
@@ -67,6 +78,13 @@ export class FirstSync implements Extension {
   #hadPeers = false;
   /** Members that were not ready, and whose data this node has. */
   readonly #fetched = new Set<string>();
+  /** When `#fetched` last grew in a large pool. That is progress, because it takes long to hear all members. */
+  #fetchedAt = Number.NEGATIVE_INFINITY;
+  /** The address of the latest join. That member knows this node before all others. */
+  #seed: Endpoint | undefined;
+  #rounds = 0;
+  /** Whether this node hurries to get the data of all members. */
+  #surveys = true;
 
   constructor(scope: Extensions) {
     this.#scope = scope;
@@ -96,10 +114,31 @@ export class FirstSync implements Extension {
     // A member that leaves gives out no data.
     if (peer.can === "" || this.#scope.willLeave || this.#scope.handoff) return true;
     const kind = body[1];
-    if (body.length !== 2 || kind! > Readiness.yes) return false;
-    if (kind === Readiness.question) this.#send(peer, this.#joinProgress ? Readiness.no : Readiness.yes);
-    else if (this.#joinProgress && peer.alive) this.#offer(peer, kind === Readiness.yes, now);
+    if (body.length !== 2 || kind! > Readiness.questionIfEmpty) return false;
+    if (kind === Readiness.question || kind === Readiness.questionIfEmpty) {
+      const answer = this.#answerFor(peer);
+      if (kind === Readiness.question || answer === Readiness.yesAndEmpty) this.#send(peer, answer);
+    } else if (this.#joinProgress && peer.alive) {
+      if (kind === Readiness.noAndEmpty) this.#noteFetched(peer.name, now);
+      else if (kind !== Readiness.yesAndEmpty) this.#offer(peer, kind === Readiness.yes, now);
+      else if (!this.#source?.isReady) this.#end();
+    }
     return true;
+  }
+
+  #answerFor(peer: CapablePeer): number {
+    const isEmpty = knowsEmpty(peer) && this.#isEmpty;
+    if (this.#joinProgress) return isEmpty ? Readiness.noAndEmpty : Readiness.no;
+    return isEmpty && this.#scope.isLargePool ? Readiness.yesAndEmpty : Readiness.yes;
+  }
+
+  #noteFetched(name: string, now: number): void {
+    if (this.#scope.isLargePool && !this.#fetched.has(name)) this.#fetchedAt = now;
+    this.#fetched.add(name);
+  }
+
+  onSerfEvent(event: SerfEvent): undefined {
+    if (event.type === "join-result" && event.error === undefined) this.#seed = event.to;
   }
 
   nextDeadline(): number {
@@ -126,7 +165,7 @@ export class FirstSync implements Extension {
     if (this.#isOverdue && !this.#source && now < this.#askAt) return false;
     if (this.#since === undefined) this.#askAt = now;
     this.#since ??= now;
-    const { peers, list } = this.#scope;
+    const { peers, list, isLargePool, lateness } = this.#scope;
     const living = list.holders(peers);
     this.#hadPeers ||= living.length > 0;
     const source = this.#source;
@@ -135,9 +174,9 @@ export class FirstSync implements Extension {
     const isFetched = source && this.#isFetched();
     if (source && isFetched) {
       if (source.isReady) return true;
-      this.#fetched.add(source.name);
+      this.#noteFetched(source.name, now);
       this.#dropSource();
-      this.#askAt = now;
+      if (this.#surveys) this.#askAt = now;
     } else if (source && (isFetched === false || isStalled || !peers.find(source.name)?.alive)) {
       this.#dropSource();
       this.#askAt = now + (this.#isOverdue ? overdueAskMs : retryMs);
@@ -149,21 +188,46 @@ export class FirstSync implements Extension {
     const others = living.filter((name) => !this.#fetched.has(name));
     const hasAll = living.length > 0 && others.length === 0 && this.#source === undefined;
     if (isSettled && hasAll && now >= this.#since + allStartingMs) return true;
-    if (!this.#isOverdue && now >= progressAt + firstSyncLimitMs) {
+    const busyMs = isLargePool ? lateness.allowanceMs(now) : 0;
+    const limitAt = Math.max(progressAt, this.#fetchedAt) + firstSyncLimitMs + busyRounds * busyMs;
+    if (!this.#isOverdue && now >= limitAt) {
       if (!this.#hadPeers) return true;
       this.#isOverdue = true;
       this.#scope.emit({ type: "first-sync", isComplete: false });
     }
-    this.#askAt = this.#nextAsk(progressAt, now);
+    this.#surveys = !isLargePool || living.every((name) => name > this.#scope.name);
+    const waitedMs = now - (this.#surveys ? Math.max(progressAt, this.#fetchedAt) + allStartingMs : progressAt);
+    this.#askAt = this.#nextAsk(waitedMs, limitAt, now) + busyMs;
     for (const data of this.#data) data.askFetch?.();
-    if (!this.#source?.isReady) this.#ask([others, others, living], now);
+    if (this.#source?.isReady) return false;
+    if (isLargePool) this.#askSeed(living);
+    this.#ask([...new Array<string[]>(this.#width).fill(others), living], now);
     return false;
   }
 
-  #nextAsk(progressAt: number, now: number): number {
-    const pauseMs = Math.min(Math.max(askEveryMs, (now - progressAt - allStartingMs) / 4), slowestAskMs);
+  /** How many of the members whose data this node lacks are asked at a time. Data are fetched from one member at a time. */
+  get #width(): number {
+    if (!this.#surveys) return 0;
+    return this.#scope.isLargePool && this.#isEmpty && this.#fetched.size > 0 ? surveyWidth : 2;
+  }
+
+  get #isEmpty(): boolean {
+    return this.#data.every((data) => data.isEmpty ?? !data.holdsAnything);
+  }
+
+  /** Asks with exponential backoff, because many members have the same seed. */
+  #askSeed(living: readonly string[]): void {
+    if (!Number.isInteger(Math.log2(++this.#rounds))) return;
+    const seed = living
+      .map((name) => this.#scope.peers.find(name)!)
+      .find(({ endpoint }) => endpoint.port === this.#seed?.port && endpoint.address === this.#seed.address);
+    if (seed && knowsEmpty(seed)) this.#send(seed, Readiness.questionIfEmpty);
+  }
+
+  #nextAsk(waitedMs: number, limitAt: number, now: number): number {
+    const pauseMs = Math.min(Math.max(askEveryMs, waitedMs / 4), slowestAskMs);
     if (this.#isOverdue) return now + (this.#source ? pauseMs : overdueAskMs);
-    return Math.min(now + pauseMs, progressAt + firstSyncLimitMs);
+    return Math.min(now + pauseMs, limitAt);
   }
 
   /** False: a request has failed. Undefined: data are missing. */
