@@ -19,7 +19,7 @@ export const parts = {
 
   memberlist: "bench/run.mjs cluster",
   rush: "bench/run.mjs rush",
-  thousand: "bench/thousand.mjs --memberlist 500",
+  thousand: "bench/thousand.mjs",
   "pool-costs": "bench/pool-costs.mjs",
   codec: "bench/run.mjs codec",
 

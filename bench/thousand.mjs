@@ -1,14 +1,15 @@
 // @ts-check
 /**
- * A large pool on loopback, in four processes: first Go's memberlist, then whole nodes of Hearsay. Needs Linux and Go.
+ * Large pools on loopback, in four processes, with default options and a key. All members start at once, with one seed. At the end one
+ * process is killed. Needs Linux, and Go for memberlist.
  *
- *   node bench/thousand.mjs [--n 1000] [--memberlist 1000] [--wave 8] [--watch 300] [--settle 20] [--limit 900]
+ *   node bench/thousand.mjs [--n 1000] [--beside 200] [--settle 20] [--limit 600]
  *
- * `--n` is the size of both pools, unless `--memberlist` gives that pool another size.
- * Members join through one seed in waves. The next wave starts when nearly all list all, and the gossip has calmed down. `--watch` is the time in
- * which Hearsay's wrong failures are counted, `--settle` the pause before the measurement at rest, `--limit` the time for forming a pool:
- * seconds. A pool that runs out of time, or fails a member wrongly, stops growing, and is measured at the size that it has.
+ * `--beside` is the size of a pool of memberlist and of one of Hearsay, and `--n` that of Hearsay alone; 0 skips either. `--settle` is the
+ * pause after the start and after the kill, and `--limit` the time for forming a pool: seconds. Ends with 1 if a pool of Hearsay does not
+ * form, misses the kill, or fails a living member.
  */
+import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { runMain, SetupError } from "../scripts/bootstrap.mjs";
@@ -19,26 +20,29 @@ import { hearsay, Process, until } from "./hosts/processes.mjs";
 const { values: flags } = parseArgs({
   options: {
     n: { type: "string", default: "1000" },
-    memberlist: { type: "string" },
-    wave: { type: "string", default: "8" },
-    watch: { type: "string", default: "300" },
+    beside: { type: "string", default: "200" },
     settle: { type: "string", default: "20" },
-    limit: { type: "string", default: "900" },
+    limit: { type: "string", default: "600" },
   },
 });
 const processes = 4;
-const perWave = Number(flags.wave) / processes;
 const settleS = Number(flags.settle);
 const restS = Math.min(20, settleS);
 /** Members that join the formed pool and are killed, one after another. */
 const trials = 3;
-/** The next wave or trial waits until the pool uses less than this number of cores. */
+/** The next trial waits until the pool uses less than this number of cores. */
 const calmCores = 1.5;
+const titles = { quarter: "a quarter is killed: until all know, s", wrong: "wrong failures reported" };
 
 const seconds = () => performance.now() / 1000;
 const sum = (/** @type {number[]} */ values) => values.reduce((a, b) => a + b, 0);
 const typical = (/** @type {number[]} */ values) => (values.some(Number.isNaN) ? Number.NaN : median(values));
 const nameOf = (/** @type {number} */ i) => `node-${String(i).padStart(5, "0")}`;
+
+function shown(/** @type {number | undefined} */ value) {
+  if (value === undefined) return "";
+  return Number.isNaN(value) ? "not in time" : String(Number(value.toFixed(value < 100 ? 1 : 0)));
+}
 
 /** Milliseconds until a condition is met; NaN after the limit.
  *  @param {() => boolean | Promise<boolean>} isMet */
@@ -52,9 +56,9 @@ async function timeUntil(isMet, limitS = 30, everyMs = 5) {
  * Forms and measures one pool. Returns the figures by their titles.
  * @param {number} perProcess members in each process
  * @param {(first: number, count: number) => Process} open starts a process whose members wait for the command `start`
- * @param {number} watchS shortest time in which wrong failures are counted
+ * @returns {Promise<Record<string, number>>}
  */
-async function measure(perProcess, open, watchS) {
+async function measure(perProcess, open) {
   const pool = Array.from({ length: processes }, (_, i) => open(i * perProcess, perProcess));
   const joiners = new Map(
     Array.from({ length: trials }, (_, i) => processes * perProcess + i).map((i) => [nameOf(i), open(i, 1)]),
@@ -69,30 +73,35 @@ async function measure(perProcess, open, watchS) {
   const untilCalm = (/** @type {number} */ ms) => timeUntil(async () => (await coresIn(ms)) < calmCores, 20);
   const failuresOf = (/** @type {(name: string) => boolean} */ isMeant) =>
     sum(pool.map(({ failures }) => failures.filter(isMeant).length));
+  const size = processes * perProcess;
+  /** @type {Set<string>} */
+  const killed = new Set();
   let failuresBeforeKill = 0;
-  const wrongFailures = () => failuresBeforeKill + failuresOf((name) => !joiners.has(name));
-  let size = 0;
+  const wrongFailures = () => failuresBeforeKill + failuresOf((name) => !killed.has(name));
+  const kill = (/** @type {Process} */ { child }, /** @type {string[]} */ names) => {
+    failuresBeforeKill += failuresOf((name) => names.includes(name));
+    for (const name of names) killed.add(name);
+    child.kill("SIGKILL");
+  };
+  const end = (/** @type {Record<string, number>} */ figures) => {
+    for (const { child } of [...pool, ...joiners.values()]) child.kill("SIGKILL");
+    return { ...figures, [titles.wrong]: wrongFailures() };
+  };
   const listed = async () => sum(await Promise.all(pool.map((one) => one.run("alive"))));
 
-  const [began, cpuBefore] = [seconds(), cpuS()];
   // The seed is the first member of the first process.
   await pool[0]?.run("start 1");
-  for (let each = 0; each < perProcess && seconds() - began < Number(flags.limit) && wrongFailures() === 0; ) {
-    if (each > 0) await untilCalm(250);
-    const count = Math.min(perWave, perProcess - each);
-    await Promise.all(pool.map((one, i) => one.run(`start ${count - Number(i + each === 0)}`)));
-    each += count;
-    size = each * processes;
-    // A few members can stay unlisted until the next push/pull.
-    await timeUntil(async () => (await listed()) >= 0.999 * size ** 2, 30, 100);
-    console.error(`${size} members after ${(seconds() - began).toFixed(0)} s`);
-  }
-  const formedAt = seconds();
-  const forming = {
-    members: size,
-    "forming: seconds": formedAt - began,
-    "forming: CPU seconds": cpuS() - cpuBefore,
-  };
+  const cpuBefore = cpuS();
+  const started = Promise.all(pool.map((one) => one.run(`start ${perProcess}`)));
+  const limitS = Number(flags.limit);
+  const formingMs = await Promise.race([
+    timeUntil(async () => (await started.then(listed)) === size ** 2, limitS, size),
+    // An overloaded process may not answer at all.
+    sleep(limitS * 1000, Number.NaN),
+  ]);
+  const forming = { "start: until all list all, s": formingMs / 1000, "start: CPU seconds": cpuS() - cpuBefore };
+  console.error(`${size} members after ${shown(formingMs)} ms, with ${wrongFailures()} wrong failures`);
+  if (Number.isNaN(formingMs)) return end(forming);
 
   await sleep(settleS * 1000);
   const rest = {
@@ -101,76 +110,76 @@ async function measure(perProcess, open, watchS) {
   };
 
   void pool[0]?.run("say");
-  const messageMs = await timeUntil(() => sum(pool.map(({ heard }) => heard)) >= size, 5);
+  const messageMs = await timeUntil(() => sum(pool.map(({ heard }) => heard)) >= size);
   const [joinsMs, crashesMs] = /** @type {[number[], number[]]} */ ([[], []]);
   for (const [name, joiner] of joiners) {
     const listers = () => sum(pool.map(({ alive }) => alive.get(name) ?? 0));
     await untilCalm(4000);
     void joiner.run("start 1");
-    joinsMs.push(await timeUntil(() => listers() >= size, 10));
+    joinsMs.push(await timeUntil(() => listers() >= size));
     await sleep(4000);
     await untilCalm(4000);
-    failuresBeforeKill += failuresOf((failed) => failed === name);
     // A member that does not list the joiner would seem to know of the crash at once.
     const isListed = listers() >= size;
-    joiner.child.kill("SIGKILL");
+    kill(joiner, [name]);
     const crashMs = await timeUntil(() => listers() <= 0, 60);
     crashesMs.push(isListed ? crashMs : Number.NaN);
     console.error(`join after ${joinsMs.at(-1)?.toFixed(0)} ms, crash after ${crashesMs.at(-1)?.toFixed(0)} ms`);
   }
-  await sleep(Math.max(0, formedAt + watchS - seconds()) * 1000);
-  const missing = size ** 2 - (await listed());
-  for (const { child } of pool) child.kill("SIGKILL");
-  return {
+
+  const [survivors, victim] = [pool.slice(0, -1), /** @type {Process} */ (pool.at(-1))];
+  const quarter = Array.from({ length: perProcess }, (_, i) => nameOf(size - 1 - i));
+  await untilCalm(4000);
+  kill(victim, quarter);
+  const isKnown = () => survivors.every(({ alive }) => quarter.every((name) => (alive.get(name) ?? 0) <= 0));
+  const quarterMs = await timeUntil(isKnown, 300, 50);
+  await sleep(settleS * 1000);
+  return end({
     ...forming,
     ...rest,
     "one message: until all have it, ms": messageMs,
     "one join: until all list it, ms": typical(joinsMs),
     "one crash: until all know, ms": typical(crashesMs),
-    "wrong failures reported": wrongFailures(),
-    "at the end: members missing in all lists together": missing,
-    "after forming: seconds observed": seconds() - formedAt,
-  };
+    [titles.quarter]: quarterMs / 1000,
+  });
+}
+
+async function measureMemberlist(/** @type {number} */ size) {
+  const line = [await memberlistProgram(), "members", "--paced", "--net=241", "--seed=127.241.0.0:7946"];
+  return measure(size / processes, (first, count) => new Process([...line, `--first=${first}`, `--n=${count}`]));
+}
+
+/** @param {number} size
+ *  @param {number} net the second byte of the pool's addresses */
+function measureHearsay(size, net) {
+  const keys = [randomBytes(32).toString("base64")];
+  const optionsOf = (/** @type {number} */ i) => ({
+    name: nameOf(i),
+    bind: `127.${net}.${i >> 8}.${i & 255}:7946`,
+    seeds: i === 0 ? [] : [`127.${net}.0.0:7946`],
+    keys,
+  });
+  return measure(size / processes, (first, length) => {
+    const members = Array.from({ length }, (_, i) => optionsOf(first + i));
+    return hearsay(members, undefined, ["--paced"]);
+  });
 }
 
 await runMain(async () => {
-  const ownPerProcess = Number(flags.n) / processes;
-  const otherPerProcess = Number(flags.memberlist ?? flags.n) / processes;
-  if (![ownPerProcess, otherPerProcess, perWave].every((count) => Number.isInteger(count) && count > 0))
-    throw new SetupError(`--n, --memberlist and --wave must be multiples of ${processes}`);
+  const [beside, alone] = [Number(flags.beside), Number(flags.n)];
+  if (![beside, alone].every((size) => size >= 0 && size % processes === 0))
+    throw new SetupError(`--n and --beside must be multiples of ${processes}`);
   await build();
-  const program = await memberlistProgram();
-  const optionsOf = (/** @type {number} */ i) => ({
-    name: nameOf(i),
-    bind: `127.240.${i >> 8}.${i & 255}:7946`,
-    seeds: i === 0 ? [] : ["127.240.0.0:7946"],
-    compression: false,
-    // Early push/pulls, which memberlist lacks, suit a host for each member. Among 500 joining members they fill two cores.
-    config: { settleIntervalMs: 0 },
-  });
-  const line = [program, "members", "--paced", "--net=241", "--seed=127.241.0.0:7946"];
-  const theirs = await measure(
-    otherPerProcess,
-    (first, count) => new Process([...line, `--first=${first}`, `--n=${count}`]),
-    0,
-  );
-  const ours = await measure(
-    ownPerProcess,
-    (first, length) =>
-      hearsay(
-        Array.from({ length }, (_, i) => optionsOf(first + i)),
-        undefined,
-        ["--paced"],
-      ),
-    Number(flags.watch),
-  );
-  console.log("|  | memberlist | Hearsay | ratio |\n| --- | ---: | ---: | ---: |");
-  const shown = (/** @type {number} */ value) => (Number.isNaN(value) ? "not in time" : Math.round(value));
-  for (const [title, own] of Object.entries(ours)) {
-    const other = theirs[/** @type {keyof typeof theirs} */ (title)];
-    const isComparable = ours.members === theirs.members || !/forming|memory/.test(title);
-    const hasRatio = isComparable && other > 0 && own > 0 && !/members|failures|observed/.test(title);
-    console.log(`| ${title} | ${shown(other)} | ${shown(own)} | ${hasRatio ? (own / other).toFixed(2) : ""} |`);
-  }
-  process.exit(0);
+  const theirs = beside > 0 ? [{ head: `memberlist, ${beside}`, figures: await measureMemberlist(beside) }] : [];
+  const ours = [];
+  for (const [i, size] of [beside, alone].entries())
+    if (size > 0) ours.push({ head: `Hearsay, ${size}`, figures: await measureHearsay(size, 239 + i) });
+  const pools = [...theirs, ...ours];
+  const print = (/** @type {string[]} */ ...cells) => console.log(`| ${cells.join(" | ")} |`);
+  print("", ...pools.map(({ head }) => head));
+  print("---", ...pools.map(() => "---:"));
+  for (const title of new Set(pools.flatMap(({ figures }) => Object.keys(figures))))
+    print(title, ...pools.map(({ figures }) => shown(figures[title])));
+  const isRight = ours.every(({ figures }) => Number.isFinite(figures[titles.quarter]) && figures[titles.wrong] === 0);
+  process.exit(isRight ? 0 : 1);
 });

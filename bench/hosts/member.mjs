@@ -27,11 +27,12 @@ function print(/** @type {string} */ line) {
   lines += `${line}\n`;
 }
 
+const isPaced = process.argv[3] === "--paced";
 const unstarted = JSON.parse(process.argv[2] ?? "[]");
 
 async function startOne(/** @type {object} */ options) {
-  // The same members fail again and again.
-  const node = await createNode({ ...options, flapDamping: false });
+  // In the benchmarks of lost machines, the same members fail again and again.
+  const node = await createNode(isPaced ? options : { ...options, flapDamping: false });
   for (const { name } of node.alive()) print(`joined ${name}`);
   node.on("member-join", ({ name }) => print(`joined ${name}`));
   node.on("member-failed", ({ name }) => print(`failed ${name}`));
@@ -44,7 +45,7 @@ async function start(/** @type {number} */ count) {
   await Promise.all(unstarted.splice(0, count).map(startOne));
 }
 
-if (process.argv[3] !== "--paced") for (const options of unstarted) await startOne(options);
+if (!isPaced) for (const options of unstarted) await startOne(options);
 print("ready");
 
 /** @returns {Promise<boolean>} whether the server has answered within a second */

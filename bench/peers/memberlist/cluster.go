@@ -35,8 +35,9 @@ type cluster struct {
 	onJoin  func(name string)
 	onDeath func(name string)
 	// onMessage, if set, is called when a node first receives a broadcast.
-	onMessage    func()
-	uncompressed bool
+	onMessage func()
+	// key, if set, encrypts all messages.
+	key []byte
 
 	mu sync.Mutex
 	// The broadcast that is being measured.

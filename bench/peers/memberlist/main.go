@@ -31,7 +31,7 @@ func main() {
 	round := flags.Float64("round", 0.3, "length of one codec measurement, seconds")
 	first := flags.Int("first", 0, "number of the first node")
 	seed := flags.String("seed", "", "address of a member to join")
-	paced := flags.Bool("paced", false, "members: start the nodes on command, without compression")
+	paced := flags.Bool("paced", false, "members: start the nodes on command, all at once and with a key")
 	_ = flags.Parse(os.Args[2:])
 
 	var result any

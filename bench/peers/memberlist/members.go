@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"time"
 )
 
 // members starts nodes of one pool in this process, for bench/crash.mjs. It prints "ready" after the start, "joined NAME"
@@ -18,23 +19,33 @@ func members(n, network, first int, seed string, paced bool) {
 		fmt.Fprintln(os.Stdout, line)
 	}
 	c := &cluster{
-		network:      network,
-		onJoin:       func(name string) { say("joined " + name) },
-		onDeath:      func(name string) { say("failed " + name) },
-		onMessage:    func() { say("heard message") },
-		uncompressed: paced,
+		network:   network,
+		onJoin:    func(name string) { say("joined " + name) },
+		onDeath:   func(name string) { say("failed " + name) },
+		onMessage: func() { say("heard message") },
+	}
+	if paced {
+		c.key = make([]byte, 32)
 	}
 	start := func(count int) {
 		for range min(count, n-len(c.nodes)) {
 			started := c.start(first + len(c.nodes))
 			c.nodes = append(c.nodes, started)
-			// A seed on a busy machine may not answer in time.
-			for tries := 1; seed != "" && seed != started.endpoint(); tries++ {
-				if _, err := started.list.Join([]string{seed}); err == nil {
-					break
-				} else if tries == 3 {
-					fail(err.Error())
+			join := func() {
+				// A seed on a busy machine may not answer in time.
+				for tries := 1; seed != "" && seed != started.endpoint(); tries++ {
+					if _, err := started.list.Join([]string{seed}); err == nil {
+						break
+					} else if tries == 3 && !paced {
+						fail(err.Error())
+					}
+					time.Sleep(time.Second)
 				}
+			}
+			if paced {
+				go join()
+			} else {
+				join()
 			}
 		}
 	}

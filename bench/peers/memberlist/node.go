@@ -68,7 +68,7 @@ func (c *cluster) start(index int) *node {
 	config.AdvertiseAddr, config.AdvertisePort = n.address, port
 	config.Transport = &transport{NetTransport: sockets, cluster: c}
 	config.Logger = logger
-	config.EnableCompression = !c.uncompressed
+	config.SecretKey = c.key
 	config.Delegate, config.Events = n, n
 	n.queue = &memberlist.TransmitLimitedQueue{
 		RetransmitMult: config.RetransmitMult,
