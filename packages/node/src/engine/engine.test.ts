@@ -18,7 +18,15 @@ function stand(answers: Readonly<Record<string, Answer>> = {}, options: object =
   const time = new FakeTime();
   const { logger, lines } = recordingLogger();
   const own = { address: "127.0.0.1", port: 7946 };
-  const swim = { name: "a", endpoint: own, aliveCount: 1, members: () => [] };
+  const swim = {
+    name: "a",
+    endpoint: own,
+    local: () => ({}),
+    pingFrom() {},
+    forgetPing() {},
+    aliveCount: 1,
+    members: () => [],
+  };
   const notes: string[] = [];
   const warnings: string[] = [];
   const seconds = () => (time.now() - 1000) / 1000;

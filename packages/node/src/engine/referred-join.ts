@@ -1,8 +1,10 @@
 /** While a seed keeps a join waiting, asks it for a referral (`mesh/src/referrals.ts`), and makes a whole join at that member. */
 
 import { randomInt } from "node:crypto";
+import { setMaxListeners } from "node:events";
 import { type Endpoint, formatEndpoint, type Swim } from "@hearsay/core";
 import { decodeReferral, type Referral } from "@hearsay/mesh/referrals";
+import { onAbort } from "../api/on-abort.ts";
 import { pause } from "../time/pause.ts";
 import type { ReturnPathHost } from "./return-path.ts";
 
@@ -21,9 +23,11 @@ export async function joinWithReferral(host: ReferralHost, seed: Endpoint, join:
   const { swim, time, probeTimeoutMs, run } = host;
   if (swim.aliveCount > 1) return join(seed);
   const ended = new AbortController();
+  setMaxListeners(0, host.signal);
+  const stopListening = onAbort(host.signal, () => ended.abort());
   const seqNo = randomInt(2 ** 31, 2 ** 32);
   let isFollowing = false;
-  const isWanted = () => !ended.signal.aborted && !host.signal.aborted && !isFollowing && swim.aliveCount <= 1;
+  const isWanted = () => !ended.signal.aborted && !isFollowing && swim.aliveCount <= 1;
   try {
     return await new Promise((resolve, reject) => {
       const follow = async (referral: Referral | undefined) => {
@@ -47,6 +51,7 @@ export async function joinWithReferral(host: ReferralHost, seed: Endpoint, join:
     });
   } finally {
     ended.abort();
+    stopListening();
     swim.forgetPing(seqNo);
   }
 }

@@ -74,11 +74,20 @@ export class ListDigests {
     return payload.length > digestBytes ? payload.subarray(digestBytes) : null;
   }
 
+  /**
+   * Pulls the seed's list once more. News of members that join at the same time ends at each joiner that had them in its first list,
+   * and so misses many of the others.
+   */
+  pullAgain(seed: Endpoint): void {
+    this.#ahead ??= { peer: seed, count: Number.POSITIVE_INFINITY, at: this.#scope.now + this.#settleMs };
+  }
+
   handleTimeout(now: number): void {
     const ahead = this.#ahead;
     if (!ahead || now < ahead.at) return;
     this.#ahead = undefined;
-    if (this.#isBehind(ahead.count)) this.#sync(ahead.peer, true);
+    if (this.#isBehind(ahead.count) && (Number.isFinite(ahead.count) || this.#scope.isLargePool))
+      this.#sync(ahead.peer, true);
   }
 
   #compare({ name, endpoint: peer }: Member, count: number, checksum: number, isPeerSettled: boolean): void {

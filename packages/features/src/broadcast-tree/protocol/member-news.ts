@@ -45,6 +45,8 @@ class MemberNews implements Extension, Carrier {
   #failureAt = Number.NEGATIVE_INFINITY;
   /** Until this time the predecessors get the news, too. */
   #waryUntil = Number.NEGATIVE_INFINITY;
+  /** A seed that answers after this time may be busy, and gets no further exchange. */
+  #promptUntil = Number.NEGATIVE_INFINITY;
 
   constructor(scope: ZoneScope) {
     this.#scope = scope;
@@ -102,8 +104,14 @@ class MemberNews implements Extension, Carrier {
     return { carrier: this };
   }
 
+  start(now: number): void {
+    this.#promptUntil = now + this.#scope.config.gossipIntervalMs;
+  }
+
   onSerfEvent(event: SerfEvent, now: number): undefined {
     const { type } = event;
+    if (type === "join-result" && event.error === undefined && now < this.#promptUntil)
+      this.#digests.pullAgain(event.to);
     if (type !== "member-join" && type !== "member-leave" && type !== "member-failed" && type !== "member-update")
       return;
     const { name, status, tags } = event.member;

@@ -1,0 +1,58 @@
+/** Members of a large pool that start together become ready with few messages, and never without the pool's data. */
+import { expect, test } from "vitest";
+import type { HearsayNode } from "../index.ts";
+import { MemoryPool } from "./test-pool.ts";
+
+const size = 14;
+const codes = (node: HearsayNode) => node.health().reasons.map(({ code }) => code);
+
+async function largePool(count = size) {
+  const pool = new MemoryPool(1, undefined, true, 4);
+  await pool.start(new Array(count).fill({}));
+  return pool;
+}
+
+test("a joiner of a pool without data is ready after one answer of its seed", async () => {
+  await using pool = await largePool();
+  for (let i = 3; i < size; i++) pool.pause(i, 100);
+  const node = await pool.add();
+  await pool.until(node.ready(), 20);
+  expect(codes(node)).toEqual([]);
+});
+
+test.each<[string, (node: HearsayNode) => unknown, (node: HearsayNode, writer: string) => boolean]>([
+  ["a shared key", (node) => node.shared.set("key", 1), (node) => node.shared.get("key") === 1],
+  ["a counter", (node) => node.counter("hits").add(1), (node) => node.counter("hits").value() === 1n],
+  ["a member's key", (node) => node.state.set("key", 1), (node, writer) => node.state.of(writer).get("key") === 1],
+])("a joiner is ready only with the data, if that is just %s", async (_, write, has) => {
+  await using pool = await largePool();
+  const writer = pool.nodes.at(-1)!;
+  await write(writer);
+  await pool.advance("5s");
+  const node = await pool.add();
+  await pool.until(() => node.health().ready);
+  expect([has(node, writer.name), codes(node)]).toEqual([true, []]);
+});
+
+test.each([0, 300])("members with turns of %i ms, of which none is ready, never report not-synced", async (turnMs) => {
+  await using pool = await largePool(24);
+  for (const index of pool.nodes.keys()) {
+    pool.crash(index);
+    pool.setTurn(index, turnMs);
+  }
+  await Promise.all(pool.nodes.map((_, index) => pool.restart(index)));
+  const seen = new Set<string>();
+  for (let step = 0; step < 80; step++) {
+    for (const code of pool.nodes.flatMap(codes)) seen.add(code);
+    await pool.advance(250);
+  }
+  expect([seen.has("syncing"), seen.has("not-synced")]).toEqual([true, false]);
+  expect(pool.nodes.filter((node) => !node.health().ready)).toEqual([]);
+});
+
+test("members that start together list each other within a second", async () => {
+  await using pool = await largePool(1);
+  await Promise.all(Array.from({ length: 39 }, () => pool.add()));
+  await pool.advance("1s");
+  expect(new Set(pool.nodes.map((node) => node.stats().alive))).toEqual(new Set([40]));
+});
