@@ -65,6 +65,19 @@ test("a member that has missed a change gets it long before the periodic push/pu
   expect(total(pool, "streamsSent") - before).toBe(0);
 });
 
+test("a member that has missed a death learns of it, and does not revive the dead member", async () => {
+  await using pool = await largePool(() => ({ config: { pushPullIntervalMs: 3_600_000 } }));
+  const [{ name }, ...others] = [pool.nodes[0]!, ...pool.nodes.slice(1)];
+  const informed = () => others.filter((node) => node.member(name)!.status === "failed").length;
+  pool.world.network.filter = (_, to) => to.index !== 5;
+  await pool.crash(0);
+  await pool.advance("1500ms");
+  expect(informed()).toBe(SIZE - 2);
+  pool.world.network.filter = () => true;
+  await pool.advance("15s");
+  expect(informed()).toBe(SIZE - 1);
+});
+
 test("a whole zone that has missed a change gets it", async () => {
   await using pool = await largePool((i) => ({
     tags: { zone: `zone-${i % 2}` },
