@@ -2,6 +2,8 @@
 import type { SerfEvent, SerfMember, SerfMemberEventType, SerfOptions } from "@hearsay/serf";
 import type { SeenPeers } from "./capable-peers.ts";
 
+export const defaultMaxSmallPool = 32;
+
 export interface MeshOptions extends Omit<SerfOptions, "extensions"> {
   /** Wall-clock ms since 1970 at `now` 0 of the machine's clock. Default 0. */
   readonly wallOffsetMs?: number;
@@ -9,7 +11,7 @@ export interface MeshOptions extends Omit<SerfOptions, "extensions"> {
   readonly seenPeers?: SeenPeers;
   /** The revision of the protocol to announce. Below 3 the machine has no connections. Default: `protocolRevision`. */
   readonly revision?: number;
-  /** See `ZoneScope.maxSmallPool`. Tests lower it. Default 32. */
+  /** See `ZoneScope.maxSmallPool`. Tests lower it. Default: `defaultMaxSmallPool`. */
   readonly maxSmallPool?: number | undefined;
   /** A cryptographic source for the nonces of connections. Default: `rng`, which suits only simulations. */
   readonly randomBytes?: (length: number) => Uint8Array;

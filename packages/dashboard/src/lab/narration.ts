@@ -85,7 +85,7 @@ function ofDeath(settings: LabSettings, story: StoryFrame, member: number): Narr
   }
   if (story.subject.kind === "member" && story.subject.cause === "crashed" && settings.crashReports) {
     const detail =
-      "Its machine closes its connections and refuses new ones. Its watchers report that, and the others check it with a ping.";
+      "Its machine closes its connections and refuses new ones. Its watchers report that, and other members check it with a ping.";
     return { headline: `The process of member ${member} has crashed.`, detail };
   }
   if (suspects > 0) {

@@ -45,6 +45,7 @@ describe("known values", () => {
       "traffic",
       "pushPull",
       "wholeNodes",
+      "largePool",
       "convergence",
       "processCrash",
       "detection",

@@ -8,7 +8,7 @@ import type { PlanInputs } from "./inputs.ts";
 import { breakingPoint, type Limit, limitsOf } from "./limits.ts";
 import { type Memory, memory, memoryGroup } from "./memory.ts";
 import { type Mistakes, mistakes, mistakesGroup } from "./mistakes.ts";
-import { wholeNodesGroup } from "./whole-nodes.ts";
+import { isLargePool, largePoolGroup, wholeNodesGroup } from "./whole-nodes.ts";
 import { type RegionsPlan, regionsGroup, regionsPlan, type ZonesPlan, zonesGroup, zonesPlan } from "./zones.ts";
 
 /** The result of `plan`: predictions for a pool. */
@@ -69,7 +69,8 @@ export function plan(inputs: PlanInputs): Plan {
     groups: [
       bandwidthGroup(inputs, traffic),
       pushPullGroup(traffic),
-      wholeNodesGroup(inputs),
+      wholeNodesGroup(inputs, traffic),
+      ...(isLargePool(inputs) ? [largePoolGroup(inputs)] : []),
       ...(zones ? [zonesGroup(inputs, zones)] : []),
       ...(regions ? [regionsGroup(inputs, regions)] : []),
       convergenceGroup(inputs, news),
@@ -100,11 +101,15 @@ function notes(inputs: PlanInputs): string[] {
       "Without loss, no healthy member is suspected here; in real pools pauses and bursts of loss are the cause.",
     );
   }
+  if (isLargePool(inputs)) {
+    list.push("Gossip, churn and their limits are those of memberlist. Hearsay nodes send fewer copies of a change.");
+  }
   if (inputs.zones > 1) {
     list.push("With levels each zone has a pool of its own, so the limits of a pool hold for each zone.");
   }
   if (inputs.config.pushPullIntervalMs === 0) {
-    list.push("Without push/pull, what gossip misses stays missed until the next change.");
+    const until = isLargePool(inputs) ? "a digest of Hearsay nodes shows it" : "the next change";
+    list.push(`Without push/pull, what gossip misses stays missed until ${until}.`);
   }
   return list;
 }

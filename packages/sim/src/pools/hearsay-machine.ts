@@ -72,7 +72,7 @@ export interface ExtensionSettings extends DetectorSettings {
   readonly servesFiles?: boolean;
   /** Answer devices that are no members: see the event `device-request`. Default false. */
   readonly servesDevices?: boolean;
-  /** Exchange process ids, confirm leaves and make dial-backs, as real nodes do. Default false, in scenarios true. */
+  /** Exchange process ids, confirm leaves, make dial-backs and send the news of large pools along links, as real nodes do. Default false, in scenarios true. */
   readonly isWhole?: boolean;
 }
 

@@ -7,7 +7,7 @@
 import { digestType, type Endpoint, type Member } from "@hearsay/core";
 import type { ZoneScope } from "@hearsay/mesh/extension";
 
-const digestBytes = 10;
+export const digestBytes = 10;
 /** A list has settled if it has not changed for this many gossip intervals. No news is then on its way. */
 const settleIntervals = 3;
 /** A list that is longer by this factor shows that this node is behind, even while the lists change. */

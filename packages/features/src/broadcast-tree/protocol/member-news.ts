@@ -20,7 +20,7 @@ const maxOutsiderShare = 1 / 8;
 /** The delay of a batch, and the least time between two batches: gossip intervals. */
 const timing = { change: { delay: 0.025, gap: 0.5 }, death: { delay: 0.005, gap: 0.05 } };
 /** How long a lost packet and a failed member count as signs that links may fail: probe intervals. */
-const lossIntervals = 60;
+export const lossIntervals = 60;
 const failureIntervals = 5;
 
 export const newsExtension: ExtensionFactory = (scope) => {

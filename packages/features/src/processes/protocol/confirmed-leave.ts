@@ -17,7 +17,7 @@ const perRound = 200;
 /** A member counts as silent from this number of unanswered questions on. Not a time, because this process may be the busy one. */
 const silentQuestions = 6;
 /** Number of random members that confirm in a large pool. */
-const sampleSize = 4;
+export const sampleSize = 4;
 
 export class ConfirmedLeave {
   readonly #scope: ZoneScope;

@@ -9,7 +9,8 @@ import { watchRing } from "./watched-members.ts";
 
 /** The first revision of the protocol with reports of the kind "evidence". */
 export const juryRevision = 5;
-const shape: RingShape = { ...watchRing, count: 8, sides: -1 };
+export const judgeCount = 8;
+const shape: RingShape = { ...watchRing, count: judgeCount, sides: -1 };
 
 export interface Jury {
   readonly subject: string;
