@@ -98,10 +98,9 @@ export class Membership {
    * The list of left members for this node's push/pull state. It omits members whose join intent has arrived since they left:
    * their status time is that of the join. A peer that does not know such a member would take it for leaving at that time, and
    * never correct that.
-   * @param ids of left members. Default: all
    */
-  leftNames(ids = [...this.members.left.keys()]): string[] {
-    return ids.flatMap((id) => (this.#returning.has(id) ? [] : this.members.names.nameOf(id)));
+  leftNames(leftIds: readonly number[]): string[] {
+    return leftIds.flatMap((id) => (this.#returning.has(id) ? [] : this.members.names.nameOf(id)));
   }
 
   // ---- events of the failure detector
@@ -230,7 +229,9 @@ export class Membership {
   reap(now: number, aloneAt = Number.NEGATIVE_INFINITY): void {
     const { reconnectTimeoutMs } = this.#config;
     if (now - aloneAt >= reconnectTimeoutMs) this.#reapList(this.members.failed, now - reconnectTimeoutMs);
-    this.#reapList(this.members.left, now - this.#config.tombstoneTimeoutMs);
+    const leftBefore = now - this.#config.tombstoneTimeoutMs;
+    this.#reapList(this.members.left, leftBefore);
+    for (const [id, { at }] of this.members.backdated) if (at <= leftBefore) this.#erase(id);
     this.recent.expire(now, this.#config.recentIntentTimeoutMs);
   }
 
@@ -252,7 +253,10 @@ export class Membership {
   }
 
   #reapList(list: ReadonlyMap<number, { readonly at: number }>, before: number): void {
-    for (const [id, gone] of list) if (gone.at <= before) this.#erase(id);
+    for (const [id, gone] of list) {
+      if (gone.at > before) return;
+      this.#erase(id);
+    }
   }
 
   #erase(id: number): void {
