@@ -1,4 +1,5 @@
 /** Membership news in a large pool: few copies reach every member, and digests repair a loss. */
+import { ExtendedPool } from "@hearsay/sim";
 import { expect, test } from "vitest";
 import type { TestNodeOptions } from "../../packages/hearsay/src/test-pool/api.ts";
 import { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
@@ -103,4 +104,15 @@ test("the halves of a long partition find each other's members and changes", asy
   await pool.advance("10s");
   expect(pool.nodes.map((node) => node.stats().alive)).toEqual(all.map(() => SIZE));
   expect(changes.flatMap((missing) => missing())).toEqual([]);
+});
+
+test("one join merges two large pools within seconds", () => {
+  const pool = new ExtendedPool({ seed: 1, extensions: () => ({ isWhole: true }) });
+  pool.addConverged(80);
+  const [seed, ...others] = Array.from({ length: 40 }, () => pool.add());
+  for (const node of others) pool.join(node, seed!);
+  pool.world.run(8000);
+  pool.join(others[0]!, pool.nodes[3]!);
+  pool.world.run(6500);
+  expect(new Set(pool.nodes.map(({ machine }) => machine.serf.swim.aliveCount))).toEqual(new Set([120]));
 });

@@ -82,6 +82,8 @@ class MemberNews implements Extension, Carrier {
     const living = nodes.filter(({ state }) => state === MemberState.alive);
     if (living.length <= this.#scope.maxSmallPool) return false;
     const unknown = living.filter(({ name }) => !this.#isLinkable(name));
+    // Two large pools meet. By digests alone, each member would have to fetch a list.
+    if (unknown.length === living.length && this.#scope.isLargePool) return false;
     return [...new Set(unknown.map(({ meta }) => meta))].every((meta) => carriesNews(decodeTags(meta ?? emptyBytes)));
   }
 
