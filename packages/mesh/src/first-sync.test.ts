@@ -1,5 +1,5 @@
 /** When a node without living members ends its wait for the data. Whole nodes are in `hearsay/src/test-pool/ready.slow.test.ts`. */
-import { Rng } from "@hearsay/core";
+import { Lateness, Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import type { Extensions } from "./extensions.ts";
 import { FirstSync, firstSyncLimitMs, type JoinProgress } from "./first-sync.ts";
@@ -11,6 +11,7 @@ function endOfWait(before: JoinProgress, awaitsProof: (now: number) => boolean) 
   let now = 0;
   const sync = new FirstSync({
     isRunning: true,
+    lateness: new Lateness(),
     rng: new Rng(1),
     extensions: [identity],
     list: { data: [], holders: () => [] },

@@ -45,7 +45,7 @@ const retryMs = 200;
 const allStartingMs = 1000;
 /** Members that the first member of a large pool asks at a time. Node.js reads as many answers in one turn. */
 const surveyWidth = 32;
-/** Rounds of questions that a busy process in a large pool adds to the time limit. */
+/** Rounds of questions that a busy process adds to the time limit. */
 const busyRounds = 10;
 
 /**
@@ -134,7 +134,8 @@ export class FirstSync implements Extension {
   #answerFor(peer: CapablePeer): number {
     const isEmpty = knowsEmpty(peer) && this.#isEmpty;
     if (this.#joinProgress) return isEmpty ? Readiness.noAndEmpty : Readiness.no;
-    return isEmpty && this.#scope.isLargePool ? Readiness.yesAndEmpty : Readiness.yes;
+    const { isLargePool, lateness, now } = this.#scope;
+    return isEmpty && (isLargePool || lateness.usualMs(now) > 0) ? Readiness.yesAndEmpty : Readiness.yes;
   }
 
   #noteFetched(name: string, now: number): void {
@@ -199,7 +200,7 @@ export class FirstSync implements Extension {
     const others = living.filter((name) => !this.#fetched.has(name));
     const hasAll = living.length > 0 && others.length === 0 && this.#source === undefined;
     if (isSettled && hasAll && now >= this.#since + allStartingMs) return true;
-    const busyMs = isLargePool ? lateness.allowanceMs(now) : 0;
+    const busyMs = lateness.allowanceMs(now);
     const limitAt = Math.max(progressAt, this.#fetchedAt) + firstSyncLimitMs + busyRounds * busyMs;
     if (!this.#isOverdue && now >= limitAt) {
       if (!this.#hadPeers) return true;
@@ -211,7 +212,7 @@ export class FirstSync implements Extension {
     this.#askAt = this.#nextAsk(waitedMs, limitAt, now) + busyMs;
     for (const data of this.#data) data.askFetch?.();
     if (this.#source?.isReady) return false;
-    if (isLargePool) this.#askSeed(living);
+    if (isLargePool || busyMs > 0) this.#askSeed(living);
     this.#ask([...new Array<string[]>(this.#width).fill(others), living], now);
     return false;
   }

@@ -126,8 +126,11 @@ test("a start waits for the first seed that answers, until all have failed, or f
   await run(1000);
   abort.abort();
   await turns();
-  // The timers of the round and of the warning about seeds are left, until the caller closes the engine.
-  expect([start.state, time.timers.map(({ at }) => at)]).toEqual(["1 ABORTED | starting was aborted", [29_001, 6000]]);
+  // The timers of the warning about seeds, the round and the referral are left, until the caller closes the engine.
+  expect([start.state, time.timers.map(({ at }) => at)]).toEqual([
+    "1 ABORTED | starting was aborted",
+    [29_001, 6000, 3500],
+  ]);
 });
 
 test("a join contacts each address once, and sixteen at a time", async () => {

@@ -130,7 +130,9 @@ export class Processes implements Extension {
     this.#held.delete(name);
     this.#questions.delete(name);
     if (!canAnswer || !peer!.alive) return void this.#waiting.delete(name);
-    const claimed = this.#scope.isLargePool ? processIdIn(this.#versionsOf(name)) : undefined;
+    // A large pool begins as a small one, in which the questions of all pairs would delay the joins at a busy process.
+    const savesQuestions = this.#scope.isLargePool || this.#scope.lateness.usualMs(now) > 0;
+    const claimed = savesQuestions ? processIdIn(this.#versionsOf(name)) : undefined;
     if (claimed !== undefined && this.#isPlain(name, claimed)) return void this.#setId(name, claimed);
     this.#waiting.add(name);
     this.#askAt = Math.min(this.#askAt, Math.max(now, this.#freeAt));
