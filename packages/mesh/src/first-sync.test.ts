@@ -40,3 +40,28 @@ test.each([
     expect(ends).toEqual([{ at: limitFrom + firstSyncLimitMs, isComplete: false }]);
   },
 );
+
+test.each([
+  { perInput: 1, answers: 1 },
+  { perInput: 40, answers: 0 },
+])(
+  "a first member that meets $perInput members at a time tells $answers joiners that there is no data",
+  ({ perInput, answers }) => {
+    let sent = 0;
+    const scope = { rng: new Rng(1), list: { data: [] }, maxSmallPool: 32, isLargePool: true, send: () => sent++ };
+    const sync = new FirstSync(scope as unknown as Extensions);
+    for (let i = 1; i <= 40; i++) {
+      sync.onSerfEvent({ type: "member-join" } as never, 0);
+      if (i % perInput === 0) sync.review(0);
+    }
+    const joiner = {
+      name: "joiner",
+      endpoint: { address: "10.0.0.2", port: 7946 },
+      can: "sc",
+      revision: 5,
+      alive: true,
+    };
+    sync.onMessage(joiner, Uint8Array.of(0xe4, 5), 100);
+    expect(sent).toBe(answers);
+  },
+);

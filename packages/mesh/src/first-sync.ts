@@ -87,6 +87,10 @@ export class FirstSync implements Extension {
   /** The address of the latest join. That member knows this node before all others. */
   #seed: Endpoint | undefined;
   #rounds = 0;
+  /** Members that the present input has added. */
+  #newMembers = 0;
+  /** A seed that has restarted alone is ready and empty when its pool finds it. Until this time it answers no `questionIfEmpty`. */
+  #catchesUpUntil = Number.NEGATIVE_INFINITY;
   /** Whether this node hurries to get the data of all members. */
   #surveys = true;
 
@@ -121,7 +125,8 @@ export class FirstSync implements Extension {
     if (body.length !== 2 || kind! > Readiness.questionIfEmpty) return false;
     if (kind === Readiness.question || kind === Readiness.questionIfEmpty) {
       const answer = this.#answerFor(peer);
-      if (kind === Readiness.question || answer === Readiness.yesAndEmpty) this.#send(peer, answer);
+      if (kind === Readiness.question || (answer === Readiness.yesAndEmpty && now >= this.#catchesUpUntil))
+        this.#send(peer, answer);
     } else if (this.#joinProgress && peer.alive) {
       if (kind === Readiness.noAndEmpty && peer.name === this.#askedAgain) this.#askedAgain = undefined;
       if (kind === Readiness.noAndEmpty) this.#noteFetched(peer.name, now);
@@ -143,7 +148,10 @@ export class FirstSync implements Extension {
     this.#fetched.add(name);
   }
 
-  onSerfEvent(event: SerfEvent): undefined {
+  onSerfEvent(event: SerfEvent, now: number): undefined {
+    const isFirstMember = !this.#joinProgress && !this.#hadPeers;
+    if (event.type === "member-join" && isFirstMember && ++this.#newMembers >= this.#scope.maxSmallPool / 2)
+      this.#catchesUpUntil = now + firstSyncLimitMs;
     if (event.type === "join-result" && event.error === undefined) this.#seed = event.to;
   }
 
@@ -153,6 +161,7 @@ export class FirstSync implements Extension {
 
   /** Ends the wait if it is over, and sends the requests that are due. */
   review(now: number): void {
+    this.#newMembers = 0;
     const progress = this.#scope.isRunning ? this.#joinProgress?.() : undefined;
     if (progress === undefined) return;
     // A member that is asked for a proof has replicated state, also if its proof never arrives. The wait for the proof can end before
@@ -212,7 +221,7 @@ export class FirstSync implements Extension {
     this.#askAt = this.#nextAsk(waitedMs, limitAt, now) + busyMs;
     for (const data of this.#data) data.askFetch?.();
     if (this.#source?.isReady) return false;
-    if (isLargePool || busyMs > 0) this.#askSeed(living);
+    if (isLargePool) this.#askSeed(living);
     this.#ask([...new Array<string[]>(this.#width).fill(others), living], now);
     return false;
   }

@@ -14,6 +14,7 @@ async function largePool(count = size) {
 
 test("a joiner of a pool without data is ready after one answer of its seed", async () => {
   await using pool = await largePool();
+  await pool.advance("10s");
   for (let i = 3; i < size; i++) pool.pause(i, 100);
   const node = await pool.add();
   await pool.until(node.ready(), 20);
