@@ -53,7 +53,7 @@ function large() {
  * @param {(pool: ReturnType<typeof hearsayPool>) => Set<number> | undefined} play returns the members whose failures are right
  */
 function wrongFailures(options, hostGraceMs, play) {
-  const pool = hearsayPool(options, { hostGraceMs });
+  const pool = hearsayPool(options, { hostGraceMs, isWhole: true });
   pool.world.run(15_000);
   /** @type {Map<string, { index: number, isByHost: boolean }>} */
   const failures = new Map();

@@ -5,6 +5,7 @@
  *  @type {Readonly<Record<string, string>>} */
 export const parts = {
   crash: "bench/crash.mjs",
+  "crash-patterns": "bench/crash-patterns.mjs",
   routing: "bench/routing.mjs",
   hosts: "bench/hosts.mjs unplug",
   "hosts-100": "bench/hosts.mjs unplug --large",
@@ -19,7 +20,8 @@ export const parts = {
 
   memberlist: "bench/run.mjs cluster",
   rush: "bench/run.mjs rush",
-  thousand: "bench/thousand.mjs --memberlist 500",
+  thousand: "bench/thousand.mjs",
+  "pool-costs": "bench/pool-costs.mjs",
   codec: "bench/run.mjs codec",
 
   channels: "bench/channels.mjs",

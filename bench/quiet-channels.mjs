@@ -6,7 +6,7 @@
  *   node bench/quiet-channels.mjs [--channels 10000] [--seconds 100]
  *
  * The time includes all other work of the node in these seconds. The row "nothing" shows that part. "handover" is a leave of the
- * only subscriber, so that a survivor takes all messages.
+ * only subscriber, so that a survivor takes all messages. The four pools run side by side.
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -77,5 +77,7 @@ if (values.name) await serve(values.name);
 else {
   console.log(`| Event, with ${values.channels} quiet channels | CPU time of a survivor in ${values.seconds} s, ms |`);
   console.log("| --- | --- |");
-  for (const event of ["nothing", "leave", "crash", "handover"]) console.log(`| ${event} | ${await measure(event)} |`);
+  const events = ["nothing", "leave", "crash", "handover"];
+  const times = await Promise.all(events.map(measure));
+  for (const [i, event] of events.entries()) console.log(`| ${event} | ${times[i]} |`);
 }

@@ -1,5 +1,6 @@
 export { evictOldest, setNewest } from "./bounded.ts";
 export { emptyBytes, equalBytes } from "./bytes.ts";
+export type { Carrier, NewsKind } from "./carrier.ts";
 export type { ClaimGuard } from "./claim-guard.ts";
 export type { Codec, PacketSink, StreamError, StreamReader, Transmit } from "./codec.ts";
 export { lanConfig, localConfig, type ProfileName, profiles, type SwimConfig, wanConfig } from "./config.ts";
@@ -36,6 +37,7 @@ export * from "./messages.ts";
 export { NameMap } from "./name-map.ts";
 export { NameTable } from "./name-table.ts";
 export { copiesPerZone, exchangesPerZone, probesPerZone, shareOutside, type Zone } from "./peer-choice.ts";
+export { isOtherProcess, namedVersionBytes, processIdIn, versionBytes, withProcessId } from "./process-id.ts";
 export { RateLimiter } from "./rate-limiter.ts";
 export { Rng } from "./rng.ts";
 export { settingWord, swimSettings } from "./settings.ts";

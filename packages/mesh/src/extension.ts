@@ -34,7 +34,15 @@ export interface ExtensionEvent {
 
 export type SerfHooks = Pick<
   SerfOptions,
-  "guard" | "keyGuard" | "broadcast" | "isJudgedElsewhere" | "holdsReturn" | "leavesQuickly"
+  | "guard"
+  | "keyGuard"
+  | "broadcast"
+  | "carrier"
+  | "isJudgedElsewhere"
+  | "holdsReturn"
+  | "leavesQuickly"
+  | "processId"
+  | "onProcessDoubt"
 >;
 
 /** A scope calls each method of its extensions in the order of their list. */
@@ -142,6 +150,8 @@ export interface Extension {
 export interface HeldData {
   /** Whether data could be lost if this node left now. */
   readonly holdsAnything: boolean;
+  /** Whether a fetch from this node would get nothing. Default: the opposite of `holdsAnything`. */
+  readonly isEmpty?: boolean;
   /** Changes with the data. */
   readonly checksum: string;
   /**
@@ -230,6 +240,9 @@ export interface ZoneScope extends Scope {
   readonly config: SwimConfig;
   /** The revision of the protocol that this node speaks. */
   readonly revision: number;
+  /** In a pool with more living members than this, a few members do the work that all do in a small pool. */
+  readonly maxSmallPool: number;
+  readonly isLargePool: boolean;
   /** See `SerfOptions.names`. */
   readonly names: NameTable | undefined;
   /** The generator that `rng` is forked from. */

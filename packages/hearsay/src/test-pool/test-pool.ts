@@ -54,6 +54,9 @@ const needDisk: readonly string[] = [
   "disk",
 ];
 
+/** By this key the swarm, which uses the built package, lowers `MeshOptions.maxSmallPool`. */
+const smallPoolKey = Symbol.for("hearsay.maxSmallPool");
+
 /**
  * Starts a pool in memory, whose members all know each other and are ready. Holds no socket, timer or thread.
  * @throws NodeError BAD_OPTION, and the errors of `createNode`
@@ -68,12 +71,13 @@ export async function createTestPool(options: number | TestPoolOptions): Promise
     seed = 1,
     advanceTimers,
     disk = "real",
-  }: TestPoolOptions = typeof options === "object" ? options : { nodes: options };
+    [smallPoolKey]: maxSmallPool,
+  }: TestPoolOptions & { [smallPoolKey]?: number } = typeof options === "object" ? options : { nodes: options };
   const isCount = typeof nodes === "number" && Number.isInteger(nodes) && nodes > 0;
   if (!isCount && !Array.isArray(nodes))
     throw optionError("nodes", nodes, "is neither a number of nodes nor a list of their options");
   if (disk !== "real" && disk !== "memory") throw optionError("disk", disk, 'is neither "real" nor "memory"');
-  const pool = new MemoryPool(seed, advanceTimers, disk === "memory");
+  const pool = new MemoryPool(seed, advanceTimers, disk === "memory", maxSmallPool);
   await pool.start(isCount ? new Array<TestNodeOptions>(nodes).fill({}) : (nodes as readonly TestNodeOptions[]));
   return pool;
 }
@@ -93,7 +97,8 @@ export class MemoryPool implements TestPool {
   readonly #turnOffsets: Rng;
   #deviceCount = 0;
 
-  constructor(seed: number, advanceTimers: TestPoolOptions["advanceTimers"], hasDisks: boolean) {
+  /** @param maxSmallPool see `MeshOptions.maxSmallPool` */
+  constructor(seed: number, advanceTimers: TestPoolOptions["advanceTimers"], hasDisks: boolean, maxSmallPool?: number) {
     this.world = new World({ seed });
     this.#time = new VirtualTime(this.world, advanceTimers);
     this.#hasDisks = hasDisks;
@@ -102,7 +107,7 @@ export class MemoryPool implements TestPool {
     const losses = new Rng(seed).fork("losses");
     // A key that follows from the seed must not reach the real disk.
     const randomBytes = (length: number) => Uint8Array.from({ length }, () => keys.below(256));
-    this.#platform = { ...seededPlatform(seed), ...(hasDisks && { randomBytes }) };
+    this.#platform = { ...seededPlatform(seed), ...(hasDisks && { randomBytes }), maxSmallPool };
     const passes = ({ address }: Endpoint, bytes: number) =>
       this.#byAddress.get(address)?.passes(bytes, () => losses.float()) ?? true;
     this.world.network.filter = (from, to, bytes) => passes(from.endpoint, bytes) && passes(to.endpoint, bytes);

@@ -18,7 +18,15 @@ function stand(answers: Readonly<Record<string, Answer>> = {}, options: object =
   const time = new FakeTime();
   const { logger, lines } = recordingLogger();
   const own = { address: "127.0.0.1", port: 7946 };
-  const swim = { name: "a", endpoint: own, aliveCount: 1, members: () => [] };
+  const swim = {
+    name: "a",
+    endpoint: own,
+    local: () => ({}),
+    pingFrom() {},
+    forgetPing() {},
+    aliveCount: 1,
+    members: () => [],
+  };
   const notes: string[] = [];
   const warnings: string[] = [];
   const seconds = () => (time.now() - 1000) / 1000;
@@ -118,8 +126,11 @@ test("a start waits for the first seed that answers, until all have failed, or f
   await run(1000);
   abort.abort();
   await turns();
-  // The timers of the round and of the warning about seeds are left, until the caller closes the engine.
-  expect([start.state, time.timers.map(({ at }) => at)]).toEqual(["1 ABORTED | starting was aborted", [29_001, 6000]]);
+  // The timers of the warning about seeds, the round and the referral are left, until the caller closes the engine.
+  expect([start.state, time.timers.map(({ at }) => at)]).toEqual([
+    "1 ABORTED | starting was aborted",
+    [29_001, 6000, 3500],
+  ]);
 });
 
 test("a join contacts each address once, and sixteen at a time", async () => {

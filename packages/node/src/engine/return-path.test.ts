@@ -31,7 +31,7 @@ test.each<[string, Delay, string | undefined]>([
         const nth = open.get(seqNo) ?? 0;
         open.set(seqNo, nth + 1);
         const ms = delay(addressText(addr), nth);
-        if (ms !== undefined) time.setTimer(() => open.has(seqNo) && onAck(), ms);
+        if (ms !== undefined) time.setTimer(() => open.has(seqNo) && onAck(null), ms);
       },
       forgetPing: (seqNo) => void open.delete(seqNo),
     },

@@ -44,9 +44,9 @@ export class WatchedMembers {
     return this.#passed.delete(name) || this.#ring.remove(name);
   }
 
-  /** A member has been declared dead while it was reported and silent. Call before `remove`. */
-  onCrashed(name: string, now: number): void {
-    if (this.#ring.nearest.includes(name)) this.#searchesUntil = now + searchMs;
+  /** A reported and silent member has refused again, or has been declared dead. Call before `remove`. */
+  searchPast(name: string, now: number): void {
+    if (this.names.includes(name)) this.#searchesUntil = now + searchMs;
   }
 
   /** Looks past the silent members, and stops looking past those that have answered. Returns whether `names` has changed. */
