@@ -3,7 +3,7 @@ import type { Member } from "./member.ts";
 import type { PushPullNode } from "./messages.ts";
 
 /** `dispute`: a suspicion or a refutation, which only gossip spreads. It replaces waiting news about its member. */
-export type NewsKind = "change" | "death" | "dispute";
+export type NewsKind = "join" | "change" | "death" | "dispute";
 
 export interface Carrier {
   /**
@@ -15,6 +15,8 @@ export interface Carrier {
   covers(nodes: readonly PushPullNode[]): boolean;
   /** Whether news is arriving, so that new and unknown members are no sign of a loss. */
   readonly isBusy: boolean;
+  /** Whether a rush of joins makes this process late. Its peers have the same work, so their silence is no sign of a failure or a loss. */
+  readonly isSwamped: boolean;
   /** Returns the payload of an ack to a member, with the carrier's own part. */
   writeAck(to: Member, payload: Uint8Array | null): Uint8Array | null;
   /** Returns the payload of a probe's ack without the carrier's part. @param isRelayed the direct ping or its ack was lost */

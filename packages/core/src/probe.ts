@@ -47,6 +47,8 @@ import { TimerKind } from "./timers.ts";
 const verifiers = 3;
 /** Long turns in which a probe waits for the direct ack alone: one for each direction. More pings would add to the load. */
 const directTurns = 2;
+/** Probe intervals between two probes while `Carrier.isSwamped`. */
+const swampedIntervals = 3;
 
 interface ActiveProbe {
   readonly seqNo: number;
@@ -72,6 +74,8 @@ interface ActiveProbe {
   patience: Patience | undefined;
   /** The member's host has refused the connection: no process listens there. */
   refused: boolean;
+  /** The probe ends without a verdict. */
+  isExcused: boolean;
 }
 
 export class Prober {
@@ -107,7 +111,7 @@ export class Prober {
     const s = this.#s;
     // Jitter moves nodes apart that probe at the same time. The period counts from the last due time, so that a late wake-up
     // does not lengthen it. Missed probes are not made up for.
-    const intervalMs = s.config.probeIntervalMs;
+    const intervalMs = s.config.probeIntervalMs * (s.options.carrier?.isSwamped ? swampedIntervals : 1);
     const from = s.now - this.#tickAt > intervalMs ? s.now : this.#tickAt;
     this.#tickAt = from + s.rng.jitter.jitter(intervalMs, 0.05);
     s.timers.set(TimerKind.probe, 0, this.#tickAt);
@@ -197,7 +201,7 @@ export class Prober {
   /** T has passed without an ack, or the member's host refuses connections: sends indirect pings. */
   onTimeout(): void {
     const probe = this.#active;
-    if (!probe?.direct) return;
+    if (!probe?.direct || this.#isExcused(probe)) return;
     const s = this.#s;
     probe.direct = false;
     const elapsedMs = s.now - probe.startedAt;
@@ -215,7 +219,7 @@ export class Prober {
   /** R has passed without an ack: sends a ping over TCP. */
   onStreamDelay(): void {
     const probe = this.#active;
-    if (!probe) return;
+    if (!probe || this.#isExcused(probe)) return;
     const s = this.#s;
     const canStream = s.config.streamPings && s.members.get(probe.name)!.vsn[1]! >= 3;
     const leftMs = s.timers.get(TimerKind.probeEnd)! - s.now;
@@ -272,6 +276,10 @@ export class Prober {
       this.#succeed(probe);
       return;
     }
+    if (this.#isExcused(probe)) {
+      this.#finish();
+      return;
+    }
     if (s.lateness.hasUnread) {
       this.#endUnread(probe);
       return;
@@ -296,6 +304,12 @@ export class Prober {
     // Another failure detector decides about this member, and reports it with `Swim.accuse`.
     if (s.options.isJudgedElsewhere?.(probe.name)) return;
     this.#claims.applySuspect(probe.incarnation, probe.name, s.name, undefined);
+  }
+
+  /** In a pool that is swamped with news, further pings and a suspicion would add to the load that delays the ack. */
+  #isExcused(probe: ActiveProbe): boolean {
+    probe.isExcused ||= !probe.refused && this.#s.options.carrier?.isSwamped === true;
+    return probe.isExcused;
   }
 
   /** The ack may be unread. If reading does not catch up, the probe has no result, or TCP decides. */
@@ -365,6 +379,7 @@ export class Prober {
       peerState: undefined,
       patience: undefined,
       refused: false,
+      isExcused: false,
     };
     this.#active = probe;
     s.timers.set(TimerKind.probeTimeout, 0, s.now + Math.min(s.config.probeTimeoutMs, lengthMs));

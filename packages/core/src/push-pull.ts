@@ -75,7 +75,7 @@ export class PushPuller {
     this.#staggered = true;
     s.timers.set(TimerKind.pushPull, 0, s.now + s.rng.jitter.jitter(this.#intervalMs(), 0.05));
     // The first tick only ends the random delay. The first interval then depends on the size that the pool has by now.
-    if (first) return;
+    if (first || this.#isSwamped) return;
     this.#unproductiveSyncs = 0;
     this.#exchange(undefined);
   }
@@ -143,6 +143,7 @@ export class PushPuller {
       timers.set(TimerKind.earlySync, 0, Math.min(this.#freeAt, now + config.settleIntervalMs));
       return;
     }
+    if (this.#isSwamped && !lateness.hasUnread) return;
     const hint = this.#preferredPeer;
     this.#preferredPeer = undefined;
     this.#exchange(hint);
@@ -177,6 +178,12 @@ export class PushPuller {
     if (now - this.#afterBacklogAt < config.pushPullIntervalMs) return;
     this.#afterBacklogAt = now;
     this.earlySyncSoon();
+  }
+
+  /** Whether the carrier alone chooses the exchanges. */
+  get #isSwamped(): boolean {
+    const { carrier } = this.#s.options;
+    return carrier?.isBusy === true && carrier.isSwamped;
   }
 
   #earlySyncSoon(): void {

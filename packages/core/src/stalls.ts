@@ -64,6 +64,10 @@ export class Stalls {
   defers(kind: TimerKind, key: TimerKey): boolean {
     const { lateness, timers, config, now } = this.#s;
     this.#isSpread = false;
+    if (kind === TimerKind.suspicion && this.#s.options.carrier?.isSwamped) {
+      timers.set(kind, key, now + config.probeIntervalMs);
+      return true;
+    }
     if (!lateness.hasUnread || !verdicts.includes(kind)) return false;
     const isByStream = kind === TimerKind.suspicion && this.#prober.byStream.isNeeded;
     if (isByStream) this.#judgeByStream(key as string);
@@ -88,7 +92,7 @@ export class Stalls {
     s.lateness.noteWakeUp(s.now - beganAt, s.now);
     s.counters.stalls++;
     s.awareness.apply(Math.max(1, Math.floor(lateMs / Math.max(1, s.config.probeIntervalMs))));
-    if (isPause) this.#prober.abandon();
+    if (isPause && !s.options.carrier?.isSwamped) this.#prober.abandon();
     else this.#prober.extend(lateMs);
     this.#claims.extendSuspicions(lateMs, isPause);
     for (const kind of shortWaits) s.timers.postpone(kind, lateMs);

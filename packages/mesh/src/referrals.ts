@@ -51,12 +51,14 @@ export class Referrals {
   /** See `SwimOptions.referral`. */
   next(): Uint8Array | null {
     const { now, config, serf, name: self, lateness, isLargePool, rootRng } = this.#scope;
-    if (this.#scope.revision < 6 || (!isLargePool && lateness.ms(now) === 0)) return null;
+    if (this.#scope.revision < 6) return null;
+    // With a crowd of joiners, each of the first few members would form a small pool, in which all members talk to all.
+    if (!isLargePool && (lateness.ms(now) === 0 || lateness.hasUnread)) return null;
     if (now >= this.#renewAt) {
       const others = serf.swim.members().filter(({ name, state }) => name !== self && state === "alive");
       this.#members = others.map(({ endpoint }) => endpoint);
       this.#remaining = perMember * others.length;
-      this.#renewAt = now + config.probeIntervalMs;
+      this.#renewAt = now + config.probeIntervalMs + lateness.allowanceMs(now);
     }
     if (this.#remaining === 0) return null;
     this.#remaining--;

@@ -42,6 +42,8 @@ export class Ring {
   #own: readonly number[];
   /** For each side of each ring, its nearest members in order. */
   #nearest: (readonly Place[])[] = [];
+  /** Cache of `nearest`, which is read for each new member. */
+  #names: readonly string[] | undefined;
 
   /**
    * Begins without members.
@@ -62,7 +64,8 @@ export class Ring {
 
   /** Names of the nearest members. A member that is near on several sides is listed for each. */
   get nearest(): readonly string[] {
-    return this.#nearest.flatMap((side) => side.map(({ name }) => name));
+    this.#names ??= this.#nearest.flatMap((side) => side.map(({ name }) => name));
+    return this.#names;
   }
 
   /** Adds a live member. Returns whether the nearest members may have changed. */
@@ -83,6 +86,7 @@ export class Ring {
   rebuild(except?: string): void {
     this.#own = this.#anglesOf(this.#self);
     this.#nearest = [];
+    this.#names = undefined;
     for (const name of this.#living()) if (name !== except) this.#insert(name);
   }
 
@@ -107,6 +111,7 @@ export class Ring {
     const rival = groupOf && nearest.find(({ name }) => groupOf(name) === groupOf(place.name));
     if (rival && comparePlaces(place, rival) > 0) return false;
     this.#nearest[side] = [...nearest.filter((one) => one !== rival), place].sort(comparePlaces).slice(0, count);
+    this.#names = undefined;
     return true;
   }
 

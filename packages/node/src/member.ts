@@ -9,12 +9,14 @@ import type { WallClock } from "./time/wall-clock.ts";
 /** @param traits what Serf's member does not say */
 export function memberFor(member: SerfMember, clock: WallClock, traits: Partial<Member> = {}): Member {
   const { vsn } = member;
-  return {
-    ...traits,
+  const { tags, reservedTags } = dividedTags(member.tags);
+  // Spreads in this literal would make it ten times slower.
+  const plain = {
     name: member.name,
     address: member.endpoint.address,
     port: member.port,
-    ...dividedTags(member.tags),
+    tags,
+    reservedTags,
     capabilities: capabilitiesOf(member.tags),
     status: member.status,
     state: member.state,
@@ -27,6 +29,7 @@ export function memberFor(member: SerfMember, clock: WallClock, traits: Partial<
     delegateMax: vsn[4]!,
     delegateCur: vsn[5]!,
   };
+  return Object.assign(plain, traits);
 }
 
 /** Separates the reserved tags, so that a program can pass the other tags to `setTags` again. */

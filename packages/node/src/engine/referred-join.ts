@@ -1,4 +1,7 @@
-/** While a seed keeps a join waiting, asks it for a referral (`mesh/src/referrals.ts`), and makes a whole join at that member. */
+/**
+ * While a seed keeps a join waiting, asks it for a referral (`mesh/src/referrals.ts`), and makes a whole join at that member. The seed
+ * may read a question long after the join has timed out. So a question outlasts its join, and the next join uses the answer.
+ */
 
 import { randomInt } from "node:crypto";
 import { setMaxListeners } from "node:events";
@@ -8,51 +11,133 @@ import { onAbort } from "../api/on-abort.ts";
 import { pause } from "../time/pause.ts";
 import type { ReturnPathHost } from "./return-path.ts";
 
-/** Pauses before the questions, in probe timeouts. They grow, because the seed must read the questions of all joiners. */
-const PAUSES = [2, 3, 5, 7];
+/** Pause before a question: probe timeouts. It doubles with each unanswered one, because the seed must read those of all joiners. */
+const PAUSE = 2;
+const MAX_DOUBLINGS = 5;
+/** A busy process also waits this many of its own turns for an answer. A seed that is as busy reads 1,000 questions in that time. */
+const TURNS = 32;
+/** Most seeds with a question. DNS could return new addresses each time. */
+const MAX_QUESTIONS = 64;
 
 export interface ReferralHost extends ReturnPathHost {
   readonly swim: Swim;
+  /** A referral has arrived between two joins. */
+  joinSoon(): void;
 }
 
 /** Resolves to an error text, or to undefined after a success. */
 type Join = (to: Endpoint) => Promise<string | undefined>;
 
-/** Resolves to the result of the join at the seed, unless the join at another member succeeds first. */
-export async function joinWithReferral(host: ReferralHost, seed: Endpoint, join: Join): Promise<string | undefined> {
-  const { swim, time, probeTimeoutMs, run } = host;
-  if (swim.aliveCount > 1) return join(seed);
-  const ended = new AbortController();
-  setMaxListeners(0, host.signal);
-  const stopListening = onAbort(host.signal, () => ended.abort());
-  const seqNo = randomInt(2 ** 31, 2 ** 32);
-  let isFollowing = false;
-  const isWanted = () => !ended.signal.aborted && !isFollowing && swim.aliveCount <= 1;
-  try {
-    return await new Promise((resolve, reject) => {
-      const follow = async (referral: Referral | undefined) => {
-        if (!referral || !isWanted()) return;
-        isFollowing = true;
-        if ((await join(referral.member)) !== undefined) isFollowing = false;
-        // A member that has not received the seed's list yet would make the pool seem smaller, and without its data.
-        else if (isListed(swim, referral.seed)) resolve(undefined);
-      };
-      // The protocol machine calls `onAck`, and is not reentrant.
-      const onAck = (payload: Uint8Array | null) => Promise.resolve(decodeReferral(payload)).then(follow).catch(reject);
-      const ask = async () => {
-        for (const share of PAUSES) {
-          await pause(time, share * probeTimeoutMs, ended.signal);
-          if (ended.signal.aborted) return;
-          if (isWanted()) run((now) => swim.pingFrom({ seqNo, addr: swim.local().addr, onAck }, seed, "", now));
-        }
-      };
-      join(seed).then(resolve, reject);
-      ask().catch(reject);
-    });
-  } finally {
-    ended.abort();
-    stopListening();
-    swim.forgetPing(seqNo);
+interface Question {
+  readonly seqNo: number;
+  askedAt: number;
+  unanswered: number;
+  /** The seed's answer, until a join takes it. */
+  referral?: Referral | undefined;
+  /** Tells the latest running join of an answer. */
+  follow?: (() => void) | undefined;
+}
+
+export class ReferredJoins {
+  readonly #host: ReferralHost;
+  /** Key: address of the seed. */
+  readonly #questions = new Map<string, Question>();
+  #isFollowing = false;
+  /** The seed of the latest referral, until this node has announced itself there. */
+  #referrer: Endpoint | undefined;
+
+  constructor(host: ReferralHost) {
+    this.#host = host;
+    setMaxListeners(0, host.signal);
+  }
+
+  /** Resolves to the result of the join at the seed, unless the join at another member succeeds first. */
+  async join(seed: Endpoint, join: Join): Promise<string | undefined> {
+    const { swim, signal } = this.#host;
+    if (swim.aliveCount > 1) return join(seed);
+    const question = this.#questionTo(formatEndpoint(seed));
+    const ended = new AbortController();
+    const stopListening = onAbort(signal, () => ended.abort());
+    let follow: Question["follow"];
+    try {
+      return await new Promise((resolve, reject) => {
+        let followed = Promise.resolve();
+        follow = question.follow = () => {
+          if (this.#isWanted) followed = this.#follow(question, join, () => resolve(undefined)).catch(reject);
+        };
+        join(seed).then(
+          (error) => (error === undefined ? resolve(error) : followed.then(() => resolve(error))),
+          reject,
+        );
+        follow();
+        this.#ask(seed, question, ended.signal).catch(reject);
+      });
+    } finally {
+      ended.abort();
+      stopListening();
+      if (question.follow === follow) question.follow = undefined;
+    }
+  }
+
+  /** Call for each new member. The seed learns of all nodes that it has referred, so that the others can pull one whole list. */
+  onMember({ address, port }: Endpoint): void {
+    const seed = this.#referrer;
+    if (seed?.port !== port || seed.address !== address) return;
+    this.#referrer = undefined;
+    this.#host.run(() => this.#host.swim.sendAlive(seed));
+  }
+
+  get #isWanted(): boolean {
+    return !this.#isFollowing && this.#host.swim.aliveCount <= 1;
+  }
+
+  #questionTo(seed: string): Question {
+    const known = this.#questions.get(seed);
+    if (known) return known;
+    if (this.#questions.size === MAX_QUESTIONS) {
+      for (const { seqNo } of this.#questions.values()) this.#host.swim.forgetPing(seqNo);
+      this.#questions.clear();
+    }
+    const question = { seqNo: randomInt(2 ** 31, 2 ** 32), askedAt: Number.NEGATIVE_INFINITY, unanswered: 0 };
+    this.#questions.set(seed, question);
+    return question;
+  }
+
+  async #ask(seed: Endpoint, question: Question, ended: AbortSignal): Promise<void> {
+    const { swim, time, probeTimeoutMs, run } = this.#host;
+    const pauseMs = PAUSE * probeTimeoutMs;
+    const onAck = (payload: Uint8Array | null) => this.#onAnswer(question, decodeReferral(payload));
+    for (await pause(time, pauseMs, ended); !ended.aborted; await pause(time, pauseMs, ended)) {
+      const { seqNo, askedAt, unanswered } = question;
+      const waitMs = pauseMs * 2 ** Math.min(unanswered, MAX_DOUBLINGS) + TURNS * swim.lateness.ms(time.now());
+      if (!this.#isWanted || (unanswered > 0 && time.now() < askedAt + waitMs)) continue;
+      question.askedAt = time.now();
+      question.unanswered++;
+      run((now) => swim.pingFrom({ seqNo, addr: swim.local().addr, onAck }, seed, "", now));
+    }
+  }
+
+  #onAnswer(question: Question, referral: Referral | undefined): void {
+    if (question.unanswered === 0) return;
+    question.unanswered = 0;
+    if (!referral || !this.#isWanted) return;
+    question.referral = referral;
+    // The protocol machine makes this call, and is not reentrant.
+    queueMicrotask(() => (question.follow ?? this.#host.joinSoon)());
+  }
+
+  async #follow(question: Question, join: Join, onJoined: () => void): Promise<void> {
+    const { referral } = question;
+    if (!referral) return;
+    question.referral = undefined;
+    this.#isFollowing = true;
+    this.#referrer = referral.seed;
+    try {
+      // A member that has not received the seed's list yet would make the pool seem smaller, and without its data.
+      if ((await join(referral.member)) === undefined && isListed(this.#host.swim, referral.seed)) onJoined();
+    } finally {
+      this.#isFollowing = false;
+    }
   }
 }
 

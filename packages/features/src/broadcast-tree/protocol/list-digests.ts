@@ -2,10 +2,11 @@
  * Anti-entropy for the member list of a large pool. Each ack carries a digest of its sender's list, and a node whose probes find
  * another digest than its own starts a push/pull.
  *
- *     0xfa   living members, u32   checksum, i32   1 if the list has settled, else 0
+ *     0xfa   living members, u32   checksum, i32   1 if the list has settled, else 0. In a rush of joins: if it is whole
  */
 import { digestType, type Endpoint, type Member } from "@hearsay/core";
 import type { ZoneScope } from "@hearsay/mesh/extension";
+import type { JoinRush } from "./join-rush.ts";
 
 export const digestBytes = 10;
 /** A list has settled if it has not changed for this many gossip intervals. No news is then on its way. */
@@ -25,6 +26,7 @@ const maxBackoff = 16;
 
 export class ListDigests {
   readonly #scope: ZoneScope;
+  readonly #rush: JoinRush;
   #checksum = 0;
   #changedAt = Number.NEGATIVE_INFINITY;
   #mismatches = 0;
@@ -32,7 +34,8 @@ export class ListDigests {
   /** A peer with a much longer list. This node pulls that list at `at`, unless the news has arrived by then. */
   #ahead: { readonly peer: Endpoint; readonly count: number; readonly at: number } | undefined;
 
-  constructor(scope: ZoneScope) {
+  constructor(scope: ZoneScope, rush: JoinRush) {
+    this.#rush = rush;
     this.#scope = scope;
   }
 
@@ -47,7 +50,8 @@ export class ListDigests {
 
   noteChange(): void {
     const { membersChecksum } = this.#scope.serf.swim;
-    if (membersChecksum !== this.#checksum) this.#changedAt = this.#scope.now;
+    if (membersChecksum === this.#checksum) return;
+    this.#changedAt = this.#scope.now;
     this.#checksum = membersChecksum;
   }
 
@@ -61,7 +65,7 @@ export class ListDigests {
     view.setUint8(0, digestType);
     view.setUint32(1, aliveCount);
     view.setInt32(5, membersChecksum);
-    view.setUint8(9, Number(this.isSettled));
+    view.setUint8(9, Number(this.#rush.isOn ? this.#rush.isWhole(this.isSettled) : this.isSettled));
     if (payload) bytes.set(payload, digestBytes);
     return bytes;
   }
@@ -95,6 +99,11 @@ export class ListDigests {
     if (checksum === serf.swim.membersChecksum) {
       this.#mismatches = 0;
       this.#backoff = 1;
+      this.#rush.onEqualList();
+      return;
+    }
+    if (count !== serf.swim.aliveCount && this.#rush.isOn) {
+      if (this.#rush.onOtherList(count, isPeerSettled, now - this.#changedAt)) serf.swim.syncWith(peer, true, now);
       return;
     }
     // If this node's whole zone is behind, the next digest will be equal again.

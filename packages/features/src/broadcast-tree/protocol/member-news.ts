@@ -9,6 +9,7 @@ import { isAble } from "@hearsay/mesh/capable-peers";
 import type { Extension, ExtensionFactory, SerfHooks, ZoneScope } from "@hearsay/mesh/extension";
 import type { Ring } from "@hearsay/mesh/ring";
 import { decodeTags, type SerfEvent, type Tags } from "@hearsay/serf";
+import { JoinRush } from "./join-rush.ts";
 import { ListDigests } from "./list-digests.ts";
 import { neighbourRing } from "./neighbours.ts";
 import { Outsiders } from "./outsiders.ts";
@@ -34,6 +35,7 @@ function carriesNews(tags: Tags): boolean {
 
 class MemberNews implements Extension, Carrier {
   readonly #scope: ZoneScope;
+  readonly #rush: JoinRush;
   readonly #digests: ListDigests;
   readonly #outsiders: Outsiders;
   /** Made at its first use, because a small pool never needs it. */
@@ -50,7 +52,8 @@ class MemberNews implements Extension, Carrier {
 
   constructor(scope: ZoneScope) {
     this.#scope = scope;
-    this.#digests = new ListDigests(scope);
+    this.#rush = new JoinRush(scope);
+    this.#digests = new ListDigests(scope, this.#rush);
     this.#outsiders = new Outsiders(scope.zone, scope.rootRng.fork("news"));
   }
 
@@ -68,9 +71,11 @@ class MemberNews implements Extension, Carrier {
 
   offer(message: Uint8Array, kind: NewsKind, name?: string): boolean {
     if (name !== undefined) this.#batch.delete(name);
+    if (name !== undefined && kind === "join") this.#rush.onJoin();
     if (kind === "dispute" || !this.#isActive) return false;
+    if (kind === "join" && this.#outsiders.count === 0 && this.#rush.isOn) return true;
     const { now, config } = this.#scope;
-    const { delay, gap } = timing[kind];
+    const { delay, gap } = kind === "death" ? timing.death : timing.change;
     const at = Math.max(now + delay * config.gossipIntervalMs, this.#sentAt + gap * config.gossipIntervalMs);
     this.#sendAt = Math.min(this.#sendAt, at);
     this.#batch.set(name ?? message, message);
@@ -88,7 +93,11 @@ class MemberNews implements Extension, Carrier {
   }
 
   get isBusy(): boolean {
-    return this.#isActive && !this.#digests.isSettled;
+    return this.#isActive && (!this.#digests.isSettled || this.#rush.isOn);
+  }
+
+  get isSwamped(): boolean {
+    return this.#isAnnounced && this.#rush.isOn;
   }
 
   writeAck({ name }: Member, payload: Uint8Array | null): Uint8Array | null {
@@ -97,7 +106,11 @@ class MemberNews implements Extension, Carrier {
 
   readAck(from: Member, payload: Uint8Array | null, isRelayed: boolean): Uint8Array | null {
     if (isRelayed) this.#beWary(lossIntervals);
-    return this.#digests.take(from, payload);
+    const rest = this.#digests.take(from, payload);
+    const isDue = !isRelayed && this.#isActive && this.#isLinkable(from.name) && this.#scope.zone.has(from.name);
+    // A peer that omits its digest does not list this node yet.
+    if (isDue && rest === payload) this.#rush.onOtherList(0, false, 0);
+    return rest;
   }
 
   // Extension
@@ -116,6 +129,7 @@ class MemberNews implements Extension, Carrier {
       this.#digests.pullAgain(event.to);
     if (type !== "member-join" && type !== "member-leave" && type !== "member-failed" && type !== "member-update")
       return;
+    this.#rush.review();
     const { name, status, tags } = event.member;
     const isOther = name !== this.#scope.name && (status === "alive" || status === "leaving");
     this.#outsiders.set(name, isOther && !carriesNews(tags));

@@ -1,0 +1,108 @@
+/**
+ * A rush of joins: the pool grows by half or more, and the work for the new members makes this process late. Its peers have the same
+ * work. A node then does the least that completes its list. It forwards no joins, probes less often, and accuses no silent member.
+ * The seed hears of every join, and its list spreads by pulls when the joins have ended.
+ */
+import type { ZoneScope } from "@hearsay/mesh/extension";
+
+/** The growth that begins a rush, and the further growth that continues it. */
+const beginFactor = 1.5;
+const continueFactor = 1.05;
+/** A list that is longer by this factor is worth a pull before the joins have ended. */
+const pullFactor = 2;
+/** The growth has ended after this time without a sign of it: probe intervals. In smaller pools, one for each member. */
+const calmIntervals = 20;
+/** Limit for the signs after the last growth, in the same unit. A peer may lie, and a pool that is always late must detect failures. */
+const longestIntervals = 180;
+
+interface Growth {
+  readonly beganAt: number;
+  grownAt: number;
+  /** The latest sign that this node or a peer has work left. */
+  signAt: number;
+  wasLate: boolean;
+  /** Joins that this node has heard of as news, and not from a list. */
+  joins: number;
+  /** Length of the longest list that a peer has called whole. */
+  wholeCount: number;
+}
+
+export class JoinRush {
+  readonly #scope: ZoneScope;
+  /** Number of living members at the latest growth, or the lowest number since then. */
+  #mark = 0;
+  #latest: Growth | undefined;
+
+  constructor(scope: ZoneScope) {
+    this.#scope = scope;
+  }
+
+  get isOn(): boolean {
+    const { lateness, config, now, isLargePool } = this.#scope;
+    const growth = this.#growth;
+    if (!growth) return false;
+    const lateMs = lateness.usualMs(now);
+    growth.wasLate ||= lateMs > (isLargePool ? 0 : config.gossipIntervalMs);
+    if (isLargePool && lateMs > config.probeTimeoutMs) this.#noteSign(growth);
+    return growth.wasLate;
+  }
+
+  /** Whether this node is the seed and its list has settled, or has pulled such a list. */
+  isWhole(isSettled: boolean): boolean {
+    const { joins = 0, wholeCount = 0 } = this.#growth ?? {};
+    return wholeCount === this.#count || (isSettled && joins > this.#count / 2);
+  }
+
+  /** Call after a change of the member list. */
+  review(): void {
+    const { now } = this.#scope;
+    const growth = this.#growth;
+    this.#mark = Math.min(this.#mark, this.#count);
+    if (this.#count < this.#mark * (growth ? continueFactor : beginFactor) || this.#count <= 1) return;
+    this.#mark = this.#count;
+    this.#latest = { beganAt: now, wasLate: false, joins: 0, wholeCount: 0, ...growth, grownAt: now, signAt: now };
+  }
+
+  onJoin(): void {
+    if (this.#latest) this.#latest.joins++;
+  }
+
+  /** A peer has this node's list. If that is still the list of the join, only this node is new. */
+  onEqualList(): void {
+    if (this.#latest?.beganAt === this.#latest?.grownAt) this.#latest = undefined;
+  }
+
+  /**
+   * A peer has a list of another length. Returns whether to pull it.
+   * @param unchangedMs age of this node's list. Without a whole list, as after a crash of the seed, any longer one helps
+   */
+  onOtherList(count: number, isWhole: boolean, unchangedMs: number): boolean {
+    const growth = this.#growth;
+    if (!growth) return false;
+    this.#noteSign(growth);
+    if (count <= this.#count) return false;
+    if (isWhole) growth.wholeCount = Math.max(growth.wholeCount, count);
+    return isWhole || count >= pullFactor * this.#count || unchangedMs > 2 * this.#msOf(calmIntervals);
+  }
+
+  #noteSign(growth: Growth): void {
+    const { now } = this.#scope;
+    if (now - growth.grownAt < this.#msOf(longestIntervals)) growth.signAt = now;
+  }
+
+  #msOf(intervals: number): number {
+    return Math.min(intervals, this.#mark) * this.#scope.config.probeIntervalMs;
+  }
+
+  get #growth(): Growth | undefined {
+    if (!this.#latest) return undefined;
+    const { lateness, now } = this.#scope;
+    const overMs = now - this.#latest.signAt - this.#msOf(calmIntervals);
+    if (overMs > 0 && overMs > 2 * lateness.ms(now)) this.#latest = undefined;
+    return this.#latest;
+  }
+
+  get #count(): number {
+    return this.#scope.serf.swim.aliveCount;
+  }
+}
