@@ -15,7 +15,7 @@ export interface Carrier {
   covers(nodes: readonly PushPullNode[]): boolean;
   /** Whether news is arriving, so that new and unknown members are no sign of a loss. */
   readonly isBusy: boolean;
-  /** Whether a rush of joins makes this process late. Its peers have the same work, so their silence is no sign of a failure or a loss. */
+  /** Whether that news makes this process late. Its peers have the same work, so their silence is no sign of a failure or a loss. */
   readonly isSwamped: boolean;
   /** Returns the payload of an ack to a member, with the carrier's own part. */
   writeAck(to: Member, payload: Uint8Array | null): Uint8Array | null;

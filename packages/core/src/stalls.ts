@@ -9,6 +9,7 @@ import { minStallMs } from "./lateness.ts";
 import type { Prober } from "./probe.ts";
 import type { PushPuller } from "./push-pull.ts";
 import type { Shared } from "./shared.ts";
+import { checksBeforeDeath } from "./suspicion.ts";
 import type { TimerKey } from "./timer-heap.ts";
 import { TimerKind } from "./timers.ts";
 
@@ -65,6 +66,8 @@ export class Stalls {
     const { lateness, timers, config, now } = this.#s;
     this.#isSpread = false;
     if (kind === TimerKind.suspicion && this.#s.options.carrier?.isSwamped) {
+      // The refutation may have missed this node, so its own pings decide afterwards.
+      this.#claims.suspicionOf(key as string)!.checksLeft = checksBeforeDeath;
       timers.set(kind, key, now + config.probeIntervalMs);
       return true;
     }

@@ -57,3 +57,30 @@ test("members that start together list each other within a second", async () => 
   await pool.advance("1s");
   expect(new Set(pool.nodes.map((node) => node.stats().alive))).toEqual(new Set([40]));
 });
+
+/** Forty members start together, and a quarter of them then has a turn of 15 s. */
+async function rush() {
+  const pool = new MemoryPool(1, undefined, true, 8);
+  await pool.start(new Array(40).fill({}));
+  for (const index of pool.nodes.keys()) {
+    pool.crash(index);
+    pool.setTurn(index, 300);
+  }
+  await Promise.all(pool.nodes.map((_, index) => pool.restart(index)));
+  const suspects: string[] = [];
+  for (const node of pool.nodes) node.on("member-suspect", ({ name }) => suspects.push(name));
+  await pool.advance("4s");
+  for (let index = 30; index < 40; index++) pool.pause(index, 15_000);
+  await pool.advance("16s");
+  return { pool, suspects };
+}
+
+test("late members in a rush of joins suspect no slower member, and later detect a lost machine", async () => {
+  const { pool, suspects } = await rush();
+  await using _ = pool;
+  await pool.until(() => pool.nodes.every((node) => node.stats().alive === 40), 30_000);
+  expect(suspects).toEqual([]);
+  pool.pause(39, 200_000);
+  const { name } = pool.nodes[39]!;
+  await pool.until(() => pool.nodes[0]!.member(name)?.status === "failed", 90_000);
+});

@@ -22,6 +22,7 @@ function stand(answers: Readonly<Record<string, Answer>> = {}, options: object =
     name: "a",
     endpoint: own,
     local: () => ({}),
+    lateness: { ms: () => 0 },
     pingFrom() {},
     forgetPing() {},
     aliveCount: 1,
@@ -129,7 +130,7 @@ test("a start waits for the first seed that answers, until all have failed, or f
   // The timers of the warning about seeds, the round and the referral are left, until the caller closes the engine.
   expect([start.state, time.timers.map(({ at }) => at)]).toEqual([
     "1 ABORTED | starting was aborted",
-    [29_001, 6000, 3500],
+    [29_001, 6000, 3000],
   ]);
 });
 

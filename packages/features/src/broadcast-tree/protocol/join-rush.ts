@@ -14,10 +14,14 @@ const pullFactor = 2;
 const calmIntervals = 20;
 /** Limit for the signs after the last growth, in the same unit. A peer may lie, and a pool that is always late must detect failures. */
 const longestIntervals = 180;
+/** Turns of the event loop for a probe and a pull. */
+const pullTurns = 8;
 
 interface Growth {
   readonly beganAt: number;
-  grownAt: number;
+  /** The time of the latest growth, and the number of living members after it. */
+  readonly grownAt: number;
+  readonly count: number;
   /** The latest sign that this node or a peer has work left. */
   signAt: number;
   wasLate: boolean;
@@ -49,18 +53,34 @@ export class JoinRush {
 
   /** Whether this node is the seed and its list has settled, or has pulled such a list. */
   isWhole(isSettled: boolean): boolean {
-    const { joins = 0, wholeCount = 0 } = this.#growth ?? {};
-    return wholeCount === this.#count || (isSettled && joins > this.#count / 2);
+    const growth = this.#growth;
+    if (growth && isSettled && growth.joins > this.#count / 2) growth.wholeCount = this.#count;
+    return growth !== undefined && growth.wholeCount <= this.#count && this.isNear(growth.wholeCount);
   }
 
-  /** Call after a change of the member list. */
+  /** Whether a list of this length differs from this node's by no more than a few late joins. */
+  isNear(count: number): boolean {
+    return Math.max(count, this.#count) < continueFactor * Math.min(count, this.#count);
+  }
+
+  /** Call after a change of the member list. The loss of many members ends a rush. */
   review(): void {
     const { now } = this.#scope;
+    if (this.#count * continueFactor < (this.#latest?.count ?? 0)) this.#latest = undefined;
     const growth = this.#growth;
     this.#mark = Math.min(this.#mark, this.#count);
     if (this.#count < this.#mark * (growth ? continueFactor : beginFactor) || this.#count <= 1) return;
     this.#mark = this.#count;
-    this.#latest = { beganAt: now, wasLate: false, joins: 0, wholeCount: 0, ...growth, grownAt: now, signAt: now };
+    this.#latest = {
+      beganAt: now,
+      wasLate: false,
+      joins: 0,
+      wholeCount: 0,
+      ...growth,
+      count: this.#mark,
+      grownAt: now,
+      signAt: now,
+    };
   }
 
   onJoin(): void {
@@ -68,7 +88,8 @@ export class JoinRush {
   }
 
   /** A peer has this node's list. If that is still the list of the join, only this node is new. */
-  onEqualList(): void {
+  onEqualList(isWhole: boolean): void {
+    if (this.#latest && isWhole) this.#latest.wholeCount = this.#count;
     if (this.#latest?.beganAt === this.#latest?.grownAt) this.#latest = undefined;
   }
 
@@ -98,7 +119,7 @@ export class JoinRush {
     if (!this.#latest) return undefined;
     const { lateness, now } = this.#scope;
     const overMs = now - this.#latest.signAt - this.#msOf(calmIntervals);
-    if (overMs > 0 && overMs > 2 * lateness.ms(now)) this.#latest = undefined;
+    if (overMs > 0 && overMs > pullTurns * lateness.ms(now)) this.#latest = undefined;
     return this.#latest;
   }
 

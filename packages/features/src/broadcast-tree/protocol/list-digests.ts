@@ -2,13 +2,14 @@
  * Anti-entropy for the member list of a large pool. Each ack carries a digest of its sender's list, and a node whose probes find
  * another digest than its own starts a push/pull.
  *
- *     0xfa   living members, u32   checksum, i32   1 if the list has settled, else 0. In a rush of joins: if it is whole
+ *     0xfa   living members, u32   checksum, i32   flags, u8
  */
 import { digestType, type Endpoint, type Member } from "@hearsay/core";
 import type { ZoneScope } from "@hearsay/mesh/extension";
 import type { JoinRush } from "./join-rush.ts";
 
 export const digestBytes = 10;
+const Flag = { settled: 1, whole: 2 } as const;
 /** A list has settled if it has not changed for this many gossip intervals. No news is then on its way. */
 const settleIntervals = 3;
 /** A list that is longer by this factor shows that this node is behind, even while the lists change. */
@@ -19,16 +20,20 @@ const aheadFactor = 1.1;
  */
 const settledMismatches = 2;
 const changingMismatches = 15;
-/** Other zones get digests only for this long after a change: probe intervals. */
+/** A change is recent for this time: probe intervals. Other zones get digests only after recent changes. */
 const recentIntervals = 15;
 /** Limit of the exponential backoff after exchanges that did not end the difference. */
 const maxBackoff = 16;
+/** Longest turmoil, for each living member: probe intervals. A pool that is always late and always changes must detect failures. */
+const turmoilIntervals = 0.25;
 
 export class ListDigests {
   readonly #scope: ZoneScope;
   readonly #rush: JoinRush;
   #checksum = 0;
   #changedAt = Number.NEGATIVE_INFINITY;
+  /** Since when there has always been a recent change. */
+  #changingSince = Number.NEGATIVE_INFINITY;
   #mismatches = 0;
   #backoff = 1;
   /** A peer with a much longer list. This node pulls that list at `at`, unless the news has arrived by then. */
@@ -44,6 +49,22 @@ export class ListDigests {
     return this.#scope.now - this.#changedAt >= this.#settleMs;
   }
 
+  /** See `JoinRush.isWhole`. */
+  get isWhole(): boolean {
+    return this.#rush.isWhole(this.isSettled);
+  }
+
+  /** Whether this process is late while the list changes. Each refutation is a change, so false suspicions do not feed on each other. */
+  get isInTurmoil(): boolean {
+    const { now, config, serf, lateness } = this.#scope;
+    if (!this.#hasRecentChange || lateness.usualMs(now) <= config.gossipIntervalMs) return false;
+    return now - this.#changingSince < turmoilIntervals * serf.swim.aliveCount * config.probeIntervalMs;
+  }
+
+  get #hasRecentChange(): boolean {
+    return this.#scope.now - this.#changedAt <= recentIntervals * this.#scope.config.probeIntervalMs;
+  }
+
   get deadline(): number {
     return this.#ahead?.at ?? Number.POSITIVE_INFINITY;
   }
@@ -51,21 +72,23 @@ export class ListDigests {
   noteChange(): void {
     const { membersChecksum } = this.#scope.serf.swim;
     if (membersChecksum === this.#checksum) return;
+    if (!this.#hasRecentChange) this.#changingSince = this.#scope.now;
     this.#changedAt = this.#scope.now;
     this.#checksum = membersChecksum;
   }
 
   /** Returns this node's digest, followed by the payload of an ack to a member. */
   prepend(to: string, payload: Uint8Array | null): Uint8Array | null {
-    const { zone, now, config } = this.#scope;
-    if (!zone.has(to) && now - this.#changedAt > recentIntervals * config.probeIntervalMs) return payload;
+    if (!this.#scope.zone.has(to) && !this.#hasRecentChange) return payload;
     const { aliveCount, membersChecksum } = this.#scope.serf.swim;
     const bytes = new Uint8Array(digestBytes + (payload?.length ?? 0));
     const view = new DataView(bytes.buffer);
     view.setUint8(0, digestType);
     view.setUint32(1, aliveCount);
     view.setInt32(5, membersChecksum);
-    view.setUint8(9, Number(this.#rush.isOn ? this.#rush.isWhole(this.isSettled) : this.isSettled));
+    const isSettled = this.isSettled;
+    const isWhole = this.#rush.isOn ? this.isWhole : isSettled;
+    view.setUint8(9, (isSettled ? Flag.settled : 0) | (isWhole ? Flag.whole : 0));
     if (payload) bytes.set(payload, digestBytes);
     return bytes;
   }
@@ -74,7 +97,7 @@ export class ListDigests {
   take(peer: Member, payload: Uint8Array | null): Uint8Array | null {
     if (payload?.[0] !== digestType || payload.length < digestBytes) return payload;
     const view = new DataView(payload.buffer, payload.byteOffset);
-    this.#compare(peer, view.getUint32(1), view.getInt32(5), view.getUint8(9) === 1);
+    this.#compare(peer, view.getUint32(1), view.getInt32(5), view.getUint8(9));
     return payload.length > digestBytes ? payload.subarray(digestBytes) : null;
   }
 
@@ -94,16 +117,17 @@ export class ListDigests {
       this.#sync(ahead.peer, true);
   }
 
-  #compare({ name, endpoint: peer }: Member, count: number, checksum: number, isPeerSettled: boolean): void {
+  #compare({ name, endpoint: peer }: Member, count: number, checksum: number, flags: number): void {
     const { now, serf, zone } = this.#scope;
     if (checksum === serf.swim.membersChecksum) {
       this.#mismatches = 0;
       this.#backoff = 1;
-      this.#rush.onEqualList();
+      this.#rush.onEqualList((flags & Flag.whole) !== 0);
       return;
     }
-    if (count !== serf.swim.aliveCount && this.#rush.isOn) {
-      if (this.#rush.onOtherList(count, isPeerSettled, now - this.#changedAt)) serf.swim.syncWith(peer, true, now);
+    if (this.#rush.isOn && !(this.isWhole && this.#rush.isNear(count))) {
+      if (this.#rush.onOtherList(count, (flags & Flag.whole) !== 0, now - this.#changedAt))
+        serf.swim.syncWith(peer, true, now);
       return;
     }
     // If this node's whole zone is behind, the next digest will be equal again.
@@ -111,7 +135,7 @@ export class ListDigests {
     const mismatches = this.#mismatches / this.#backoff;
     if (this.#isBehind(count)) {
       if (mismatches >= 1) this.#ahead ??= { peer, count, at: now + this.#settleMs / 2 };
-    } else if (mismatches >= (isPeerSettled && this.isSettled ? settledMismatches : changingMismatches)) {
+    } else if (mismatches >= (flags & Flag.settled && this.isSettled ? settledMismatches : changingMismatches)) {
       this.#sync(peer, false);
     }
   }
@@ -128,7 +152,8 @@ export class ListDigests {
   }
 
   get #settleMs(): number {
-    const { config, lateness, now } = this.#scope;
-    return settleIntervals * config.gossipIntervalMs + lateness.allowanceMs(now);
+    const { config, lateness, serf, now } = this.#scope;
+    // News takes a turn of the event loop for each hop.
+    return settleIntervals * config.gossipIntervalMs + Math.log2(serf.swim.aliveCount + 1) * lateness.usualMs(now);
   }
 }

@@ -73,7 +73,7 @@ class MemberNews implements Extension, Carrier {
     if (name !== undefined) this.#batch.delete(name);
     if (name !== undefined && kind === "join") this.#rush.onJoin();
     if (kind === "dispute" || !this.#isActive) return false;
-    if (kind === "join" && this.#outsiders.count === 0 && this.#rush.isOn) return true;
+    if (kind === "join" && this.#outsiders.count === 0 && this.#rush.isOn && !this.#digests.isWhole) return true;
     const { now, config } = this.#scope;
     const { delay, gap } = kind === "death" ? timing.death : timing.change;
     const at = Math.max(now + delay * config.gossipIntervalMs, this.#sentAt + gap * config.gossipIntervalMs);
@@ -93,11 +93,11 @@ class MemberNews implements Extension, Carrier {
   }
 
   get isBusy(): boolean {
-    return this.#isActive && (!this.#digests.isSettled || this.#rush.isOn);
+    return this.#isActive && (!this.#digests.isSettled || this.isSwamped);
   }
 
   get isSwamped(): boolean {
-    return this.#isAnnounced && this.#rush.isOn;
+    return (this.#isAnnounced && this.#rush.isOn) || (this.#isActive && this.#digests.isInTurmoil);
   }
 
   writeAck({ name }: Member, payload: Uint8Array | null): Uint8Array | null {

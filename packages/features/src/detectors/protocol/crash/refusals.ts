@@ -77,11 +77,15 @@ const pingEveryMs = 30;
 const readMs = 1;
 /** How long a case is kept after the first refusal: ms. */
 export const keptMs = 10_000;
+/** The same for a case that a late process has not judged yet. */
+const undecidedMs = 120_000;
 /** Shortest time between two cases about one member: ms. Reports cause pings by every member. */
 const betweenCasesMs = 1000;
 export const maxCases = 1024;
 /** Most cases at a time whose verdicts are gossiped. */
 const maxPublicCases = 4;
+/** With more cases, a late process pings each member only once: the pings themselves make it late. */
+const maxRepeatedCases = 32;
 
 export class Refusals {
   readonly #name: string;
@@ -110,7 +114,7 @@ export class Refusals {
     // An answer from before the silence proves nothing.
     if (isClosed && (ageMs > keptMs || (before && refusedAt < before.refusedAt - this.#judge.graceMs))) return false;
     if (isClosed) this.#cases.delete(name);
-    const known = this.#current(name, incarnation, refusedAt);
+    const known = this.#current(name, incarnation, refusedAt, now);
     if (known) return this.#confirm(known, report, now);
     if (ageMs > keptMs || this.#cases.size >= maxCases) return false;
     if (!isClosed && this.#judge.answeredAt(name) > refusedAt) return false;
@@ -186,10 +190,12 @@ export class Refusals {
 
   handleTimeout(now: number): void {
     if (now < this.#next) return;
+    const isOverloaded = this.#isOverloaded(now);
     for (const one of [...this.#cases.values()]) {
-      if (now >= one.refusedAt + keptMs) this.#cases.delete(one.name);
+      if (now >= endOf(one)) this.#cases.delete(one.name);
       else if (one.isClosed) continue;
-      else if (now >= one.judgeAt) this.#decide(one, now);
+      else if (now >= one.judgeAt) this.#decide(one, now, isOverloaded);
+      else if (isOverloaded) one.repeatAt = Number.POSITIVE_INFINITY;
       else if (now >= one.repeatAt) {
         const isSilent = this.isSilent(one.name);
         one.repeatAt = isSilent ? now + Math.max(pingEveryMs, now - one.refusedAt) : Number.POSITIVE_INFINITY;
@@ -216,12 +222,14 @@ export class Refusals {
   }
 
   /** The case that a report belongs to. A case about an earlier refusal is dropped. */
-  #current(name: string, incarnation: number, refusedAt: number): Case | undefined {
+  #current(name: string, incarnation: number, refusedAt: number, now: number): Case | undefined {
     const known = this.#cases.get(name);
     if (!known) return undefined;
     // The watchers of a host may have different grace times.
     const lastsMs = known.cause.kind === "silence" && !known.isClosed ? keptMs : betweenCasesMs;
-    if (incarnation <= known.incarnation && refusedAt < known.refusedAt + lastsMs) return known;
+    // The age of a report lacks its time in the sockets of late members.
+    const isSameCase = refusedAt < known.refusedAt + lastsMs || this.#isOverloaded(now);
+    if (incarnation <= known.incarnation && isSameCase) return known;
     this.#cases.delete(name);
     return undefined;
   }
@@ -249,7 +257,7 @@ export class Refusals {
     return true;
   }
 
-  #decide(one: Case, now: number): void {
+  #decide(one: Case, now: number, isOverloaded: boolean): void {
     const { name, incarnation } = one;
     const judge = this.#judge;
     if (!one.isPostponed && judge.lateness.isBehind(Math.min(one.judgeAt, one.repeatAt), now, pingEveryMs)) {
@@ -257,7 +265,7 @@ export class Refusals {
       one.isPostponed = true;
       one.judgeAt = now + judge.answerMs + judge.lateness.allowanceMs(now);
       one.repeatAt = now + pingEveryMs;
-      judge.check(name);
+      if (!isOverloaded) judge.check(name);
       return;
     }
     if (!one.isRead || judge.lateness.hasUnread) {
@@ -274,7 +282,7 @@ export class Refusals {
     } else if (one.observers.size >= this.#needed) {
       const report = this.reportAt(name, now)!;
       this.#cases.delete(name);
-      judge.report(name, incarnation, true, now < this.#privateUntil);
+      judge.report(name, incarnation, true, now < this.#privateUntil || one.refusedAt + keptMs <= now);
       judge.onVerdict?.(report, now);
     } else if (one.observers.has(this.#name)) {
       this.#note(one);
@@ -288,17 +296,23 @@ export class Refusals {
     one.isNoted = true;
   }
 
+  #isOverloaded(now: number): boolean {
+    return this.#cases.size > maxRepeatedCases && this.#judge.lateness.ms(now) > 0;
+  }
+
   get #needed(): number {
     return this.#judge.poolSize() <= 2 ? 1 : 2;
   }
 
   #setNext(): void {
     let next = Number.POSITIVE_INFINITY;
-    for (const { judgeAt, repeatAt, refusedAt } of this.#cases.values()) {
-      next = Math.min(next, judgeAt, repeatAt, refusedAt + keptMs);
-    }
+    for (const one of this.#cases.values()) next = Math.min(next, one.judgeAt, one.repeatAt, endOf(one));
     this.#next = next;
   }
+}
+
+function endOf({ refusedAt, judgeAt }: Case): number {
+  return refusedAt + (judgeAt === Number.POSITIVE_INFINITY ? keptMs : undecidedMs);
 }
 
 export function isSame(a: Endpoint, b: Endpoint): boolean {
