@@ -94,7 +94,7 @@ describe("names of features", () => {
   /** The files that may name every feature. */
   const mayNameAll = [
     /^hearsay\/(features|command-line)\.ts/, // The lists of features.
-    /^hearsay\/(api|index|dashboard|rate-limit|socket\.io)\.ts|^node\/api\/(api|errors)\.ts/, // The public types, with the error codes.
+    /^hearsay\/(api|app|index|dashboard|rate-limit|socket\.io)\.ts|^node\/api\/(api|errors)\.ts/, // The public types, with the error codes.
     /^core\/extension-types\.ts/, // The table of message types and capability letters.
     /^(sim|experiments|dashboard|hearsay\/(commands|test-pool))\//, // The simulator with its commands and test pool, and the pages.
   ];

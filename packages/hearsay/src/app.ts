@@ -1,0 +1,3 @@
+/** `hearsay/app`: the start and the stop of an application that embeds a node. */
+
+export { type EnvOptions, optionsFromEnv } from "./app/options-from-env.ts";

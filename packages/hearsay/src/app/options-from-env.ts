@@ -1,0 +1,92 @@
+/** Reads the options that differ between the deployments of an application from environment variables. */
+
+import { existsSync } from "node:fs";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { checkKeys } from "@hearsay/node/keys/encryption-key";
+import { warnOnce } from "@hearsay/node/log/process-warning";
+import { isLoopback } from "@hearsay/node/network/advertise";
+import { parseTarget, splitRange } from "@hearsay/node/network/target";
+import { checkAdvertise, checkBind, checkSeeds } from "@hearsay/node/options/address-options";
+import { projectPool } from "./project-pool.ts";
+
+/** The options of `createNode` that `optionsFromEnv` returns. */
+export interface EnvOptions {
+  /** From `HEARSAY_SEEDS`. */
+  readonly seeds: readonly string[];
+  /** From `HEARSAY_BIND`. Default: ports 7946 to 7961, on loopback if all seeds are on loopback, otherwise on `0.0.0.0`. */
+  readonly bind: string;
+  /** From `HEARSAY_ENCRYPT_KEY`. The first key encrypts. */
+  readonly keys?: readonly string[];
+  /** From `HEARSAY_ADVERTISE`. */
+  readonly advertise?: string;
+  /** From `HEARSAY_NAME`. */
+  readonly name?: string;
+  /** The label of the project, if no variable has an address. */
+  readonly label?: string;
+}
+
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/**
+ * Options for `createNode` from [environment variables](../../../../docs/app.md#variables). Without variables, the processes of one
+ * project form a pool on loopback.
+ * @param env default: `process.env`
+ * @throws NodeError BAD_OPTION (also for missing seeds with `NODE_ENV=production`), BAD_KEY (also for a missing key beyond loopback)
+ * @example
+ * const node = await createNode({ ...optionsFromEnv(), tags: { role: "web" } });
+ */
+export function optionsFromEnv(env: Readonly<Record<string, string | undefined>> = process.env): EnvOptions {
+  if (typeof env !== "object" || env === null) throw optionError("env", env, "is no object; want process.env");
+  const addresses = addressesOf(env);
+  const name = textOf(env.HEARSAY_NAME);
+  const keys = listOf(env.HEARSAY_ENCRYPT_KEY);
+  checkKeys("HEARSAY_ENCRYPT_KEY", keys);
+  const range = splitRange(addresses.bind);
+  if ("problem" in range) throw optionError("HEARSAY_BIND", addresses.bind, range.problem);
+  if (!loopbackHost(checkBind("HEARSAY_BIND", range.host, 7946).host) && keys.length === 0) {
+    const problem = `is not set, and other machines can reach ${addresses.bind}; make a key with: npx hearsay keygen`;
+    throw new NodeError("BAD_KEY", `HEARSAY_ENCRYPT_KEY: ${problem}`, { option: "HEARSAY_ENCRYPT_KEY" });
+  }
+  return { ...addresses, ...(keys.length > 0 && { keys }), ...(name && { name }) };
+}
+
+function addressesOf(env: Variables): EnvOptions {
+  const seeds = checkSeeds("HEARSAY_SEEDS", listOf(env.HEARSAY_SEEDS));
+  const bind = textOf(env.HEARSAY_BIND);
+  const advertise = textOf(env.HEARSAY_ADVERTISE);
+  const wanted = "want the addresses or the DNS name of the application's hosts, or 127.0.0.1 for a single host";
+  if (seeds.length === 0 && textOf(env.NODE_ENV) === "production") {
+    const message = `HEARSAY_SEEDS: is not set, and NODE_ENV is production; ${wanted}`;
+    throw new NodeError("BAD_OPTION", message, { option: "HEARSAY_SEEDS" });
+  }
+  if (seeds.length === 0 && isInContainer(env))
+    warnOnce("HEARSAY_CONTAINER_ALONE", `HEARSAY_SEEDS is not set, so this node finds no other container; ${wanted}`);
+  if (advertise) checkAdvertise("HEARSAY_ADVERTISE", advertise);
+  const hosts = (advertise ? [advertise, ...seeds] : seeds).map(loopbackHost);
+  if (hosts.length === 0 && !bind) return projectPool();
+  const host = hosts.includes(undefined) ? "0.0.0.0" : hosts[0];
+  return { seeds, bind: bind || `${host}:7946-7961`, ...(advertise && { advertise }) };
+}
+
+/** The host of an address in the form for `bind`. Undefined beyond loopback. */
+function loopbackHost(address: string): string | undefined {
+  const target = parseTarget(address);
+  if ("host" in target && target.host.toLowerCase() === "localhost") return "127.0.0.1";
+  if (!("address" in target) || !isLoopback(target.address)) return undefined;
+  return target.address.includes(":") ? `[${target.address}]` : target.address;
+}
+
+/** `docker run --env-file` and the `set` of Windows pass quotes and spaces on. */
+function textOf(value: string | undefined): string {
+  return String(value ?? "").replace(/^[\s"']+|[\s"']+$/g, "");
+}
+
+function listOf(value: string | undefined): string[] {
+  return textOf(value).match(/[^\s"',]+/g) ?? [];
+}
+
+/** By the marks of Kubernetes, ECS, Fly.io, systemd-nspawn, Docker and Podman. */
+function isInContainer(env: Variables): boolean {
+  const variables = ["KUBERNETES_SERVICE_HOST", "ECS_CONTAINER_METADATA_URI_V4", "FLY_MACHINE_ID", "container"];
+  return variables.some((name) => env[name]) || existsSync("/.dockerenv") || existsSync("/run/.containerenv");
+}
