@@ -26,6 +26,7 @@ import type { NodePort } from "./node-port.ts";
 import type { FeatureTables } from "./options/feature-tables.ts";
 import type { Platform } from "./platform/platform.ts";
 import type { CommandRunner, OtherZones } from "./serf-calls.ts";
+import type { Stop, StopPart } from "./stop.ts";
 
 /** A node calls each method of its features, and of their parts, in the order of its list. */
 export interface Feature<S extends object | undefined = object | undefined, Port = unknown, Saved = unknown>
@@ -167,14 +168,12 @@ export interface Host<Settings = unknown> {
 }
 
 /** The part of a feature in the main thread. */
-export interface ApiPart<Members extends object = object> {
+export interface ApiPart<Members extends object = object> extends StopPart {
   /** Become methods and properties of the node. */
   readonly members: Members;
   /** `createNode` waits for it. */
   start?(): Promise<void>;
   reconfigure?(settings: NodeSettings): void;
-  /** Called before the leave begins, while all calls still work. The leave waits for it. */
-  handOver?(): Promise<unknown> | undefined;
   /** Called when the node has stopped. */
   end?(): void | Promise<void>;
   metrics?(): readonly MetricFamily[];
@@ -203,6 +202,7 @@ interface MainHost<Settings = unknown> {
 
 export interface ApiHost<Settings = unknown> extends MainHost<Settings> {
   readonly logger: Logger | undefined;
+  readonly stop: Stop;
   /** See `awaitsJoin` in `join-wait.ts`. */
   awaitsJoin(): boolean;
   hasListener(name: string): boolean;

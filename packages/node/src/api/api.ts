@@ -372,7 +372,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    * @example
    * process.once("SIGTERM", () => node.leave());
    */
-  leave(options?: CallOptions): Promise<void>;
+  leave(options?: CallOptions & { readonly timeoutMs?: number }): Promise<void>;
   /**
    * Declares a failed member left, and with `prune` removes it from the list. Resolves when the message has spread. The message
    * is also sent if this node does not know the name, because other members may know it.

@@ -1,9 +1,10 @@
 /** The part of the Socket.IO adapter that every node has: it passes frames to the node's servers, or answers that there is none. */
 
 import { serverLinkMessageType } from "@hearsay/core";
-import type { ApiPart, Feature } from "@hearsay/node/feature";
+import type { ApiHost, ApiPart, Feature } from "@hearsay/node/feature";
 import { readMetrics } from "@hearsay/node/metrics/metric-table";
 import type { NodePort } from "@hearsay/node/node-port";
+import type { Stop } from "@hearsay/node/stop";
 import { keyOfCopies } from "@hearsay/node/version";
 import { lossesOf } from "../../channels/node/feature.ts";
 import type { Losses } from "../../channels/node/losses.ts";
@@ -34,10 +35,12 @@ export class Switchboard {
   readonly node: NodePort;
   readonly port: FramePort;
   readonly losses: Losses;
+  readonly stop: Stop;
   /** Undefined until the node has had a server. */
   counts: ServerCounts | undefined;
 
-  constructor(node: NodePort, port: FramePort, losses: Losses) {
+  constructor({ node, stop }: ApiHost, port: FramePort, losses: Losses) {
+    this.stop = stop;
     this.losses = losses;
     this.node = node;
     this.port = port;
@@ -78,7 +81,7 @@ export const socketIoFeature: Feature<FrameService | undefined, FramePort | unde
   mirror: () => import("./mirror.ts"),
   api(host, port): ApiPart {
     if (!port) return { members: {} };
-    const switchboard = new Switchboard(host.node, port, lossesOf(host));
+    const switchboard = new Switchboard(host, port, lossesOf(host));
     const links = () => [...switchboard.listeners.values()].flatMap((listener) => listener.links());
     return {
       members: { [switchboardMethod]: () => switchboard },

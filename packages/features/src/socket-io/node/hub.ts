@@ -4,6 +4,7 @@ import type { Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
 import { awaitsJoin, JOIN_WAIT_MS } from "@hearsay/node/join-wait";
 import { warnOnce } from "@hearsay/node/log/process-warning";
+import type { StopPart } from "@hearsay/node/stop";
 import type { TimerHandle } from "@hearsay/node/time/scheduler";
 import type { Adapter, Session as Persisted } from "socket.io-adapter";
 import { Exchange, type ExchangeHost, REVIEW_MS } from "./exchange.ts";
@@ -40,7 +41,7 @@ export interface Namespace {
   carryOut(delivery: Delivery, event: LoggedEvent | undefined): void;
 }
 
-export class Hub implements ExchangeHost {
+export class Hub implements ExchangeHost, StopPart {
   readonly ownName: string;
   readonly namespaces = new Map<string, Namespace>();
   readonly exchange: Exchange;
@@ -56,6 +57,7 @@ export class Hub implements ExchangeHost {
   readonly #counts: ServerCounts;
   /** By private id: the latest open attempt to restore a session. */
   readonly #attempts = new Map<string, symbol>();
+  readonly #unregister: () => void;
   #closing: Promise<void> | undefined;
   #hasReportedBacklog = false;
   #closedError: NodeError | undefined;
@@ -92,6 +94,7 @@ export class Hub implements ExchangeHost {
     });
     this.#timer.set(this.now() + REVIEW_MS);
     this.exchange.peers.open();
+    this.#unregister = switchboard.stop.add(this);
     // Socket.IO disconnects its clients before it closes the adapters.
     const { close } = server;
     server.close = (...args) => {
@@ -268,6 +271,7 @@ export class Hub implements ExchangeHost {
     // Not earlier: the sessions that a closing server hands over still need these calls.
     for (const { backlog } of this.exchange.origins.all.values()) backlog.takeAll();
     this.#timer.close();
+    this.#unregister();
     this.#oldServers.close();
     this.exchange.close(error);
   }

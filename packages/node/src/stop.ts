@@ -1,0 +1,140 @@
+/**
+ * The graceful shutdown of a node: its phases, their shared deadline, and the parts that take part. Not part of the public API.
+ *
+ *     finish      the program's running work ends; it may still write
+ *     handOver    the data moves to other members, all kinds side by side
+ *     (the port)  calls fail with LEFT; the last writes move, and the pool learns of the leave
+ */
+
+import type { NodePort } from "./node-port.ts";
+import { pause } from "./time/pause.ts";
+import { keyOfCopies } from "./version.ts";
+
+/** Longest wait for running work without `timeoutMs`, and for a silent member: ms. */
+export const PATIENCE_MS = 500;
+/** Running work leaves a quarter of `timeoutMs` to the later steps, or this time if that is more, but at most half: ms. */
+const RESERVE_MS = 700;
+/** The shares of that reserve that remain when the hand-overs end, and when the node announces that it has left. */
+const AFTER_HAND_OVER = 0.35;
+/** Intervals at which a wait checks its condition, and at which the node looks for silent members: ms. */
+const POLL_MS = 5;
+
+/** A hook returns undefined if it has nothing to wait for. A rejection counts as its end. */
+export interface StopPart {
+  /** Resolves when an adapter can serve. */
+  ready?(): Promise<unknown>;
+  finish?(phase: Phase): Promise<unknown> | undefined;
+  handOver?(phase: Phase): Promise<unknown> | undefined;
+  /** Read after both phases, for the leave's warning. Example: "3 sessions". */
+  leftBehind?(): string | undefined;
+}
+
+export const stopMethod = keyOfCopies("stop");
+
+/** Undefined if the object is no node of this version. */
+export function stopOf(node: object): Stop | undefined {
+  return (node as Record<symbol, (() => Stop) | undefined>)[stopMethod]?.();
+}
+
+export class Phase {
+  readonly #over = new AbortController();
+  /** Fires when the phase is over, or the node has closed. */
+  readonly signal = this.#over.signal;
+  readonly #time: NodePort["scheduler"]["time"];
+  #endsAt = Number.POSITIVE_INFINITY;
+
+  constructor({ scheduler }: NodePort) {
+    this.#time = scheduler.time;
+  }
+
+  /** Infinity without `timeoutMs`. */
+  get leftMs(): number {
+    return this.signal.aborted ? 0 : Math.max(0, this.#endsAt - this.#time.now());
+  }
+
+  /** Waits for running work: until the phase is over, or for `PATIENCE_MS` if it has no limit. */
+  waitWhile(isBusy: () => boolean): Promise<void> | undefined {
+    const end = this.#time.now() + PATIENCE_MS;
+    return this.poll(() => isBusy() && (Number.isFinite(this.#endsAt) || this.#time.now() < end));
+  }
+
+  /** Waits until a transfer has no items left, or their number has not fallen for `stalledMs`. */
+  transfer(itemsLeft: () => number, stalledMs = PATIENCE_MS): Promise<void> | undefined {
+    let [fewest, progressAt] = [Number.POSITIVE_INFINITY, 0];
+    return this.poll(() => {
+      const [items, now] = [itemsLeft(), this.#time.now()];
+      if (items < fewest) [fewest, progressAt] = [items, now];
+      return items > 0 && now < progressAt + stalledMs;
+    });
+  }
+
+  /** Waits while the condition holds, and the phase is not over. */
+  poll(isBusy: () => boolean): Promise<void> | undefined {
+    const waits = () => !this.signal.aborted && isBusy();
+    const wait = async () => {
+      do await pause(this.#time, POLL_MS, this.signal);
+      while (waits());
+    };
+    return waits() ? wait() : undefined;
+  }
+
+  limit(ms: number): void {
+    this.#endsAt = Math.min(this.#endsAt, this.#time.now() + ms);
+    void pause(this.#time, Math.floor(ms), this.signal).then(() => this.end());
+  }
+
+  end(): void {
+    this.#over.abort();
+  }
+}
+
+export class Stop {
+  readonly phases: { readonly finish: Phase; readonly handOver: Phase };
+  /** A member that owes an answer for this time is silent: ms. */
+  patienceMs = PATIENCE_MS;
+  readonly #port: NodePort;
+  readonly #parts = new Set<StopPart>();
+  #silent: readonly string[] = [];
+
+  /** @param ended fires when the node closes */
+  constructor(port: NodePort, ended: AbortSignal) {
+    this.#port = port;
+    this.phases = { finish: new Phase(port), handOver: new Phase(port) };
+    for (const phase of Object.values(this.phases)) ended.addEventListener("abort", () => phase.end());
+  }
+
+  /** Returns a function that removes the part. */
+  add(part: StopPart): () => void {
+    this.#parts.add(part);
+    return () => void this.#parts.delete(part);
+  }
+
+  /** Resolves when the adapters of the node can serve. */
+  async ready(): Promise<void> {
+    await Promise.all(Array.from(this.#parts, (part) => part.ready?.()));
+  }
+
+  /** Whether the stop has waited long enough for this member. Up to date during the phases, and during `watch`. */
+  isSilent(member: string): boolean {
+    return this.#silent.includes(member);
+  }
+
+  /** Sets the deadline. Of several deadlines, the earliest holds. */
+  limit(timeoutMs: number): void {
+    const reserveMs = Math.min(timeoutMs / 2, Math.max(RESERVE_MS, timeoutMs / 4));
+    this.patienceMs = Math.min(this.patienceMs, timeoutMs / 4);
+    this.phases.finish.limit(timeoutMs - reserveMs);
+    this.phases.handOver.limit(timeoutMs - reserveMs * AFTER_HAND_OVER);
+  }
+
+  /** If no part has to wait, the port's leave begins during this call. */
+  async leave(): Promise<void> {
+    for (const name of ["finish", "handOver"] as const) {
+      const phase = this.phases[name];
+      const waits = [...this.#parts].flatMap((part) => part[name]?.(phase) ?? []);
+      if (waits.length > 0) await Promise.race([Promise.allSettled(waits), phase.poll(() => true)]);
+      phase.end();
+    }
+    await this.#port.leave();
+  }
+}
