@@ -39,7 +39,7 @@ export function stopOf(node: object): Stop | undefined {
 export class Phase {
   readonly #over = new AbortController();
   /** Fires when the phase is over, or the node has closed. */
-  readonly signal = this.#over.signal;
+  readonly signal: AbortSignal = this.#over.signal;
   readonly #time: NodePort["scheduler"]["time"];
   #endsAt = Number.POSITIVE_INFINITY;
 
