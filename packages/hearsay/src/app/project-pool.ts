@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { PROJECT_LABEL } from "@hearsay/node/engine/project-label";
 
 /** The ranges lie in 20000 to 26143: below the ephemeral ports of all systems, and apart from the ports of common databases. */
 const FIRST_PORT = 20_000;
@@ -14,7 +15,7 @@ export function projectPool(): { bind: string; seeds: string[]; label: string } 
   const hash = createHash("sha256").update(projectFolder()).digest();
   const first = FIRST_PORT + (hash.readUInt32BE() % RANGES) * PORTS_PER_RANGE;
   const bind = `127.0.0.1:${first}-${first + PORTS_PER_RANGE - 1}`;
-  return { bind, seeds: [bind], label: `project-${hash.toString("hex", 0, 8)}` };
+  return { bind, seeds: [bind], label: PROJECT_LABEL + hash.toString("hex", 0, 8) };
 }
 
 /** The folder of the `package.json` nearest to the main script, or else to the working directory. */
