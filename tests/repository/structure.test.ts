@@ -106,6 +106,11 @@ describe("names of features", () => {
       /^bridge/,
       "a role in every scope over several zones",
     ],
+    [
+      /^hearsay\/app\/servers\.ts/,
+      /^(channel|socket\.io)/,
+      "`node:diagnostics_channel`, and the servers that `run` closes",
+    ],
     [/^features\/channels\//, /^publisher/, "the sending end of publish/subscribe"],
     [/^features\/requests\/node\/tracing\.ts/, /^channel/, "the channels of node:diagnostics_channel"],
     [/^(mesh|node|agent)\//, /^damp/, "the public field `Member.damped`, and the events that set it"],

@@ -1,3 +1,4 @@
 /** `hearsay/app`: the start and the stop of an application that embeds a node. */
 
 export { type EnvOptions, optionsFromEnv } from "./app/options-from-env.ts";
+export { type RunOptions, run } from "./app/run.ts";

@@ -5,8 +5,8 @@ import { NodeError, optionError } from "@hearsay/node/api/errors";
 import { checkKeys } from "@hearsay/node/keys/encryption-key";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import { isLoopback } from "@hearsay/node/network/advertise";
-import { parseTarget, splitRange } from "@hearsay/node/network/target";
-import { checkAdvertise, checkBind, checkSeeds } from "@hearsay/node/options/address-options";
+import { parseTarget } from "@hearsay/node/network/target";
+import { checkAdvertise, checkBindRange, checkSeeds } from "@hearsay/node/options/address-options";
 import { projectPool } from "./project-pool.ts";
 
 /** The options of `createNode` that `optionsFromEnv` returns. */
@@ -41,9 +41,7 @@ export function optionsFromEnv(env: Readonly<Record<string, string | undefined>>
   const name = textOf(env.HEARSAY_NAME);
   const keys = listOf(env.HEARSAY_ENCRYPT_KEY);
   checkKeys("HEARSAY_ENCRYPT_KEY", keys);
-  const range = splitRange(addresses.bind);
-  if ("problem" in range) throw optionError("HEARSAY_BIND", addresses.bind, range.problem);
-  if (!loopbackHost(checkBind("HEARSAY_BIND", range.host, 7946).host) && keys.length === 0) {
+  if (!loopbackHost(checkBindRange("HEARSAY_BIND", addresses.bind, 7946).host) && keys.length === 0) {
     const problem = `is not set, and other machines can reach ${addresses.bind}; make a key with: npx hearsay keygen`;
     throw new NodeError("BAD_KEY", `HEARSAY_ENCRYPT_KEY: ${problem}`, { option: "HEARSAY_ENCRYPT_KEY" });
   }

@@ -2,7 +2,7 @@
 
 import { addressBytes, addressText } from "@hearsay/core";
 import { optionError } from "../api/errors.ts";
-import { parseTarget, splitHostPort } from "../network/target.ts";
+import { parseTarget, splitHostPort, splitRange } from "../network/target.ts";
 
 export function checkBind(option: string, bind: unknown, defaultPort: number): { host: string; port: number } {
   const want = `want address:port, such as 0.0.0.0:${defaultPort} or [::]:${defaultPort}`;
@@ -12,6 +12,14 @@ export function checkBind(option: string, bind: unknown, defaultPort: number): {
   const host = split.host === "" ? "0.0.0.0" : split.host;
   const port = split.port ?? defaultPort;
   return { host: plainHost(option, bind, host, "0.0.0.0, 10.0.0.5 or [::1]"), port };
+}
+
+/** As `checkBind`, for an address that may have a range of ports. */
+export function checkBindRange(option: string, bind: unknown, defaultPort: number) {
+  const range = splitRange(String(bind));
+  if ("problem" in range) throw optionError(option, bind, range.problem);
+  const { host, port } = checkBind(option, range.first === undefined ? bind : range.host, defaultPort);
+  return { host, first: range.first ?? port, last: range.last ?? port };
 }
 
 export function checkAdvertise(option: string, advertise: unknown): { host: string; port: number | undefined } {

@@ -1,0 +1,109 @@
+/** The life cycle of an application's process: readiness at the start, and a graceful shutdown with one deadline. */
+
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import type { BaseNode } from "@hearsay/node/api/api";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { warnOnce } from "@hearsay/node/log/process-warning";
+import { callOptions } from "@hearsay/node/options/call-options";
+import { checkSetting } from "@hearsay/node/options/option-checks";
+import { setProgramReason } from "@hearsay/node/program-reason";
+import { stopOf } from "@hearsay/node/stop";
+import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
+import { serveProbes } from "./probes.ts";
+import { Servers } from "./servers.ts";
+import { defaultTimeoutMs, stopRequested } from "./supervisor.ts";
+
+/** Options of `run`. */
+export interface RunOptions {
+  /** The servers to close at the stop: of `node:http`, Fastify or Socket.IO. A Socket.IO server includes its HTTP server. */
+  readonly servers?: readonly { close(): unknown }[];
+  /** Time for which the unready process keeps serving, so that a load balancer can remove it: ms. Part of `timeoutMs`. Default 0. */
+  readonly delayMs?: number;
+  /**
+   * Longest time from the signal to the exit: ms. Keep it below the time after which the process is killed. Default: 90 % of
+   * `kill_timeout` under PM2, otherwise 9000, which fits Docker.
+   */
+  readonly timeoutMs?: number;
+  /** Address for `/livez`, `/readyz` and `/metrics`. With a range such as `127.0.0.1:9464-9479`, each worker takes the first free port. */
+  readonly probes?: string;
+  /** Runs after the leave, for example to close a database. The exit waits for its promise. */
+  readonly cleanup?: () => unknown;
+}
+
+/** The duration of a leave with little data, beside a silent member: ms. */
+const LEAVE_MS = 750;
+
+let isRunning = false;
+
+/**
+ * Resolves when the node and its adapters are ready, and tells PM2. On SIGINT, SIGTERM or `disconnect`, it
+ * [stops the process](../../../../docs/app.md#the-stop) gracefully. Do not use it in a framework that handles signals itself.
+ * @throws NodeError BAD_OPTION, ALREADY_OPEN (a second call), ADDRESS_IN_USE, BIND_FAILED, LEFT, CLOSED
+ * @example
+ * await run(node, { servers: [io] });
+ */
+export async function run(node: { ready(): Promise<void> }, options?: RunOptions): Promise<void> {
+  if (typeof node?.ready !== "function") throw optionError("node", node, "is no node; want `await createNode(…)`");
+  const given = callOptions("run", options, ["servers", "delayMs", "timeoutMs", "probes", "cleanup"]);
+  const plan = planStop(given);
+  if (isRunning) throw new NodeError("ALREADY_OPEN", "run() was called twice; pass all servers to one call");
+  const servers = new Servers(given.servers ?? []);
+  isRunning = true;
+
+  let stopping: Promise<never> | undefined;
+  void stopRequested().then(() => {
+    stopping = stop(node as BaseNode, servers, plan);
+  });
+  setProgramReason(node, { code: "joining", severity: "not-ready", message: "the program's adapters are connecting" });
+  try {
+    if (given.probes !== undefined) await serveProbes(node as BaseNode, given.probes);
+    await node.ready();
+    await stopOf(node)?.ready();
+  } finally {
+    // After an early signal the program must neither begin its work nor end with LEFT.
+    await stopping;
+    setProgramReason(node, undefined);
+  }
+  // The callback takes the error of a closed connection.
+  process.send?.("ready", () => {});
+}
+
+/** The latest end of each step, in ms after the signal. A step that ends early leaves its time to the next ones. */
+function planStop({ delayMs = 0, timeoutMs = defaultTimeoutMs(process.env), cleanup }: RunOptions) {
+  checkSetting("delayMs", delayMs, [0, MAX_DELAY_MS]);
+  checkSetting("timeoutMs", timeoutMs, [1, MAX_DELAY_MS]);
+  if (cleanup !== undefined && typeof cleanup !== "function") throw optionError("cleanup", cleanup, "is no function");
+  const reservedMs = Math.round(Math.min((2 * timeoutMs) / 3, LEAVE_MS + timeoutMs / 4));
+  const requestsMs = timeoutMs - reservedMs;
+  if (delayMs >= requestsMs)
+    warnOnce("HEARSAY_STOP", `delayMs leaves open requests no time: they end at ${requestsMs} ms; raise timeoutMs`);
+  const leaveMs = timeoutMs - reservedMs / (cleanup ? 6 : 20);
+  return { delayMs: Math.min(delayMs, requestsMs), requestsMs, leaveMs, timeoutMs, cleanup };
+}
+
+async function stop(node: BaseNode, servers: Servers, plan: ReturnType<typeof planStop>): Promise<never> {
+  const startedAt = performance.now();
+  const until = (ms: number) => Math.max(1, Math.floor(startedAt + ms - performance.now()));
+  const step = (name: string, work: () => unknown) => {
+    const late = sleep(until(plan.timeoutMs)).then(() => Promise.reject(`timeoutMs (${plan.timeoutMs}) is over`));
+    return Promise.race([Promise.resolve().then(work), late]).catch((error) => fail(name, error));
+  };
+
+  setProgramReason(node, { code: "leaving", severity: "not-ready", message: "the program is stopping" });
+  servers.endKeepAlive();
+  await sleep(plan.delayMs);
+  const cut = await servers.drain(startedAt + plan.requestsMs);
+  if (cut > 0) warnOnce("HEARSAY_STOP", `${cut} open requests are cut after ${plan.requestsMs} ms; raise timeoutMs`);
+  const closing = step("closing a server", () => servers.close((error) => fail("closing a server", error)));
+  await Promise.race([closing, sleep(until(plan.requestsMs))]);
+  await step("the leave", () => node.leave({ timeoutMs: until(plan.leaveMs) }));
+  await Promise.all([closing, step("cleanup", () => plan.cleanup?.())]);
+  // Node.js prints warnings in a later tick.
+  await nextTurn();
+  process.exit();
+}
+
+function fail(step: string, error: unknown): void {
+  process.exitCode = 1;
+  warnOnce("HEARSAY_STOP", `${step} has failed during the stop: ${String(error)}`);
+}
