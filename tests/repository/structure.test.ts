@@ -84,6 +84,7 @@ describe("names of features", () => {
     detectors: "phi|damp(ed|ing|able)|cut detector|crash (grace|reports?|message)|has crashed",
     requests: "requests? (extension|feature|message)|no handler|handler failed|reply lost",
     processes: "process (id|message)|member restart",
+    schedule: "scheduled jobs?",
     ring: "ring (feature|change|host)|node ring",
     "rate-limit": "(express|fastify) store|nest storage",
     "socket-io": "socket\\.io",

@@ -33,7 +33,7 @@ export type {
   RequestHandler,
   RequestOptions,
 } from "@hearsay/features/requests/node/request-api";
-export type { Ring, RingChange, RingEventMap } from "@hearsay/features/ring/node/ring-api";
+export type { Ring, RingChange, RingEventMap, RingRelease } from "@hearsay/features/ring/node/ring-api";
 export { createDevice } from "@hearsay/features/rollouts/node/create-device";
 export type {
   DeviceOptions,

@@ -1,14 +1,15 @@
 /** Rings in a node. Every member answers the requests of rings, also if its program has made none. */
 
 import crypto from "node:crypto";
-import { NodeError } from "@hearsay/node/api/errors";
 import type { ApiHost, ApiPart, Calls, Feature, Host, Service } from "@hearsay/node/feature";
-import { checkWantedTags } from "@hearsay/node/options/call-checks";
+import { checkOwnedKey, checkWantedTags } from "@hearsay/node/options/call-checks";
 import { pause } from "@hearsay/node/time/pause";
-import { requestsOf } from "../../requests/node/feature.ts";
 import { isThenable } from "../../requests/node/node-requests.ts";
 import { decodeValue } from "../../requests/node/value-codec.ts";
 import { DrainTag, hasDrained } from "../protocol/drain-tag.ts";
+import { notOwner } from "./hand-over.ts";
+import { handOverHostOf, noTagSpace } from "./hand-over-host.ts";
+import { HandOvers } from "./hand-overs.ts";
 import {
   drainedHandler,
   NodeRing,
@@ -26,12 +27,13 @@ const JOIN_POLL_MS = 10;
 
 const replied = (value: unknown): OwnerReply => ({ outcome: "replied", value });
 
-type Drains = Service & Pick<RingHost, "announceDrain">;
+const idOf = (text: string) => crypto.hash("sha256", text, "base64url").slice(0, 8);
+
+type Drains = Service & { setDrainTag(value: string): Promise<void> };
 
 const drainsOf = ({ scope }: Host): Drains => ({
-  async announceDrain(ring) {
-    if (!scope.run(DrainTag, (tag) => tag.add(ring)))
-      throw new NodeError("TAGS_TOO_LARGE", "the tags leave no space to announce the drain; shorten them by 20 bytes");
+  async setDrainTag(value) {
+    if (!scope.run(DrainTag, (tag) => tag.set(value))) throw noTagSpace();
   },
 });
 
@@ -57,38 +59,41 @@ export const ringFeature: Feature<Drains, Calls<Drains>> = {
   name: "ring",
   extensions: ({ isExtended }) => (isExtended ? [(scope) => new DrainTag(scope)] : []),
   open: drainsOf,
-  api(api, { announceDrain }): ApiPart<RingApi> {
-    const { node, settings } = api;
-    const requests = requestsOf(api);
+  api(api, { setDrainTag }): ApiPart<RingApi> {
     const ending = new AbortController();
-    const ended = ending.signal;
-    const joinWait = joinWaitOf(api, ended);
-    const host: RingHost = { name: settings.name, node, requests, ended, metrics: [], announceDrain, joinWait };
+    const base = handOverHostOf(api, ending.signal, setDrainTag);
+    const { node, requests } = base;
+    const handOvers = new HandOvers(base, (name) => new NodeRing(host, idOf(JSON.stringify(name)), {}, name));
+    const host: RingHost = { ...base, handOvers, metrics: [], joinWait: joinWaitOf(api, ending.signal) };
     const rings = new Map<string, NodeRing>();
     const ringOf = (tags: unknown, isKept: boolean): NodeRing => {
       const entries = Object.entries(checkWantedTags(tags)).sort(([a], [b]) => (a < b ? -1 : 1));
       const text = JSON.stringify(entries);
       const known = rings.get(text);
       if (known) return known;
-      const ring = new NodeRing(
-        host,
-        crypto.hash("sha256", text, "base64url").slice(0, 8),
-        Object.fromEntries(entries),
-      );
+      const ring = new NodeRing(host, idOf(text), Object.fromEntries(entries));
       if (isKept) rings.set(text, ring);
       return ring;
     };
     requests.delegates.set(ownerHandler, (request) => String((request as OwnerRequest)[2]));
     requests.handlers.set(ownerHandler, (request, context): OwnerReply | Promise<OwnerReply> => {
       const [tags, key, name, value] = request as OwnerRequest;
-      const owner = ringOf(tags, rings.size < MAX_KEPT).owner(key)?.name;
-      const handler = requests.handlers.get(name);
-      if (owner !== host.name) return { outcome: "not-owner", owner };
-      if (!handler) return { outcome: "no-handler" };
-      requests.timedName = name;
-      const reply = handler(decodeValue(value), context);
-      // With `await`, the duration of a synchronous handler would include the later handlers of this task.
-      return isThenable(reply) ? Promise.resolve(reply).then(replied) : replied(reply);
+      const ring = ringOf(tags, rings.size < MAX_KEPT);
+      const serve = (): OwnerReply | Promise<OwnerReply> => {
+        const handler = requests.handlers.get(name);
+        if (!handler) return { outcome: "no-handler" };
+        requests.timedName = name;
+        const reply = handler(decodeValue(value), context);
+        // With `await`, the duration of a synchronous handler would include the later handlers of this task.
+        return isThenable(reply) ? Promise.resolve(reply).then(replied) : replied(reply);
+      };
+      const orRedirect = (reply: OwnerReply | typeof notOwner): OwnerReply =>
+        reply === notOwner ? { outcome: "not-owner", owner: ring.ownerOf(key) } : reply;
+      const handOver = handOvers.of(ring);
+      checkOwnedKey(key);
+      if (!handOver) return ring.ownerOf(key) === host.name ? serve() : orRedirect(notOwner);
+      const reply = handOver.run(key, serve, context);
+      return reply instanceof Promise ? reply.then(orRedirect) : orRedirect(reply);
     });
     requests.handlers.set(drainedHandler, (ring, { from }) =>
       hasDrained(node.member(from)?.reservedTags ?? {}, String(ring)),
@@ -97,6 +102,7 @@ export const ringFeature: Feature<Drains, Calls<Drains>> = {
       members: { ring: (tags = {}) => ringOf(tags, true) },
       onMemberChange(name) {
         for (const ring of rings.values()) ring.onMemberChange(name);
+        handOvers.reviewSoon();
       },
       metrics: () => host.metrics.flatMap((read) => read()),
       handOver: () => host.handOver?.(),

@@ -3,22 +3,23 @@
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import { connectionRevision } from "@hearsay/mesh/connections/contract";
 import type { Member } from "@hearsay/node/api/api";
-import { NodeError, show, throwIfAborted } from "@hearsay/node/api/errors";
+import { abortable, NodeError, optionError, show, throwIfAborted } from "@hearsay/node/api/errors";
 import type { MetricFamily } from "@hearsay/node/api/metric-api";
 import { isCandidate } from "@hearsay/node/member-selector";
-import type { NodePort } from "@hearsay/node/node-port";
 import { checkOwnedKey, checkOwnerCount } from "@hearsay/node/options/call-checks";
 import { Candidates } from "@hearsay/node/rendezvous";
 import { SafeEmitter } from "@hearsay/node/safe-emitter";
-import { pause } from "@hearsay/node/time/pause";
+import { pause, within } from "@hearsay/node/time/pause";
 import { keyOfCopies, VERSION } from "@hearsay/node/version";
 import { presentStatuses } from "@hearsay/serf";
-import { type NodeRequests, requestOptions } from "../../requests/node/node-requests.ts";
+import { requestOptions } from "../../requests/node/node-requests.ts";
 import type { RequestOptions } from "../../requests/node/request-api.ts";
 import { checkHandlerName, encodeLimited, failureOf } from "../../requests/node/request-errors.ts";
 import { traceRequest, tracesRequests } from "../../requests/node/tracing.ts";
-import { hasDrained } from "../protocol/drain-tag.ts";
-import type { Ring, RingEventMap } from "./ring-api.ts";
+import { hasDrained, markOf, Stage } from "../protocol/drain-tag.ts";
+import type { HandOverHost, RingView } from "./hand-over-contract.ts";
+import type { HandOvers } from "./hand-overs.ts";
+import type { Ring, RingEventMap, RingRelease } from "./ring-api.ts";
 
 const hostKey = keyOfCopies("ring host");
 
@@ -38,22 +39,18 @@ export type OwnerRequest = readonly [tags: Tags, key: string, name: string, valu
 export type OwnerReply = { readonly outcome: "replied" | "no-handler" | "not-owner"; value?: unknown; owner?: unknown };
 
 /** The parts of a node that its rings share. */
-export interface RingHost {
-  readonly name: string;
-  readonly node: NodePort;
-  readonly requests: NodeRequests;
-  /** Fires when the node has stopped. */
-  readonly ended: AbortSignal;
+export interface RingHost extends HandOverHost {
+  readonly handOvers: HandOvers;
   /** Sources of further metrics of the node. */
   readonly metrics: (() => readonly MetricFamily[])[];
   /** Runs before the node leaves, while it still sends and answers requests. */
   handOver?: () => Promise<unknown>;
-  announceDrain(ring: string): Promise<void>;
   /** A signal that fires when the node has joined, serves alone, or has stopped. Undefined: the node does not wait for its join. */
   joinWait(): AbortSignal | undefined;
 }
 
-export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
+export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
+  readonly name: string | undefined;
   readonly #host: RingHost;
   readonly #id: string;
   readonly #tags: Tags;
@@ -61,8 +58,9 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
   #members = new Map<string, Member>();
   #candidates = new Candidates([]);
 
-  constructor(host: RingHost, id: string, tags: Tags) {
+  constructor(host: RingHost, id: string, tags: Tags, name?: string) {
     super();
+    this.name = name;
     this.#host = host;
     Object.defineProperty(this, hostKey, { value: host });
     this.#id = id;
@@ -86,7 +84,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
     if (node.membersVersion === this.#version) return;
     this.#version = node.membersVersion;
     const [before, candidates] = [this.#members, this.#candidates];
-    const members = node.members(presentStatuses).filter((one) => this.#includes(one));
+    const members = this.#host.members().filter((one) => this.#includes(one));
     this.#members = new Map(members.map((one) => [one.name, one]));
     const added = [...this.#members.keys()].filter((name) => !before.has(name)).sort();
     const removed = candidates.names.filter((name) => !this.#members.has(name));
@@ -105,7 +103,28 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
   }
 
   #includes(member: Member): boolean {
-    return isCandidate(member, this.#tags) && !hasDrained(member.reservedTags, this.#id);
+    if (!isCandidate(member, this.#tags)) return false;
+    if (this.name === undefined) return !hasDrained(member.reservedTags, this.#id);
+    return markOf(member.reservedTags, this.#id)?.stage === Stage.owning;
+  }
+
+  get label(): string {
+    return this.name === undefined ? `the ring ${show(this.#tags)}` : show(this.name);
+  }
+
+  /** As of the last `refresh`. */
+  has(member: string): boolean {
+    return this.#members.has(member);
+  }
+
+  ownerOf(key: string): string | undefined {
+    this.refresh();
+    return this.#candidates.rank(key, 1)[0];
+  }
+
+  onRelease(listener: (release: RingRelease) => unknown): void {
+    if (typeof listener !== "function") throw optionError("listener", listener, "is no function");
+    this.#host.handOvers.open(this, { release: (release) => listener(release) });
   }
 
   owner(key: string): Member | undefined {
@@ -171,8 +190,11 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
   async drain(options?: RequestOptions): Promise<void> {
     const attempts = this.#attempts("ring.drain", options);
     const { node, name: own } = this.#host;
-    await this.#host.announceDrain(this.#id);
+    await this.#host.announce(this.#id, this.#id);
     this.refresh();
+    const released = this.#host.handOvers.of(this)?.exit("exit");
+    // A failure is thrown below, after the confirmations.
+    released?.catch(() => {});
     const confirmed = new Set([own]);
     const mustConfirm = (one: Member | undefined) =>
       one?.status === "alive" && !confirmed.has(one.name) && revisionOf(one.reservedTags) >= connectionRevision;
@@ -185,6 +207,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
     };
     for (let waiting: Member[]; (waiting = node.members(presentStatuses).filter(mustConfirm)).length > 0; )
       await Promise.all(waiting.slice(0, DRAIN_WIDTH).map(confirm));
+    if (released) await attempts.awaitRelease(released);
   }
 
   /** Requests that share one time limit, with an exponential backoff between them. */
@@ -213,6 +236,10 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements Ring {
         if (!joined.aborted)
           throw new NodeError("NO_OWNER", `the node has not joined its pool within timeoutMs: ${node.joinProblem}`);
       },
+      awaitRelease: (released: Promise<void>) =>
+        within(time, Math.max(1, Math.ceil(end - time.now())), abortable(released, signal, method), () => {
+          throw new NodeError("TIMED_OUT", "the listener of onRelease has not ended within timeoutMs");
+        }),
       /** Throws `problem` if no time is left for another attempt. */
       async wait(problem: NodeError) {
         const hasTime = time.now() + 2 * waitMs < end;

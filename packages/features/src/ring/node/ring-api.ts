@@ -14,6 +14,16 @@ export interface RingChange {
   previousOwner(key: string): Member | undefined;
 }
 
+/** The argument of the listener of `Ring.onRelease`. */
+export interface RingRelease {
+  /** True for each key that this member must not keep. */
+  readonly isReleased: (key: string) => boolean;
+  /** `moved`: the new owners wait for the listener. `lost`: a peer has regarded this member as failed, and has not waited. */
+  readonly reason: "moved" | "lost";
+  /** Fires when the listener's time is over, or the node closes. */
+  readonly signal: AbortSignal;
+}
+
 /** Events of a ring, with the arguments of their listeners. */
 export interface RingEventMap {
   /** Members have entered or left the ring. */
@@ -32,8 +42,15 @@ export interface Ring extends TypedEmitter<RingEventMap> {
    */
   request<R = unknown>(key: string, name: string, value?: unknown, options?: RequestOptions): Promise<R>;
   /**
-   * Takes this process out of the ring for good. Resolves when every living member that has rings has confirmed that.
-   * @throws NodeError TIMED_OUT, ABORTED: the drain still spreads. TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
+   * Registers the listener that saves the state of keys that move away. It is called after their running handlers have ended. A new
+   * owner that has a listener, too, runs no handler for these keys until the listener has ended, or has taken 10 s.
+   * @throws NodeError ALREADY_OPEN, TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
+   */
+  onRelease(listener: (release: RingRelease) => unknown): void;
+  /**
+   * Takes this process out of the ring for good. Resolves when every living member that has rings has confirmed that, and the
+   * listener of `onRelease` has ended.
+   * @throws NodeError TIMED_OUT, ABORTED, HANDLER_FAILED: the drain still spreads. TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
    */
   drain(options?: RequestOptions): Promise<void>;
 }

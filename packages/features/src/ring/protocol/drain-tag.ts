@@ -1,9 +1,41 @@
-/** Announces the rings that this node has drained, as a list of their ids in a reserved tag. */
+/**
+ * The reserved tag in which a member announces its part in rings: a list of entries, separated by commas.
+ *
+ *     8 characters           the id of a ring that the member has drained
+ *     stage, 5, 3 characters a mark: the member takes part in the hand-overs of the ring whose id begins so, in this term
+ *
+ * Members before revision 6 hide the tag from their programs, and ignore the marks.
+ */
 import { drainTag, fits } from "@hearsay/mesh/capabilities";
 import type { Extension, ZoneScope } from "@hearsay/mesh/extension";
 import type { Tags } from "@hearsay/serf";
 
+/** No id has these characters. */
+export const Stage = { owning: "+", releasing: "~", out: "=" } as const;
+export type Stage = (typeof Stage)[keyof typeof Stage];
+export const TERM_LENGTH = 3;
+const ID_LENGTH = 5;
+const stages = Object.values(Stage);
+
+export interface Mark {
+  readonly stage: Stage;
+  /** Names one uninterrupted stay of one process in the ring. */
+  readonly term: string;
+}
+
 export const hasDrained = (tags: Tags, ring: string): boolean => tags[drainTag]?.split(",").includes(ring) === true;
+
+export const markText = (ring: string, { stage, term }: Mark): string => stage + ring.slice(0, ID_LENGTH) + term;
+
+export function markOf(tags: Tags, ring: string): Mark | undefined {
+  const text = tags[drainTag] ?? "";
+  for (const stage of stages) {
+    const start = markText(ring, { stage, term: "" });
+    const at = text.indexOf(start);
+    if (at >= 0) return { stage, term: text.slice(at + start.length, at + start.length + TERM_LENGTH) };
+  }
+  return undefined;
+}
 
 export class DrainTag implements Extension {
   tags: Tags = {};
@@ -13,10 +45,10 @@ export class DrainTag implements Extension {
     this.#scope = scope;
   }
 
-  /** Returns false if the tags have no space for the id. */
-  add(ring: string): boolean {
-    if (hasDrained(this.tags, ring)) return true;
-    const tags = { [drainTag]: this.tags[drainTag] ? `${this.tags[drainTag]},${ring}` : ring };
+  /** Returns false if the tags have no space for the value. */
+  set(value: string): boolean {
+    if (this.tags[drainTag] === value) return true;
+    const tags = { [drainTag]: value };
     if (!fits({ ...this.#scope.serf.local().tags, ...tags })) return false;
     this.tags = tags;
     this.#scope.announce();

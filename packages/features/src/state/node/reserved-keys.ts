@@ -4,9 +4,11 @@
 export const filePrefix = "\0file/";
 /** Before the name of a staged roll-out. */
 export const rolloutPrefix = "\0rollout/";
+/** Before the name of a scheduled job. */
+export const jobPrefix = "\0job/";
 
 /** The first one is before the name of a deleted counter. */
-const prefixes = ["\0counter/", filePrefix, rolloutPrefix];
+const prefixes = ["\0counter/", filePrefix, rolloutPrefix, jobPrefix];
 
 /** The prefix that makes a shared key a reserved one. Undefined for other keys. */
 export function reservedPrefixOf(key: string): string | undefined {

@@ -1,0 +1,57 @@
+/** The interfaces around a hand-over: the node and the ring below it, and the holder of the keys' state above it. */
+
+import type { Member } from "@hearsay/node/api/api";
+import type { ApiHost } from "@hearsay/node/feature";
+import type { WarningCode } from "@hearsay/node/log/process-warning";
+import type { NodeRequests } from "../../requests/node/node-requests.ts";
+import type { Ring, RingRelease } from "./ring-api.ts";
+
+/** The limit for running handlers, for a listener, and for a silent peer: ms. */
+export const LIMIT_MS = 10_000;
+
+/** Why keys are released: another member has entered the ring, this one exits it or leaves the pool, or a peer has taken over. */
+export type Cause = "join" | "exit" | "leave" | "lost";
+
+export interface Holder {
+  release(release: RingRelease): unknown;
+  /** How long a release waits for running work: ms. Default `LIMIT_MS`. If set, work that overruns is no failure. */
+  readonly patienceMs?: Readonly<Record<Cause, number>>;
+  /** Whether a leave releases in its phase `handOver` instead of `finish`. */
+  readonly movesData?: boolean;
+  /** For a ring with one key: a number that travels to the next owner. */
+  readonly note?: {
+    readonly key: string;
+    read(): number | undefined;
+    take(note: number): void;
+    /** A peer is gone without a last note. */
+    onMissed(): void;
+  };
+}
+
+export interface RingView extends Ring {
+  readonly id: string;
+  /** Set if the ring consists of the members that have opened this name. */
+  readonly name: string | undefined;
+  /** Names the ring in messages. */
+  readonly label: string;
+  readonly names: readonly string[];
+  refresh(): void;
+  has(member: string): boolean;
+  ownerOf(key: string): string | undefined;
+}
+
+export interface HandOverHost extends Pick<ApiHost, "node" | "stop" | "port" | "awaitsJoin"> {
+  readonly name: string;
+  readonly requests: NodeRequests;
+  /** Fires when the node has stopped. */
+  readonly ended: AbortSignal;
+  /** The members that are alive or suspect. All rings share the objects. */
+  members(): readonly Member[];
+  /**
+   * Replaces an entry of the reserved tag. Undefined is no entry.
+   * @throws NodeError TAGS_TOO_LARGE, at once
+   */
+  announce(before: string | undefined, after: string | undefined): Promise<void>;
+  /** Logs a warning, or without a logger emits a process warning. */
+  warn(condition: string, code: WarningCode, message: string, error?: unknown): void;
+}

@@ -1,0 +1,58 @@
+/** Adapts a node to the needs of rings and their hand-overs. */
+
+import { drainTag, fits } from "@hearsay/mesh/capabilities";
+import type { Member } from "@hearsay/node/api/api";
+import { NodeError } from "@hearsay/node/api/errors";
+import type { ApiHost } from "@hearsay/node/feature";
+import { isCandidate } from "@hearsay/node/member-selector";
+import { presentStatuses } from "@hearsay/serf";
+import { requestsOf } from "../../requests/node/feature.ts";
+import type { HandOverHost } from "./hand-over-contract.ts";
+
+export const noTagSpace = () =>
+  new NodeError(
+    "TAGS_TOO_LARGE",
+    "the tags leave no space to announce a drain, a listener or a name; shorten them by 20 bytes",
+  );
+
+export function handOverHostOf(
+  api: ApiHost,
+  ended: AbortSignal,
+  setTag: (value: string) => Promise<void>,
+): HandOverHost {
+  const { node, stop, port, awaitsJoin, logger } = api;
+  const { name } = api.settings;
+  let listed: { readonly version: number; readonly members: readonly Member[] } | undefined;
+  let entries: readonly string[] = [];
+  return {
+    name,
+    node,
+    stop,
+    port,
+    awaitsJoin,
+    ended,
+    requests: requestsOf(api),
+    members() {
+      const version = node.membersVersion;
+      if (listed?.version !== version)
+        listed = { version, members: node.members(presentStatuses).filter((one) => isCandidate(one, {})) };
+      return listed.members;
+    },
+    announce(before, after) {
+      if (ended.aborted) return Promise.resolve();
+      const next = entries
+        .filter((one) => one !== before)
+        .concat(after ?? [])
+        .sort();
+      const { tags, reservedTags } = node.member(name)!;
+      if (next.length > entries.length && !fits({ ...tags, ...reservedTags, [drainTag]: next.join() }))
+        throw noTagSpace();
+      entries = next;
+      return setTag(next.join());
+    },
+    warn(condition, code, message, error) {
+      if (logger) logger.warn({ condition, err: error }, message);
+      else process.emitWarning(message, { type: "HearsayWarning", code, detail: Object(error).stack });
+    },
+  };
+}

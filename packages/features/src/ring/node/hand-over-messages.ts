@@ -1,0 +1,66 @@
+/** The question and the answer of a hand-over. Both are values of requests, and carry the sender's standing towards the receiver. */
+
+import { NodeError } from "@hearsay/node/api/errors";
+
+export const handOverHandler = "hearsay:hand-over";
+export const handOverRevision = 6;
+
+/**
+ * - `unaware`: the sender's ring lacks the receiver.
+ * - `releasing`: the sender still holds keys that it must release.
+ * - `yielded`: the sender holds no key for which the receiver ranks higher.
+ * - `settled`: also, all members have yielded to the sender.
+ * - `out`: the sender holds no key.
+ */
+const states = ["unaware", "releasing", "yielded", "settled", "out"] as const;
+export type State = (typeof states)[number];
+
+export interface Standing {
+  readonly term: string;
+  readonly state: State;
+  /** The receiver's term that the sender has regarded as failed. */
+  readonly failed?: string | undefined;
+  /** The receiver's term that the sender did not know when it settled. */
+  readonly late?: string | undefined;
+  readonly note?: number | undefined;
+}
+
+export interface Question {
+  readonly ring: string;
+  /** A member other than `to` relays the question. */
+  readonly from: string;
+  readonly to: string;
+  /** A hash of the holders that the sender knows. */
+  readonly digest: string;
+  readonly standing: Standing;
+}
+
+export interface Answer {
+  /** Whether the sender lists the asker in this term, and does not suspect it. */
+  readonly isSeen: boolean;
+  /** The members that may hold keys. Empty if the digests are equal. */
+  readonly holders: readonly (readonly [name: string, term: string])[];
+  /** Undefined: the sender takes no part in the ring's hand-overs. */
+  readonly standing?: Standing | undefined;
+}
+
+const isText = (value: unknown) => typeof value === "string" && value.length <= 1024;
+
+function isStanding(value: unknown): boolean {
+  const { term, state, failed = "", late = "", note = 0 } = Object(value);
+  return [term, failed, late].every(isText) && states.includes(state) && Number.isSafeInteger(note);
+}
+
+/** @throws NodeError BAD_VALUE */
+export function checkQuestion(value: unknown): Question {
+  const { ring, from, to, digest, standing } = Object(value);
+  if ([ring, from, to, digest].every(isText) && isStanding(standing)) return { ring, from, to, digest, standing };
+  throw new NodeError("BAD_VALUE", "the question of a hand-over is malformed");
+}
+
+export function isAnswer(value: unknown): value is Answer {
+  const { isSeen, holders, standing } = Object(value);
+  const isList =
+    Array.isArray(holders) && holders.every((one) => Array.isArray(one) && isText(one[0]) && isText(one[1]));
+  return typeof isSeen === "boolean" && isList && (standing === undefined || isStanding(standing));
+}

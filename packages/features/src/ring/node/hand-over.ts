@@ -1,0 +1,265 @@
+/** This node's part in the hand-overs of one ring: its terms, and the gate at which work for a key waits until the node holds the key. */
+
+import { onAbort } from "@hearsay/node/api/on-abort";
+import { markText, Stage } from "../protocol/drain-tag.ts";
+import { EarlierOwners } from "./earlier-owners.ts";
+import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";
+import type { Question, Standing, State } from "./hand-over-messages.ts";
+import { ask } from "./inquiries.ts";
+import { Releases } from "./releases.ts";
+
+/** In a larger pool a member asks its peers only once it needs a key, because each question takes a connection. */
+const EAGER_MEMBERS = 32;
+
+/** The result of `HandOver.run` for work that has not run. */
+export const notOwner = Symbol.for("hearsay.notOwner");
+
+/** The services that the hand-overs of a node share. */
+export interface Supervisor {
+  /** Calls `onPause` of all hand-overs if the process has paused. */
+  checkPause(): void;
+  /** Calls `review` soon. */
+  reviewSoon(): void;
+  newTerm(): string;
+  remove(ring: string): void;
+}
+
+export class HandOver {
+  readonly ring: RingView;
+  readonly holder: Holder;
+  readonly #host: HandOverHost;
+  readonly #supervisor: Supervisor;
+  readonly #releases: Releases;
+  readonly #earlier: EarlierOwners;
+  /** The waiting work of each key, in the order of arrival. The request limits bound it. */
+  readonly #waiting = new Map<string, Set<(isOwner: boolean) => void>>();
+  #stage: Stage = Stage.out;
+  #term: string;
+  #mark: string | undefined;
+  #announced: Promise<unknown> = Promise.resolve();
+  #version = Number.NaN;
+  #names: readonly string[];
+  #hasServed = false;
+  /** The latest key that had to wait. */
+  #wanted: string | undefined;
+  #isJoining = true;
+  #hasExited = false;
+  #exit: Promise<void> | undefined;
+
+  /** @throws NodeError TAGS_TOO_LARGE */
+  constructor(host: HandOverHost, supervisor: Supervisor, ring: RingView, holder: Holder) {
+    this.#host = host;
+    this.#supervisor = supervisor;
+    this.ring = ring;
+    this.holder = holder;
+    this.#releases = new Releases(host, ring, holder, () => supervisor.reviewSoon());
+    this.#earlier = new EarlierOwners(host, ring, {
+      question: (to) => {
+        this.#follow();
+        return this.#needsAnswers ? this.#question(to) : undefined;
+      },
+      onStanding: (from, standing) => this.#onStanding(from, standing),
+      onMissed: () => holder.note?.onMissed(),
+      onProgress: () => supervisor.reviewSoon(),
+    });
+    ring.refresh();
+    this.#names = ring.names;
+    this.#term = supervisor.newTerm();
+    // A member outside the ring has a mark, too, which reserves the space.
+    this.#announce(this.#belongs ? Stage.owning : Stage.out);
+  }
+
+  /** Whether all peers have yielded to this node. */
+  get isSettled(): boolean {
+    this.#follow();
+    return this.#earlier.isSettled;
+  }
+
+  /** Whether a release with the reason `lost` may follow. */
+  get isInDoubt(): boolean {
+    this.#follow();
+    return this.#earlier.isInDoubt;
+  }
+
+  /** The other members that may hold keys. */
+  get holders(): string[] {
+    this.#follow();
+    return [...this.#earlier.holders.terms.keys()].filter((name) => name !== this.#host.name);
+  }
+
+  ownerOf(key: string): string | undefined {
+    return this.ring.ownerOf(key);
+  }
+
+  access(key: string): "open" | "waiting" | "foreign" {
+    this.#follow();
+    if (this.#stage !== Stage.owning || this.ownerOf(key) !== this.#host.name) return "foreign";
+    if (this.#releases.covers(key) || this.#earlier.mayHold(key)) {
+      if (!this.#needsAnswers) this.#supervisor.reviewSoon();
+      this.#wanted = key;
+      return "waiting";
+    }
+    this.#hasServed = true;
+    return "open";
+  }
+
+  /** Whether the key is on its way to this node, and the member's state of it can be trusted. */
+  expects(from: string, key: string): boolean {
+    return this.access(key) === "waiting" && !this.#earlier.isInDoubt && this.#earlier.awaits(from);
+  }
+
+  /** Runs work when this node holds the key. A release waits for the work. `signal` is read only if the work has to wait. */
+  run<T>(key: string, work: () => T, context: { readonly signal: AbortSignal }) {
+    const access = this.access(key);
+    if (access === "foreign") return notOwner;
+    if (access === "open" && !this.#waiting.has(key)) return this.#releases.track(key, work());
+    if (context.signal.aborted) return notOwner;
+    return new Promise<Awaited<T> | typeof notOwner>((resolve) => {
+      const queue = this.#waiting.get(key) ?? new Set();
+      const start = async (): Promise<Awaited<T>> => await this.#releases.track(key, work());
+      const end = (isOwner: boolean) => {
+        stopListening();
+        queue.delete(end);
+        if (queue.size === 0) this.#waiting.delete(key);
+        resolve(isOwner ? start() : notOwner);
+      };
+      const stopListening = onAbort(context.signal, () => end(false));
+      this.#waiting.set(key, queue.add(end));
+    });
+  }
+
+  readonly review = (): void => {
+    if (this.#host.ended.aborted) return;
+    this.#follow();
+    if (this.#stage === Stage.releasing && !this.#releases.isBusy && !this.#hasExited) this.#announce(Stage.out);
+    if (this.#needsAnswers && !this.#host.awaitsJoin()) this.#earlier.advance();
+    for (const [key, queue] of this.#waiting)
+      for (const end of queue) {
+        const access = this.access(key);
+        if (access === "waiting") break;
+        if (!this.#host.node.scheduler.budget.admits(this.review)) return;
+        end(access === "open");
+      }
+  };
+
+  onPause(): void {
+    this.#earlier.begin("pause");
+  }
+
+  onQuestion({ from, standing }: Question) {
+    this.#onStanding(from, standing);
+    if (standing.state === "out") this.#earlier.onOut(from, standing.term);
+    return { standing: this.#standing(from), ...this.#earlier.holders };
+  }
+
+  /**
+   * Releases all keys for good.
+   * @throws NodeError HANDLER_FAILED, TIMED_OUT, CLOSED
+   */
+  exit(cause: "exit" | "leave"): Promise<void> {
+    this.#hasExited = true;
+    if (this.#stage === Stage.owning) this.#releaseAll(cause);
+    this.#exit ??= this.#finishExit();
+    return this.#exit;
+  }
+
+  /** Exits, and frees the ring's name. */
+  async close(): Promise<void> {
+    await this.exit("exit").catch(() => {});
+    if (this.#mark === undefined) return;
+    this.#supervisor.remove(this.ring.id);
+    this.review();
+    this.#replaceMark(undefined);
+  }
+
+  async #finishExit(): Promise<void> {
+    const { stop } = this.#host;
+    const [failure] = await Promise.all([this.#releases.ended, this.#announced]);
+    // This process may end before the next owner asks.
+    const heir = this.holder.note && this.ownerOf(this.holder.note.key);
+    if (heir !== undefined && !stop.isSilent(heir)) await ask(this.#host, this.#question(heir), stop.patienceMs);
+    this.#announce(Stage.out);
+    if (failure) throw failure;
+  }
+
+  get #needsAnswers(): boolean {
+    if (this.#stage !== Stage.owning) return false;
+    if (this.#hasServed || this.#host.members().length <= EAGER_MEMBERS) return true;
+    return this.#wanted !== undefined && this.ownerOf(this.#wanted) === this.#host.name;
+  }
+
+  get #belongs(): boolean {
+    return this.ring.name !== undefined || this.ring.has(this.#host.name);
+  }
+
+  #follow(): void {
+    const { node, name } = this.#host;
+    this.#supervisor.checkPause();
+    this.ring.refresh();
+    if (node.membersVersion === this.#version) return;
+    this.#version = node.membersVersion;
+    const known = new Set([name, ...this.#names]);
+    this.#names = this.ring.names;
+    const entered = this.#names.filter((one) => !known.has(one));
+    if (this.#isJoining && !this.#earlier.isSettled) this.#earlier.begin("entry");
+    this.#isJoining = this.#host.awaitsJoin();
+    const isConfirmable = this.#earlier.follow();
+    if (this.#stage !== Stage.owning) {
+      if (this.#belongs && !this.#hasExited) this.#beginTerm("entry");
+    } else if (!this.#belongs) this.#releaseAll("exit");
+    else if (!isConfirmable) this.#beginTerm("lost");
+    else if (entered.length > 0) this.#releases.add("join", entered);
+    this.#supervisor.reviewSoon();
+  }
+
+  #beginTerm(cause: "entry" | "lost"): void {
+    this.#term = this.#supervisor.newTerm();
+    this.#earlier.begin(cause);
+    if (cause === "lost") this.#releases.add(cause);
+    this.#announce(Stage.owning);
+  }
+
+  #releaseAll(cause: "exit" | "leave"): void {
+    this.#releases.add(cause);
+    this.#announce(Stage.releasing);
+  }
+
+  #announce(stage: Stage): void {
+    this.#stage = stage;
+    this.#replaceMark(markText(this.ring.id, { stage, term: this.#term }));
+    this.#supervisor.reviewSoon();
+  }
+
+  #replaceMark(mark: string | undefined): void {
+    const before = this.#mark;
+    this.#mark = mark;
+    this.#announced = this.#host.announce(before, mark).catch(() => {});
+  }
+
+  #onStanding(from: string, standing: Standing): void {
+    this.#follow();
+    if (standing.note !== undefined) this.holder.note?.take(standing.note);
+    if (this.#stage === Stage.owning && this.#earlier.hasTakenOver(from, standing, this.#term)) this.#beginTerm("lost");
+  }
+
+  #question(to: string): Question {
+    const digest = this.#earlier.holders.digest();
+    return { ring: this.ring.id, from: this.#host.name, to, digest, standing: this.#standing(to) };
+  }
+
+  #standing(to: string): Standing {
+    return {
+      term: this.#term,
+      state: this.#stateFor(to),
+      note: this.holder.note?.read(),
+      ...this.#earlier.verdictOn(to),
+    };
+  }
+
+  #stateFor(member: string): State {
+    if (this.#releases.owes(member)) return "releasing";
+    if (this.#stage !== Stage.owning) return "out";
+    if (!this.ring.has(member)) return "unaware";
+    return this.#earlier.isSettled ? "settled" : "yielded";
+  }
+}

@@ -1,0 +1,126 @@
+/** The hand-overs of a node, in all of its rings: the handler for questions, the shared timer, and the part in a leave. */
+
+import crypto from "node:crypto";
+import { setMaxListeners } from "node:events";
+import { Lateness } from "@hearsay/core";
+import { leftError, NodeError } from "@hearsay/node/api/errors";
+import { TERM_LENGTH } from "../protocol/drain-tag.ts";
+import { HandOver, type Supervisor } from "./hand-over.ts";
+import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";
+import { type Answer, checkQuestion, handOverHandler, type Question } from "./hand-over-messages.ts";
+import { holdersOf } from "./inquiries.ts";
+
+/** Time until the next review in calm, and after a change: ms. A review visits all members, so a large pool waits longer. */
+const CALM_MS = 250;
+const SOON_MS = 2;
+const SOON_MS_PER_MEMBER = 0.1;
+/** A later timer is a pause. In a process that is usually late, the second limit holds: ms. */
+const PAUSE_MS = 1000;
+const BUSY_PAUSE_MS = 2750;
+
+export class HandOvers implements Supervisor {
+  readonly #host: HandOverHost;
+  readonly #namedRing: (name: string) => RingView;
+  /** By the id of the ring. */
+  readonly #open = new Map<string, HandOver>();
+  /** Of the main thread. The machine's own measure may be in a worker, and learns of a pause only after the sockets were read. */
+  readonly #lateness = new Lateness();
+  #timer: unknown;
+  #dueAt = Number.POSITIVE_INFINITY;
+  #soonMs = SOON_MS;
+  #terms = 0;
+  #isLeaving = false;
+
+  constructor(host: HandOverHost, namedRing: (name: string) => RingView) {
+    this.#host = host;
+    this.#namedRing = namedRing;
+    host.requests.handlers.set(handOverHandler, (value, context) => {
+      const question = checkQuestion(value);
+      if (question.to === host.name) return this.#answer(question);
+      const relayed = { ...question, from: context.from };
+      return host.requests.request(question.to, handOverHandler, relayed, { signal: context.signal });
+    });
+    // Each ring listens to these, and Node.js warns of more than ten listeners.
+    setMaxListeners(0, host.ended, host.stop.phases.handOver.signal);
+    host.stop.add({ finish: () => this.#leave("finish"), handOver: () => this.#leave("handOver") });
+    host.ended.addEventListener("abort", () => host.node.scheduler.time.clearTimer(this.#timer));
+  }
+
+  of(ring: RingView): HandOver | undefined {
+    return this.#open.get(ring.id);
+  }
+
+  /**
+   * @param place a ring, or a name: the ring then consists of the members that have opened this name
+   * @throws NodeError ALREADY_OPEN, TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
+   */
+  open(place: RingView | string, holder: Holder): HandOver {
+    this.#host.requests.requireOpen();
+    if (this.#isLeaving) throw leftError();
+    const ring = typeof place === "string" ? this.#namedRing(place) : place;
+    if (this.of(ring)) throw new NodeError("ALREADY_OPEN", `this node has registered for ${ring.label} already`);
+    const handOver = new HandOver(this.#host, this, ring, holder);
+    this.#open.set(ring.id, handOver);
+    this.reviewSoon();
+    return handOver;
+  }
+
+  remove(ring: string): void {
+    this.#open.delete(ring);
+  }
+
+  #leave(phase: "finish" | "handOver"): Promise<unknown> | undefined {
+    this.#isLeaving = true;
+    const due = [...this.#open.values()].filter(({ holder }) => phase === "handOver" || !holder.movesData);
+    const drain = async ({ ring }: HandOver) => ring.name ?? this.#host.announce(ring.id, ring.id);
+    return due.length > 0 ? Promise.allSettled(due.flatMap((one) => [one.exit("leave"), drain(one)])) : undefined;
+  }
+
+  newTerm(): string {
+    const { time } = this.#host.node.scheduler;
+    const unique = `${time.wallNow()} ${time.now()} ${this.#terms++}`;
+    return crypto.hash("sha256", unique, "base64url").slice(0, TERM_LENGTH);
+  }
+
+  checkPause(): void {
+    const now = this.#host.node.scheduler.time.now();
+    const lateMs = now - this.#dueAt;
+    if (lateMs <= BUSY_PAUSE_MS && !this.#lateness.isPause(this.#dueAt, now, PAUSE_MS)) return;
+    this.#lateness.noteWakeUp(lateMs, now);
+    this.#dueAt = now;
+    for (const handOver of this.#open.values()) handOver.onPause();
+  }
+
+  reviewSoon(): void {
+    this.#reviewWithin(this.#soonMs);
+  }
+
+  #reviewWithin(ms: number): void {
+    const { time } = this.#host.node.scheduler;
+    if (this.#open.size === 0 || this.#host.ended.aborted || this.#dueAt <= time.now() + ms) return;
+    time.clearTimer(this.#timer);
+    this.#dueAt = time.now() + ms;
+    this.#timer = time.setTimer(() => this.#review(), ms);
+  }
+
+  #review(): void {
+    const now = this.#host.node.scheduler.time.now();
+    this.checkPause();
+    this.#lateness.noteWakeUp(now - this.#dueAt, now);
+    this.#dueAt = Number.POSITIVE_INFINITY;
+    this.#soonMs = Math.floor(SOON_MS + SOON_MS_PER_MEMBER * this.#host.members().length);
+    this.#reviewWithin(CALM_MS);
+    for (const handOver of this.#open.values()) handOver.review();
+  }
+
+  #answer(question: Question): Answer {
+    const { ring, from } = question;
+    const own = this.#open.get(ring)?.onQuestion(question);
+    const { terms, digest } = own ?? holdersOf(this.#host, ring);
+    return {
+      isSeen: terms.get(from) === question.standing.term && this.#host.node.member(from)?.state === "alive",
+      holders: digest() === question.digest ? [] : [...terms],
+      standing: own?.standing,
+    };
+  }
+}

@@ -1,0 +1,140 @@
+/** The old owner's side of a hand-over: waits for the running work of released keys, then calls the listener. Calls do not overlap. */
+
+import { withoutContext } from "@hearsay/node/api/async-context";
+import { closedError, NodeError } from "@hearsay/node/api/errors";
+import { onAbort } from "@hearsay/node/api/on-abort";
+import { Candidates } from "@hearsay/node/rendezvous";
+import { pause } from "@hearsay/node/time/pause";
+import { isThenable } from "../../requests/node/node-requests.ts";
+import { describeThrown } from "../../requests/node/request-errors.ts";
+import { type Cause, type HandOverHost, type Holder, LIMIT_MS, type RingView } from "./hand-over-contract.ts";
+
+/** Interval at which a release checks the running work: ms. */
+const POLL_MS = 10;
+/** In a leave with a deadline, running work leaves the listener this much of its phase, or half of the phase: ms. */
+const RESERVE_MS = 1000;
+
+/** The changes that one call of the listener covers. */
+interface Batch {
+  /** The members that have entered the ring, even if they are gone again. */
+  readonly gainers: Set<string>;
+  /** A key stays if this node ranks first among these. Undefined: no key stays. */
+  readonly rivals: Candidates | undefined;
+  readonly isLost: boolean;
+  /** End of the wait for running work: monotonic ms. */
+  readonly dueAt: number;
+}
+
+export class Releases {
+  /** Resolves when the present releases have ended, to their first failure. */
+  ended: Promise<NodeError | undefined> = Promise.resolve(undefined);
+  readonly #host: HandOverHost;
+  readonly #ring: RingView;
+  readonly #holder: Holder;
+  readonly #onProgress: () => void;
+  readonly #running = new Set<{ readonly key: string }>();
+  #next: Batch | undefined;
+  #called: Batch | undefined;
+
+  constructor(host: HandOverHost, ring: RingView, holder: Holder, onProgress: () => void) {
+    this.#host = host;
+    this.#ring = ring;
+    this.#holder = holder;
+    this.#onProgress = onProgress;
+  }
+
+  get isBusy(): boolean {
+    return (this.#next ?? this.#called) !== undefined;
+  }
+
+  covers(key: string): boolean {
+    return this.#isIn(this.#next, key) || this.#isIn(this.#called, key);
+  }
+
+  owes(member: string): boolean {
+    return [this.#next, this.#called].some((batch) => batch && (!batch.rivals || batch.gainers.has(member)));
+  }
+
+  /** Counts a promise as running work. It rejects if its key was released before its end, because its changes were not saved. */
+  track<T>(key: string, result: T): T | Promise<Awaited<T>> {
+    if (!isThenable(result)) return result;
+    const work = { key };
+    this.#running.add(work);
+    return Promise.resolve(result).finally(() => {
+      if (!this.#running.delete(work)) throw new NodeError("TIMED_OUT", "the key was released while the handler ran");
+    });
+  }
+
+  add(cause: Cause, entered: readonly string[] = []): void {
+    const { name, node, stop } = this.#host;
+    const [before, wasBusy] = [this.#next, this.isBusy];
+    const gainers = new Set([...(before?.gainers ?? []), ...entered]);
+    const keepsSome = cause === "join" && (!before || before.rivals);
+    const { leftMs } = stop.phases.finish;
+    const patienceMs =
+      cause === "leave" && Number.isFinite(leftMs) && !this.#holder.movesData
+        ? leftMs - Math.min(RESERVE_MS, leftMs / 2)
+        : (this.#holder.patienceMs?.[cause] ?? LIMIT_MS);
+    this.#next = {
+      gainers,
+      rivals: keepsSome ? new Candidates([name, ...gainers, ...this.#ring.names]) : undefined,
+      isLost: cause === "lost" || before?.isLost === true,
+      dueAt: Math.min(node.scheduler.time.now() + patienceMs, before?.dueAt ?? Number.POSITIVE_INFINITY),
+    };
+    if (!wasBusy) this.ended = withoutContext(() => Promise.resolve().then(() => this.#releaseAll()));
+  }
+
+  #isIn(batch: Batch | undefined, key: string): boolean {
+    return batch !== undefined && batch.rivals?.rank(key, 1)[0] !== this.#host.name;
+  }
+
+  async #releaseAll(): Promise<NodeError | undefined> {
+    const { node, ended, stop } = this.#host;
+    const { time } = node.scheduler;
+    const isAwaited = ({ key }: { key: string }) => this.#isIn(this.#next, key);
+    const hasTime = () => time.now() < this.#next!.dueAt && stop.phases.finish.leftMs > 0;
+    let failure: NodeError | undefined;
+    const fail = (code: "TIMED_OUT" | "HANDLER_FAILED", problem: string, cause?: unknown) => {
+      const message = `the release of keys of ${this.#ring.label} has failed, so unsaved changes may be lost: ${problem}`;
+      failure ??= new NodeError(code, message, { cause });
+      this.#host.warn("release-failed", "HEARSAY_RELEASE_FAILED", message, cause);
+    };
+    while (this.#next) {
+      while (hasTime() && [...this.#running].some(isAwaited)) await pause(time, POLL_MS, ended);
+      if (ended.aborted) return closedError();
+      const overdue = [...this.#running].filter(isAwaited);
+      for (const work of overdue) this.#running.delete(work);
+      if (overdue.length > 0 && !this.#holder.patienceMs) fail("TIMED_OUT", "a handler has not ended in time");
+      this.#called = this.#next;
+      this.#next = undefined;
+      try {
+        const isInTime = await this.#call(this.#called);
+        if (!isInTime && ended.aborted) return closedError();
+        if (!isInTime) fail("TIMED_OUT", "the listener has not ended in time");
+      } catch (error) {
+        fail("HANDLER_FAILED", `the listener threw: ${describeThrown(error)[0]}`, error);
+      }
+      this.#called = undefined;
+      this.#onProgress();
+    }
+    return failure;
+  }
+
+  /** Resolves to false if the listener's time is over. */
+  async #call(batch: Batch): Promise<boolean> {
+    const { node, stop } = this.#host;
+    const [late, done] = [new AbortController(), new AbortController()];
+    const stopListening = onAbort(stop.phases.handOver.signal, () => done.abort());
+    try {
+      const isReleased = (key: string) => this.#isIn(batch, key);
+      const result = this.#holder.release({ isReleased, reason: batch.isLost ? "lost" : "moved", signal: late.signal });
+      const expired = pause(node.scheduler.time, LIMIT_MS, done.signal).then(() => false);
+      const isInTime = await Promise.race([Promise.resolve(result).then(() => true), expired]);
+      if (!isInTime) late.abort(new NodeError("TIMED_OUT", "the time for the release is over"));
+      return isInTime;
+    } finally {
+      stopListening();
+      done.abort();
+    }
+  }
+}

@@ -1,0 +1,37 @@
+/** The times of a job's ticks: ms since 1970. */
+
+import { optionError } from "@hearsay/node/api/errors";
+import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
+import type { ScheduleOptions } from "./schedule-api.ts";
+
+/** The first tick after a time, or Infinity. */
+export type NextTick = (after: number) => number;
+
+/** @throws NodeError BAD_OPTION, as does the result */
+export function ticksOf(options: ScheduleOptions): NextTick {
+  const { everyMs, next } = checkNames("options", options, ["everyMs", "next"]);
+  if ((everyMs === undefined) === (next === undefined))
+    throw optionError("options", options, "must have either everyMs or next");
+  if (next === undefined) {
+    const ms = Number(checkSetting("everyMs", everyMs, [1, Number.MAX_SAFE_INTEGER, true]));
+    return (after) => (Math.floor(after / ms) + 1) * ms;
+  }
+  if (typeof next !== "function") throw optionError("next", next, "is no function");
+  return (after) => {
+    const tick: unknown = next(new Date(after)) ?? Number.POSITIVE_INFINITY;
+    if (Number(tick) > after) return Math.ceil(Number(tick));
+    throw optionError("next", tick, "was returned; want a Date after the argument, or null");
+  };
+}
+
+/** The latest tick from `first` until `now`. Bisects, because millions of ticks may have been missed. */
+export function latestTick(next: NextTick, first: number, now: number): number {
+  let [latest, bound] = [first, now];
+  while (latest < bound && next(latest) <= now) {
+    const middle = Math.floor((latest + bound) / 2);
+    const tick = next(middle);
+    if (tick <= now) latest = tick;
+    else bound = middle;
+  }
+  return latest;
+}
