@@ -3,7 +3,5 @@ import cluster from "node:cluster";
 import { fileURLToPath } from "node:url";
 
 cluster.setupPrimary({ exec: fileURLToPath(new URL("app.mjs", import.meta.url)) });
-const workers = Array.from({ length: 4 }, () => cluster.fork());
-process.on("SIGTERM", () => {
-  for (const worker of workers) worker.process.kill();
-});
+// When this process ends, the workers get `disconnect`, and leave the pool.
+for (let i = 0; i < 4; i++) cluster.fork();

@@ -1,5 +1,6 @@
 /** Runs the programs of the README and of Getting started as printed, in several processes, against the built package in `dist`. */
 import type { ChildProcess } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -24,10 +25,14 @@ afterAll(async () => {
 /** The text of a page from its mention of a file on. */
 const textAfter = (page: string, file: string) => readFileSync(join(root, page), "utf8").split(`\`${file}\`:`)[1]!;
 
-/** Saves the first program of a text, with a loopback address of its own, and returns that address. */
+const projectOf = (file: string) => join(folder, `project of ${file}`);
+
+/** Saves the first program of a text as a project, with a loopback address of its own, and returns that address. */
 function save(file: string, text: string): string {
   const { address } = pool.place("program");
-  writeFileSync(join(folder, file), /```js\n(.*?)```/s.exec(text)![1]!.replaceAll("127.0.0.1", address));
+  mkdirSync(projectOf(file));
+  writeFileSync(join(projectOf(file), "package.json"), "{}");
+  writeFileSync(join(projectOf(file), file), /```js\n(.*?)```/s.exec(text)![1]!.replaceAll("127.0.0.1", address));
   return address;
 }
 
@@ -38,7 +43,9 @@ interface Terminal {
 }
 
 function start(file: string, ...args: string[]): Terminal {
-  const terminal = { child: pool.run([process.execPath, join(folder, file), ...args]), output: "" };
+  // These tests may run in a container.
+  const node = [process.execPath, "--disable-warning=HEARSAY_CONTAINER_ALONE"];
+  const terminal = { child: pool.run([...node, join(projectOf(file), file), ...args]), output: "" };
   for (const stream of [terminal.child.stdout!, terminal.child.stderr!])
     stream.on("data", (data) => (terminal.output += data));
   return terminal;
@@ -61,9 +68,11 @@ test("the README's two terminals print what the README shows", async () => {
   await shows(alice, "is running");
   const bob = start("hello.mjs", "bob");
   await shows(bob, "Hello");
+  bob.output += "^C";
   bob.child.kill("SIGINT");
-  await shows(alice, "has failed");
-  expect([alice.output, `${bob.output}^C\n`]).toEqual([column(0), column(1)]);
+  expect(await once(bob.child, "close")).toEqual([0, null]);
+  await shows(alice, "has left");
+  expect([alice.output, bob.output]).toEqual([column(0), column(1)]);
 });
 
 test("the web servers of Getting started share a rate limit and their broadcasts", async () => {

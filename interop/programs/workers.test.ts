@@ -22,7 +22,7 @@ function start(pool: Pool, { hosts }: Network, command: (host: Host) => readonly
   const output = () => logs?.map((log) => (existsSync(log) ? readFileSync(log, "utf8") : "")).join("") ?? printed;
   const children = hosts.map((host, i) => {
     const named = ["unshare", "--uts", "sh", "-c", `hostname host-${i} && exec "$@"`, "sh"];
-    const seeds = `SEEDS=${hosts.map(({ address }) => address)}`;
+    const seeds = `HEARSAY_SEEDS=${hosts.map(({ address }) => address)}`;
     const child = pool.run([...host.enter, ...named, "env", seeds, `HEARSAY_ENCRYPT_KEY=${key}`, ...command(host)]);
     for (const stream of [child.stdout!, child.stderr!]) stream.on("data", (data) => (printed += data));
     return child;
@@ -54,7 +54,8 @@ describe.skipIf(!canNetns)("one program as four workers on each of two hosts", (
     expect(await workers.untilPoolOf(8)).toEqual(firstNames);
     const [, second] = workers.children;
     second!.kill();
-    expect(await once(second!, "close")).toEqual([0, null]);
+    // The workers hold the pipes of their primary until they have left.
+    expect(await once(second!, "close")).toEqual([null, "SIGTERM"]);
     expect(await workers.untilPoolOf(4)).toEqual(firstNames.slice(0, 4));
     expect(workers.count("member-failed")).toBe(0);
   });

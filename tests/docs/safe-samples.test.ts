@@ -29,13 +29,16 @@ function samplesOf(page: string): string[] {
 const isOnLoopback = (sample: string) => /bind(: "|=)127\./.test(sample);
 /** Both forms fail if the variable is missing or empty. */
 const hasKey = (sample: string) => /\[process\.env\.HEARSAY_ENCRYPT_KEY!?\]|\$\{HEARSAY_ENCRYPT_KEY:\?\}/.test(sample);
+/** `optionsFromEnv` demands a key beyond loopback, unless the sample replaces its address. */
+const readsEnvironment = (sample: string) => sample.includes("optionsFromEnv(") && !/\bbind:/.test(sample);
 /** The samples for running pools, which have their keys in files. */
 const hasKeyInFile = (sample: string) => /-keyring-file=|-config-dir=\/etc\/serf/.test(sample);
 
 test("each sample binds loopback, or has a key", () => {
   const samples = [...pages.flatMap(samplesOf), ...programs.map(read).filter((text) => startsNode.test(text))];
   expect(samples.length).toBeGreaterThan(40);
-  expect(samples.filter((sample) => !isOnLoopback(sample) && !hasKey(sample) && !hasKeyInFile(sample))).toEqual([]);
+  const safeForms = [isOnLoopback, hasKey, hasKeyInFile, readsEnvironment];
+  expect(samples.filter((sample) => !safeForms.some((isSafe) => isSafe(sample)))).toEqual([]);
 });
 
 test("each file that takes a key from the environment says how to make one", () => {
@@ -48,7 +51,7 @@ test("each page that begins with such a sample shows the form for one laptop", (
   // These pages need other machines: a Consul datacenter, or the hosts of a service.
   const exempt = ["docs/consul.md", "docs/systemd.md"];
   const found = pages.filter((page) => hasKey(beginning(page)) && !exempt.includes(page));
-  expect(found).toContain("docs/processes.md");
+  expect(found).toContain("docs/agent.md");
   expect(found.filter((page) => !/laptop.*127\.0\.0\.1/.test(read(page)))).toEqual([]);
 });
 

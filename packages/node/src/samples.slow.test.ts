@@ -12,6 +12,7 @@ import { createDevice } from "@hearsay/features/rollouts/node/create-device";
 import type { DeviceOptions } from "@hearsay/features/rollouts/node/rollout-api";
 import express from "express";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
+import { optionsFromEnv } from "hearsay/app";
 import { createDashboard } from "hearsay/dashboard";
 import { createNode } from "hearsay/node";
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
@@ -21,7 +22,7 @@ import { NodeError } from "./api/errors.ts";
 const folder = mkdtempSync(join(os.tmpdir(), "hearsay-samples-"));
 const open: HearsayNode[] = [];
 const key = Buffer.alloc(32, 1);
-const env = { HEARSAY_ENCRYPT_KEY: key.toString("base64") };
+const env = { HEARSAY_SEEDS: "10.0.0.1", HEARSAY_ENCRYPT_KEY: key.toString("base64") };
 vi.stubEnv("HEARSAY_ENCRYPT_KEY", env.HEARSAY_ENCRYPT_KEY);
 
 afterEach(async () => {
@@ -52,7 +53,8 @@ function samples(page: string): string[] {
  * Runs a program with the given imports and free variables.
  * @param results names of the program that are returned
  */
-async function run<T>(program: string, names: Record<string, unknown>, results = ""): Promise<T> {
+async function run<T>(program: string, given: Record<string, unknown>, results = ""): Promise<T> {
+  const names = { optionsFromEnv: () => optionsFromEnv(env), ...given };
   const plain = program.replaceAll(/^import .*\n/gm, "").replaceAll(/^using /gm, "const ");
   const AsyncFunction = (async () => {}).constructor as new (...texts: string[]) => (...args: unknown[]) => Promise<T>;
   return new AsyncFunction(...Object.keys(names), `{ ${plain}\n return { ${results} }; }`)(...Object.values(names));
@@ -140,22 +142,19 @@ test("getting-started.md", async () => {
   const lines: unknown[][] = [];
   const [program] = samples("getting-started.md");
   const start = (name: string, variables: Record<string, string> = env) => {
-    const process = Object.assign(new EventEmitter(), {
-      argv: ["node", "member.mjs", name, "10.0.0.2", "10.0.0.1"],
-      env: variables,
-      pid: `${name}-pid`,
-    });
+    const process = { argv: ["node", "member.mjs", name], pid: `${name}-pid` };
     const log = (...words: unknown[]) => lines.push([name, ...words]);
     const createNode = (options: NodeOptions) => create({ ...options, name });
-    return run<{ node: HearsayNode }>(program!, { createNode, process, console: { log } }, "node").then(() => process);
+    const app = { optionsFromEnv: () => optionsFromEnv(variables), run: (node: HearsayNode) => node.ready() };
+    return run<{ node: HearsayNode }>(program!, { ...app, createNode, process, console: { log } }, "node");
   };
-  for (const variables of [{}, { HEARSAY_ENCRYPT_KEY: "" }])
-    await expect(start("keyless", variables)).rejects.toThrow(/is (undefined|empty); .*environment variable.*keygen/);
+  for (const variables of [{ HEARSAY_SEEDS: "10.0.0.1" }, { ...env, HEARSAY_ENCRYPT_KEY: "" }])
+    await expect(start("keyless", variables)).rejects.toThrow(/HEARSAY_ENCRYPT_KEY: is not set.*keygen/);
   await start("one");
   const two = await start("two");
   await expect.poll(() => lines).toContainEqual(["one", "member-join", "two"]);
   expect(lines).toContainEqual(["two", "one is process one-pid"]);
-  two.emit("SIGINT");
+  await two.node.leave();
   await expect.poll(() => lines).toContainEqual(["one", "member-leave", "two"]);
 });
 

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNode, type HearsayNode, type NodeOptions } from "hearsay";
+import { optionsFromEnv } from "hearsay/app";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { needsLoopbackAddresses } from "../../../tests/needs.ts";
 
@@ -20,8 +21,9 @@ async function start(options: NodeOptions): Promise<HearsayNode> {
 function startSample(): Promise<HearsayNode> {
   const page = readFileSync(new URL("../../../docs/processes.md", import.meta.url), "utf8");
   const [, sample] = /^## Signed claims\n.*?```js\n(.*?)```/ms.exec(page)!;
-  const env = { HEARSAY_ENCRYPT_KEY: Buffer.alloc(32, 1).toString("base64") };
-  return new Function("createNode", "process", `return (async () => { ${sample} return node; })()`)(start, { env });
+  const program = `return (async () => { ${sample} return node; })()`;
+  const env = { HEARSAY_SEEDS: host, HEARSAY_ENCRYPT_KEY: Buffer.alloc(32, 1).toString("base64") };
+  return new Function("createNode", "optionsFromEnv", program)(start, () => optionsFromEnv(env));
 }
 
 /** Waits until the workers are ready, and each has the proofs of all others. */

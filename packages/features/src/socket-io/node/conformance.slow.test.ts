@@ -202,9 +202,17 @@ test("the samples of docs/socket-io.md", async () => {
     "io",
     "createNode",
     "createAdapter",
+    "optionsFromEnv",
+    "run",
     `return (async () => { ${samples[0]}${samples[2]} })()`,
   );
-  await run(io, () => node, createAdapter);
+  await run(
+    io,
+    () => node,
+    createAdapter,
+    () => ({}),
+    () => {},
+  );
   expect(await io.fetchSockets()).toMatchObject([{ id: a.socket.id }]);
 
   a.socket.join("news");
