@@ -138,10 +138,11 @@ export class EarlierOwners {
 
   /** Whether the peer may have served keys that this node has held in this term. */
   hasTakenOver(name: string, { term, failed, late }: Standing, ownTerm: string): boolean {
+    if (failed === ownTerm) return true;
     const peer = this.#peers.get(name);
     const wereStrangers = late === ownTerm && peer?.term === term && peer.met !== "early";
     if (wereStrangers && peer.met === "late") this.#failed.set(name, term);
-    return wereStrangers || failed === ownTerm;
+    return wereStrangers;
   }
 
   onOut(name: string, term: string): void {

@@ -125,6 +125,7 @@ export class Releases {
     const { node, stop } = this.#host;
     const [late, done] = [new AbortController(), new AbortController()];
     const stopListening = onAbort(stop.phases.handOver.signal, () => done.abort());
+    if (stop.phases.handOver.signal.aborted) done.abort();
     try {
       const isReleased = (key: string) => this.#isIn(batch, key);
       const result = this.#holder.release({ isReleased, reason: batch.isLost ? "lost" : "moved", signal: late.signal });
