@@ -19,7 +19,6 @@ const said: Record<string, RegExp> = {
     /db-1 heard: deploy v2.1.7\nweb-1 heard[^\n]*\nweb-2 heard[^\n]*\nload: web-1 0.71, web-2 0.34 \(acknowledged by web-1, web-2\)\nall of them, early: db-1 1.20, web-1 0.71\ngiven up: ABORTED/,
   "state.mjs":
     /web-1 knows it: \{ cpu: 0.42, jobs: 3 \}\n[^\n]*\{ enabled: false \}\nvisits: 42n\nload: mean (20\.0|19\.9|20\.1) of 2 members, at most 30\nafter the restart: 42n \{ enabled: false \}/,
-  "sharded-cache.mjs": /cache-3 has restarted\n0 of \d+ keys are lost/,
   "simulator.mjs": /^the scenario has passed$[\s\S]*^ *100 [\s\S]*^a pool of 5000: /m,
   "testing.mjs": /^\S pass 2$/m,
   "keys.mjs":

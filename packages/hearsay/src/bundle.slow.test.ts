@@ -60,6 +60,11 @@ test.skipIf(!existsSync(join(dist, "index.js")))("the library loads nothing of t
   expect([...found].filter((chunk) => /^(agent|cli|client|http|sim|discovery)$/.test(chunk))).toEqual([]);
 });
 
+test.skipIf(!existsSync(join(dist, "index.js")))("only hearsay/app loads the scheduled jobs", () => {
+  const files = ["app.js", "index.js", ...[...loadedWith("index.js")].map((name) => `chunks/${name}.js`)];
+  expect(files.filter((file) => readFileSync(join(dist, file), "utf8").includes('"job-failed"'))).toEqual(["app.js"]);
+});
+
 test.skipIf(!existsSync(join(dist, "index.js")))("nothing is imported from another package", () => {
   for (const chunk of ["index.js", ...[...loadedWith("index.js")].map((name) => `chunks/${name}.js`)]) {
     const code = readFileSync(join(dist, chunk), "utf8");

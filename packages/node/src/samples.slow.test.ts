@@ -1,8 +1,7 @@
 /** Runs the JavaScript samples of the manual unchanged, with nodes on loopback. */
 
-import { EventEmitter } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer, type Server } from "node:http";
+import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import os from "node:os";
 import { join } from "node:path";
@@ -12,7 +11,7 @@ import { createDevice } from "@hearsay/features/rollouts/node/create-device";
 import type { DeviceOptions } from "@hearsay/features/rollouts/node/rollout-api";
 import express from "express";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
-import { optionsFromEnv } from "hearsay/app";
+import { optionsFromEnv, schedule } from "hearsay/app";
 import { createDashboard } from "hearsay/dashboard";
 import { createNode } from "hearsay/node";
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
@@ -179,23 +178,6 @@ test("health.md", async () => {
   expect(statuses).toEqual([200, 503]);
 });
 
-test("recipes.md: drain on SIGTERM", async () => {
-  const node = await create({ name: "web-1", tags: { role: "web", http: "8080" } });
-  const other = await create({ name: "web-2" });
-  await expect.poll(() => other.alive({ role: "web" }).length).toBe(1);
-  const process = new EventEmitter();
-  const sleep = () => expect.poll(() => other.member("web-1")?.tags).toEqual({ role: "draining", http: "8080" });
-  const program = sample("recipes.md", "SIGTERM").replace("listen(8080)", 'listen(0, "127.61.9.1")');
-  const { server } = await run<{ server: ReturnType<typeof createServer> }>(
-    program,
-    { node, process, sleep, createServer },
-    "server",
-  );
-  process.emit("SIGTERM");
-  await expect.poll(() => other.member("web-1")?.status).toBe("left");
-  expect(server.listening).toBe(false);
-});
-
 test("recipes.md: wait for other members", async () => {
   const node = await create({ name: "web-1", tags: { role: "web" } });
   let isOver = false;
@@ -243,29 +225,17 @@ test("recipes.md: configuration push", async () => {
   await expect.poll(() => both.map(({ read }) => read())).toEqual([stored, stored]);
 });
 
-test("recipes.md: the owner of a key", async () => {
-  const node = await create({ name: "web-1", tags: { role: "web", http: "8080" } });
-  const other = await create({ name: "web-2", tags: { role: "web", http: "8081" } });
-  await expect.poll(() => [node, other].map((one) => one.alive({ role: "web" }).length)).toEqual([1, 1]);
-  const sessions = { get: () => "here" };
-  const fetch = async (url: string) => ({ json: async () => url });
-  const names = { node, sessions, fetch };
-  const { readSession } = await run<{ readSession(id: string): Promise<string> }>(
-    sample("recipes.md", "readSession"),
-    names,
-    "readSession",
-  );
-  const ids = Array.from({ length: 20 }, (_, i) => String(i));
-  for (const id of ids) {
-    const isOwn = node.owner(`session/${id}`, { role: "web" })!.name === "web-1";
-    expect(await readSession(id)).toBe(isOwn ? "here" : `http://127.61.9.1:8081/sessions/${id}`);
-  }
-  let runs = 0;
-  const setInterval = (task: () => void) => task();
-  for (const each of [node, other]) {
-    await run(sample("recipes.md", "cleanUp"), { node: each, setInterval, cleanUp: () => runs++ });
-  }
-  expect(runs).toBe(1);
+test("hand-over.md: a drain saves with the epoch of the load", async () => {
+  const node = await create();
+  const query = vi.fn(async (_text: string, _values: unknown[]) => ({ rows: [{ text: "> ", epoch: 7 }] }));
+  await run(sample("hand-over.md", "onRelease"), { node, database: { query } });
+  await node.ring().drain();
+  expect(query.mock.calls.map(([, values]) => values)).toEqual([["readme"], ["readme", "> Hello", 7]]);
+});
+
+test("schedule.md: a closed job frees its name", async () => {
+  const names = { node: await create(), schedule, database: { query() {} } };
+  for (let i = 0; i < 2; i++) await run(sample("schedule.md", "everyMs"), names);
 });
 
 test("recipes.md: a job that must run once", async () => {

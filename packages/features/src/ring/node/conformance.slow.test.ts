@@ -1,5 +1,7 @@
 /** Rings over real sockets, with both kinds of node. */
 
+import { setTimeout as sleep } from "node:timers/promises";
+import { schedule } from "hearsay/app";
 import { afterEach, describe, expect, test } from "vitest";
 import { Nodes, variants } from "../../../../node/src/testing/variants.ts";
 
@@ -19,5 +21,24 @@ describe.each(variants)("$where", (variant) => {
     await b.ring().drain();
     expect(changes).toEqual(Array(2).fill([["b"], "b"]));
     expect(await b.ring().request(key, "who")).toBe("a");
+  });
+
+  test.skipIf(variant.missing)("a leave hands over a key and a job", async () => {
+    const [a, b] = await nodes.pool(["a", "b"]);
+    const key = [..."abcdefgh"].find((one) => a.ring().owner(one)!.name === "b")!;
+    const saved: string[] = [];
+    const runs: [string, number][] = [];
+    for (const node of [a, b]) {
+      node.ring().onRelease(({ isReleased }) => isReleased(key) && sleep(300).then(() => saved.push(node.name)));
+      node.handle("load", () => saved);
+      schedule(node, key, { everyMs: 100 }, ({ time }) => runs.push([node.name, time.getTime()]));
+    }
+    expect(await a.ring().request(key, "load")).toEqual([]);
+    await expect.poll(() => runs.at(-1)?.[0]).toBe("b");
+    const left = b.leave();
+    expect(await a.ring().request(key, "load")).toEqual(["b"]);
+    await left;
+    await expect.poll(() => runs.at(-1)?.[0]).toBe("a");
+    expect(new Set(runs.map(([, tick]) => tick)).size).toBe(runs.length);
   });
 });

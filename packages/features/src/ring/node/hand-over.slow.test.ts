@@ -21,8 +21,24 @@ async function inUse(options?: Parameters<typeof documents>[0]) {
   return { ...all, a: all.servers[0]!, b: all.servers[1]! };
 }
 
-test.each([1, 5])("overlapping changes lose no edit: seed %i", async (seed) => {
-  expect(await deploy(seed)).toEqual([]);
+test.each([undefined, "enforce"] as const)("overlapping changes lose no edit (signed: %s)", async (mode) => {
+  expect(await deploy(mode ? 1 : 5, mode && { signedClaims: mode, identityFile: "/identity.json" })).toEqual([]);
+});
+
+test("a member whose turns take over a second still serves its keys", async () => {
+  const { pool, lostEdits } = await inUse();
+  pool.setTurn(0, 1400);
+  await pool.advance("5s");
+  expect(await lostEdits()).toEqual([]);
+});
+
+test("a frozen member delays a newcomer's other keys by at most a second", async () => {
+  const { pool, b, add, edit, client } = await inUse({ saveMs: 1 });
+  pool.pause(1, "4s");
+  await add();
+  await pool.advance(1300);
+  const others = ids.filter((id) => client.owners(id, 2).every(({ name }) => name !== b.node.name));
+  expect(await timed(pool, Promise.all(others.map((id) => edit(id))))).toBeLessThan(300);
 });
 
 test("a restart under the same name, and tags that change back during the release, lose no edit", async () => {

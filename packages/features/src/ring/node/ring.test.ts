@@ -1,5 +1,4 @@
 /** Rings through the public API, in the test pool. */
-import { readFileSync } from "node:fs";
 import type { HearsayNode, NodeError, RingChange } from "hearsay";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
@@ -9,9 +8,9 @@ const keys = Array.from({ length: 60 }, (_, i) => `key-${i}`);
 const codeOf = (call: Promise<unknown>) => call.catch((error: NodeError) => error.code);
 
 /** `a`, `b` and `c` are in the ring and have the handler `who`. `client` is not. */
-async function setUp(options: TestNodeOptions = {}, seed = 1) {
+async function setUp(options: TestNodeOptions = {}) {
   const nodes = [...["a", "b", "c"].map((name) => ({ ...options, name, tags })), { ...options, name: "client" }];
-  const pool = await createTestPool({ nodes, seed, disk: "memory" });
+  const pool = await createTestPool({ nodes, disk: "memory" });
   onTestFinished(() => pool.close());
   const [a, b, c, client] = pool.nodes as [HearsayNode, HearsayNode, HearsayNode, HearsayNode];
   for (const node of [a, b, c]) node.handle("who", () => node.name);
@@ -121,52 +120,6 @@ test("a drain names a silent member at its time limit, outlasts its failure, and
   await pool.until(b.ring(tags).drain({ timeoutMs: 60_000 }));
   await pool.until(a.setTags({ long: "x".repeat(485) }));
   expect(await codeOf(a.ring().drain())).toBe("TAGS_TOO_LARGE");
-});
-
-interface Cache {
-  get(key: string): Promise<unknown>;
-  set(key: string, value: unknown): Promise<void>;
-  stop(): Promise<void>;
-}
-
-const recipeIn = (path: string) =>
-  /^function shardedCache.*?^\}$/ms.exec(readFileSync(new URL(`../../../../../${path}`, import.meta.url), "utf8"))![0];
-
-test("the recipe of a sharded cache is that of the example, and has at most 25 lines", () => {
-  expect(recipeIn("docs/recipes.md")).toBe(recipeIn("examples/sharded-cache.mjs"));
-  expect(recipeIn("docs/recipes.md").split("\n").length).toBeLessThanOrEqual(25);
-});
-
-test.each([1, 2])("the sharded cache loses no key in a rolling restart under load (seed %i)", async (seed) => {
-  const { pool } = await setUp({}, seed);
-  const make = new Function("Date", `return ${recipeIn("docs/recipes.md")}`)(pool) as (node: HearsayNode) => Cache;
-  const caches = pool.nodes.map(make);
-  const client = caches[3]!;
-  const written = new Map<string, number>();
-  const write = (key: string, value: number) => client.set(key, value).then(() => written.set(key, value));
-  await pool.until(Promise.all(keys.map((key) => write(key, 0))));
-  const missed: string[] = [];
-  let isRestarting = true;
-  const load = async (lane: number) => {
-    for (let i = 0; isRestarting; i++) {
-      await write(`${lane}/${i % 40}`, i);
-      const key = keys[(i * 7 + lane) % keys.length]!;
-      if ((await client.get(key)) !== 0) missed.push(key);
-      await pool.advance(10);
-    }
-  };
-  const lanes = Promise.all([0, 1, 2].map(load));
-  for (const i of [0, 1, 2]) {
-    await pool.until(caches[i]!.stop());
-    await pool.until(pool.nodes[i]!.leave());
-    caches[i] = make(await pool.restart(i));
-    await pool.advance("1s");
-  }
-  isRestarting = false;
-  await pool.until(lanes);
-  expect(missed).toEqual([]);
-  const read = await pool.until(Promise.all([...written.keys()].map(client.get)));
-  expect(read).toEqual([...written.values()]);
 });
 
 /** A new process of `b`, whose seeds do not answer. */
