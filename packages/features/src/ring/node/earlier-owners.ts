@@ -117,6 +117,10 @@ export class EarlierOwners {
     for (const peer of open) if (this.#asked.size < WIDTH && !this.#asked.has(peer)) void this.#ask(peer);
   }
 
+  get mayHoldAny(): boolean {
+    return !this.isSettled || this.#delaysAll() || this.#barriers!.exiting !== undefined;
+  }
+
   /** For a key that this node owns: whether a peer may still hold it. */
   mayHold(key: string): boolean {
     if (this.#delaysAll()) return true;

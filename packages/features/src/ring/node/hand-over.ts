@@ -75,6 +75,18 @@ export class HandOver {
     return this.#earlier.isSettled;
   }
 
+  /** Whether all keys that this node owns are open, and it holds no others. */
+  get holdsShare(): boolean {
+    this.#follow();
+    this.#isUsed = true;
+    return this.#stage === Stage.owning && !this.#releases.isBusy && !this.#earlier.mayHoldAny;
+  }
+
+  /** Changes when this node has lost its keys. */
+  get term(): string {
+    return this.#term;
+  }
+
   /** Whether a release with the reason `lost` may follow. */
   get isInDoubt(): boolean {
     this.#follow();
