@@ -107,6 +107,11 @@ export interface BaseOptions extends PoolOptions {
   /** With a snapshot, join the members in it even after a graceful leave. Default false. */
   readonly rejoinAfterLeave?: boolean;
   /**
+   * True: a node that is among its own seeds becomes ready, with a warning, if for 30 s all other seeds have refused the connection
+   * or the only other seed has been silent. Behind a wrong firewall, a rolling update can then lose the shared data. Default false.
+   */
+  readonly readyAlone?: boolean;
+  /**
    * Largest user event that this node sends, encoded: 1 to 9216 bytes. Default 512. An event that fits no packet is refused
    * whatever the limit is.
    */

@@ -12,6 +12,7 @@ export interface PoolSettings {
   readonly advertisePort: number | undefined;
   readonly seeds: readonly string[];
   readonly lazySeeds: boolean;
+  readonly readyAlone?: boolean | undefined;
   readonly config: SwimConfig;
   readonly keys: readonly Uint8Array[];
   readonly verifyIncoming: boolean;

@@ -47,6 +47,15 @@ export class JoinTargets {
   refusal: string | undefined;
   readonly #endpoints = new Map<string, Endpoint>();
   readonly #ranges = new Map<Endpoint, Range>();
+  /** The seeds that have given no answer, not even a refusal. A range is one seed. */
+  readonly #silent = new Set<Endpoint | Range>();
+  #hasRefused = false;
+
+  /** Whether all failed seeds have refused the connection, or the only one is silent. Several silent seeds suggest a partition. */
+  get isVacant(): boolean {
+    if (this.failures.some(({ cause }) => cause === "rejected")) return false;
+    return this.#silent.size <= (this.#hasRefused ? 0 : 1);
+  }
 
   /** Resolves the targets, and returns the wanted addresses. The first ports of all ranges come first, because a host may be silent. */
   async resolve(targets: readonly string[], context: TargetContext, wanted: (to: Endpoint) => boolean) {
@@ -77,6 +86,8 @@ export class JoinTargets {
     if (whole?.first === to.port && isSilent && !isRefused) whole.isHostSilent = true;
     const range = isRefused ? whole : undefined;
     if (range && --range.left > 0) return;
+    if (isRefused) this.#hasRefused = true;
+    else if (isSilent) this.#silent.add(whole ?? to);
     const address = range?.text ?? formatEndpoint(to);
     const text = error.replace(formatEndpoint(to), address);
     this.failures.push({ address, error: text, cause: isSilent ? "silent" : "rejected", host: to.address });

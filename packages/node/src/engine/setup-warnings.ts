@@ -6,6 +6,7 @@ import type { WarningCode } from "../log/process-warning.ts";
 import { isPublic } from "../network/advertise.ts";
 import type { Scheduler, TimerHandle } from "../time/scheduler.ts";
 import type { SeedFailure } from "./join-targets.ts";
+import { readyAloneReason } from "./ready-alone.ts";
 
 /** Time after the start at which the seeds are judged: ms. A seed that starts 20 s late has been reached by then. */
 const SEEDS_JUDGED_MS = 28_000;
@@ -59,6 +60,11 @@ export class SetupWarnings {
       "join the pool and read its messages; set keys (-encrypt) to the output of `npx hearsay keygen`, or bind a private address";
     host.conditions.warn("no-key", "", { address }, message);
     host.warn("HEARSAY_NO_KEY", message);
+  }
+
+  onReadyAlone(): void {
+    this.#host.conditions.warn("ready-alone", "", {}, readyAloneReason.message);
+    this.#host.warn("HEARSAY_READY_ALONE", readyAloneReason.message);
   }
 
   /** A logger has received each failure already. */

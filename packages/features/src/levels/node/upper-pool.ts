@@ -134,6 +134,7 @@ function upperSettings({ host: { settings }, request }: UpperPoolOptions): Level
     label: bridgeLabel(settings.label),
     seeds: [...new Set([...request.contacts.map(formatEndpoint), ...seeds])],
     lazySeeds: false,
+    readyAlone: false,
     config: { ...wanConfig, reconnectTimeoutMs: settings.config.reconnectTimeoutMs },
     snapshotPath: undefined,
     signedClaims: settings.signedClaims && identityAbove(settings.signedClaims),
