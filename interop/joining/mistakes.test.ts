@@ -27,6 +27,12 @@ const rows: Record<string, Row> = {
     warning: ["HEARSAY_NO_SEED", /10\.0\.0\.1:8000 .*connection refused.*correct seeds/],
     health: joining,
   },
+  "two workers have no seeds, in a worker thread": {
+    node: { seeds: [], options: { isolate: true } },
+    siblings: 1,
+    warning: ["HEARSAY_SEEDS_MISSING", /port 7946 of its range was taken.*set seeds/],
+    health: [],
+  },
   "the seeds drop all packets": {
     node: { seeds: ["10.0.0.1", "10.0.0.7", "10.0.0.8", "10.0.0.9"] },
     blocked: "ip saddr 10.0.0.1",

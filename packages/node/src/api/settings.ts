@@ -7,6 +7,8 @@ export interface PoolSettings {
   /** IP address, or a name that is not resolved yet. */
   readonly bindHost: string;
   readonly bindPort: number;
+  /** The first port of the range in `bind` that was in use. */
+  readonly takenPort?: number | undefined;
   /** As `bindHost`. Undefined: derived from the bound address. */
   readonly advertiseHost: string | undefined;
   readonly advertisePort: number | undefined;

@@ -2,6 +2,7 @@
 import { type Endpoint, formatEndpoint } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { poolSettings } from "../options/options.ts";
+import { takenPortKey } from "../options/port-range.ts";
 import { turns } from "../testing/fake-machine.ts";
 import { FakeTime } from "../testing/fake-time.ts";
 import { errorText } from "../testing/plain-text.ts";
@@ -288,6 +289,24 @@ test("a close ends the joins and the leave that wait", async () => {
   expect([engine.closed, engine.left]).toEqual([true, false]);
   expect(() => engine.requireCanSend()).toThrow(expect.objectContaining({ code: "CLOSED" }));
   await expect(engine.leave()).rejects.toMatchObject({ code: "CLOSED" });
+});
+
+test.each([
+  ["stays alone", { [takenPortKey]: 7945 }, [], 1],
+  ["has the first port", {}, [], 0],
+  ["is its own seed", { [takenPortKey]: 7945, seeds: ["127.0.0.1"] }, [], 0],
+  ["is joined by a member", { [takenPortKey]: 7945 }, ["member-join"], 0],
+  ["is joined by a member that leaves", { [takenPortKey]: 7945 }, ["member-join", "member-leave"], 0],
+])("the warning about missing seeds if a node in a port range %s", async (_, options, events, count) => {
+  const { engine, report, run, swim, warnings } = stand({}, options);
+  await engine.start();
+  for (const type of events) {
+    swim.aliveCount += type === "member-join" ? 1 : -1;
+    report({ type, member: member("b", "127.0.0.1") });
+  }
+  await run(60_000, 2000);
+  expect(warnings).toEqual(new Array(count).fill(expect.stringContaining("HEARSAY_SEEDS_MISSING")));
+  await engine.close();
 });
 
 const refused = "127.0.0.2:7946 cannot be reached (connection refused)";

@@ -1,4 +1,4 @@
-/** Warns of mistakes in a node's set-up that make no call fail: seeds that do not let the node in, and a public port without a key. */
+/** Warns of mistakes in a node's set-up that make no call fail: seeds that are missing or do not let the node in, and a public port without a key. */
 
 import { type Endpoint, formatEndpoint } from "@hearsay/core";
 import type { ConditionLog } from "../log/condition-log.ts";
@@ -19,6 +19,8 @@ interface SetupHost {
   endpoints(): readonly Endpoint[];
   /** The failures of seeds that keep this node from its pool. */
   seedFailures(): readonly SeedFailure[];
+  /** The taken port of its range, if this node has no seeds and has met no member. */
+  unmetPort(): number | undefined;
   /** Emits a process warning, unless the program has a logger. */
   warn(code: WarningCode, message: string): void;
 }
@@ -38,6 +40,7 @@ export class SetupWarnings {
     this.#timer = scheduler.add(() => {
       this.stop();
       this.#checkSeeds();
+      this.#checkMissingSeeds();
     });
     this.#timer.set(scheduler.time.now() + SEEDS_JUDGED_MS);
   }
@@ -65,6 +68,16 @@ export class SetupWarnings {
   onReadyAlone(): void {
     this.#host.conditions.warn("ready-alone", "", {}, readyAloneReason.message);
     this.#host.warn("HEARSAY_READY_ALONE", readyAloneReason.message);
+  }
+
+  #checkMissingSeeds(): void {
+    const port = this.#host.unmetPort();
+    if (port === undefined) return;
+    const message =
+      `this node has no seeds and is alone, although port ${port} of its range was taken: the processes of this host share ` +
+      "no data and no rate limit; set seeds to the addresses of all hosts, including this host";
+    this.#host.conditions.warn("seeds-missing", "", { port }, message);
+    this.#host.warn("HEARSAY_SEEDS_MISSING", message);
   }
 
   /** A logger has received each failure already. */

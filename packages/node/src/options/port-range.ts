@@ -6,6 +6,9 @@ import type { PoolOptions } from "../api/options-api.ts";
 import { parseTarget, splitRange } from "../network/target.ts";
 import { checkAdvertise } from "./address-options.ts";
 
+/** In the options for a port: the first port of the range that was in use. */
+export const takenPortKey = Symbol("takenPort");
+
 /**
  * Calls `start` with the options for each port of the range, until the port is free. Without a range the options are unchanged.
  * @throws NodeError BAD_OPTION, ADDRESS_IN_USE, BIND_FAILED, and the errors of `start`
@@ -24,13 +27,16 @@ export async function onFreePort<O extends PoolOptions, T>(options: O, start: (o
     Array.isArray(list) ? list.map((seed) => withPorts(seed, `${first}-${last}`)) : list;
   const wide = typeof seeds === "function" ? async () => widen(await seeds()) : widen(seeds);
   let reserved = 0;
+  let taken: number | undefined;
   for (let port = first; ; port++) {
     try {
-      return await start({ ...options, seeds: wide, bind: `${host}:${port}`, name: name ?? `${hostname()}:${port}` });
+      const ofPort = { bind: `${host}:${port}`, name: name ?? `${hostname()}:${port}`, [takenPortKey]: taken };
+      return await start({ ...options, ...ofPort, seeds: wide });
     } catch (cause) {
       if (!(cause instanceof NodeError)) throw cause;
       if (cause.code === "BIND_FAILED" && systemCode(cause.cause) === "EACCES") reserved++;
-      else if (cause.code !== "ADDRESS_IN_USE") throw cause;
+      else if (cause.code === "ADDRESS_IN_USE") taken ??= port;
+      else throw cause;
       if (port !== last) continue;
       const isRefused = reserved === last - first + 1;
       const problem = isRefused

@@ -135,6 +135,7 @@ function upperSettings({ host: { settings }, request }: UpperPoolOptions): Level
     seeds: [...new Set([...request.contacts.map(formatEndpoint), ...seeds])],
     lazySeeds: false,
     readyAlone: false,
+    takenPort: undefined,
     config: { ...wanConfig, reconnectTimeoutMs: settings.config.reconnectTimeoutMs },
     snapshotPath: undefined,
     signedClaims: settings.signedClaims && identityAbove(settings.signedClaims),
