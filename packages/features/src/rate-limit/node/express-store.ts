@@ -3,6 +3,7 @@
 import type { RingApi } from "../../ring/node/ring-api.ts";
 import { Limiter } from "./limiter.ts";
 import type { ExpressStore, RateLimitOptions } from "./rate-limit-api.ts";
+import { watchSharedCount } from "./shared-count.ts";
 import { RESET } from "./windows.ts";
 
 /**
@@ -14,7 +15,9 @@ import { RESET } from "./windows.ts";
 export function expressStore(node: RingApi, options?: RateLimitOptions): ExpressStore {
   const limiter = new Limiter(node, options);
   let windowMs = 60_000;
+  let onKey: ((key: string) => void) | undefined;
   const count = async (key: string, amount: number) => {
+    if (amount === 1) onKey?.(key);
     const [totalHits, ms] = await limiter.count([store.prefix + key, windowMs, amount]);
     return { totalHits, resetTime: new Date(limiter.host.node.date().getTime() + ms) };
   };
@@ -23,6 +26,7 @@ export function expressStore(node: RingApi, options?: RateLimitOptions): Express
     init(settings) {
       windowMs = settings.windowMs;
       store.prefix = `${limiter.prefix} ${windowMs} `;
+      if (limiter.prefix === "") onKey = watchSharedCount(node.ring(options?.tags), settings);
     },
     get: (key) => count(key, 0).then((result) => (result.totalHits > 0 ? result : undefined)),
     increment: (key) => count(key, 1),
