@@ -296,7 +296,7 @@ test.each([
   ["has the first port", {}, [], 0],
   ["is its own seed", { [takenPortKey]: 7945, seeds: ["127.0.0.1"] }, [], 0],
   ["is joined by a member", { [takenPortKey]: 7945 }, ["member-join"], 0],
-  ["is joined by a member that leaves", { [takenPortKey]: 7945 }, ["member-join", "member-leave"], 0],
+  ["is joined by a member that leaves", { [takenPortKey]: 7945 }, ["member-join", "isolated"], 0],
 ])("the warning about missing seeds if a node in a port range %s", async (_, options, events, count) => {
   const { engine, report, run, swim, warnings } = stand({}, options);
   await engine.start();
