@@ -78,7 +78,6 @@ export class HandOver {
   /** Whether all keys that this node owns are open, and it holds no others. */
   get holdsShare(): boolean {
     this.#follow();
-    this.#isUsed = true;
     return this.#stage === Stage.owning && !this.#releases.isBusy && !this.#earlier.mayHoldAny;
   }
 
