@@ -11,8 +11,8 @@ type OrUndefined<T> = { [K in keyof T]: NestedOptions<T[K]> | (undefined extends
 type NestedOptions<T> = T extends readonly unknown[] ? { [I in keyof T]: NestedOptions<T[I]> } : T extends object ? ({} extends T ? OrUndefined<T> : T) : T;
 `;
 
-/** A last parameter named `options`, unless it is required and has no named type: the rate limiters dictate those. */
-const parameter = /(?<=\(|, )(options\?: |options: (?!\{))(.*?)(?=\): )/gs;
+/** A parameter named `options`, unless it is required and has no named type: the rate limiters dictate those. */
+const parameter = /(?<=\(|, )(options\?: |options: (?!\{))(\w+(?=, )|.*?(?=\): ))/gs;
 
 /** @param {string} code the declarations of an entry point
  *  @param {boolean} exportsType whether this entry point exports `OrUndefined` */
