@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import type { HearsayNode, MetricFamily } from "hearsay";
 import { expect, test } from "vitest";
 import { agentMetricSpecs } from "../../packages/agent/src/metrics/agent-metrics.ts";
+import { cacheMetricSpecs } from "../../packages/features/src/cache/node/create-cache.ts";
 import { channelMetricSpecs } from "../../packages/features/src/channels/node/metrics.ts";
 import { rateLimitMetricSpecs } from "../../packages/features/src/rate-limit/node/node-counts.ts";
 import { requestMetricSpecs } from "../../packages/features/src/requests/node/feature.ts";
@@ -23,6 +24,7 @@ const specs: readonly MetricSpec<never>[] = [
   ...socketIoMetricSpecs(),
   ...requestMetricSpecs,
   ...rateLimitMetricSpecs,
+  ...cacheMetricSpecs,
   ...agentMetricSpecs,
 ];
 

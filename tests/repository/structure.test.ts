@@ -87,6 +87,7 @@ describe("names of features", () => {
     schedule: "scheduled jobs?",
     ring: "ring (feature|change|host)|node ring",
     "rate-limit": "(express|fastify) store|nest storage",
+    cache: "create cache|keyv",
     "socket-io": "socket\\.io",
     "dial-back": "dial ?backs?",
     "broadcast-tree": "broadcast tree|plumtree|tree (extension|feature|message)",
@@ -95,7 +96,7 @@ describe("names of features", () => {
   /** The files that may name every feature. */
   const mayNameAll = [
     /^hearsay\/(features|command-line)\.ts/, // The lists of features.
-    /^hearsay\/(api|app|index|dashboard|rate-limit|socket\.io)\.ts|^node\/api\/(api|errors)\.ts/, // The public types, with the error codes.
+    /^hearsay\/(api|app|cache|index|dashboard|rate-limit|socket\.io)\.ts|^node\/api\/(api|errors)\.ts/, // The public types, with the error codes.
     /^core\/extension-types\.ts/, // The table of message types and capability letters.
     /^(sim|experiments|dashboard|hearsay\/(commands|test-pool))\//, // The simulator with its commands and test pool, and the pages.
   ];

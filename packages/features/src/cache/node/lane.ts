@@ -1,0 +1,97 @@
+/** The queue of reads, or of writes, for one owner. The operations of a turn of the event loop share a request. All times are ms. */
+
+import type { NodeError } from "@hearsay/node/api/errors";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
+import {
+  BATCH_BYTES,
+  BATCH_ITEMS,
+  checkResults,
+  isDeparture,
+  type Operation,
+  type Result,
+  type Send,
+} from "./messages.ts";
+
+/** Time after which a read misses. */
+export const READ_MS = 500;
+/** Longest time for which reads then miss at once. */
+const PROBE_MS = 5000;
+/** Most open requests. The rest of a burst waits here, where the time limit of a read does not run. */
+const WINDOW = 4;
+
+interface Waiting {
+  readonly operation: Operation;
+  readonly deadline: number;
+  resolve(result: Result): void;
+}
+
+export class Lane {
+  /** The version of the owner's table in its latest reply. */
+  version = 0;
+  readonly #time: TimeSource;
+  readonly #send: Send;
+  readonly #owner: string;
+  readonly #isForReads: boolean;
+  readonly #queue: Waiting[] = [];
+  #open = 0;
+  #isSilent = false;
+
+  constructor(time: TimeSource, send: Send, owner: string, isForReads: boolean) {
+    this.#time = time;
+    this.#send = send;
+    this.#owner = owner;
+    this.#isForReads = isForReads;
+  }
+
+  /** Never rejects. Without a reply, a read has the outcome `miss`, and a write `again`. */
+  ask(operation: Operation, deadline: number): Result | Promise<Result> {
+    if (this.#isSilent) return ["miss"];
+    return new Promise((resolve) => {
+      if (this.#queue.push({ operation, deadline, resolve }) === 1) this.#time.afterInput(this.#flush);
+    });
+  }
+
+  /** Ends the operations that were not sent. */
+  abandon(result: Result): void {
+    for (const { resolve } of this.#queue.splice(0)) resolve(result);
+  }
+
+  readonly #flush = (): void => {
+    while (this.#queue.length > 0 && this.#open < WINDOW) {
+      let count = 0;
+      for (let bytes = 0; count < Math.min(this.#queue.length, BATCH_ITEMS) && bytes < BATCH_BYTES; count++) {
+        const { operation } = this.#queue[count]!;
+        bytes += operation[1].length + (operation[4]?.length ?? 0);
+      }
+      void this.#request(this.#queue.splice(0, count));
+    }
+  };
+
+  async #request(batch: readonly Waiting[]): Promise<void> {
+    const timeoutMs = this.#isForReads ? READ_MS : Math.min(...batch.map((one) => one.deadline)) - this.#time.now();
+    this.#open++;
+    try {
+      const operations = batch.map((one) => one.operation);
+      const [version, results] = checkResults(
+        await this.#send(this.#owner, ["run", operations], Math.max(1, timeoutMs)),
+      );
+      this.version = version;
+      for (const [i, result] of results.entries()) batch[i]?.resolve(result);
+      if (results.length < batch.length) this.#queue.unshift(...batch.slice(results.length));
+    } catch (error) {
+      this.#queue.unshift(...batch);
+      this.abandon([this.#isForReads && !isDeparture(error) ? "miss" : "again"]);
+      if (this.#isForReads && (error as NodeError).code === "TIMED_OUT") void this.#probe();
+    }
+    this.#open--;
+    this.#flush();
+  }
+
+  /** An owner that resumes answers no withdrawn request, but an open one at once. */
+  async #probe(): Promise<void> {
+    if (this.#isSilent) return;
+    this.#isSilent = true;
+    await this.#send(this.#owner, ["run", []], PROBE_MS).catch(() => {});
+    this.#isSilent = false;
+  }
+}

@@ -1,0 +1,132 @@
+/** The loads of `fetch` in one process: takes and renews their leases, and shares their results among callers. All times are ms. */
+
+import { setMaxListeners } from "node:events";
+import { abortedError, throwIfAborted } from "@hearsay/node/api/errors";
+import { onAbort } from "@hearsay/node/api/on-abort";
+import { pause, within } from "@hearsay/node/time/pause";
+import { encodeValue } from "../../requests/node/value-codec.ts";
+import type { RingHost } from "../../ring/node/node-ring.ts";
+import type { CacheLoad } from "./cache-api.ts";
+import { READ_MS } from "./lane.ts";
+import { MAX_VALUE_BYTES, type Operation } from "./messages.ts";
+import { type Router, WRITE_MS } from "./router.ts";
+import { LEASE_MS } from "./table.ts";
+
+/** Longest wait for a hand-over. It exceeds that of `get`, because a load without a lease is not stored. */
+const CLAIM_MS = 2000;
+/** Time after which other callers no longer wait for a load. */
+const MAX_LOAD_MS = 60_000;
+
+export interface Fetch {
+  readonly key: string;
+  readonly load: CacheLoad<unknown>;
+  readonly ttl: number;
+  readonly signal: AbortSignal | undefined;
+  /** Called once, with the outcome of the first lookup. */
+  count(isHit: boolean): void;
+}
+
+interface Running {
+  /** Its place among the loads of this process. */
+  readonly number: number;
+  readonly lease: number | undefined;
+  /** Undefined: the load was aborted or takes too long, and another caller takes over. */
+  readonly shared: Promise<Uint8Array | undefined>;
+}
+
+export class Loads {
+  readonly #host: RingHost;
+  readonly #router: Router;
+  /** The latest load of each key. */
+  readonly #running = new Map<string, Running>();
+  #begun = 0;
+
+  constructor(host: RingHost, router: Router) {
+    this.#host = host;
+    this.#router = router;
+    setMaxListeners(0, host.ended);
+  }
+
+  /** Resolves to the encoded value. */
+  fetch(call: Fetch): Promise<Uint8Array> {
+    throwIfAborted(call.signal, "fetch");
+    // Otherwise Node.js warns of a leak when many calls share a signal.
+    if (call.signal instanceof EventTarget) setMaxListeners(0, call.signal);
+    return call.signal ? abortable(this.#fetch(call), call.signal) : this.#fetch(call);
+  }
+
+  async #fetch(call: Fetch): Promise<Uint8Array> {
+    const begunBefore = this.#begun;
+    for (let attempt = 0; ; attempt++) {
+      throwIfAborted(call.signal, "fetch");
+      const [outcome, lease, cached] = await this.#router.read(["claim", call.key], CLAIM_MS);
+      if (attempt === 0) call.count(cached !== undefined);
+      if (cached) return cached;
+      if (outcome === "granted") return this.#begin(call, lease);
+      const running = this.#running.get(call.key);
+      // A load that began before this call may precede a write, unless the owner still has its lease.
+      if (running && (outcome === "loading" ? running.lease === lease : running.number > begunBefore)) {
+        const value = await running.shared;
+        if (value) return value;
+      } else if (outcome !== "loading") return this.#begin(call, undefined);
+      await this.#router.backOff(attempt);
+    }
+  }
+
+  async #begin(call: Fetch, lease: number | undefined): Promise<Uint8Array> {
+    const { key, signal } = call;
+    const [stop, done] = [new AbortController(), new AbortController()];
+    const sources = signal ? [signal, this.#host.ended] : [this.#host.ended];
+    const listeners = sources.map((source) => onAbort(source, () => stop.abort(source.reason)));
+    if (sources.some((source) => source.aborted)) stop.abort();
+    const number = ++this.#begun;
+    const result = this.#load(call, lease, stop.signal);
+    const unlessAborted = result.catch((error) => (stop.signal.aborted ? undefined : Promise.reject(error)));
+    const shared = Promise.race([unlessAborted, this.#renew(key, lease, done.signal)]);
+    const forget = () => this.#running.get(key)?.number === number && this.#running.delete(key);
+    this.#running.set(key, { number, lease, shared });
+    shared.then(forget, forget).then(() => done.abort());
+    try {
+      return await result;
+    } finally {
+      for (const stopListening of listeners) stopListening();
+    }
+  }
+
+  async #load({ key, load, ttl }: Fetch, lease: number | undefined, signal: AbortSignal): Promise<Uint8Array> {
+    let kept: Uint8Array = new Uint8Array(0);
+    try {
+      throwIfAborted(signal, "fetch");
+      const value = encodeValue(await abortable(Promise.resolve(load(key, { signal })), signal));
+      if (value.length <= MAX_VALUE_BYTES) kept = value;
+      return value;
+    } catch (error) {
+      this.#host.requests.requireOpen();
+      throw error;
+    } finally {
+      if (lease !== undefined) await this.#tell(["fill", key, lease, ttl, kept]);
+    }
+  }
+
+  async #renew(key: string, lease: number | undefined, done: AbortSignal): Promise<undefined> {
+    for (let ms = 0; ms < MAX_LOAD_MS && !done.aborted; ms += LEASE_MS / 3) {
+      await pause(this.#host.node.scheduler.time, LEASE_MS / 3, done);
+      if (lease !== undefined && !done.aborted) void this.#tell(["renew", key, lease]);
+    }
+  }
+
+  /** Waits only briefly for the owner, and ignores a failure: the lease then expires. */
+  #tell(operation: Operation): Promise<unknown> {
+    const { time } = this.#host.node.scheduler;
+    const written = this.#router.write(operation, time.now() + WRITE_MS).catch(() => false);
+    return within(time, READ_MS, written, () => false);
+  }
+}
+
+function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(abortedError(signal, "fetch"));
+    work.then(resolve, reject).then(onAbort(signal, abort));
+    if (signal.aborted) abort();
+  });
+}

@@ -1,0 +1,120 @@
+/** A member's part of one cache: serves the keys that the ring's hand-over has opened, and gives up those that it releases. */
+
+import crypto from "node:crypto";
+import type { HandOver } from "../../ring/node/hand-over.ts";
+import type { RingHost } from "../../ring/node/node-ring.ts";
+import type { RingRelease } from "../../ring/node/ring-api.ts";
+import {
+  BATCH_BYTES,
+  checkMessage,
+  type MovedEntry,
+  type MoveReply,
+  type Operation,
+  type Result,
+  type Results,
+  type Send,
+} from "./messages.ts";
+import { Move } from "./move.ts";
+import { inSlices } from "./slices.ts";
+import { type Entry, Table } from "./table.ts";
+
+export class Shard {
+  readonly table: Table;
+  readonly handOver: HandOver;
+  readonly send: Send;
+  readonly #host: RingHost;
+  #ringChanges = 0;
+  #hasAdopted = false;
+
+  /** @throws NodeError TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED */
+  constructor(host: RingHost, name: string, maxBytes: number) {
+    const unique = crypto.hash("sha256", `${host.name} ${host.handOvers.newTerm()}`, "hex");
+    this.#host = host;
+    this.table = new Table(maxBytes, 1 + Number.parseInt(unique.slice(0, 13), 16));
+    this.handOver = host.handOvers.open(`cache ${name}`, {
+      movesData: true,
+      release: (release) => this.#release(release),
+    });
+    this.handOver.ring.on("change", () => {
+      this.#ringChanges++;
+      this.table.fence();
+    });
+    const handler = `hearsay:cache:${this.handOver.ring.id}`;
+    this.send = (to, message, timeoutMs) => host.requests.request(to, handler, message, { timeoutMs });
+    host.requests.handle(handler, (value, { from }) => {
+      const message = checkMessage(value);
+      if (message[0] === "run") return this.#runAll(message[1]);
+      return message[0] === "move" ? this.#adopt(from, message[1], message[2]) : this.#clear(message[1], message[2]);
+    });
+    host.ended.addEventListener("abort", () => this.table.clear());
+  }
+
+  /** A digest of the ring's members. */
+  get view(): string {
+    this.handOver.ring.refresh();
+    return crypto.hash("sha256", JSON.stringify(this.handOver.ring.names), "base64url");
+  }
+
+  run(operation: Operation, now: number): Result {
+    const [verb, key] = operation;
+    if (this.#hasAdopted && this.handOver.holdsShare) this.#restoreOrder();
+    if (this.handOver.access(key) === "open") return this.table.run(operation, now);
+    return [(verb === "get" || verb === "claim") && this.handOver.isInDoubt ? "miss" : "again"];
+  }
+
+  #runAll(operations: readonly Operation[]): Results {
+    const now = this.#host.node.scheduler.time.now();
+    const results: Result[] = [];
+    let bytes = 0;
+    for (const operation of operations) {
+      const result = this.run(operation, now);
+      results.push(result);
+      bytes += result[2]?.length ?? 0;
+      if (bytes >= BATCH_BYTES) break;
+    }
+    // During a hand-over an earlier owner may still accept writes, which this table's version does not count.
+    return [this.handOver.holdsShare ? this.table.version : 0, results];
+  }
+
+  #adopt(from: string, entries: readonly MovedEntry[], sentAt: number): MoveReply {
+    const now = this.#host.node.scheduler.time.now();
+    const early: number[] = [];
+    for (const [i, entry] of entries.entries()) {
+      if (this.handOver.expects(from, entry[0])) {
+        this.table.adopt(entry, Math.min(sentAt, now));
+        this.#hasAdopted = true;
+      } else if (this.handOver.access(entry[0]) !== "open" && !this.handOver.isInDoubt) early.push(i);
+    }
+    return [now, early];
+  }
+
+  #restoreOrder(): void {
+    this.#hasAdopted = false;
+    void inSlices(this.#host, this.table.list().reverse(), ({ key }) => this.table.touch(key));
+  }
+
+  /** True if this member has held its whole share of the caller's ring meanwhile. No entry of that share was then in transit. */
+  async #clear(prefix: string, view: string): Promise<boolean> {
+    if (!this.handOver.holdsShare || view !== this.view) return false;
+    const changes = this.#ringChanges;
+    if (prefix === "") this.table.clear();
+    else this.table.fence();
+    await inSlices(this.#host, this.table.list(), ({ key }) => key.startsWith(prefix) && this.table.delete(key));
+    return changes === this.#ringChanges;
+  }
+
+  async #release({ isReleased, reason, signal }: RingRelease): Promise<void> {
+    const clear = () => this.table.clear();
+    if (reason === "lost" || signal.aborted) return clear();
+    const move = new Move(this.#host, this.handOver, this.send, signal);
+    const released: Entry[] = [];
+    // No released entry may outlast the release, because its key can return.
+    signal.addEventListener("abort", clear);
+    await inSlices(this.#host, this.table.list(), ({ key }) => {
+      const entry = isReleased(key) && this.table.delete(key);
+      if (entry) released.push(entry);
+    });
+    signal.removeEventListener("abort", clear);
+    await move.deliver(released);
+  }
+}
