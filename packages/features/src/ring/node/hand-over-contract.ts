@@ -16,7 +16,7 @@ export interface Holder {
   release(release: RingRelease): unknown;
   /** How long a release waits for running work: ms. Default `LIMIT_MS`. If set, work that overruns is no failure. */
   readonly patienceMs?: Readonly<Record<Cause, number>>;
-  /** Whether a leave releases in its phase `handOver` instead of `finish`. */
+  /** Whether a leave releases in its phase `handOver` instead of `finish`. Such a holder always asks its peers at once. */
   readonly movesData?: boolean;
   /** For a ring with one key: a number that travels to the next owner. */
   readonly note?: {

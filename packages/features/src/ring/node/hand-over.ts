@@ -195,7 +195,7 @@ export class HandOver {
 
   get #needsAnswers(): boolean {
     if (this.#stage !== Stage.owning) return false;
-    if (this.#hasServed || this.#host.members().length <= EAGER_MEMBERS) return true;
+    if (this.#hasServed || this.holder.movesData || this.#host.members().length <= EAGER_MEMBERS) return true;
     return this.#wanted !== undefined && this.ownerOf(this.#wanted) === this.#host.name;
   }
 
