@@ -1,25 +1,56 @@
-// A web application that embeds Hearsay. Each container runs this file once; docs/platforms.md has the variables for each platform.
-import { createServer } from "node:http";
+// A whole web application: Express, Socket.IO with recovery, a rate limit and metrics. The same file runs on a laptop, under PM2, in
+// Compose and in Kubernetes; docs/platforms.md lists its variables.
+import { setTimeout as sleep } from "node:timers/promises";
+import express from "express";
+import { rateLimit } from "express-rate-limit";
 import { createNode } from "hearsay";
+import { optionsFromEnv, run } from "hearsay/app";
+import { expressStore } from "hearsay/rate-limit";
+import { createAdapter } from "hearsay/socket.io";
+import { Server } from "socket.io";
 
-const { SEEDS, ADVERTISE } = process.env;
-if (!SEEDS) throw new Error("SEEDS is not set; want a DNS name that resolves to the containers of this application");
+const { SEEDS, ADVERTISE, HOST, METRICS } = process.env;
+const number = (name) => (process.env[name] ? Number(process.env[name]) : undefined);
 
-const node = await createNode({
-  bind: "[::]:7946", // IPv4 and IPv6, whichever the container has
-  advertise: ADVERTISE,
-  seeds: SEEDS.split(","),
-  keys: [process.env.HEARSAY_ENCRYPT_KEY], // make one with: npx hearsay keygen
+// A container is one member, on IPv4 and IPv6, whichever it has.
+const container = SEEDS && { HEARSAY_SEEDS: SEEDS, HEARSAY_ADVERTISE: ADVERTISE, HEARSAY_BIND: "[::]:7946" };
+const node = await createNode({ ...optionsFromEnv({ ...container, ...process.env }), readyAlone: true });
+for (const event of ["member-join", "member-leave", "member-failed"])
+  node.on(event, ({ name }) => console.log(`${node.name}: ${event} ${name}`));
+
+const app = express().set("trust proxy", number("PROXIES") ?? false);
+app.get("/livez", (_, response) => response.sendStatus(node.health().live ? 200 : 503));
+app.get("/readyz", (_, response) => {
+  const { ready, reasons } = node.health();
+  response.status(ready ? 200 : 503).json(reasons);
+});
+app.get("/", (_, response) => {
+  response.json(node.members().map(({ name, address, status }) => ({ name, address, status })));
 });
 
-// The server does not wait for `node.ready()`: some platforms list a container in DNS only after it has answered /livez.
-const server = createServer((request, response) => {
-  const { live, ready, reasons } = node.health();
-  if (request.url === "/livez") response.writeHead(live ? 200 : 503).end();
-  else if (request.url === "/readyz") response.writeHead(ready ? 200 : 503).end(JSON.stringify(reasons));
-  else response.end(JSON.stringify(node.members().map(({ name, address, status }) => ({ name, address, status }))));
-}).listen(8080);
+const store = expressStore(node, { timeoutMs: number("COUNT_TIMEOUT_MS") });
+app.use("/jobs", rateLimit({ windowMs: 15 * 60_000, limit: 20, store }));
+app.post("/jobs/:id", async ({ params, query }, response) => {
+  await sleep(Math.min(Number(query.ms) || 0, 5000)); // stands for the work
+  io.to("jobs").emit("done", params.id);
+  response.json({ server: node.name });
+});
 
-for (const signal of ["SIGINT", "SIGTERM"]) {
-  process.once(signal, () => server.close(() => node.leave().finally(() => process.exit())));
-}
+// The server listens before the node is ready: some platforms list a container in DNS only after it has answered /livez.
+const io = new Server(app.listen(number("PORT") ?? 8080, HOST), {
+  adapter: createAdapter(node),
+  connectionStateRecovery: {},
+  transports: ["websocket"], // long-polling would need sticky sessions
+});
+io.on("connection", (socket) => {
+  socket.join("jobs");
+  socket.emit("welcome", node.name); // a client can recover only after its first event
+});
+
+await run(node, {
+  servers: [io],
+  probes: METRICS || "127.0.0.1:9464-9479",
+  delayMs: number("STOP_DELAY_MS"),
+  timeoutMs: number("STOP_TIMEOUT_MS"),
+});
+console.log(`${node.name}: ready`);

@@ -56,8 +56,15 @@ spec:
             - name: HEARSAY_ENCRYPT_KEY
               valueFrom:
                 secretKeyRef: { name: web-pool, key: key }
+            # Kubernetes removes the pod from its services while it sends SIGTERM. The pod keeps serving meanwhile.
+            - name: STOP_DELAY_MS
+              value: "5000"
+            # Below terminationGracePeriodSeconds.
+            - name: STOP_TIMEOUT_MS
+              value: "28000"
           ports:
             - { name: http, containerPort: 8080, protocol: TCP }
+            - { name: metrics, containerPort: 9464, protocol: TCP }
             - { name: gossip-tcp, containerPort: 7946, protocol: TCP }
             - { name: gossip-udp, containerPort: 7946, protocol: UDP }
           livenessProbe:

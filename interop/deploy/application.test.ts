@@ -1,6 +1,8 @@
 /** The application of `deploy/app`: its containers, started without a container engine, form a pool with each platform's variables. */
 import { readFileSync } from "node:fs";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { fileURLToPath } from "node:url";
+import { rolldown } from "rolldown";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { mendedMs, Pool, waitFor } from "../harness.ts";
 import { type Host, ipv6Of, Network } from "../network.ts";
@@ -13,6 +15,12 @@ const key = Buffer.alloc(32, 1).toString("base64");
 const page = read("docs/platforms.md");
 const dockerfile = read("deploy/app/Dockerfile");
 const command: readonly string[] = JSON.parse(/^CMD (.*)$/m.exec(dockerfile)![1]!);
+const ofImage: Variables = Object.fromEntries(
+  /^ENV (.*)$/m
+    .exec(dockerfile)![1]!
+    .split(" ")
+    .map((pair) => pair.split("=")),
+);
 const healthCheck = ["sh", "-c", /^HEALTHCHECK .*? CMD (.*)$/m.exec(dockerfile)![1]!];
 
 /** The variables of the Compose file, whose values have the forms `${NAME:-default}` and `${NAME:?message}`. */
@@ -49,13 +57,24 @@ function flyVariables(): Variables {
   return { ...Object.fromEntries(pairs), HEARSAY_ENCRYPT_KEY: key };
 }
 
+/** `app.mjs` in one file with the packages that the Dockerfile installs. */
+let program = "";
+beforeAll(async () => {
+  const input = fileURLToPath(new URL("../../deploy/app/app.mjs", import.meta.url));
+  const build = await rolldown({ input, platform: "node", logLevel: "silent" });
+  program = (await build.generate({ codeSplitting: false })).output[0].code;
+});
+
+test("the Dockerfile installs the packages that the application imports", () => {
+  const imported = read("deploy/app/app.mjs").match(/(?<=from ")(?!node:|hearsay)[^"]+/g);
+  expect(dockerfile.match(/\S+(?=@\d)/g)).toEqual(imported);
+});
+
 /** A container with the files that the Dockerfile copies and installs. */
 function container(host: Host, name: string): Container {
   const made = new Container(host, name);
   onTestFinished(() => made[Symbol.dispose]());
-  made.write("app/app.mjs", read("deploy/app/app.mjs"));
-  made.write("app/node_modules/hearsay/package.json", '{ "type": "module", "exports": "./index.js" }');
-  made.write("app/node_modules/hearsay/index.js", 'export * from "/opt/hearsay/dist/index.js";');
+  made.write("app/app.mjs", program);
   return made;
 }
 
@@ -84,6 +103,12 @@ test("the headless service lists the pods of the Deployment before they are read
   expect(headless.spec).toMatchObject({ publishNotReadyAddresses: true, selector: template.metadata.labels });
 });
 
+test("a pod keeps serving while its endpoint is removed, and ends before it is killed", () => {
+  const { STOP_DELAY_MS, STOP_TIMEOUT_MS } = podVariables("10.0.0.1");
+  expect(Number(STOP_DELAY_MS)).toBeGreaterThanOrEqual(5000);
+  expect(Number(STOP_TIMEOUT_MS)).toBeLessThan(template.spec.terminationGracePeriodSeconds * 1000);
+});
+
 describe.skipIf(!canRunImage)("the containers of the application", () => {
   test.each(platforms)("form a pool, and leave it: $name", async (platform) => {
     const { seed, addressOf, variables, listsOnlyHealthy, ownName } = platform;
@@ -103,7 +128,7 @@ describe.skipIf(!canRunImage)("the containers of the application", () => {
     for (const each of containers) each.write("etc/host.conf", "multi on\n");
 
     if (!listsOnlyHealthy) publish();
-    for (const each of containers) await each.start(pool, command, variables(addressOf(each.host)));
+    for (const each of containers) await each.start(pool, command, { ...ofImage, ...variables(addressOf(each.host)) });
     for (const each of containers) {
       await until(async () => (await get(each, pod.livenessProbe.httpGet.path)) !== undefined);
       await each.exec(healthCheck);
@@ -131,13 +156,13 @@ describe.skipIf(!canRunImage)("the containers of the application", () => {
   });
 
   test.each([
-    [{ SEEDS: "web" }, "keys[0]: is undefined"],
-    [{ HEARSAY_ENCRYPT_KEY: key }, "SEEDS is not set"],
+    [{ SEEDS: "web" }, "HEARSAY_ENCRYPT_KEY: is not set"],
+    [{ HEARSAY_ENCRYPT_KEY: key }, "SEEDS: is not set"],
   ])("stop if a variable is missing: %#", async (variables, message) => {
     await using network = new Network(1);
     await using pool = new Pool("application");
     const only = container(network.hosts[0]!, "web");
-    expect(await only.runToEnd(pool, command, variables)).toBe(1);
+    expect(await only.runToEnd(pool, command, { ...ofImage, ...variables })).toBe(1);
     expect(only.output).toContain(message);
   });
 });

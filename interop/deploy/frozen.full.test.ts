@@ -1,0 +1,87 @@
+/** Reloads of `deploy/app` under the real PM2 with its default `kill_timeout`, under traffic, while a fourth member is frozen. */
+import { existsSync, readFileSync } from "node:fs";
+import { hostname } from "node:os";
+import { join } from "node:path";
+import { rendezvous } from "hearsay";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { findPm2 } from "../../scripts/peers.mjs";
+import { needs } from "../../tests/needs.ts";
+import { mendedMs, Pool, waitFor } from "../harness.ts";
+import { Projects, run } from "../package/projects.ts";
+import { clientAddress, installApplication, Traffic } from "./traffic.ts";
+
+const pm2 = findPm2();
+const projects = new Projects();
+const DEPLOYS = Number(process.env.DEPLOYS ?? 5);
+const [WORKERS, CLIENTS] = [3, 60];
+
+/** The frozen member has the first port. Its own counts may suffer, so it is the last choice as the owner of these clients. */
+const names = [7946, 7947, 7948, 7949, 7950].map((port) => `${hostname()}:${port}`);
+const blocked = Array.from({ length: 1000 }, (_, i) => clientAddress(i))
+  .filter((client) => rendezvous(` 900000 ${client}`, names, names.length).at(-1) === names[0])
+  .slice(0, 40);
+
+async function startSite(pool: Pool) {
+  const folder = await installApplication(projects);
+  const { address } = pool.place("host");
+  const place = [`HEARSAY_SEEDS=${address}`, `HOST=${address}`, `METRICS=${address}:9464-9479`];
+  const variables = ["-i", `PATH=${process.env.PATH}`, `HOME=${folder}`, ...place];
+  const member = pool.run(["env", ...variables, "PORT=8081", process.execPath, join(folder, "app.mjs")]);
+  await new Promise((resolve) => member.stdout!.once("data", resolve));
+
+  const command = [...variables, "PM2_DISCRETE_MODE=true", "PM2_DISABLE_VERSION_CHECK=true", process.execPath, pm2!];
+  let ofPm2 = "";
+  const daemon = pool.run(["env", ...command, "start", join(folder, "pm2.config.cjs"), "--no-daemon"]);
+  daemon.stdout!.on("data", (text) => (ofPm2 += text));
+  const log = (kind: string) => {
+    const path = join(folder, `.pm2/logs/web-${kind}.log`);
+    return existsSync(path) ? readFileSync(path, "utf8") : "";
+  };
+  const count = (pattern: RegExp) => log("out").match(pattern)?.length ?? 0;
+  await waitFor(() => count(/: ready/g) === WORKERS);
+  const traffic = new Traffic(`http://${address}:8080`);
+  onTestFinished(() => traffic[Symbol.dispose]());
+  await traffic.start(blocked, CLIENTS, 100);
+
+  /** Checks all but the sessions. */
+  async function check(): Promise<void> {
+    await traffic.finish();
+    const failures = count(/member-failed/g);
+    console.log({ ...traffic.counts, failures }, log("error"));
+    const stops = DEPLOYS * WORKERS;
+    expect(traffic.faults).toEqual([]);
+    expect(ofPm2.match(/exited with code.*/g)).toEqual(Array(stops).fill("exited with code [0] via signal [SIGINT]"));
+    expect(count(/^(\S+): member-leave (?!\1$)/gm)).toBe(stops * WORKERS);
+    expect(count(/member-failed \S+:7946$/gm)).toBe(failures);
+  }
+  return { member, traffic, count, check, reload: (id: string) => run(folder, "env", ...command, "reload", id) };
+}
+
+describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.platform === "linux"), () => {
+  test("a member freezes before each stop: no request is cut, and no session or count is lost", async () => {
+    await using pool = new Pool("frozen");
+    const { member, traffic, count, check, reload } = await startSite(pool);
+    for (let stop = 0; stop < DEPLOYS * WORKERS; stop++) {
+      const joins = count(/member-join/g);
+      const reloading = reload(`${stop % WORKERS}`);
+      await expect.poll(() => count(/member-join/g), { interval: 5, timeout: mendedMs }).toBeGreaterThan(joins);
+      member.kill("SIGSTOP");
+      await reloading;
+      await traffic.untilConnected();
+      member.kill("SIGCONT");
+    }
+    await check();
+    expect(traffic.counts.notRecovered).toBe(0);
+    expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
+  });
+
+  // docs/socket-io.md: sessions that began before a server was declared failed do not recover, because they may lack its calls.
+  test("a member stays frozen, and is declared failed: the same, but a client can lose its session once", async () => {
+    await using pool = new Pool("failed");
+    const { member, traffic, check, reload } = await startSite(pool);
+    member.kill("SIGSTOP");
+    for (let deploy = 0; deploy < DEPLOYS; deploy++) await reload("web");
+    await check();
+    expect(traffic.counts.notRecovered).toBeLessThanOrEqual(CLIENTS);
+  });
+});

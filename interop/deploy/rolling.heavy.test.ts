@@ -1,0 +1,69 @@
+/** Rolling deploys of `deploy/app` behind the real nginx, under traffic: five with `FULL=true`, otherwise one without time limits. */
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { findHttpPeers } from "../../scripts/peers.mjs";
+import { needs } from "../../tests/needs.ts";
+import { mendedMs, Pool, sleep, waitFor } from "../harness.ts";
+import { Projects } from "../package/projects.ts";
+import { clientAddress, installApplication, Traffic } from "./traffic.ts";
+
+const { nginx } = findHttpPeers();
+const projects = new Projects();
+const isFull = process.env.FULL === "true";
+const [DEPLOYS, CLIENTS, BLOCKED] = isFull ? [5, 60, 40] : [1, 9, 12];
+const patience = isFull ? [] : ["STOP_TIMEOUT_MS=120000", "COUNT_TIMEOUT_MS=30000"];
+const PORTS = [8081, 8082, 8083];
+const needsNginx = needs("nginx on Linux", Boolean(nginx) && process.platform === "linux");
+
+test("a deploy cuts no request of 2 s, loses no session or count, and each stop is a leave", needsNginx, async () => {
+  const folder = await installApplication(projects);
+  await using pool = new Pool("rolling");
+  const { address } = pool.place("host");
+  let [output, errors] = ["", ""];
+  const start = async (port: number) => {
+    const place = [`HEARSAY_SEEDS=${address}`, `HOST=${address}`, `PORT=${port}`, `METRICS=${address}:9464-9479`];
+    const variables = ["NODE_ENV=production", "PROXIES=1", ...place, ...patience];
+    const child = pool.run(["env", ...variables, process.execPath, join(folder, "app.mjs")]);
+    child.stdout!.on("data", (text) => (output += text));
+    child.stderr!.on("data", (text) => (errors += text));
+    await untilReady(`http://${address}:${port}`);
+    return child;
+  };
+  const servers = [];
+  for (const port of PORTS) servers.push(await start(port));
+
+  const shipped = readFileSync(join(folder, "nginx.conf"), "utf8")
+    .replaceAll("127.0.0.1", address)
+    .replace("listen 8080", `listen ${address}:8080`);
+  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${kind};`);
+  const config = `daemon off; master_process off; pid pid; events {} http { access_log off; ${paths.join(" ")}\n${shipped} }`;
+  writeFileSync(join(folder, "main.conf"), config);
+  pool.run([nginx!, "-p", folder, "-e", "stderr", "-c", "main.conf"]);
+  await untilReady(`http://${address}:8080`);
+
+  using traffic = new Traffic(`http://${address}:8080`);
+  const blocked = Array.from({ length: BLOCKED }, (_, i) => clientAddress(i));
+  await traffic.start(blocked, CLIENTS, 2000);
+  const leavesSeen = () => output.match(/^(\S+): member-leave (?!\1$)/gm)?.length;
+  for (let stops = 1; stops <= DEPLOYS * PORTS.length; stops++) {
+    const i = stops % PORTS.length;
+    await sleep(500);
+    servers[i]!.kill("SIGTERM");
+    expect(await once(servers[i]!, "close"), errors).toEqual([0, null]);
+    await expect.poll(leavesSeen, { timeout: mendedMs }).toBe(2 * stops);
+    servers[i] = await start(PORTS[i]!);
+    await traffic.untilConnected();
+  }
+  await traffic.finish();
+
+  if (isFull) console.log(traffic.counts);
+  expect([traffic.faults, traffic.counts.notRecovered, errors]).toEqual([[], 0, ""]);
+  expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
+  expect(output).not.toContain("member-failed");
+});
+
+function untilReady(url: string): Promise<unknown> {
+  return waitFor(async () => (await fetch(`${url}/readyz`).catch(() => undefined))?.ok === true);
+}
