@@ -33,6 +33,7 @@ test.each(["", " ", '""', "''\r"])("%j means unset", (empty) => {
 test.each([
   [{ HEARSAY_SEEDS: "localhost", NODE_ENV: "production" }, "127.0.0.1:7946-7961"],
   [{ HEARSAY_SEEDS: "[::1]:7946" }, "[::1]:7946-7961"],
+  [{ " \nHEARSAY_SEEDS": "127.0.0.2" }, "127.0.0.2:7946-7961"],
   [{ HEARSAY_BIND: "127.0.0.1:0" }, "127.0.0.1:0"],
 ])("%j binds loopback, and needs no key", (env, bind) => {
   expect(optionsFromEnv(env).bind).toBe(bind);
@@ -46,6 +47,7 @@ test.each([
   [{ HEARSAY_ADVERTISE: "10.0.0.1" }, "HEARSAY_ENCRYPT_KEY: is not set"],
   [{ HEARSAY_ENCRYPT_KEY: "secret" }, "HEARSAY_ENCRYPT_KEY[0]: is 4 bytes long"],
   [{ HEARSAY_SEEDS: "web # the service" }, 'HEARSAY_SEEDS[1]: "#"'],
+  [{ HEARSAY_NAME: `web HEARSAY_ENCRYPT_KEY=${key}` }, "HEARSAY_NAME: contains another variable"],
   [{ HEARSAY_BIND: "127.0.0.1:9-1" }, "HEARSAY_BIND:"],
   [{ HEARSAY_ADVERTISE: "0.0.0.0" }, "HEARSAY_ADVERTISE:"],
 ])("%j is refused", (env, message) => {

@@ -36,16 +36,28 @@ type Variables = Readonly<Record<string, string | undefined>>;
  * const node = await createNode({ ...optionsFromEnv(), tags: { role: "web" } });
  */
 export function optionsFromEnv(env: Readonly<Record<string, string | undefined>> = process.env): EnvOptions {
-  if (typeof env !== "object" || env === null) throw optionError("env", env, "is no object; want process.env");
-  const addresses = addressesOf(env);
-  const name = textOf(env.HEARSAY_NAME);
-  const keys = listOf(env.HEARSAY_ENCRYPT_KEY);
+  const variables = checkVariables(env);
+  const addresses = addressesOf(variables);
+  const name = textOf(variables.HEARSAY_NAME);
+  const keys = listOf(variables.HEARSAY_ENCRYPT_KEY);
   checkKeys("HEARSAY_ENCRYPT_KEY", keys);
   if (!loopbackHost(checkBindRange("HEARSAY_BIND", addresses.bind, 7946).host) && keys.length === 0) {
     const problem = `is not set, and other machines can reach ${addresses.bind}; make a key with: npx hearsay keygen`;
     throw new NodeError("BAD_KEY", `HEARSAY_ENCRYPT_KEY: ${problem}`, { option: "HEARSAY_ENCRYPT_KEY" });
   }
   return { ...addresses, ...(keys.length > 0 && { keys }), ...(name && { name }) };
+}
+
+function checkVariables(env: Variables): Variables {
+  if (typeof env !== "object" || env === null) throw optionError("env", env, "is no object; want process.env");
+  // `node --env-file` adds a preceding line of spaces to a name.
+  const entries = Object.entries(env).map(([name, value]) => [name.trim(), value] as const);
+  // The error must not quote the value, which may contain the key.
+  const [option] =
+    entries.find(([name, value]) => name.startsWith("HEARSAY_") && /HEARSAY_\w+=/.test(`${value}`)) ?? [];
+  if (option)
+    throw new NodeError("BAD_OPTION", `${option}: contains another variable; want one on each line`, { option });
+  return Object.fromEntries(entries);
 }
 
 function addressesOf(env: Variables): EnvOptions {
