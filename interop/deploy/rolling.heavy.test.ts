@@ -38,9 +38,9 @@ test("a deploy cuts no request of 2 s, loses no session or count, and each stop 
     .replaceAll("127.0.0.1", address)
     .replace("listen 8080", `listen ${address}:8080`);
   const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${kind};`);
-  const config = `daemon off; master_process off; pid pid; events {} http { access_log off; ${paths.join(" ")}\n${shipped} }`;
+  const config = `daemon off; master_process off; pid pid; error_log error.log; events {} http { access_log off; ${paths.join(" ")}\n${shipped} }`;
   writeFileSync(join(folder, "main.conf"), config);
-  pool.run([nginx!, "-p", folder, "-e", "stderr", "-c", "main.conf"]);
+  pool.run([nginx!, "-p", folder, "-e", "error.log", "-c", "main.conf"]);
   await untilReady(`http://${address}:8080`);
 
   using traffic = new Traffic(`http://${address}:8080`);
@@ -59,7 +59,8 @@ test("a deploy cuts no request of 2 s, loses no session or count, and each stop 
   await traffic.finish();
 
   if (isFull) console.log(traffic.counts);
-  expect([traffic.faults, traffic.counts.notRecovered, errors]).toEqual([[], 0, ""]);
+  const ofNginx = readFileSync(join(folder, "error.log"), "utf8").replace(/.*Connection refused.*\n/g, "");
+  expect([traffic.faults, traffic.counts.notRecovered, errors], ofNginx + output).toEqual([[], 0, ""]);
   expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
   expect(output).not.toContain("member-failed");
 });

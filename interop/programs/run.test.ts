@@ -116,6 +116,17 @@ test.each([
   },
 );
 
+test("the connections that wait in the accept queue at the signal are served", async () => {
+  const app = await start();
+  await app.ready;
+  app.child.kill("SIGSTOP");
+  const sockets = Array.from({ length: 50 }, () => connect(app.port, loopback));
+  await Promise.all(sockets.map((socket) => new Promise((sent) => socket.write("GET / HTTP/1.0\r\n\r\n", sent))));
+  for (const signal of ["SIGTERM", "SIGCONT"] as const) app.child.kill(signal);
+  for (const [answer] of await Promise.all(sockets.map((socket) => once(socket, "data"))))
+    expect(String(answer)).toContain("200 OK");
+});
+
 test("during the delay the process serves; a quick repeat and a disconnect do not end it, but a second signal does", async () => {
   const app = await start({ options: "delayMs: 600_000" });
   await app.ready;

@@ -6,8 +6,10 @@ import { type AddressInfo, Server as NetServer } from "node:net";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { optionError } from "@hearsay/node/api/errors";
 
-/** Time for which a server without a listening socket still expects requests on its connections: ms. */
-const GRACE_MS = 100;
+/** A server without a listening socket still expects requests on its connections: for this share of its time, within these ms. */
+const GRACE = { share: 0.02, leastMs: 100, mostMs: 2000 };
+/** The length of the accept queue in Node.js, which accepts one connection in each turn of the event loop. */
+const BACKLOG = 511;
 const POLL_MS = 10;
 
 interface Fastify {
@@ -57,7 +59,10 @@ export class Servers {
   async drain(deadline: number): Promise<number> {
     if (this.#http.size === 0) return 0;
     await Promise.all(Array.from(this.#http, (server) => stopListening(server, deadline)));
-    await sleep(Math.max(0, Math.min(GRACE_MS, deadline - performance.now())));
+    const leftMs = Math.max(0, deadline - performance.now());
+    await sleep(Math.min(Math.max(GRACE.leastMs, GRACE.share * leftMs), GRACE.mostMs, leftMs));
+    // A process that was paused meanwhile has not read these requests yet.
+    await nextTurn();
     for (;;) {
       const count = [...this.#open].filter((response) => !this.#isEndless(response)).length;
       if (count === 0 || performance.now() >= deadline) return count;
@@ -98,10 +103,9 @@ export class Servers {
 
 /** The kernel resets the connections in the accept queue of a closing socket, so this waits for a turn without a new one. */
 async function stopListening(server: HttpServer, deadline: number): Promise<void> {
-  const end = Math.min(deadline, performance.now() + GRACE_MS);
   let hasAccepted = true;
   server.on("connection", () => (hasAccepted = true));
-  while (hasAccepted && performance.now() < end) {
+  for (let turn = 0; hasAccepted && turn <= BACKLOG && performance.now() < deadline; turn++) {
     hasAccepted = false;
     await nextTurn();
   }
