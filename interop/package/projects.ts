@@ -111,8 +111,13 @@ export interface Server {
 }
 
 /** Starts a server of an example, and waits until it has printed its URL. Its processes end with the test. */
-export async function serve(cwd: string, args: readonly string[], variables = {}): Promise<Server> {
-  const child = watch(spawn(process.execPath, args, { cwd, env: { ...env, ...variables }, detached: true }));
+export async function serve(
+  cwd: string,
+  args: readonly string[],
+  variables = {},
+  node = process.execPath,
+): Promise<Server> {
+  const child = watch(spawn(node, args, { cwd, env: { ...env, ...variables }, detached: true }));
   const closed = once(child, "close");
   onTestFinished(async () => {
     mayEnd(child);
