@@ -4,10 +4,17 @@ import { join } from "node:path";
 import { io } from "socket.io-client";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { hasFrameworks, jestRuns, Projects, run, runJest, serve } from "./projects.ts";
+import { hasFrameworks, jestRuns, Projects, postAcrossSignal, run, runJest, serve } from "./projects.ts";
 
 const projects = new Projects();
 const node = process.execPath;
+/** A route for the NestJS example, which uses the node and the gateway when the request's body has ended. */
+const slowRoute = `app.use("/slow", (request, response) => request.resume().on("end", async () => {
+  const node = app.get(require("./hearsay.module").HEARSAY);
+  await node.shared.set("slow", true);
+  app.get(require("./chat.gateway").ChatGateway).say("last");
+  response.end(node.local().status);
+}));`;
 
 test("the tarball has at most 3.8 MB", () => {
   expect(statSync(projects.tarball).size).toBeLessThanOrEqual(3_800_000);
@@ -60,6 +67,8 @@ describe.skipIf(!hasFrameworks)("frameworks", () => {
       "nestStorage)(node, { timeoutMs: 30000 })",
     );
     writeFileSync(module, patient.replace("ttl: 60_000", "ttl: 600_000"));
+    const main = join(folder, "dist/main.js");
+    writeFileSync(main, readFileSync(main, "utf8").replace("await app.listen", `${slowRoute} $&`));
     const servers = [];
     for (let i = 0; i < 3; i++) servers.push(await serve(folder, ["dist/main.js"]));
     for (const server of servers)
@@ -78,7 +87,11 @@ describe.skipIf(!hasFrameworks)("frameworks", () => {
     expect(answers).toEqual([200, 200, 200, 200, 200, 429]);
 
     const [leaving, ...others] = servers;
-    leaving!.process.kill("SIGTERM");
+    const texts: string[] = [];
+    clients[1]!.on("said", (text) => texts.push(text));
+    expect(await postAcrossSignal(leaving!, "/slow", "SIGTERM")).toBe("alive");
+    await expect.poll(() => leaving!.process.signalCode).toBe("SIGTERM");
+    await expect.poll(() => texts).toContain("last");
     for (const server of others)
       await expect.poll(() => server.statuses("/members")).toEqual(["alive", "alive", "left"]);
   });

@@ -3,9 +3,12 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, onTestFinished } from "vitest";
+import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
 import { findFramework } from "../../scripts/peers.mjs";
 import { loopback } from "../../tests/loopback.ts";
@@ -32,7 +35,7 @@ const env = {
   // For the examples.
   HEARSAY_BIND: `${loopback}:7946-7949`,
   HEARSAY_ENCRYPT_KEY: Buffer.alloc(32, 1).toString("base64"),
-  SEEDS: loopback,
+  HEARSAY_SEEDS: loopback,
   PORT: "0",
 };
 
@@ -140,4 +143,19 @@ export async function serve(
     return members.map(({ status }) => status).sort();
   };
   return { url, process: child, output: () => output, statuses };
+}
+
+/** Sends a `POST` whose body ends a second after the server has closed its port on a signal. Resolves to the text of the answer. */
+export async function postAcrossSignal(server: Server, path: string, signal: NodeJS.Signals): Promise<string> {
+  const open = request(server.url + path, { method: "POST", agent: false, headers: { expect: "100-continue" } });
+  const stop = async () => {
+    await once(open, "continue");
+    server.process.kill(signal);
+    const probe = () => fetch(server.url, { method: "HEAD" }).catch((error) => error.cause?.code);
+    await expect.poll(probe).toBe("ECONNREFUSED");
+    await sleep(1000);
+    open.end("late");
+  };
+  const [[response]] = await Promise.all([once(open, "response"), stop()]);
+  return text(response);
 }

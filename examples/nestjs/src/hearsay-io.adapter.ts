@@ -18,4 +18,13 @@ export class HearsayIoAdapter extends IoAdapter {
     const server: Server = super.createIOServer(port, options);
     return server.adapter(createAdapter(this.node));
   }
+
+  /** Open requests may still broadcast, so they finish before Socket.IO closes its adapter. */
+  override async close(server: Server): Promise<void> {
+    if (server.httpServer && !this.forceCloseConnections) {
+      server.engine.close();
+      await new Promise((resolve) => server.httpServer.close(resolve));
+    }
+    await super.close(server);
+  }
 }

@@ -1,15 +1,12 @@
 import { Global, Inject, Module, type OnApplicationShutdown } from "@nestjs/common";
 import { createNode, type HearsayNode } from "hearsay";
+import { optionsFromEnv } from "hearsay/app";
 
 /** The injection token of the node. */
 export const HEARSAY = Symbol("hearsay");
 
 async function openNode(): Promise<HearsayNode> {
-  const node = await createNode({
-    bind: process.env.HEARSAY_BIND ?? "0.0.0.0:7946-7961",
-    seeds: process.env.SEEDS?.split(","),
-    keys: [process.env.HEARSAY_ENCRYPT_KEY!], // make one with: npx hearsay keygen
-  });
+  const node = await createNode(optionsFromEnv());
   await node.ready();
   return node;
 }
