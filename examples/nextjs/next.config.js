@@ -2,5 +2,4 @@ import { fileURLToPath } from "node:url";
 
 export default {
   cacheHandler: fileURLToPath(new URL("./cache-handler.js", import.meta.url)),
-  cacheMaxMemorySize: 0, // the handler has the only cache
 };
