@@ -84,8 +84,10 @@ describe("names of features", () => {
     detectors: "phi|damp(ed|ing|able)|cut detector|crash (grace|reports?|message)|has crashed",
     requests: "requests? (extension|feature|message)|no handler|handler failed|reply lost",
     processes: "process (id|message)|member restart",
+    schedule: "scheduled jobs?",
     ring: "ring (feature|change|host)|node ring",
     "rate-limit": "(express|fastify) store|nest storage",
+    cache: "create cache|keyv",
     "socket-io": "socket\\.io",
     "dial-back": "dial ?backs?",
     "broadcast-tree": "broadcast tree|plumtree|tree (extension|feature|message)",
@@ -94,7 +96,7 @@ describe("names of features", () => {
   /** The files that may name every feature. */
   const mayNameAll = [
     /^hearsay\/(features|command-line)\.ts/, // The lists of features.
-    /^hearsay\/(api|index|dashboard|rate-limit|socket\.io)\.ts|^node\/api\/(api|errors)\.ts/, // The public types, with the error codes.
+    /^hearsay\/(api|app|cache|index|dashboard|rate-limit|socket\.io)\.ts|^node\/api\/(api|errors)\.ts/, // The public types, with the error codes.
     /^core\/extension-types\.ts/, // The table of message types and capability letters.
     /^(sim|experiments|dashboard|hearsay\/(commands|test-pool))\//, // The simulator with its commands and test pool, and the pages.
   ];
@@ -105,6 +107,11 @@ describe("names of features", () => {
       /^(mesh\/extension|core\/(peer-choice|zoned-peers))\.ts|^features\/channels\//,
       /^bridge/,
       "a role in every scope over several zones",
+    ],
+    [
+      /^hearsay\/app\/servers\.ts/,
+      /^(channel|socket\.io)/,
+      "`node:diagnostics_channel`, and the servers that `run` closes",
     ],
     [/^features\/channels\//, /^publisher/, "the sending end of publish/subscribe"],
     [/^features\/requests\/node\/tracing\.ts/, /^channel/, "the channels of node:diagnostics_channel"],

@@ -21,6 +21,8 @@ function loadedWith(file: string, found = new Set<string>()): Set<string> {
 
 test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["index.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
+  ["app.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
+  ["cache.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
   ["client.js", []],
   ["sim.js", ["content", "msgpack", "protocol", "registry", "settings", "sim"]],
   ["testing.js", ["msgpack", "node", "node-version", "protocol", "settings", "sim"]],
@@ -57,6 +59,11 @@ test.skipIf(!existsSync(join(dist, "index.js")))("the library loads nothing of t
   }
   expect([...found]).toContain("file-service");
   expect([...found].filter((chunk) => /^(agent|cli|client|http|sim|discovery)$/.test(chunk))).toEqual([]);
+});
+
+test.skipIf(!existsSync(join(dist, "index.js")))("only hearsay/app loads the scheduled jobs", () => {
+  const files = ["app.js", "index.js", ...[...loadedWith("index.js")].map((name) => `chunks/${name}.js`)];
+  expect(files.filter((file) => readFileSync(join(dist, file), "utf8").includes('"job-failed"'))).toEqual(["app.js"]);
 });
 
 test.skipIf(!existsSync(join(dist, "index.js")))("nothing is imported from another package", () => {

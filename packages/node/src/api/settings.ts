@@ -7,11 +7,14 @@ export interface PoolSettings {
   /** IP address, or a name that is not resolved yet. */
   readonly bindHost: string;
   readonly bindPort: number;
+  /** The first port of the range in `bind` that was in use. */
+  readonly takenPort?: number | undefined;
   /** As `bindHost`. Undefined: derived from the bound address. */
   readonly advertiseHost: string | undefined;
   readonly advertisePort: number | undefined;
   readonly seeds: readonly string[];
   readonly lazySeeds: boolean;
+  readonly readyAlone?: boolean | undefined;
   readonly config: SwimConfig;
   readonly keys: readonly Uint8Array[];
   readonly verifyIncoming: boolean;
