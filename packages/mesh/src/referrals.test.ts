@@ -11,7 +11,7 @@ test("a busy seed refers a few joiners in an interval to each living member", ()
     { name: "member", state: "alive", endpoint: member },
     { name: "suspect", state: "suspect", endpoint: seed },
   ];
-  const [serf, lateness] = [{ swim: { members, endpoint: seed } }, { ms: () => 0 }];
+  const [serf, lateness] = [{ swim: { members, endpoint: seed } }, { allowanceMs: () => 0, ms: () => 0 }];
   const scope = { name: "seed", now: 0, revision: 6, config: lanConfig, rootRng: new Rng(1), serf, lateness };
   const referrals = new Referrals(scope as unknown as ZoneScope);
   const ofTen = () => Array.from({ length: 10 }).flatMap(() => decodeReferral(referrals.next()) ?? []);

@@ -87,10 +87,10 @@ export class JoinRush {
     if (this.#latest) this.#latest.joins++;
   }
 
-  /** A peer has this node's list. If that is still the list of the join, only this node is new. */
-  onEqualList(isWhole: boolean): void {
+  /** A peer has this node's list. If that is still the list of the join, and the peer is calm, only this node is new. */
+  onEqualList(isWhole: boolean, isPeerInRush: boolean): void {
     if (this.#latest && isWhole) this.#latest.wholeCount = this.#count;
-    if (this.#latest?.beganAt === this.#latest?.grownAt) this.#latest = undefined;
+    if (!isPeerInRush && this.#latest?.beganAt === this.#latest?.grownAt) this.#latest = undefined;
   }
 
   /**

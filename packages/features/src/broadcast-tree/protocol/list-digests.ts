@@ -9,7 +9,7 @@ import type { ZoneScope } from "@hearsay/mesh/extension";
 import type { JoinRush } from "./join-rush.ts";
 
 export const digestBytes = 10;
-const Flag = { settled: 1, whole: 2 } as const;
+const Flag = { settled: 1, whole: 2, rush: 4 } as const;
 /** A list has settled if it has not changed for this many gossip intervals. No news is then on its way. */
 const settleIntervals = 3;
 /** A list that is longer by this factor shows that this node is behind, even while the lists change. */
@@ -87,8 +87,9 @@ export class ListDigests {
     view.setUint32(1, aliveCount);
     view.setInt32(5, membersChecksum);
     const isSettled = this.isSettled;
-    const isWhole = this.#rush.isOn ? this.isWhole : isSettled;
-    view.setUint8(9, (isSettled ? Flag.settled : 0) | (isWhole ? Flag.whole : 0));
+    const isRush = this.#rush.isOn;
+    const isWhole = isRush ? this.isWhole : isSettled;
+    view.setUint8(9, (isSettled ? Flag.settled : 0) | (isWhole ? Flag.whole : 0) | (isRush ? Flag.rush : 0));
     if (payload) bytes.set(payload, digestBytes);
     return bytes;
   }
@@ -122,7 +123,7 @@ export class ListDigests {
     if (checksum === serf.swim.membersChecksum) {
       this.#mismatches = 0;
       this.#backoff = 1;
-      this.#rush.onEqualList((flags & Flag.whole) !== 0);
+      this.#rush.onEqualList((flags & Flag.whole) !== 0, (flags & Flag.rush) !== 0);
       return;
     }
     if (this.#rush.isOn && !(this.isWhole && this.#rush.isNear(count))) {

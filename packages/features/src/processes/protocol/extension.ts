@@ -130,9 +130,7 @@ export class Processes implements Extension {
     this.#held.delete(name);
     this.#questions.delete(name);
     if (!canAnswer || !peer!.alive) return void this.#waiting.delete(name);
-    // A large pool begins as a small one, in which the questions of all pairs would delay the joins at a busy process.
-    const savesQuestions = this.#scope.isLargePool || this.#scope.lateness.usualMs(now) > 0;
-    const claimed = savesQuestions ? processIdIn(this.#versionsOf(name)) : undefined;
+    const claimed = this.#takesClaim(name, now) ? processIdIn(this.#versionsOf(name)) : undefined;
     if (claimed !== undefined && this.#isPlain(name, claimed)) return void this.#setId(name, claimed);
     this.#waiting.add(name);
     this.#askAt = Math.min(this.#askAt, Math.max(now, this.#freeAt));
@@ -255,6 +253,14 @@ export class Processes implements Extension {
     )
       this.#onHint(from, id, now);
     else if (this.#waiting.delete(from.name)) this.#setId(from.name, id);
+  }
+
+  #takesClaim(name: string, now: number): boolean {
+    const { isLargePool, lateness, serf } = this.#scope;
+    // The questions of all pairs would make a busy process later still, also while its pool is still small.
+    if (lateness.usualMs(now) > 0 || serf.swim.isSwamped) return true;
+    // With a higher incarnation the member may have had an earlier process, whose keys are still on their way to this node.
+    return isLargePool && (this.#ids.get(name) !== undefined || serf.swim.member(name)?.incarnation === 1);
   }
 
   /** Whether an id may be taken without the member's answer: no other id is known, and there are no keys or signatures to check. */
