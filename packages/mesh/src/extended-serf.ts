@@ -180,10 +180,16 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     this.run(now, () => {
       const mayLeave = () => scope.extensions.every((extension) => extension.mayLeave?.(scope.now) ?? true);
       this.serf.leave(now, () => (scope.handoff?.isOver(scope.now) ?? true) && mayLeave());
-      if (!this.#holdsAnything || this.#hasLeft) return;
-      scope.handoff = new Handoff(scope.list.data, () => this.#receivers(), scope.lateness);
-      scope.handoff.start(now);
+      this.handOff(now);
     });
+  }
+
+  /** Starts to hand the replicated data over. `leave` starts anew, for the writes since. To be called within `run`. */
+  handOff(now: number): void {
+    const scope = this.#scope;
+    if (!this.#holdsAnything || this.#hasLeft) return;
+    scope.handoff = new Handoff(scope.list.data, () => this.#receivers(), scope.lateness);
+    scope.handoff.start(now);
   }
 
   forceLeave(name: string, prune: boolean, now: number): number {
@@ -451,13 +457,15 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
 
   /** The members that can take over the data of this node. */
   #receivers() {
-    const { peers, list, attestor } = this.#scope;
+    const { peers, list, attestor, silences } = this.#scope;
     const all = list
       .holders(peers)
       .flatMap((name) => (this.serf.member(name)?.status === "alive" ? peers.find(name)! : []));
     // Members that require proofs refuse what others pass on.
     const signing = all.filter(({ name }) => attestor?.understands(name));
-    return signing.length > 0 ? signing : all;
+    const capable = signing.length > 0 ? signing : all;
+    const answering = capable.filter(({ name }) => !silences.givenUp.has(name));
+    return answering.length > 0 ? answering : capable;
   }
 
   #followZone({ zone }: Tags): void {

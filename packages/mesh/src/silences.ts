@@ -11,6 +11,8 @@ import type { Lateness } from "@hearsay/core";
 const maxUnreadMs = 1000;
 
 export class Silences {
+  /** The peers for which the stop of this node no longer waits, until they make progress. See `roll-call.ts`. */
+  readonly givenUp = new Set<string>();
   readonly #lateness: Lateness;
   readonly #since = new Map<string, number>();
 
@@ -31,6 +33,7 @@ export class Silences {
   /** The peer has made progress, or is gone. */
   end(name: string): void {
     this.#since.delete(name);
+    if (this.givenUp.size > 0) this.givenUp.delete(name);
   }
 
   /** For how long the peer has been silent. 0 if it owes no answer. */

@@ -91,9 +91,11 @@ export interface Service {
   /** Called when the seeds were tried, just before `createNode` resolves. */
   start?(): void;
   reconfigure?(settings: NodeSettings): void;
-  /** Called before the node announces its leave, and `leave` at the same time. The leave waits for both. */
+  /** Called before the node announces its leave, and `leave` at the same time. The leave waits for both, so they keep `Serf.leaveLimit`. */
   handOver?(): Promise<void>;
   leave?(): Promise<void>;
+  /** Read after the leave, for its warning. */
+  readonly leftBehind?: string | undefined;
   /** Called when the node stops. @param error for the calls that wait */
   stop?(error: NodeError): void | Promise<void>;
   /** Called after `stop`, when the last events were delivered. */

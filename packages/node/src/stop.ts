@@ -10,14 +10,18 @@ import type { NodePort } from "./node-port.ts";
 import { pause } from "./time/pause.ts";
 import { keyOfCopies } from "./version.ts";
 
-/** Longest wait for running work without `timeoutMs`, and for a silent member: ms. */
+/** Longest wait for running work without `timeoutMs`, and for a transfer without progress: ms. */
 export const PATIENCE_MS = 500;
+/** Longest wait for a silent member: ms. Shorter, so that the member is known as silent when those waits end. */
+const SILENT_MS = 400;
 /** Running work leaves a quarter of `timeoutMs` to the later steps, or this time if that is more, but at most half: ms. */
 const RESERVE_MS = 700;
 /** The shares of that reserve that remain when the hand-overs end, and when the node announces that it has left. */
 const AFTER_HAND_OVER = 0.35;
+const AFTER_LAST_WRITES = 0.15;
 /** Intervals at which a wait checks its condition, and at which the node looks for silent members: ms. */
 const POLL_MS = 5;
+const ROLL_CALL_MS = 50;
 
 /** A hook returns undefined if it has nothing to wait for. A rejection counts as its end. */
 export interface StopPart {
@@ -91,14 +95,18 @@ export class Phase {
 export class Stop {
   readonly phases: { readonly finish: Phase; readonly handOver: Phase };
   /** A member that owes an answer for this time is silent: ms. */
-  patienceMs = PATIENCE_MS;
+  patienceMs = SILENT_MS;
   readonly #port: NodePort;
+  readonly #ended: AbortSignal;
   readonly #parts = new Set<StopPart>();
   #silent: readonly string[] = [];
+  #rollCalledAt = Number.NEGATIVE_INFINITY;
+  #endsAt = Number.POSITIVE_INFINITY;
 
   /** @param ended fires when the node closes */
   constructor(port: NodePort, ended: AbortSignal) {
     this.#port = port;
+    this.#ended = ended;
     this.phases = { finish: new Phase(port), handOver: new Phase(port) };
     for (const phase of Object.values(this.phases)) ended.addEventListener("abort", () => phase.end());
   }
@@ -114,17 +122,33 @@ export class Stop {
     await Promise.all(Array.from(this.#parts, (part) => part.ready?.()));
   }
 
-  /** Whether the stop has waited long enough for this member. Up to date during the phases, and during `watch`. */
+  /** The time until the deadline. Infinity without `timeoutMs`. */
+  get leftMs(): number {
+    return this.#endsAt - this.#port.scheduler.time.now();
+  }
+
+  /** Whether the stop has waited long enough for this member. To be polled; also works before the leave. */
   isSilent(member: string): boolean {
+    this.#callRoll();
     return this.#silent.includes(member);
+  }
+
+  /** The result of the work, or undefined as soon as the condition holds or the node closes. */
+  async unless<T>(condition: () => boolean, work: Promise<T>): Promise<T | undefined> {
+    const wait = new Phase(this.#port);
+    const givenUp = wait.poll(() => !this.#ended.aborted && !condition()) as Promise<undefined> | undefined;
+    return Promise.race([work, givenUp]).finally(() => wait.end());
   }
 
   /** Sets the deadline. Of several deadlines, the earliest holds. */
   limit(timeoutMs: number): void {
+    if (timeoutMs >= this.leftMs || this.#ended.aborted) return;
+    this.#endsAt = this.#port.scheduler.time.now() + timeoutMs;
     const reserveMs = Math.min(timeoutMs / 2, Math.max(RESERVE_MS, timeoutMs / 4));
     this.patienceMs = Math.min(this.patienceMs, timeoutMs / 4);
     this.phases.finish.limit(timeoutMs - reserveMs);
     this.phases.handOver.limit(timeoutMs - reserveMs * AFTER_HAND_OVER);
+    this.#port.limitLeave(timeoutMs - reserveMs * AFTER_LAST_WRITES, timeoutMs);
   }
 
   /** If no part has to wait, the port's leave begins during this call. */
@@ -132,9 +156,23 @@ export class Stop {
     for (const name of ["finish", "handOver"] as const) {
       const phase = this.phases[name];
       const waits = [...this.#parts].flatMap((part) => part[name]?.(phase) ?? []);
-      if (waits.length > 0) await Promise.race([Promise.allSettled(waits), phase.poll(() => true)]);
+      if (waits.length > 0) {
+        if (name === "handOver") this.#port.handOff();
+        await Promise.race([Promise.allSettled(waits), phase.poll(() => this.#callRoll() ?? true)]);
+      }
       phase.end();
     }
-    await this.#port.leave();
+    await this.#port.leave([...this.#parts].flatMap((part) => part.leftBehind?.() ?? []));
+  }
+
+  #callRoll(): undefined {
+    const now = this.#port.scheduler.time.now();
+    if (now < this.#rollCalledAt + ROLL_CALL_MS) return;
+    if (now > this.#rollCalledAt + SILENT_MS) this.#silent = [];
+    this.#rollCalledAt = now;
+    this.#port.callRoll(this.patienceMs).then(
+      (silent) => (this.#silent = silent),
+      () => {},
+    );
   }
 }

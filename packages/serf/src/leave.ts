@@ -27,7 +27,16 @@ interface LeaveActions {
   onLeft(): void;
 }
 
+/** The latest times at which the first wait ends, and the whole leave: ms. */
+export interface LeaveLimit {
+  readonly announceAt: number;
+  readonly endAt: number;
+}
+
+const noLimit: LeaveLimit = { announceAt: Number.POSITIVE_INFINITY, endAt: Number.POSITIVE_INFINITY };
+
 export class LeaveSequence {
+  limit = noLimit;
   readonly #actions: LeaveActions;
   readonly #broadcastTimeoutMs: number;
   readonly #lingerMs: number;
@@ -56,7 +65,8 @@ export class LeaveSequence {
 
   /** End of the current wait: ms; Infinity if there is none. */
   get deadline(): number {
-    return this.#deadline;
+    if (this.#phase === "none" || this.#phase === "done") return this.#deadline;
+    return Math.min(this.#deadline, this.#phase === "intent" ? this.limit.announceAt : this.limit.endAt);
   }
 
   /** Whether the first wait ended before all user events of this node were sent. */
@@ -121,7 +131,7 @@ export class LeaveSequence {
   }
 
   handleTimeout(now: number): void {
-    if (now < this.#deadline) return;
+    if (now < this.deadline) return;
     if (this.#phase === "intent") this.#enterDetector(now);
     else if (this.#phase === "detector") this.#enterLinger(now);
     else if (this.#phase === "linger") this.#finish();

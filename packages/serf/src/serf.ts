@@ -47,7 +47,7 @@ import { encodeLeave } from "./encode.ts";
 import { SerfError } from "./errors.ts";
 import type { CrossingEvent, EventOrigin } from "./event-origin.ts";
 import { Intents } from "./intents.ts";
-import { type LeavePhase, LeaveSequence } from "./leave.ts";
+import { type LeaveLimit, type LeavePhase, LeaveSequence } from "./leave.ts";
 import { MemberViews } from "./member-views.ts";
 import { type MemberStatus, Status } from "./members.ts";
 import { Membership } from "./membership.ts";
@@ -231,7 +231,7 @@ export class Serf implements Machine<SerfEvent> {
       {
         broadcast: (intent, now) => this.#broadcasts.send(intent, Queue.intents, now),
         hasUnsentEvents: () => this.hasUnsentUserEvents,
-        leaveDetector: (now) => this.swim.leave(now),
+        leaveDetector: (now) => this.#leaveDetector(now, options.config.gossipIntervalMs),
         onLeft: () => this.#events.push({ type: "left-pool" }),
       },
       config.broadcastTimeoutMs,
@@ -307,6 +307,14 @@ export class Serf implements Machine<SerfEvent> {
     return this.#leave.hasLeftEvents;
   }
 
+  get leaveLimit(): LeaveLimit {
+    return this.#leave.limit;
+  }
+
+  set leaveLimit(limit: LeaveLimit) {
+    this.#leave.limit = limit;
+  }
+
   get leavePhase(): LeavePhase {
     return this.#leave.phase;
   }
@@ -315,6 +323,13 @@ export class Serf implements Machine<SerfEvent> {
   sendLeave(to: Endpoint, now: number): void {
     this.swim.sendUser(to, this.#leave.intent, now);
     if (this.#leave.phase !== "intent") this.swim.sendLeave(to);
+  }
+
+  #leaveDetector(now: number, gossipIntervalMs: number): void {
+    this.swim.leave(now);
+    if (now + gossipIntervalMs < this.leaveLimit.announceAt) return;
+    // The node may end before its next round of gossip.
+    for (const { endpoint, status } of this.members()) if (status === "alive") this.sendLeave(endpoint, now);
   }
 
   /** See `LeaveSequence.onConfirmed`. No effect while a caller waits for another broadcast. */

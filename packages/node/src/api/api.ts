@@ -367,10 +367,13 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   /**
    * Leaves the pool gracefully, then closes the node. Resolves when another member that stays holds all shared keys and
    * counters of this node, its user events are sent, and the pool knows of the leave; at the latest two
-   * `broadcastTimeoutMs` and a second after the handover's last progress. If no member has taken the data over, the node logs a warning.
-   * @throws NodeError ABORTED (the leave continues), CLOSED
+   * `broadcastTimeoutMs` and a second after the handover's last progress. Running request handlers end first; then the
+   * sessions of Socket.IO and the counts of rate limits move, too. One warning names the work and the data that were left behind.
+   * @param options `timeoutMs`: time limit of the whole leave, of which running handlers may use half or more. When it is over,
+   * the node has left, and the call resolves. Default: none, and 0.5 s for handlers
+   * @throws NodeError ABORTED (the leave continues), CLOSED, BAD_OPTION
    * @example
-   * process.once("SIGTERM", () => node.leave());
+   * await node.leave({ timeoutMs: 5000 });
    */
   leave(options?: CallOptions & { readonly timeoutMs?: number }): Promise<void>;
   /**

@@ -149,7 +149,7 @@ export class WorkerHost implements NodeListener {
       case "endQuery":
         return this.#queries.get(args[0] as number)?.close();
       case "leave":
-        await node.leave();
+        await node.leave(args[0] as string[] | undefined);
         return node.close();
       case "tell":
         return this.#collectors.get(args[0] as string)?.onMessage?.(args[1]);

@@ -9,17 +9,13 @@ export const MAX_BACKLOG_BYTES = 32 * 1024 * 1024;
 /** Bytes that each item counts in addition to its size. */
 export const ITEM_COST_BYTES = 512;
 
-/** Longest wait for backlogs before a leave, and when the node has stopped: ms. */
-const DRAIN_MS = { handOver: 500, end: 50 };
+/** Longest wait for backlogs when the node has stopped: ms. */
+const DRAIN_MS = 50;
 
 /** Gives a backlog a limited time to run. Returns undefined if there is none. */
-export function drainBacklog(
-  { budget, time }: Scheduler,
-  step: keyof typeof DRAIN_MS,
-  hasBacklog: () => boolean,
-): Promise<void> | undefined {
+export function drainBacklog({ budget, time }: Scheduler, hasBacklog: () => boolean): Promise<void> | undefined {
   if (!hasBacklog()) return undefined;
-  const end = time.now() + DRAIN_MS[step];
+  const end = time.now() + DRAIN_MS;
   return budget.waitWhile(() => hasBacklog() && time.now() < end);
 }
 

@@ -23,9 +23,14 @@ function stand(handover: (ms: number) => Outcome, progressMs = 0) {
   const commands = { closed: false };
   const leave = async (limitMs: number) => {
     let endedAt: number | undefined;
-    void handOver(levels, "all", { time, logger, commands, onCalled: note("command"), onTimeout: note("warns") }).then(
-      () => (endedAt = time.now() - begin),
-    );
+    void handOver(levels, "all", {
+      time,
+      logger,
+      commands,
+      isLate: () => false,
+      onCalled: note("command"),
+      onTimeout: note("warns"),
+    }).then(() => (endedAt = time.now() - begin));
     for (let passed = 0; passed <= limitMs && endedAt === undefined; passed += 10) {
       await turns();
       if (endedAt === undefined) time.advance(10);

@@ -7,12 +7,14 @@ import type { Levels } from "../protocol/levels.ts";
 
 /** Longest time that a leaving node hands over its data without progress, or relays events, and time between two checks: ms. */
 export const LEAVE_STEP_MS = 5000;
-const CHECK_MS = 50;
+export const CHECK_MS = 50;
 
 interface HandOverContext {
   readonly time: TimeSource;
   readonly logger: Logger | undefined;
   readonly commands: { readonly closed: boolean };
+  /** Whether the deadline of the leave allows no further check. */
+  isLate(): boolean;
   /** Called after each call of `Levels`, which can change its deadline. */
   onCalled(): void;
   /** Called if members stay, but none has confirmed the data. */
@@ -28,7 +30,7 @@ export async function handOver(levels: Levels, scope: WideScope, context: HandOv
     onCalled();
     const outcome = handover()?.outcome(time.now()) ?? "done";
     progressAt = Math.max(progressAt, handover()?.progressAt(time.now()) ?? progressAt);
-    const isOver = outcome !== "running" || time.now() >= progressAt + LEAVE_STEP_MS;
+    const isOver = outcome !== "running" || time.now() >= progressAt + LEAVE_STEP_MS || context.isLate();
     if (isOver) {
       levels.refuseData();
       handover()?.end();

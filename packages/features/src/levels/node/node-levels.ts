@@ -12,7 +12,6 @@ import { closedError, NodeError } from "@hearsay/node/api/errors";
 import type { KeyResult } from "@hearsay/node/api/serf-api";
 import type { Host, Service, WideScopes } from "@hearsay/node/feature";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
-import { notHandedOver } from "@hearsay/node/log/process-warning";
 import { isWildcard } from "@hearsay/node/network/advertise";
 import { resolveTarget } from "@hearsay/node/network/resolve";
 import { isEncrypted } from "@hearsay/node/platform/shared-parts";
@@ -25,7 +24,7 @@ import { Identity } from "../../identity/protocol/extension.ts";
 import type { TrustSettings } from "../../identity/protocol/trust.ts";
 import { Levels } from "../protocol/levels.ts";
 import type { LevelsEvent, PoolEvent, UpperRequest } from "../protocol/types.ts";
-import { handOver, LEAVE_STEP_MS, nextCheck } from "./handover.ts";
+import { CHECK_MS, handOver, LEAVE_STEP_MS, nextCheck } from "./handover.ts";
 import type { ZoneOverview } from "./levels-api.ts";
 import type { LevelsMeasures } from "./levels-tables.ts";
 import { type LevelsNodeSettings, UpperPool } from "./upper-pool.ts";
@@ -70,6 +69,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
   #request: UpperRequest | undefined;
   /** The openings and closings of the pool, one after another. */
   #changes: Promise<void> = Promise.resolve();
+  leftBehind: string | undefined;
   #handedOver: Promise<unknown> | undefined;
   #keepsProcess = true;
   #isStarted = false;
@@ -211,7 +211,10 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
       logger: this.logger,
       commands,
       onCalled: () => this.#onCalled(),
-      onTimeout: () => this.#host.warn("HEARSAY_NOT_HANDED_OVER", notHandedOver(this.#host.settings.name)),
+      isLate: () => this.#isLate,
+      onTimeout: () => {
+        this.leftBehind = "shared keys and counters of several zones";
+      },
     };
     this.#handedOver ??= Promise.all(this.#scopes.map((scope) => handOver(this.machine, scope, context)));
     await this.#handedOver;
@@ -230,8 +233,12 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
     const { machine } = this.#host;
     const until = this.#now + LEAVE_STEP_MS;
     const isWaiting = () => this.machine.hasUnsentEvents || machine.hasUnsentUserEvents;
-    while (this.#isOpen && !this.#lifetime.signal.aborted && isWaiting() && this.#now < until)
+    while (this.#isOpen && !this.#lifetime.signal.aborted && isWaiting() && this.#now < until && !this.#isLate)
       await nextCheck(this.#host.platform.scheduler.time);
+  }
+
+  get #isLate(): boolean {
+    return this.#now + CHECK_MS > this.#host.machine.serf.leaveLimit.announceAt;
   }
 
   /** Stops at once. */
@@ -387,6 +394,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
     this.#keys.onUpperClosed();
     this.#change(async () => {
       const pool = this.#pool;
+      if (pool) pool.machine.serf.leaveLimit = this.#host.machine.serf.leaveLimit;
       // After a close there is nothing to leave.
       await pool?.leave().catch(() => {});
       await pool?.close();

@@ -99,7 +99,9 @@ export class ConfirmedLeave {
   }
 
   #areAllSilent(): boolean {
-    for (const name of this.#open) if ((this.#unanswered.get(name) ?? 0) < silentQuestions) return false;
+    const { givenUp } = this.#scope.silences;
+    for (const name of this.#open)
+      if (!givenUp.has(name) && (this.#unanswered.get(name) ?? 0) < silentQuestions) return false;
     return true;
   }
 

@@ -1,5 +1,6 @@
 /** Moves the counts of keys that this node does not own to their owners, the highest counts first. */
 
+import type { Phase } from "@hearsay/node/stop";
 import { pause } from "@hearsay/node/time/pause";
 import type { KeyCount } from "./messages.ts";
 import type { Owners } from "./owners.ts";
@@ -11,10 +12,6 @@ const SLICE = 1024;
 const ownerPauses = { slice: 5, pass: 1000 };
 const formerOwnerPauses = { slice: 1, pass: 100 };
 export const MOVE_TIMEOUT_MS = 2000;
-/** Time for which a leave sends counts, and time after which it stops waiting for their confirmation: ms. */
-const LEAVE_SEND_MS = 200;
-const LEAVE_WAIT_MS = 400;
-const LEAVE_POLL_MS = 5;
 
 export class Mover {
   readonly #owners: Owners;
@@ -25,8 +22,7 @@ export class Mover {
   #isRunning = false;
   /** Whether the run needs another pass. */
   #isDue = false;
-  #openRequests = 0;
-  #sendUntil = Number.POSITIVE_INFINITY;
+  readonly #openRequests = new Set<{ readonly owner: string }>();
 
   /** @param seen receives the counts that have moved */
   constructor(owners: Owners, owned: Windows, seen: Windows) {
@@ -46,15 +42,12 @@ export class Mover {
     else void this.#start(this.#pauses.pass);
   }
 
-  /** Gives up all keys. Resolves when they have moved, or the time of a leave is over. */
-  async leave(): Promise<void> {
-    const { time, host } = this.#owners;
-    const began = time.now();
-    this.#sendUntil = began + LEAVE_SEND_MS;
+  /** Gives up all keys. Resolves when they have moved, or no further key moves. */
+  leave(phase: Phase): Promise<void> | undefined {
+    const { stop } = this.#owners.host;
     this.#owners.leave();
-    const isBusy = () => this.#owned.size > 0 && (this.#isRunning || this.#openRequests > 0);
-    while (isBusy() && time.now() < began + LEAVE_WAIT_MS && !host.ended.aborted)
-      await pause(time, LEAVE_POLL_MS, host.ended);
+    const isMoving = () => this.#isRunning || [...this.#openRequests].some(({ owner }) => !stop.isSilent(owner));
+    return phase.transfer(() => (isMoving() ? this.#owned.size : 0));
   }
 
   get #pauses() {
@@ -70,8 +63,7 @@ export class Mover {
     if (!(await isCurrentAfter(delayMs))) return;
     this.#isDue = false;
     const keys = this.#owned.keysByHits();
-    while (this.#moveSlice(keys, run) && time.now() < this.#sendUntil)
-      if (!(await isCurrentAfter(this.#pauses.slice))) return;
+    while (this.#moveSlice(keys, run)) if (!(await isCurrentAfter(this.#pauses.slice))) return;
     this.#isRunning = false;
     if (this.#isDue) this.repeat();
   }
@@ -95,9 +87,10 @@ export class Mover {
   }
 
   async #send(owner: string, counts: readonly KeyCount[], run: number): Promise<void> {
-    this.#openRequests++;
+    const request = { owner };
+    this.#openRequests.add(request);
     const reply = await this.#owners.send(owner, ["merge", counts], MOVE_TIMEOUT_MS);
-    this.#openRequests--;
+    this.#openRequests.delete(request);
     if (typeof reply === "string") return this.repeat();
     // After a further change, this node may own the keys again.
     if (run !== this.#run && this.#owners.isOwner) return;

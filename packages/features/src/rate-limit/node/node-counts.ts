@@ -56,7 +56,13 @@ export class NodeCounts {
       return this.#serve(checkHits(hits), "hits", undefined);
     });
     host.metrics.push(() => readMetrics(rateLimitMetricSpecs, this.numbers()));
-    host.handOver = () => Promise.all(Array.from(this.#rings.values(), (counts) => counts.leave()));
+    host.stop.add({
+      handOver: (phase) => Promise.all(Array.from(this.#rings.values(), (counts) => counts.leave(phase))),
+      leftBehind: () => {
+        const keys = [...this.#rings.values()].reduce((sum, counts) => sum + counts.reportLeftBehind(), 0);
+        return keys > 0 ? `${keys} keys of rate limits` : undefined;
+      },
+    });
     void this.#sweepUntilEnd();
   }
 

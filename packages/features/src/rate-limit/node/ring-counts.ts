@@ -1,5 +1,6 @@
 /** The counts of one ring in a node: takes each hit to the owner of its key, and counts the hits of this node's own keys. */
 
+import type { Phase } from "@hearsay/node/stop";
 import { pause } from "@hearsay/node/time/pause";
 import type { NodeRing } from "../../ring/node/node-ring.ts";
 import type { KeyCount } from "./messages.ts";
@@ -123,14 +124,19 @@ export class RingCounts {
     if (counts.length > 0 && !this.owners.isSettled(now)) this.owners.unsettle();
   }
 
-  async leave(): Promise<void> {
-    await this.#mover.leave();
+  leave(phase: Phase): Promise<void> | undefined {
+    return this.#mover.leave(phase);
+  }
+
+  /** Returns the number of keys that have not moved, or 0 for the last owner. */
+  reportLeftBehind(): number {
     this.owned.sweep(this.owners.time.now());
     const { size } = this.owned;
     const heir = this.owners.ownerOf("");
     this.#measures.leftBehind += size;
     // The metrics of this process are unlikely to be read again.
     if (size > 0 && heir !== undefined) void this.owners.send(heir, ["left-behind", [size]], MOVE_TIMEOUT_MS);
+    return heir === undefined ? 0 : size;
   }
 
   #route(call: Call, now: number): void {

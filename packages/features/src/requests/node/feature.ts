@@ -57,7 +57,9 @@ export const requestsFeature: Feature<RequestService | undefined, RequestPort | 
       },
       metrics: () => (requests.isUsed ? readMetrics(requestMetricSpecs, requests.numbers()) : []),
       activity: () => (requests.isUsed ? requests.activity() : undefined),
-      handOver: () => void requests.leave(),
+      finish: (phase) => requests.finish(phase),
+      handOver: (phase) => requests.awaitCalls(phase, host.stop),
+      leftBehind: () => requests.leftBehind(),
       end: () => requests.end(),
     };
   },

@@ -7,6 +7,7 @@ import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
 import type { NodePort } from "@hearsay/node/node-port";
 import { callOptions } from "@hearsay/node/options/call-options";
 import { checkSetting } from "@hearsay/node/options/option-checks";
+import { PATIENCE_MS, type Phase, type Stop } from "@hearsay/node/stop";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import type { Command, Notice } from "../protocol/requests.ts";
 import { HandlerQueue, isOver, type Queued, type Refusal } from "./handler-queue.ts";
@@ -110,6 +111,7 @@ export class NodeRequests {
   readonly #bySignal = new Map<AbortSignal, { readonly calls: Set<number>; readonly stopListening: StopListening }>();
   #commands: Command[] = [];
   #lastCall = 0;
+  #leaveCalledAt: number | undefined;
   /** The time of the first call among `#commands`. The others share it, which saves readings of the clock. */
   #calledAt: number | undefined;
   /** The asynchronous handlers whose answers are among `#commands`. `#flush` reads the clock once for all of them. */
@@ -189,9 +191,29 @@ export class NodeRequests {
     });
   }
 
-  leave(): void {
-    this.#port?.submit([["leave"]]);
+  /** Refuses new requests for the program's handlers, and waits for the running ones. Features still get their requests. */
+  finish(phase: Phase): Promise<void> | undefined {
+    this.#leaveCalledAt = this.#now();
     this.#queue.leave();
+    return phase.waitWhile(() => this.#programRuns > 0);
+  }
+
+  /** Open calls have been under way during the first phase, so that time counts. */
+  awaitCalls(phase: Phase, stop: Stop): Promise<void> | undefined {
+    const isCalling = () => [...this.#calls.values()].some(({ to }) => !stop.isSilent(to));
+    return phase.poll(() => this.#now() < this.#leaveCalledAt! + PATIENCE_MS && (this.#jobs.size > 0 || isCalling()));
+  }
+
+  leftBehind(): string | undefined {
+    return this.#programRuns > 0 ? `${this.#programRuns} running request handlers` : undefined;
+  }
+
+  get #programRuns(): number {
+    return [...this.#jobs.values()].filter((run) => !this.#isOfFeature(run)).length;
+  }
+
+  #isOfFeature({ name }: Run): boolean {
+    return name.startsWith(RESERVED_PREFIX) && !this.delegates.has(name);
   }
 
   end(): void {
@@ -261,7 +283,8 @@ export class NodeRequests {
       if (notice[0] === "end") this.#settle(notice);
       else if (notice[0] === "run") {
         const run = this.#accept(notice);
-        if (run.name.startsWith(RESERVED_PREFIX) && !this.delegates.has(run.name)) urgent.push(run);
+        if (this.#isOfFeature(run)) urgent.push(run);
+        else if (this.#leaveCalledAt !== undefined) this.#refuse(run, "leaving");
         else this.#queue.add(run);
       } else Job.stop(this.#jobs.get(notice[1]), new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
     }

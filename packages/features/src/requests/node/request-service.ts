@@ -5,11 +5,9 @@ import type { Host, Service } from "@hearsay/node/feature";
 import { pause } from "@hearsay/node/time/pause";
 import { type Command, type Notice, Requests } from "../protocol/requests.ts";
 
-/** Longest time that a leave waits for open requests: ms. */
-const LEAVE_WAIT_MS = 500;
-/** Longest time that a leave waits in all, while replies wait for a slow connection: ms. */
+/** Longest time that a leave waits for replies on a slow connection: ms. */
 const LEAVE_WRITE_MS = 3000;
-/** Interval at which a leave checks both: ms. */
+/** Interval at which a leave checks them: ms. */
 const LEAVE_POLL_MS = 5;
 
 export type RequestPort = Pick<RequestService, "submit" | "onNotices" | "lateMs" | "clockOffsetMs">;
@@ -55,13 +53,9 @@ export class RequestService implements Service {
     if (signal.aborted) return;
     this.#host.scope.run(Requests, () => machine.beginLeaving());
     const began = time.now();
-    const isWithin = (ms: number, since = began) => time.now() < since + ms && !signal.aborted;
-    // Calls have been under way during the other hand-overs, so a silent member does not delay both steps.
-    while (
-      (isWithin(LEAVE_WAIT_MS, Math.min(began, machine.leaveCalledAt)) && machine.isCalling) ||
-      (isWithin(LEAVE_WAIT_MS) && machine.isBusy) ||
-      (isWithin(LEAVE_WRITE_MS) && machine.isReplying)
-    )
+    // The last writes need the other half of the time.
+    const limitMs = () => Math.min(LEAVE_WRITE_MS, (this.#host.machine.serf.leaveLimit.announceAt - began) / 2);
+    while (machine.isReplying && time.now() < began + limitMs() && !signal.aborted)
       await pause(time, LEAVE_POLL_MS, signal);
   }
 

@@ -218,9 +218,12 @@ test("a leave waits briefly for open requests, and refuses new ones", async () =
   const left = b.leave();
   await pool.advance(300);
   expect((await end(a.request("b", "echo"))).code).toBe("MEMBER_GONE");
-  expect(await codeOf(b.request("a", "echo"))).toBe("LEFT");
+  a.handle("help", () => "helped");
+  expect(await pool.until(b.request("a", "help"))).toBe("helped");
   held[0]!.reply("done");
   expect(await pool.until(quick)).toBe("done");
+  await pool.advance(250);
+  expect(await codeOf(b.request("a", "echo"))).toBe("LEFT");
   await pool.until(left);
   expect([await pool.until(slow), held[1]!.context.signal.aborted]).toEqual(["REPLY_LOST", true]);
 });

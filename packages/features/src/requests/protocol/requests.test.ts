@@ -16,7 +16,12 @@ test("refusals wait for a full connection, and those beyond the limit are counte
   for (let id = 0; id <= 32_768; id++) requests.onFrame({ name: "a" } as CapablePeer, requestHead(id, "x", 1000), 0);
   isFull = false;
   requests.onTurn(0);
-  expect([sent.length, sent[0], drops, requests.isBusy]).toEqual([32_768, "leaving", ["queue-full"], false]);
+  expect([sent.length, sent[0], drops, requests.usesConnection("a")]).toEqual([
+    32_768,
+    "leaving",
+    ["queue-full"],
+    false,
+  ]);
 });
 
 test.each([

@@ -36,7 +36,6 @@ export type Outcome = RemoteOutcome | Disconnection | "unknown" | "old" | "unsen
 export type Command =
   | readonly ["call", call: number, value: Uint8Array, to: string, name: string, timeoutMs: number, headers?: string]
   | readonly ["abort", call: number]
-  | readonly ["leave"]
   | readonly ["answer", job: string, value: Uint8Array, outcome: RemoteOutcome | "timed-out"];
 
 /** To the program. Each `run` needs an `answer`, also after `stop`. */
@@ -87,8 +86,6 @@ export class Requests implements Extension {
   readonly frameTypes = [requestMessageType];
   /** Set while a turn is due after notices. Commands that are added here need no drain of their own. */
   deferred: (readonly Command[])[] | undefined;
-  /** When the program called `leave()`. Other features hand over their data between then and `beginLeaving`. */
-  leaveCalledAt = Number.POSITIVE_INFINITY;
   readonly #scope: ZoneScope;
   /** A request's id is this plus its call's number. Random, so that a reply to an earlier process matches no call. */
   readonly #firstId: number;
@@ -115,18 +112,10 @@ export class Requests implements Extension {
     this.#firstId = Math.floor(scope.rng.fork("requests").float() * 2 ** 47);
   }
 
-  get isCalling(): boolean {
-    return this.#calls.size > 0;
-  }
-
-  get isBusy(): boolean {
-    return this.#jobs.size + (this.deferred?.length ?? 0) > 0;
-  }
-
   /** Whether replies are not written yet. */
   get isReplying(): boolean {
     const isWaiting = ({ smallReply, largeReply }: Caller) => !smallReply.isSent || !largeReply.isSent;
-    return this.#replies.size > 0 || [...this.#callers.values()].some(isWaiting);
+    return this.#replies.size + (this.deferred?.length ?? 0) > 0 || [...this.#callers.values()].some(isWaiting);
   }
 
   /** From now on the node takes no requests. Callers are told at once, because a busy one may send its request after this node's end. */
@@ -145,7 +134,6 @@ export class Requests implements Extension {
   carryOut(command: Command, now: number): void {
     if (command[0] === "abort") this.#withdraw(command[1]);
     else if (command[0] === "answer") this.#answer(this.#jobs.get(command[1])!, command[3], command[2]);
-    else if (command[0] === "leave") this.leaveCalledAt = now;
     else this.#call(command, now);
   }
 

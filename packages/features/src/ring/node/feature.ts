@@ -3,6 +3,7 @@
 import crypto from "node:crypto";
 import type { ApiHost, ApiPart, Calls, Feature, Host, Service } from "@hearsay/node/feature";
 import { checkOwnedKey, checkWantedTags } from "@hearsay/node/options/call-checks";
+import { PATIENCE_MS } from "@hearsay/node/stop";
 import { pause } from "@hearsay/node/time/pause";
 import { isThenable } from "../../requests/node/node-requests.ts";
 import { decodeValue } from "../../requests/node/value-codec.ts";
@@ -55,6 +56,15 @@ function joinWaitOf({ node, awaitsJoin }: ApiHost, ended: AbortSignal): RingHost
   };
 }
 
+/** A leaving node refuses requests. In a long leave, the requests for its keys must not wait for the end. */
+async function drainInLongLeave(host: RingHost, rings: ReadonlyMap<string, NodeRing>): Promise<void> {
+  const { signal } = host.stop.phases.handOver;
+  await pause(host.node.scheduler.time, PATIENCE_MS, signal);
+  if (signal.aborted) return;
+  const own = [...rings.values()].filter(({ names }) => names.includes(host.name));
+  await Promise.allSettled(own.map(async ({ id }) => host.announce(id, id)));
+}
+
 export const ringFeature: Feature<Drains, Calls<Drains>> = {
   name: "ring",
   extensions: ({ isExtended }) => (isExtended ? [(scope) => new DrainTag(scope)] : []),
@@ -105,7 +115,7 @@ export const ringFeature: Feature<Drains, Calls<Drains>> = {
         handOvers.reviewSoon();
       },
       metrics: () => host.metrics.flatMap((read) => read()),
-      handOver: () => host.handOver?.(),
+      finish: () => void drainInLongLeave(host, rings),
       end: () => ending.abort(),
     };
   },

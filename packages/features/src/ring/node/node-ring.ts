@@ -43,8 +43,6 @@ export interface RingHost extends HandOverHost {
   readonly handOvers: HandOvers;
   /** Sources of further metrics of the node. */
   readonly metrics: (() => readonly MetricFamily[])[];
-  /** Runs before the node leaves, while it still sends and answers requests. */
-  handOver?: () => Promise<unknown>;
   /** A signal that fires when the node has joined, serves alone, or has stopped. Undefined: the node does not wait for its join. */
   joinWait(): AbortSignal | undefined;
 }

@@ -226,7 +226,10 @@ export class Exchange implements PeerEvents {
       }
     };
     await peers.until(() => this.questions.size === 0 && !this.#host.awaitsJoin(), ms / 2);
-    await Promise.all([...peers.all.values()].map(confirm));
+    const isSkipped = ({ name, hello }: Peer) => peers.stop.isSilent(name) && isConfirmed && hello !== undefined;
+    await Promise.all(
+      Array.from(peers.all.values(), (peer) => peers.stop.unless(() => isSkipped(peer), confirm(peer))),
+    );
     // A server that has had a link learns of its loss from a server that has confirmed the calls.
     const unaware = [...peers.all.values()].find(
       ({ status, hello, downSince }) =>

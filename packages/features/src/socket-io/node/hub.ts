@@ -1,10 +1,10 @@
 /** The parts that the namespaces of one Socket.IO server share: the exchange with other servers, and the sessions. */
 
 import type { Member } from "@hearsay/node/api/api";
-import { NodeError } from "@hearsay/node/api/errors";
+import { leftError, NodeError } from "@hearsay/node/api/errors";
 import { awaitsJoin, JOIN_WAIT_MS } from "@hearsay/node/join-wait";
 import { warnOnce } from "@hearsay/node/log/process-warning";
-import type { StopPart } from "@hearsay/node/stop";
+import type { Phase, StopPart } from "@hearsay/node/stop";
 import type { TimerHandle } from "@hearsay/node/time/scheduler";
 import type { Adapter, Session as Persisted } from "socket.io-adapter";
 import { Exchange, type ExchangeHost, REVIEW_MS } from "./exchange.ts";
@@ -21,15 +21,19 @@ import { type LoggedEvent, Sessions, type Socket } from "./sessions.ts";
 const READY_MS = 3000;
 /** Longest time for which `close` waits for messages and questions: ms. PM2 kills a process after 1.6 s. */
 const CLOSE_MS = 500;
+/** A server that still runs this long after the leave of its node serves returning clients alone: ms. */
+const ALONE_AFTER_MS = 30_000;
 /** A volatile event that is older than this is dropped: ms. */
 const VOLATILE_MS = 1000;
 /** Engine.IO's defaults: ms. */
 const PING = { pingInterval: 25_000, pingTimeout: 20_000 };
 
+type Sockets = ReadonlyMap<string, Socket>;
+
 /** The parts of Socket.IO's `Server` that the adapter uses. */
 export interface SocketServer {
   readonly _opts: { readonly connectionStateRecovery?: { readonly maxDisconnectionDuration: number } };
-  readonly _nsps: ReadonlyMap<string, { readonly _preConnectSockets?: ReadonlyMap<string, Socket> }>;
+  readonly _nsps: ReadonlyMap<string, { readonly sockets: Sockets; readonly _preConnectSockets?: Sockets }>;
   readonly engine?: { readonly opts?: Partial<typeof PING> };
   close(...args: unknown[]): unknown;
   of(name: string): { readonly adapter: Adapter };
@@ -58,6 +62,7 @@ export class Hub implements ExchangeHost, StopPart {
   /** By private id: the latest open attempt to restore a session. */
   readonly #attempts = new Map<string, symbol>();
   readonly #unregister: () => void;
+  #leftAt = Number.POSITIVE_INFINITY;
   #closing: Promise<void> | undefined;
   #hasReportedBacklog = false;
   #closedError: NodeError | undefined;
@@ -106,7 +111,7 @@ export class Hub implements ExchangeHost, StopPart {
   /** Applies the calls that wait for the time budget, for at most `CLOSE_MS`, and reports the rest. The senders take turns. */
   finishBacklogs(): void {
     if (this.#hasReportedBacklog) return;
-    const end = this.now() + CLOSE_MS;
+    const end = this.now() + Math.min(CLOSE_MS, this.#switchboard.stop.leftMs / 4);
     const senders = new Map(Array.from(this.exchange.origins.all.values(), ({ name, backlog }) => [name, backlog]));
     while (senders.size > 0 && this.now() < end) {
       for (const [name, backlog] of senders) {
@@ -206,7 +211,7 @@ export class Hub implements ExchangeHost, StopPart {
     // A lost link prevents the recovery, but may be back soon.
     await this.exchange.peers.greeted(SILENCE_MS);
     // Any result would use up the client's secret. The server is about to end the connection, and the client then tries another one.
-    if (moves.isClosing) return new Promise(() => {});
+    if (moves.isClosing && this.now() < this.#leftAt + ALONE_AFTER_MS) return new Promise(() => {});
     // The client has given up this connection, and waits on a later one.
     if (this.#attempts.get(pid) !== attempt) return null;
     this.#attempts.delete(pid);
@@ -238,6 +243,35 @@ export class Hub implements ExchangeHost, StopPart {
     }
   }
 
+  /** The node leaves. Only the session of a disconnected client can move, so a server with recovery ends its connections. */
+  handOver(phase: Phase): Promise<unknown> {
+    const moves = this.#moves;
+    if (!moves) return this.#closing ?? this.exchange.drain(CLOSE_MS);
+    this.#leftAt = this.now();
+    // The node may take longer to leave than a silent server takes to return, so the hand-over continues.
+    const isInVain = () => moves.isStuck && !Number.isFinite(phase.leftMs);
+    return this.#switchboard.stop.unless(isInVain, this.#closing ?? this.#closeWithClients());
+  }
+
+  leftBehind(): string | undefined {
+    const count = this.#moves?.leftBehind ?? 0;
+    return count > 0 ? `${count} sessions of Socket.IO` : undefined;
+  }
+
+  async #closeWithClients(): Promise<void> {
+    this.finishBacklogs();
+    const sockets = [...this.#server._nsps.values()].flatMap(({ sockets }) => [...sockets.values()]);
+    for (const socket of sockets) {
+      try {
+        socket._onclose("server shutting down");
+      } catch (error) {
+        this.report("a listener of disconnect has thrown", error);
+      }
+    }
+    await this.close();
+    for (const { conn } of sockets) conn.close();
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -257,11 +291,13 @@ export class Hub implements ExchangeHost, StopPart {
       };
       timer = setTimeout(check, CLOSE_MS / 2, Number.NaN);
     });
+    const isLeave = this.namespaces.size > 0;
     // A job may close before its first links are up.
-    const drainMs = Math.max(CLOSE_MS, Math.ceil(this.exchange.peers.startedAt + READY_MS - this.now()));
+    const startMs = isLeave ? 0 : Math.ceil(this.exchange.peers.startedAt + READY_MS - this.now());
+    const drainMs = Math.max(CLOSE_MS, startMs);
     await Promise.race([Promise.all([this.exchange.drain(drainMs), this.#oldServers.drain(CLOSE_MS)]), limit]);
     clearTimeout(timer);
-    this.#end(new NodeError("CLOSED", "the Socket.IO server is closed"));
+    this.#end(isLeave ? leftError() : new NodeError("CLOSED", "the Socket.IO server is closed"));
   }
 
   #end(error: NodeError): void {
@@ -272,6 +308,8 @@ export class Hub implements ExchangeHost, StopPart {
     for (const { backlog } of this.exchange.origins.all.values()) backlog.takeAll();
     this.#timer.close();
     this.#unregister();
+    const leftBehind = this.leftBehind();
+    if (leftBehind) this.#switchboard.stop.add({ leftBehind: () => leftBehind });
     this.#oldServers.close();
     this.exchange.close(error);
   }

@@ -88,7 +88,7 @@ export type Request =
     }
   /** From revision 5 on: ends a move. The sender has not used the refused sessions, and never will. */
   | { is: "settle"; move: number; taken: string[]; refused: string[] }
-  | { is: "adopt"; pids: string[] };
+  | { is: "adopt"; pids: string[]; patienceMs?: number };
 
 /** Times are by the clock of the message's sender. */
 export type Control =

@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import type { Member } from "@hearsay/node/api/api";
+import type { Stop } from "@hearsay/node/stop";
 import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/time/scheduler";
 import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { FrameKind, linkRevision, type Outgoing } from "../protocol/frames.ts";
@@ -171,6 +172,7 @@ export class Peers implements FrameListener, LinkHost {
   readonly events: PeerEvents;
   readonly time: TimeSource;
   readonly budget: TurnBudget;
+  readonly stop: Stop;
   readonly startedAt: number;
   readonly #switchboard: Switchboard;
   readonly #host: PeerHost;
@@ -188,6 +190,7 @@ export class Peers implements FrameListener, LinkHost {
     this.events = events;
     this.time = switchboard.node.scheduler.time;
     this.budget = switchboard.node.scheduler.budget;
+    this.stop = switchboard.stop;
     this.startedAt = this.now();
     this.#host = host;
   }

@@ -18,6 +18,8 @@ import { MAX_LOG_BYTES, MAX_STORED, Session, type Sessions } from "./sessions.ts
 
 /** The first revision of the protocol with offsets and `settle`. */
 const SETTLE_REVISION = 5;
+/** The first revision with `patienceMs` in `adopt`. */
+const PATIENCE_REVISION = 6;
 /** Longest wait for the server that has a session, in each step, while that server is silent and while its bytes arrive: ms. */
 const HOLDER_MS = 3000;
 const SLOW_HOLDER_MS = 20_000;
@@ -38,6 +40,8 @@ class Queue {
   readonly claimed = new Map<string, { readonly offset: string; resolve(): void }>();
   /** The sessions that a closing holder has offered. */
   readonly offered = new Set<string>();
+  /** Longest wait for a silent third server: ms. A closing holder shortens it. */
+  patienceMs = SILENCE_MS;
   done: Promise<void> | undefined;
 
   next(): string[] {
@@ -61,6 +65,7 @@ interface Move {
   readonly pids: string[];
   readonly offsets: string[];
   readonly reader: SessionReader;
+  readonly patienceMs: number;
   readonly taken: Set<string>;
 }
 
@@ -76,6 +81,8 @@ export class SessionMoves {
   #lastId = 0;
   /** For each open move: the calls since its beginning. */
   readonly #recordings = new Set<Delivery[]>();
+  /** The servers that may still take the stored sessions. */
+  #heirs: Peer[] | undefined;
   isClosing = false;
 
   constructor(exchange: Exchange, sessions: Sessions, report: Report) {
@@ -97,31 +104,53 @@ export class SessionMoves {
     return search;
   }
 
-  /** Hands the stored sessions to other servers. */
+  /** Whether the hand-over waits only for silent servers. */
+  get isStuck(): boolean {
+    const heirs = this.#heirs ?? [];
+    return heirs.length > 0 && heirs.every(({ name }) => this.#exchange.peers.stop.isSilent(name));
+  }
+
+  /** The sessions that have not moved. None if no server would take them, as when all servers stop. */
+  get leftBehind(): number {
+    return this.#heirs?.length === 0 ? 0 : this.#sessions.stored.size;
+  }
+
+  /** Hands the stored sessions to other servers. Those that still arrive follow, so that a silent holder delays no others. */
   async handOver(): Promise<void> {
+    const end = this.#exchange.peers.now() + HAND_OVER_MS;
+    const arrivals = [...this.#incoming.values()];
+    if (arrivals.length > 0) await Promise.all([this.#offerStored(end), ...arrivals]);
+    await this.#offerStored(end);
+  }
+
+  async #offerStored(end: number): Promise<void> {
     const { peers, origins } = this.#exchange;
     const { stored } = this.#sessions;
-    const end = peers.now() + HAND_OVER_MS;
+    const { stop } = peers;
     let [fewest, progressAt] = [Number.POSITIVE_INFINITY, peers.now()];
     const leftMs = () => {
       if (stored.size < fewest) [fewest, progressAt] = [stored.size, peers.now()];
       return Math.min(end, progressAt + STALLED_MS) - peers.now();
     };
-    await Promise.all(this.#incoming.values());
     const refusers = new Set<Peer>();
     while (stored.size > 0 && leftMs() > 0) {
-      await peers.greeted(SILENCE_MS);
+      await peers.greeted(stop.patienceMs);
       // The first server that answers is not frozen, and probably the least busy one.
-      const candidates = peers.linked().filter((peer) => peer.hello?.recovers && !refusers.has(peer));
-      const heir = await firstToAgree(candidates, (peer) => peers.request(peer, { is: "sync" }, leftMs()));
+      this.#heirs = peers.linked().filter((peer) => peer.hello?.recovers && !refusers.has(peer));
+      const heir = await firstToAgree(this.#heirs, (peer) => peers.request(peer, { is: "sync" }, leftMs()));
       if (!heir) return;
       const { doubtfulUntil } = origins;
       const batch = [...stored].filter(({ since }) => since > doubtfulUntil);
       const pids = batch.slice(0, settles(heir) ? MAX_STORED : BATCH_SESSIONS).map(({ pid }) => pid);
-      const reply = await peers.request(heir, { is: "adopt", pids }, leftMs(), end - peers.now());
+      const patienceMs = Math.min(stop.patienceMs, stop.phases.handOver.leftMs / 2);
+      const offer: Request = { is: "adopt", pids, ...(heir.revision >= PATIENCE_REVISION && { patienceMs }) };
+      const isReplaced = () => stop.isSilent(heir.name) && !this.isStuck;
+      const reply = await stop.unless(isReplaced, peers.request(heir, offer, leftMs(), end - peers.now()));
       if (reply !== undefined && batch.every((session) => stored.has(session))) refusers.add(heir);
       // A taker may yet refuse the sessions that it was sent.
-      await peers.until(() => [...stored].every(({ sentIn }) => sentIn === undefined), Math.min(HOLDER_MS, leftMs()));
+      const silent = peers.linked().filter(({ name }) => stop.isSilent(name));
+      const isSettled = ({ sentIn }: Session) => !sentIn || silent.some(({ hello }) => sentIn.startsWith(hello!.id));
+      await peers.until(() => [...stored].every(isSettled), Math.min(HOLDER_MS, leftMs()));
     }
   }
 
@@ -136,7 +165,10 @@ export class SessionMoves {
     }
     if (request.is === "settle") return this.#releases.settle(peer, request);
     if (request.is !== "adopt" || this.isClosing) return false;
-    const { offered, done } = this.#queueOf(peer);
+    const queue = this.#queueOf(peer);
+    const { offered, done } = queue;
+    if (typeof request.patienceMs === "number" && request.patienceMs < SILENCE_MS)
+      queue.patienceMs = request.patienceMs;
     for (const pid of request.pids) if (isId(pid) && offered.size < MAX_STORED) offered.add(pid);
     await done;
     return true;
@@ -196,7 +228,7 @@ export class SessionMoves {
       const id = ++this.#lastId;
       if (!reader || reader.bytes > MAX_LOG_BYTES) reader = new SessionReader(id);
       const offsets = pids.flatMap((pid) => queue.claimed.get(pid)?.offset ?? []);
-      const taking = this.#take(holder, { id, pids, offsets, reader, taken: new Set() });
+      const taking = this.#take(holder, { id, pids, offsets, reader, patienceMs: queue.patienceMs, taken: new Set() });
       for (const pid of pids) this.#incoming.set(pid, taking);
       const handled = await taking;
       for (const pid of pids) this.#incoming.delete(pid);
@@ -242,7 +274,7 @@ export class SessionMoves {
     const watched = peers.linked().filter(({ intake }) => intake !== "silent");
     const subscriptions = watched.map(({ subscription }) => subscription);
     try {
-      const marks = (await Promise.all(watched.map((peer) => this.#watch(peer, holder)))).flat();
+      const marks = (await Promise.all(watched.map((peer) => this.#watch(peer, holder, move)))).flat();
       this.#exchange.tellPosition(holder);
       const until = [...required, ...marks.map(({ id, seq }): Positions[number] => [id, seq])];
       const deadline = peers.now() + HOLDER_MS;
@@ -277,11 +309,11 @@ export class SessionMoves {
   }
 
   /** Returns the peer's latest call before the watch, if the peer answers. */
-  async #watch(peer: Peer, holder: Peer) {
+  async #watch(peer: Peer, holder: Peer, { patienceMs }: Move) {
     const { peers } = this.#exchange;
-    const timeoutMs = peer === holder ? HOLDER_MS : SILENCE_MS;
+    const timeoutMs = peer === holder ? HOLDER_MS : patienceMs;
     // A running replay delays the reply. Without the reply, the sessions would be behind, and that replay would begin again.
-    const maxMs = peer === holder || peer.intake === "resuming" ? SLOW_HOLDER_MS : 0;
+    const maxMs = peer === holder || peer.intake === "resuming" ? SLOW_HOLDER_MS : SILENCE_MS;
     const askedAt = peers.now();
     const seq = await peers.request(peer, { is: "watch", holder: holder.name }, timeoutMs, maxMs);
     const tripMs = peers.now() - askedAt;

@@ -34,6 +34,8 @@ export class SessionReleases {
     const { peers, origins } = this.#exchange;
     const { subscription } = taker;
     const { until, deadline } = request;
+    // A stop has little time.
+    const waitMs = Math.min(SILENCE_MS, peers.stop.leftMs / 4);
     const end = taker.link.localTime(deadline);
     await Promise.all(arrivals);
     const isAwaited = ([id, seq]: Positions[number]) => {
@@ -44,10 +46,7 @@ export class SessionReleases {
     // No server can replay the calls of a server that is gone.
     const hasLastCalls = () =>
       [...origins.all.values()].some(({ goneAt, hasBacklog }) => goneAt !== undefined && hasBacklog);
-    await Promise.all([
-      peers.until(() => !until.some(isAwaited) && !hasLastCalls(), SILENCE_MS),
-      peers.greeted(SILENCE_MS),
-    ]);
+    await Promise.all([peers.until(() => !until.some(isAwaited) && !hasLastCalls(), waitMs), peers.greeted(waitMs)]);
     // The taker no longer waits, and the client may be back on this server.
     if (peers.now() > end || subscription !== taker.subscription || hasLastCalls()) return undefined;
     return this.#write(taker, request);

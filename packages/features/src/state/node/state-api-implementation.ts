@@ -81,9 +81,9 @@ export function stateApi(host: ApiHost, portOf: (scope: Scope) => StatePort | un
       },
     },
     beforeMemberGone: (name) => events.runMatching(({ change }) => "member" in change && change.member === name),
-    handOver: () => drainBacklog(scheduler, "handOver", hasBacklog),
+    finish: (phase) => phase.waitWhile(hasBacklog),
     async end() {
-      if (hasBacklog()) await drainBacklog(scheduler, "end", hasBacklog);
+      if (hasBacklog()) await drainBacklog(scheduler, hasBacklog);
       for (const one of watches) one.end();
       reportLostEvents(host, events.takeAll().length);
     },
