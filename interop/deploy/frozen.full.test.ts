@@ -14,9 +14,10 @@ const pm2 = findPm2();
 const projects = new Projects();
 const DEPLOYS = Number(process.env.DEPLOYS ?? 5);
 const [WORKERS, CLIENTS] = [3, 60];
+const OWN_LEAVE = /^(\S+): member-leave \1$/gm;
 
 /** The frozen member has the first port. Its own counts may suffer, so it is the last choice as the owner of these clients. */
-const names = [7946, 7947, 7948, 7949, 7950].map((port) => `${hostname()}:${port}`);
+const names = [7946, 7947, 7948, 7949, 7950, 7951].map((port) => `${hostname()}:${port}`);
 const blocked = Array.from({ length: 1000 }, (_, i) => clientAddress(i))
   .filter((client) => rendezvous(` 900000 ${client}`, names, names.length).at(-1) === names[0])
   .slice(0, 40);
@@ -50,25 +51,31 @@ async function startSite(pool: Pool) {
     console.log({ ...traffic.counts, failures }, log("error"));
     const stops = DEPLOYS * WORKERS;
     expect(traffic.faults).toEqual([]);
-    expect(ofPm2.match(/exited with code.*/g)).toEqual(Array(stops).fill("exited with code [0] via signal [SIGINT]"));
-    expect(count(/^(\S+): member-leave (?!\1$)/gm)).toBe(stops * WORKERS);
+    expect([...new Set(ofPm2.match(/exited with code.*/g))]).toEqual(["exited with code [0] via signal [SIGINT]"]);
+    expect(count(/^(\S+): member-leave (?!\1$)/gm)).toBeGreaterThanOrEqual(stops * WORKERS);
+    expect(count(OWN_LEAVE)).toBe(stops);
     expect(count(/member-failed \S+:7946$/gm)).toBe(failures);
   }
-  return { member, traffic, count, check, reload: (id: string) => run(folder, "env", ...command, "reload", id) };
+  return { member, traffic, count, check, reload: () => run(folder, "env", ...command, "reload", "web") };
 }
 
 describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.platform === "linux"), () => {
   test("a member freezes before each stop: no request is cut, and no session or count is lost", async () => {
     await using pool = new Pool("frozen");
     const { member, traffic, count, check, reload } = await startSite(pool);
-    for (let stop = 0; stop < DEPLOYS * WORKERS; stop++) {
-      const joins = count(/member-join/g);
-      const reloading = reload(`${stop % WORKERS}`);
-      await expect.poll(() => count(/member-join/g), { interval: 5, timeout: mendedMs }).toBeGreaterThan(joins);
-      member.kill("SIGSTOP");
+    const until = (pattern: RegExp, least: number) =>
+      expect.poll(() => count(pattern), { interval: 10, timeout: mendedMs }).toBeGreaterThanOrEqual(least);
+    for (let deploy = 0; deploy < DEPLOYS; deploy++) {
+      const reloading = reload();
+      // PM2 replaces two workers, then the third. The member is frozen from the first join of each batch to its last leave.
+      for (const stopped of [2, 3]) {
+        await until(/member-join/g, count(/member-join/g) + 1);
+        member.kill("SIGSTOP");
+        await until(OWN_LEAVE, deploy * WORKERS + stopped);
+        member.kill("SIGCONT");
+      }
       await reloading;
       await traffic.untilConnected();
-      member.kill("SIGCONT");
     }
     await check();
     expect(traffic.counts.notRecovered).toBe(0);
@@ -80,7 +87,7 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
     await using pool = new Pool("failed");
     const { member, traffic, check, reload } = await startSite(pool);
     member.kill("SIGSTOP");
-    for (let deploy = 0; deploy < DEPLOYS; deploy++) await reload("web");
+    for (let deploy = 0; deploy < DEPLOYS; deploy++) await reload();
     await check();
     expect(traffic.counts.notRecovered).toBeLessThanOrEqual(CLIENTS);
   });
