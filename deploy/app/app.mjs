@@ -28,6 +28,9 @@ app.get("/", (_, response) => {
   response.json(node.members().map(({ name, address, status }) => ({ name, address, status })));
 });
 
+// PM2 and nginx send requests as soon as the port is open. These wait until the node knows the owners of the counts.
+const joined = node.ready().catch(() => {});
+app.use("/jobs", (_request, _response, next) => joined.then(next));
 const store = expressStore(node, { timeoutMs: number("COUNT_TIMEOUT_MS") });
 app.use("/jobs", rateLimit({ windowMs: 15 * 60_000, limit: 20, store }));
 app.post("/jobs/:id", async ({ params, query }, response) => {
