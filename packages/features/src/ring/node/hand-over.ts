@@ -140,7 +140,8 @@ export class HandOver {
   }
 
   readonly review = (): void => {
-    if (this.#host.ended.aborted) return;
+    const { budget } = this.#host.node.scheduler;
+    if (this.#host.ended.aborted || !budget.admits(this.review)) return;
     this.#follow();
     if (this.#stage === Stage.releasing && !this.#releases.isBusy && !this.#hasExited) this.#announce(Stage.out);
     if (this.#needsAnswers && !this.#host.awaitsJoin()) this.#earlier.advance();
@@ -148,7 +149,7 @@ export class HandOver {
       for (const end of queue) {
         const access = this.access(key);
         if (access === "waiting") break;
-        if (!this.#host.node.scheduler.budget.admits(this.review)) return;
+        if (!budget.admits(this.review)) return;
         end(access === "open");
       }
   };
