@@ -5,7 +5,7 @@
 
 import { Candidates } from "@hearsay/node/rendezvous";
 import { markOf } from "../protocol/drain-tag.ts";
-import type { HandOverHost, RingView } from "./hand-over-contract.ts";
+import { type HandOverHost, LIMIT_MS, type RingView } from "./hand-over-contract.ts";
 import type { Answer, Question, Standing } from "./hand-over-messages.ts";
 import { arbitersOf, holdersOf, inquire } from "./inquiries.ts";
 
@@ -54,6 +54,12 @@ export class EarlierOwners {
   readonly #asked = new Set<Peer>();
   /** The terms whose keys this node may have taken without a release, by member. */
   readonly #failed = new Map<string, string>();
+  /** Until this node has settled: the peers on whose answers it serves keys, by name and term. */
+  readonly #sources = new Map<string, string>();
+  /** The name and term with which this node was last lost. */
+  #lostAs: string[] = [];
+  /** Until then an unknown peer counts as a member of the other side of a partition. */
+  #meetsUntil = 0;
   #cause: "entry" | "pause" | "lost" = "entry";
   #beganAt = 0;
   /** Derived from `#peers` when a key is checked. */
@@ -77,16 +83,27 @@ export class EarlierOwners {
     this.#beganAt = this.#now();
     this.isSettled = false;
     this.#arbiters = [];
+    if (cause !== "pause") this.#sources.clear();
     this.#barriers = undefined;
     const delaysAllUntil = this.#beganAt + NOTICE_MS;
     for (const { state: _, ...peer } of this.#peers.values())
       this.#peers.set(peer.name, { ...peer, met: cause === "pause" ? peer.met : "early", delaysAllUntil });
   }
 
+  /** Ends a lost term. The peers that it has not counted in are lost, too, unless this node was only paused. */
+  lose(ownTerm: string): void {
+    this.#lostAs = [this.#host.name + ownTerm];
+    if (this.isSettled || this.#cause !== "pause") this.#meetsUntil = this.#now() + LIMIT_MS;
+    for (const { name, term, met, state } of this.#peers.values())
+      if (this.isSettled && met === "late" && !state) this.#failed.set(name, term!);
+  }
+
   /** Follows the member list. Returns false if no peer is left that could report a take-over during this node's pause. */
   follow(): boolean {
     const { node, name: own } = this.#host;
     const isUnconfirmed = this.isInDoubt && [...this.#peers.values()].some(({ state }) => !state);
+    const known = this.holders.terms;
+    const isMeeting = !this.isSettled && this.#now() < this.#meetsUntil;
     this.holders = holdersOf(this.#host, this.#ring.id);
     this.#barriers = undefined;
     for (const { name, term, state } of this.#peers.values()) {
@@ -98,6 +115,7 @@ export class EarlierOwners {
     const met = this.isSettled ? "late" : this.#cause === "pause" ? "paused" : "early";
     for (const [name, term] of this.holders.terms) {
       if (name === own || this.#peers.has(name)) continue;
+      if (isMeeting && !known.has(name) && !this.#failed.has(name)) this.#failed.set(name, term);
       const since = this.#failed.has(name) ? this.#now() : this.isSettled ? Number.NEGATIVE_INFINITY : this.#beganAt;
       this.#peers.set(name, { name, term, met, delaysAllUntil: since + NOTICE_MS });
     }
@@ -112,6 +130,7 @@ export class EarlierOwners {
     if (!this.isSettled && open.length === 0) {
       if (!peers.some(({ state }) => state === "settled")) open = this.#openArbiters();
       this.isSettled = open.length === 0;
+      if (this.isSettled) this.#sources.clear();
       this.#barriers = undefined;
     }
     for (const peer of open) if (this.#asked.size < WIDTH && !this.#asked.has(peer)) void this.#ask(peer);
@@ -137,16 +156,16 @@ export class EarlierOwners {
 
   verdictOn(name: string): Pick<Standing, "failed" | "late"> {
     const peer = this.#peers.get(name);
-    return { failed: this.#failed.get(name), late: peer?.met === "late" ? peer.term : undefined };
+    const failed = Array.from(this.#failed, ([member, term]) => member + term).concat(this.#lostAs);
+    return { failed, late: peer?.met === "late" ? peer.term : undefined };
   }
 
   /** Whether the peer may have served keys that this node has held in this term. */
   hasTakenOver(name: string, { term, failed, late }: Standing, ownTerm: string): boolean {
-    if (failed === ownTerm) return true;
+    const isSource = (one: string) => this.#sources.has(one) && this.#peers.has(this.#sources.get(one)!);
+    if (failed.some((one) => one === this.#host.name + ownTerm || isSource(one))) return true;
     const peer = this.#peers.get(name);
-    const wereStrangers = late === ownTerm && peer?.term === term && peer.met !== "early";
-    if (wereStrangers && peer.met === "late") this.#failed.set(name, term);
-    return wereStrangers;
+    return late === ownTerm && peer?.term === term && peer.met !== "early";
   }
 
   onOut(name: string, term: string): void {
@@ -217,6 +236,8 @@ export class EarlierOwners {
 
   #conclude(peer: Peer, state: Peer["state"]): void {
     if (state) peer.state = state;
+    if (state === "settled" && this.#cause === "entry" && !this.isSettled)
+      this.#sources.set(peer.name + peer.term, peer.name);
     peer.delaysAllUntil = 0;
     this.#barriers = undefined;
     this.#asker.onProgress();

@@ -18,8 +18,8 @@ export type State = (typeof states)[number];
 export interface Standing {
   readonly term: string;
   readonly state: State;
-  /** The receiver's term that the sender has regarded as failed. */
-  readonly failed?: string | undefined;
+  /** The terms that the sender regards as failed, each after its member's name. */
+  readonly failed: readonly string[];
   /** The receiver's term that the sender did not know when it settled. */
   readonly late?: string | undefined;
   readonly note?: number | undefined;
@@ -47,8 +47,9 @@ export interface Answer {
 const isText = (value: unknown) => typeof value === "string" && value.length <= 1024;
 
 function isStanding(value: unknown): boolean {
-  const { term, state, failed = "", late = "", note = 0 } = Object(value);
-  return [term, failed, late].every(isText) && states.includes(state) && Number.isSafeInteger(note);
+  const { term, state, failed, late = "", note = 0 } = Object(value);
+  const hasTexts = Array.isArray(failed) && [term, late].concat(failed).every(isText);
+  return hasTexts && states.includes(state) && Number.isSafeInteger(note);
 }
 
 /** @throws NodeError BAD_VALUE */

@@ -135,6 +135,27 @@ test("both sides of a partition are lost when they meet", async () => {
   expect(servers.flatMap(({ open }) => [...open.keys()]).length).toBe(ids.length);
 });
 
+test.each([3, 40])(
+  "a member that enters on the other side of a partition for %i s keeps no old copy",
+  async (seconds) => {
+    const { pool, a, b, servers, idOf, edit } = await inUse({ nodes: 5, saveMs: 1 });
+    const own = ids.filter((id) => b.ring.owner(id)!.name === b.node.name);
+    await pool.until(b.node.setTags({}));
+    await pool.advance("2s");
+    const id = idOf(a);
+    pool.partition([0, 1]);
+    await pool.until(() => servers[2]!.ring.owner(id)!.name !== a.node.name);
+    void b.node.setTags({ role: "editor" });
+    await pool.advance(100);
+    for (const one of own) edit(one, 1, b.ring).catch(() => {});
+    await pool.advance(seconds * 1000);
+    const copies = [...b.open.values()];
+    pool.heal();
+    await pool.advance("90s");
+    expect([...b.open.values()].filter((copy) => copies.includes(copy))).toEqual([]);
+  },
+);
+
 test("a cut pair hands over through a third member", async () => {
   const { pool, a, b, during, lostEdits, servers, editAll } = await inUse();
   await during(b.node.setTags({}));
@@ -164,7 +185,12 @@ test("wrong calls and malformed questions are refused", async () => {
   expect(() => a.ring.onRelease(() => {})).toThrow(expect.objectContaining({ code: "ALREADY_OPEN" }));
   expect(() => a.node.ring().onRelease(1 as never)).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));
   const question = { ring: "r", from: "x", to: a.node.name, digest: "" };
-  for (const value of [null, [], question, { ...question, standing: { term: "t", state: "out", note: "1" } }])
+  for (const value of [
+    null,
+    [],
+    question,
+    { ...question, standing: { term: "t", state: "out", failed: [], note: "1" } },
+  ])
     expect(await pool.until(codeOf(b.node.request(a.node.name, "hearsay:hand-over", value)))).toBe("HANDLER_FAILED");
   expect(await lostEdits()).toEqual([]);
 });

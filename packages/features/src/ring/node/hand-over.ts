@@ -225,6 +225,7 @@ export class HandOver {
   }
 
   #beginTerm(cause: "entry" | "lost"): void {
+    if (cause === "lost") this.#earlier.lose(this.#term);
     this.#term = this.#supervisor.newTerm();
     this.#earlier.begin(cause);
     if (cause === "lost") this.#releases.add(cause);
