@@ -101,7 +101,7 @@ test("a second call sets the deadline of a node that is cut off, and one warning
   const first = leaver.leave();
   await pool.advance(100);
   expect(await durationOf(Promise.all([first, leaver.leave({ timeoutMs: 1000 })]))).toBeLessThan(1005);
-  expect(warnings).toEqual([expect.stringMatching(/1 sessions.*keys of rate limits.*shared keys/)]);
+  expect(warnings).toEqual([expect.stringMatching(/1 sessions.*keys of rate limits.*replicated data/)]);
   await pool.until(() => !client.isOpen, "1s");
 });
 

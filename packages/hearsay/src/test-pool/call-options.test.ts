@@ -57,7 +57,7 @@ const methods: readonly (readonly [method: string, options: string, call: Call, 
   ["rollouts.stop", "signal", (n, o) => n.rollouts.stop("x", o)],
   ["devices", "signal", (n, o) => n.devices(o)],
   ["zones", "signal", (n, o) => n.zones(o)],
-  ["leave", "signal, timeoutMs", (n, o) => n.leave(o), true],
+  ["leave", "signal timeoutMs", (n, o) => n.leave(o), true],
 ];
 
 test.for(methods)("%s has %s", async ([method, known, call, isLenient]) => {

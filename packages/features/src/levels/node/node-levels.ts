@@ -213,7 +213,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
       onCalled: () => this.#onCalled(),
       isLate: () => this.#isLate,
       onTimeout: () => {
-        this.leftBehind = "shared keys and counters of several zones";
+        this.leftBehind = "replicated data of several zones";
       },
     };
     this.#handedOver ??= Promise.all(this.#scopes.map((scope) => handOver(this.machine, scope, context)));
