@@ -35,6 +35,7 @@ export const parts = {
   "socket-io-deploy": "bench/socket-io-deploy.mjs",
   "rate-limit": "bench/rate-limit.mjs",
   "rate-limit-memory": "--expose-gc bench/rate-limit.mjs --memory",
+  cache: "bench/cache.mjs",
 
   requests: "bench/requests.mjs",
   overload: "bench/overload.mjs",

@@ -1,0 +1,46 @@
+/** Keyv's own suite, cache-manager and the samples of docs/cache.md, on real sockets. */
+import { readFileSync } from "node:fs";
+import keyvTestSuite from "@keyv/test-suite";
+import { createCache as createManager } from "cache-manager";
+import { createNode } from "hearsay";
+import { createCache, keyvStore } from "hearsay/cache";
+import { Keyv, type KeyvStoreAdapter } from "keyv";
+import * as vitest from "vitest";
+
+const { afterAll, describe, expect, test, vi } = vitest;
+const a = await createNode({ name: "a", bind: "127.0.0.1:0" });
+const b = await createNode({ name: "b", bind: "127.0.0.1:0", seeds: [`127.0.0.1:${a.port}`] });
+afterAll(() => Promise.all([a.close(), b.close()]));
+
+const storeAt = (node: typeof a): KeyvStoreAdapter => keyvStore(createCache(node, { name: "keyv", maxBytes: 1e6 }));
+await Promise.all([a, b].map((node) => storeAt(node).clear()));
+
+describe("Keyv's suite", () => keyvTestSuite(vitest, Keyv, () => storeAt(a)));
+
+test("two instances of cache-manager share their entries", async () => {
+  const managerAt = (node: typeof a) => createManager({ stores: [new Keyv({ store: storeAt(node) })] });
+  const [first, second] = [managerAt(a), managerAt(b)];
+  const keys = [..."abcdefgh"];
+  await first.mset(keys.map((key) => ({ key, value: key, ttl: 600_000 })));
+  expect(await second.mget(keys)).toEqual(keys);
+  await second.del("a");
+  expect([await first.wrap("a", () => 1), await second.wrap("a", () => 2)]).toEqual([1, 1]);
+  await second.clear();
+  expect(await first.mget(keys)).toEqual(keys.map(() => undefined));
+});
+
+test("the samples of the manual run", async () => {
+  const page = readFileSync(new URL("../../../../../docs/cache.md", import.meta.url), "utf8");
+  const names = { node: a, createCache, createManager, keyvStore, Keyv };
+  for (const [, program] of page.matchAll(/^```js\n(.*?)^```/gms)) {
+    const body = `return (async () => { ${program!.replaceAll(/^import .*/gm, "")} })()`;
+    await new Function(...Object.keys(names), body)(...Object.values(names));
+  }
+});
+
+test("Keyv 5 hides a rejected write, unless it has throwOnErrors", async () => {
+  const store = storeAt(a);
+  vi.spyOn(store, "delete").mockRejectedValue(new Error("no owner"));
+  expect(await new Keyv({ store }).delete("k")).toBe(false);
+  await expect(new Keyv({ store, throwOnErrors: true }).delete("k")).rejects.toThrow("no owner");
+});
