@@ -74,7 +74,9 @@ async function serve(/** @type {Settings} */ { name, seeds, maxBytes, redisPort 
     },
   };
   process.on("disconnect", () => process.exit());
-  process.on("message", async (/** @type {[string, Work]} */ [command, work]) => process.send?.((await commands[command]?.(work)) ?? null));
+  process.on("message", async (/** @type {[string, Work]} */ [command, work]) =>
+    process.send?.((await commands[command]?.(work)) ?? null),
+  );
   await node.ready();
   process.send?.(`127.0.0.1:${node.port}`);
 }
@@ -99,7 +101,9 @@ async function start(/** @type {Settings} */ settings) {
 
 async function startPool(/** @type {number} */ maxBytes, redisPort = 0) {
   const first = await start({ name: "a", seeds: [], maxBytes, redisPort });
-  const others = await Promise.all(["b", "c"].map((name) => start({ name, seeds: [first.address], maxBytes, redisPort })));
+  const others = await Promise.all(
+    ["b", "c"].map((name) => start({ name, seeds: [first.address], maxBytes, redisPort })),
+  );
   await sleep(1000);
   return { first, servers: [first, ...others] };
 }
@@ -130,7 +134,10 @@ async function speed() {
       const run = { hearsay: { rate: 0, us: 0 }, redis: { rate: 0, us: 0 } };
       for (const store of i % 2 ? stores : stores.toReversed()) {
         const results = await Promise.all(servers.map((server) => server.ask("load", { store, callers })));
-        run[store] = { rate: results.reduce((sum, one) => sum + one.rate, 0), us: median(results.map((one) => one.us)) };
+        run[store] = {
+          rate: results.reduce((sum, one) => sum + one.rate, 0),
+          us: median(results.map((one) => one.us)),
+        };
         for (const result of results) misses += result.misses;
       }
       if (i >= 0) runs.push(run);
@@ -171,7 +178,9 @@ async function memory() {
     await server.ask("fill", { count: 10 * entries, bytes });
     const after = await server.ask("memory");
     const growth = (/** @type {string} */ kind) => ((after[kind] - before[kind]) / maxBytes).toFixed(2);
-    console.log(`| heap and buffers ÷ \`maxBytes\` of ${maxBytes / 1e6} MB, values of ${bytes} bytes | | ${growth("live")} | |`);
+    console.log(
+      `| heap and buffers ÷ \`maxBytes\` of ${maxBytes / 1e6} MB, values of ${bytes} bytes | | ${growth("live")} | |`,
+    );
     if (bytes === 1000) console.log(`| growth of the resident set ÷ \`maxBytes\` | | ${growth("rss")} | |`);
     await server.stop();
   }

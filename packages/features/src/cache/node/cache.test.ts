@@ -6,11 +6,11 @@ import { codeOf, keys, keysOf, metric, setUp, slowLoad } from "./testing/caches.
 test("all members see each write, until its ttl ends", async () => {
   const { pool, caches, all, read, write } = await setUp();
   const [a, b, c] = caches;
-  for (const value of [null, 0, "", "\0ü日本", { bytes: Buffer.from([0, 255]) }, undefined]) {
+  for (const value of [null, 0, "", "\x01", "ü", "\ud800", "\0ü日本", { bytes: Buffer.from([0, 255]) }, undefined]) {
     await pool.until(a.set("k", value));
     expect(await all(caches.map((one) => one.get("k")))).toEqual([value, value, value]);
   }
-  expect([metric(pool.nodes[0]!, "hits_total"), metric(pool.nodes[0]!, "misses_total")]).toEqual([5, 1]);
+  expect([metric(pool.nodes[0]!, "hits_total"), metric(pool.nodes[0]!, "misses_total")]).toEqual([8, 1]);
   await all(keys.map((key) => b.set(key, 1, { ttl: 1000 })));
   await pool.advance(900);
   expect(await read(2)).toEqual([1]);

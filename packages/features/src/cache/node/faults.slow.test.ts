@@ -1,4 +1,7 @@
 /** The table of docs/cache.md: deploys, crashes, pauses, cut pairs and partitions in the test pool. */
+
+import { createCache } from "hearsay/cache";
+import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { codeOf, keys, keysOf, setUp, slowLoad } from "./testing/caches.ts";
 
@@ -142,4 +145,10 @@ test("a burst above the limits of requests has no misses", async () => {
   expect((await read(0, Array(6).fill(keyAt(1)))).map((value) => value === large)).toEqual([true]);
   await write(0, 1, [keyAt(1)]);
   expect(await read(0, Array(17_000).fill(keyAt(1)))).toEqual([1]);
+});
+
+test("clear resolves in a large pool whose members have not used the cache yet", async () => {
+  await using pool = await createTestPool(33);
+  const [cache] = pool.nodes.slice(0, 3).map((node) => createCache(node, { name: "test", maxBytes: 1000 }));
+  await pool.until(cache!.clear());
 });

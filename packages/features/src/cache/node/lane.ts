@@ -1,16 +1,11 @@
-/** The queue of reads, or of writes, for one owner. The operations of a turn of the event loop share a request. All times are ms. */
+/**
+ * A queue of operations for one owner. The operations of a turn of the event loop share a request. A quick lane gives up on a silent
+ * owner after `READ_MS`, and a patient lane at the operations' deadline. All times are ms.
+ */
 
 import type { NodeError } from "@hearsay/node/api/errors";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
-import {
-  BATCH_BYTES,
-  BATCH_ITEMS,
-  checkResults,
-  isDeparture,
-  type Operation,
-  type Result,
-  type Send,
-} from "./messages.ts";
+import { BATCH_BYTES, BATCH_ITEMS, isDeparture, type Operation, type Result, type Send } from "./messages.ts";
 
 /** Time after which a read misses. */
 export const READ_MS = 500;
@@ -31,21 +26,21 @@ export class Lane {
   readonly #time: TimeSource;
   readonly #send: Send;
   readonly #owner: string;
-  readonly #isForReads: boolean;
+  readonly #isQuick: boolean;
   readonly #queue: Waiting[] = [];
   #open = 0;
   #isSilent = false;
 
-  constructor(time: TimeSource, send: Send, owner: string, isForReads: boolean) {
+  constructor(time: TimeSource, send: Send, owner: string, isQuick: boolean) {
     this.#time = time;
     this.#send = send;
     this.#owner = owner;
-    this.#isForReads = isForReads;
+    this.#isQuick = isQuick;
   }
 
-  /** Never rejects. Without a reply, a read has the outcome `miss`, and a write `again`. */
+  /** Never rejects. */
   ask(operation: Operation, deadline: number): Result | Promise<Result> {
-    if (this.#isSilent) return ["miss"];
+    if (this.#isSilent) return ["silent"];
     return new Promise((resolve) => {
       if (this.#queue.push({ operation, deadline, resolve }) === 1) this.#time.afterInput(this.#flush);
     });
@@ -68,20 +63,18 @@ export class Lane {
   };
 
   async #request(batch: readonly Waiting[]): Promise<void> {
-    const timeoutMs = this.#isForReads ? READ_MS : Math.min(...batch.map((one) => one.deadline)) - this.#time.now();
+    const timeoutMs = this.#isQuick ? READ_MS : Math.min(...batch.map((one) => one.deadline)) - this.#time.now();
     this.#open++;
     try {
       const operations = batch.map((one) => one.operation);
-      const [version, results] = checkResults(
-        await this.#send(this.#owner, ["run", operations], Math.max(1, timeoutMs)),
-      );
+      const [version, results] = await this.#send(this.#owner, ["run", operations], Math.max(1, timeoutMs));
       this.version = version;
       for (const [i, result] of results.entries()) batch[i]?.resolve(result);
       if (results.length < batch.length) this.#queue.unshift(...batch.slice(results.length));
     } catch (error) {
       this.#queue.unshift(...batch);
-      this.abandon([this.#isForReads && !isDeparture(error) ? "miss" : "again"]);
-      if (this.#isForReads && (error as NodeError).code === "TIMED_OUT") void this.#probe();
+      this.abandon([isDeparture(error) ? "again" : "silent"]);
+      if (this.#isQuick && (error as NodeError).code === "TIMED_OUT") void this.#probe();
     }
     this.#open--;
     this.#flush();

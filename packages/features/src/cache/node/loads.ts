@@ -4,13 +4,13 @@ import { setMaxListeners } from "node:events";
 import { abortedError, throwIfAborted } from "@hearsay/node/api/errors";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import { pause, within } from "@hearsay/node/time/pause";
-import { encodeValue } from "../../requests/node/value-codec.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { CacheLoad } from "./cache-api.ts";
 import { READ_MS } from "./lane.ts";
 import { MAX_VALUE_BYTES, type Operation } from "./messages.ts";
 import { type Router, WRITE_MS } from "./router.ts";
 import { LEASE_MS } from "./table.ts";
+import { textOf } from "./values.ts";
 
 /** Longest wait for a hand-over. It exceeds that of `get`, because a load without a lease is not stored. */
 const CLAIM_MS = 2000;
@@ -31,7 +31,7 @@ interface Running {
   readonly number: number;
   readonly lease: number | undefined;
   /** Undefined: the load was aborted or takes too long, and another caller takes over. */
-  readonly shared: Promise<Uint8Array | undefined>;
+  readonly shared: Promise<{ value: string | undefined } | undefined>;
 }
 
 export class Loads {
@@ -48,32 +48,32 @@ export class Loads {
   }
 
   /** Resolves to the encoded value. */
-  fetch(call: Fetch): Promise<Uint8Array> {
+  fetch(call: Fetch): Promise<string | undefined> {
     throwIfAborted(call.signal, "fetch");
     // Otherwise Node.js warns of a leak when many calls share a signal.
     if (call.signal instanceof EventTarget) setMaxListeners(0, call.signal);
     return call.signal ? abortable(this.#fetch(call), call.signal) : this.#fetch(call);
   }
 
-  async #fetch(call: Fetch): Promise<Uint8Array> {
+  async #fetch(call: Fetch): Promise<string | undefined> {
     const begunBefore = this.#begun;
     for (let attempt = 0; ; attempt++) {
       throwIfAborted(call.signal, "fetch");
       const [outcome, lease, cached] = await this.#router.read(["claim", call.key], CLAIM_MS);
       if (attempt === 0) call.count(cached !== undefined);
-      if (cached) return cached;
+      if (cached !== undefined) return cached;
       if (outcome === "granted") return this.#begin(call, lease);
       const running = this.#running.get(call.key);
       // A load that began before this call may precede a write, unless the owner still has its lease.
       if (running && (outcome === "loading" ? running.lease === lease : running.number > begunBefore)) {
-        const value = await running.shared;
-        if (value) return value;
+        const loaded = await running.shared;
+        if (loaded) return loaded.value;
       } else if (outcome !== "loading") return this.#begin(call, undefined);
       await this.#router.backOff(attempt);
     }
   }
 
-  async #begin(call: Fetch, lease: number | undefined): Promise<Uint8Array> {
+  async #begin(call: Fetch, lease: number | undefined): Promise<string | undefined> {
     const { key, signal } = call;
     const [stop, done] = [new AbortController(), new AbortController()];
     const sources = signal ? [signal, this.#host.ended] : [this.#host.ended];
@@ -81,7 +81,10 @@ export class Loads {
     if (sources.some((source) => source.aborted)) stop.abort();
     const number = ++this.#begun;
     const result = this.#load(call, lease, stop.signal);
-    const unlessAborted = result.catch((error) => (stop.signal.aborted ? undefined : Promise.reject(error)));
+    const unlessAborted = result.then(
+      (value) => ({ value }),
+      (error) => (stop.signal.aborted ? undefined : Promise.reject(error)),
+    );
     const shared = Promise.race([unlessAborted, this.#renew(key, lease, done.signal)]);
     const forget = () => this.#running.get(key)?.number === number && this.#running.delete(key);
     this.#running.set(key, { number, lease, shared });
@@ -93,12 +96,12 @@ export class Loads {
     }
   }
 
-  async #load({ key, load, ttl }: Fetch, lease: number | undefined, signal: AbortSignal): Promise<Uint8Array> {
-    let kept: Uint8Array = new Uint8Array(0);
+  async #load({ key, load, ttl }: Fetch, lease: number | undefined, signal: AbortSignal): Promise<string | undefined> {
+    let kept: string | undefined;
     try {
       throwIfAborted(signal, "fetch");
-      const value = encodeValue(await abortable(Promise.resolve(load(key, { signal })), signal));
-      if (value.length <= MAX_VALUE_BYTES) kept = value;
+      const value = textOf(await abortable(Promise.resolve(load(key, { signal })), signal));
+      if (value !== undefined && value.length <= MAX_VALUE_BYTES) kept = value;
       return value;
     } catch (error) {
       this.#host.requests.requireOpen();

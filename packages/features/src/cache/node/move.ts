@@ -4,9 +4,9 @@ import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { HandOver } from "../../ring/node/hand-over.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
-import { BATCH_BYTES, BATCH_ITEMS, checkMoveReply, isDeparture, type MovedEntry, type Send } from "./messages.ts";
+import { BATCH_BYTES, BATCH_ITEMS, isDeparture, type MovedEntry, type Send } from "./messages.ts";
 import { inSlices } from "./slices.ts";
-import { bytesOf, type Entry, sizeOf } from "./table.ts";
+import { type Entry, sizeOf } from "./table.ts";
 
 /** Longest transfer. Writes wait for it, so it is well below their time limit. */
 const MOVE_MS = 5000;
@@ -17,7 +17,8 @@ const FIRST_BATCH_BYTES = 4096;
 const RETRY_MS = 20;
 
 function movedOf({ key, content, expiresAt, usedAt }: Entry, now: number): MovedEntry {
-  return [key, Math.floor(expiresAt - now), now - usedAt, typeof content === "string" ? bytesOf(content) : content];
+  const head = [key, Math.floor(expiresAt - now), Math.floor(now - usedAt)] as const;
+  return typeof content === "string" ? [...head, 0, content] : [...head, content];
 }
 
 export class Move {
@@ -65,15 +66,14 @@ export class Move {
       const now = this.#time.now();
       try {
         const entries = batch.map((entry) => movedOf(entry, now));
-        const [clock, early] = checkMoveReply(
-          await this.#send(owner, ["move", entries, now + (offset ?? 0)], BATCH_MS),
-        );
+        const [clock, results] = await this.#send(owner, ["move", entries, now + (offset ?? 0)], BATCH_MS);
+        const early = batch.filter((_, i) => results[i]?.[0] === "again");
         offset = Math.max(offset ?? Number.NEGATIVE_INFINITY, clock - this.#time.now());
         if (early.length === 0) {
           if (this.#time.now() - now < BATCH_MS / 4) maxBytes = Math.min(2 * maxBytes, BATCH_BYTES);
           continue;
         }
-        stack.push(...batch.filter((_, i) => early.includes(i)).reverse());
+        stack.push(...early.reverse());
       } catch (error) {
         if (!isDeparture(error)) return;
         stack.push(...batch.reverse());

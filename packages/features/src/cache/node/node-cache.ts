@@ -3,7 +3,6 @@
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import { checkOwnedKey } from "@hearsay/node/options/call-checks";
 import { callOptions } from "@hearsay/node/options/call-options";
-import { decodeValue, encodeValue } from "../../requests/node/value-codec.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { Cache, CacheFetchOptions, CacheLoad, CacheSetOptions } from "./cache-api.ts";
 import { READ_MS } from "./lane.ts";
@@ -11,6 +10,7 @@ import { Loads } from "./loads.ts";
 import { FOREVER, MAX_KEY_LENGTH, MAX_VALUE_BYTES, type Operation } from "./messages.ts";
 import { Router, WRITE_MS } from "./router.ts";
 import { Shard } from "./shard.ts";
+import { textOf, valueIn } from "./values.ts";
 
 interface Write {
   /** Set while the write waits for the previous one. A later write of the key replaces the operation, and shares the result. */
@@ -54,15 +54,15 @@ export class NodeCache implements Cache {
   async get(key: string): Promise<unknown> {
     const [, , value] = await this.#router.read(["get", checkKey(key)], READ_MS);
     this.#count(value !== undefined);
-    return value && decodeValue(value);
+    return valueIn(value);
   }
 
   async set(key: string, value: unknown, options?: CacheSetOptions): Promise<void> {
     const { ttl } = callOptions("cache.set", options, ["ttl"]);
-    const bytes = encodeValue(value);
-    if (bytes.length > MAX_VALUE_BYTES)
-      throw new NodeError("VALUE_TOO_LARGE", `the value has ${bytes.length} bytes; want at most 2 MiB`);
-    await this.#write(["set", checkKey(key), 0, checkTtl(ttl), bytes]);
+    const text = textOf(value);
+    if (text && text.length > MAX_VALUE_BYTES)
+      throw new NodeError("VALUE_TOO_LARGE", `the value has ${text.length} bytes; want at most 2 MiB`);
+    await this.#write(["set", checkKey(key), 0, checkTtl(ttl), text]);
   }
 
   async delete(key: string): Promise<boolean> {
@@ -82,7 +82,7 @@ export class NodeCache implements Cache {
     const { ttl, signal } = callOptions("cache.fetch", options, ["ttl", "signal"]);
     if (typeof load !== "function") throw optionError("load", load, "is no function");
     const call = { key: checkKey(key), load, ttl: checkTtl(ttl), signal, count: this.#count };
-    return decodeValue(await this.#loads.fetch(call)) as T;
+    return valueIn(await this.#loads.fetch(call)) as T;
   }
 
   readonly #count = (isHit: boolean): void => void this.#counts[isHit ? "hits" : "misses"]++;

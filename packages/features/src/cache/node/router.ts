@@ -15,6 +15,8 @@ const FIRST_WAIT_MS = 5;
 const LONGEST_WAIT_MS = 100;
 /** A `set` that other writes have overtaken this often deletes the key instead, which needs no version. */
 const MAX_CONFLICTS = 12;
+/** Up to this size, the first attempt of a write shares a request with the reads. */
+const QUICK_BYTES = 16 * 1024;
 
 const noBacklog = () => {};
 
@@ -22,19 +24,19 @@ export class Router {
   readonly #host: RingHost;
   readonly #time: TimeSource;
   readonly #shard: Shard;
-  readonly #reads = new Map<string, Lane>();
-  readonly #writes = new Map<string, Lane>();
+  readonly #quick = new Map<string, Lane>();
+  readonly #patient = new Map<string, Lane>();
 
   constructor(host: RingHost, shard: Shard) {
     this.#host = host;
     this.#time = host.node.scheduler.time;
     this.#shard = shard;
     shard.handOver.ring.on("change", ({ removed }) => {
-      for (const lanes of [this.#reads, this.#writes]) for (const name of removed) lanes.delete(name);
+      for (const lanes of [this.#quick, this.#patient]) for (const name of removed) lanes.delete(name);
     });
     // A stopped node of a test pool gets no further turn.
     host.ended.addEventListener("abort", () => {
-      for (const lane of [...this.#reads.values(), ...this.#writes.values()]) lane.abandon(["again"]);
+      for (const lane of [...this.#quick.values(), ...this.#patient.values()]) lane.abandon(["again"]);
     });
   }
 
@@ -44,7 +46,7 @@ export class Router {
     const deadline = now + waitMs;
     this.#host.requests.requireOpen();
     for (let attempt = 0; now < deadline && !this.#host.awaitsJoin(); now = this.#time.now()) {
-      const lane = this.#laneOf(this.#reads, operation[1], now);
+      const lane = this.#laneOf(this.#quick, operation[1], now);
       const result = lane ? await lane.ask(operation, deadline) : this.#shard.run(operation, now);
       if (result[0] !== "again") return result;
       await this.backOff(attempt++, deadline);
@@ -62,10 +64,11 @@ export class Router {
     let version: number | undefined;
     this.#host.requests.requireOpen();
     for (let attempt = 0, now: number; (now = this.#time.now()) < deadline; ) {
-      const lane = this.#laneOf(this.#writes, key, now);
+      const isQuick = attempt === 0 && (value?.length ?? 0) <= QUICK_BYTES;
+      const lane = this.#laneOf(isQuick ? this.#quick : this.#patient, key, now);
       version ??= (lane ?? this.#shard.table).version;
       let sent = operation;
-      if (verb === "set") sent = conflicts < MAX_CONFLICTS ? [verb, key, version, ttl!, value!] : ["delete", key];
+      if (verb === "set") sent = conflicts < MAX_CONFLICTS ? [verb, key, version, ttl!, value] : ["delete", key];
       const [outcome, token] = lane ? await lane.ask(sent, deadline) : this.#shard.run(sent, now);
       if (outcome === "hit" || outcome === "miss") return outcome === "hit";
       version = token;
@@ -89,7 +92,8 @@ export class Router {
       if (waiting.size === 0 || this.#host.awaitsJoin()) continue;
       const timeoutMs = Math.max(1, deadline - this.#time.now());
       const ask = async (name: string) => {
-        if ((await this.#shard.send(name, ["clear", prefix, view], timeoutMs)) === true) waiting.delete(name);
+        const [, [result]] = await this.#shard.send(name, ["clear", [], prefix, view], timeoutMs);
+        if (result?.[0] === "hit") waiting.delete(name);
       };
       await Promise.allSettled(Array.from(waiting, ask));
       if (waiting.size === 0) return;
@@ -109,7 +113,7 @@ export class Router {
     const { name, node } = this.#host;
     const owner = this.#shard.handOver.ownerOf(key) ?? name;
     if (owner === name && node.scheduler.budget.admits(noBacklog, now)) return undefined;
-    if (!lanes.has(owner)) lanes.set(owner, new Lane(this.#time, this.#shard.send, owner, lanes === this.#reads));
+    if (!lanes.has(owner)) lanes.set(owner, new Lane(this.#time, this.#shard.send, owner, lanes === this.#quick));
     return lanes.get(owner);
   }
 

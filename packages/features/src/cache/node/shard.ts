@@ -6,12 +6,15 @@ import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { RingRelease } from "../../ring/node/ring-api.ts";
 import {
   BATCH_BYTES,
-  checkMessage,
+  IN_REPLY,
+  IN_REQUEST,
   type MovedEntry,
-  type MoveReply,
   type Operation,
+  pack,
   type Result,
   type Results,
+  readMessage,
+  readResults,
   type Send,
 } from "./messages.ts";
 import { Move } from "./move.ts";
@@ -40,11 +43,13 @@ export class Shard {
       this.table.fence();
     });
     const handler = `hearsay:cache:${this.handOver.ring.id}`;
-    this.send = (to, message, timeoutMs) => host.requests.request(to, handler, message, { timeoutMs });
-    host.requests.handle(handler, (value, { from }) => {
-      const message = checkMessage(value);
-      if (message[0] === "run") return this.#runAll(message[1]);
-      return message[0] === "move" ? this.#adopt(from, message[1], message[2]) : this.#clear(message[1], message[2]);
+    this.send = async (to, message, timeoutMs) =>
+      readResults(await host.requests.request(to, handler, pack(message, IN_REQUEST), { timeoutMs }), message);
+    host.requests.handle(handler, (bytes, { from }) => {
+      const message = readMessage(bytes);
+      if (message[0] === "run") return pack(this.#runAll(message[1]), IN_REPLY);
+      if (message[0] === "move") return pack(this.#adopt(from, message[1], message[2]), IN_REPLY);
+      return this.#clear(message[2], message[3]).then((isDone) => pack([0, [[isDone ? "hit" : "again"]]], IN_REPLY));
     });
     host.ended.addEventListener("abort", () => this.table.clear());
   }
@@ -55,37 +60,42 @@ export class Shard {
     return crypto.hash("sha256", JSON.stringify(this.handOver.ring.names), "base64url");
   }
 
-  run(operation: Operation, now: number): Result {
+  run(operation: Operation, now: number, holdsShare = this.handOver.holdsShare): Result {
     const [verb, key] = operation;
-    if (this.#hasAdopted && this.handOver.holdsShare) this.#restoreOrder();
-    if (this.handOver.access(key) === "open") return this.table.run(operation, now);
+    if (this.#hasAdopted && holdsShare) this.#restoreOrder();
+    // Outside a hand-over the table has only open keys, which saves the hash.
+    if ((holdsShare && this.table.has(key)) || this.handOver.access(key) === "open")
+      return this.table.run(operation, now);
     return [(verb === "get" || verb === "claim") && this.handOver.isInDoubt ? "miss" : "again"];
   }
 
   #runAll(operations: readonly Operation[]): Results {
     const now = this.#host.node.scheduler.time.now();
+    const { holdsShare } = this.handOver;
     const results: Result[] = [];
     let bytes = 0;
     for (const operation of operations) {
-      const result = this.run(operation, now);
+      const result = this.run(operation, now, holdsShare);
       results.push(result);
       bytes += result[2]?.length ?? 0;
       if (bytes >= BATCH_BYTES) break;
     }
     // During a hand-over an earlier owner may still accept writes, which this table's version does not count.
-    return [this.handOver.holdsShare ? this.table.version : 0, results];
+    return [holdsShare ? this.table.version : 0, results];
   }
 
-  #adopt(from: string, entries: readonly MovedEntry[], sentAt: number): MoveReply {
+  #adopt(from: string, entries: readonly MovedEntry[], sentAt: number): Results {
     const now = this.#host.node.scheduler.time.now();
-    const early: number[] = [];
-    for (const [i, entry] of entries.entries()) {
-      if (this.handOver.expects(from, entry[0])) {
-        this.table.adopt(entry, Math.min(sentAt, now));
-        this.#hasAdopted = true;
-      } else if (this.handOver.access(entry[0]) !== "open" && !this.handOver.isInDoubt) early.push(i);
-    }
-    return [now, early];
+    const { handOver } = this;
+    const results = entries.map((entry): Result => {
+      const [key] = entry;
+      if (!handOver.expects(from, key))
+        return [handOver.access(key) === "open" || handOver.isInDoubt ? "miss" : "again"];
+      this.table.adopt(entry, Math.min(sentAt, now));
+      this.#hasAdopted = true;
+      return ["hit"];
+    });
+    return [now, results];
   }
 
   #restoreOrder(): void {

@@ -1,11 +1,11 @@
 /** The table against delayed and malformed messages, which the test pool does not produce. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { checkMessage, type Message } from "./messages.ts";
+import { IN_REQUEST, type Message, pack, readMessage } from "./messages.ts";
 import { Table } from "./table.ts";
 
 const set = (table: Table, key: string, version = table.version, bytes = 1) =>
-  table.run(["set", key, version, 1000, Buffer.alloc(bytes)], 0)[0];
+  table.run(["set", key, version, 1000, "x".repeat(bytes)], 0)[0];
 
 test.each<[string, (table: Table) => unknown]>([
   ["set", (table) => set(table, "k")],
@@ -25,17 +25,20 @@ test.each<[string, (table: Table) => unknown]>([
 test("any message is refused, or keeps the table within its limit", () => {
   const mostly = (valid: fc.Arbitrary<unknown>) =>
     fc.oneof({ arbitrary: valid, weight: 9 }, { arbitrary: fc.jsonValue(), weight: 1 });
-  const [key, number, bytes] = [mostly(fc.string({ maxLength: 1 })), mostly(fc.double()), mostly(fc.uint8Array())];
+  const [key, number, bytes] = [mostly(fc.string({ maxLength: 1 })), mostly(fc.double()), mostly(fc.string())];
   const verb = mostly(fc.constantFrom("get", "claim", "set", "delete", "renew", "fill"));
-  const batchOf = (...fields: fc.Arbitrary<unknown>[]) =>
-    mostly(fc.array(mostly(fc.tuple(...fields)), { maxLength: 3 }));
+  const batchOf = (...fields: fc.Arbitrary<unknown>[]) => fc.array(fc.tuple(...fields), { maxLength: 3 });
   const run = fc.tuple(fc.constant("run"), batchOf(verb, key, number, number, bytes));
-  const move = fc.tuple(fc.constant("move"), batchOf(key, number, number, bytes), number);
+  const move = fc.tuple(fc.constant("move"), batchOf(key, number, number, number, bytes), number);
   const table = new Table(2000, 1);
-  const property = fc.property(mostly(fc.oneof(run, move)), (value) => {
+  const packed = fc.oneof(run, move).map((message) => pack(message as never, IN_REQUEST));
+  const damaged = fc
+    .tuple(packed, fc.nat(), fc.nat(255))
+    .map(([all, at, byte]) => Buffer.from(all.with(at % all.length, byte)));
+  const property = fc.property(mostly(fc.oneof(packed, damaged)), (value) => {
     let message: Message;
     try {
-      message = checkMessage(value);
+      message = readMessage(value);
     } catch (error) {
       return (error as { code?: string }).code === "BAD_VALUE";
     }

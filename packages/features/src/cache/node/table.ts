@@ -19,15 +19,15 @@ const BUCKETS = 4096;
 
 export interface Entry {
   readonly key: string;
-  /** A lease, or the value's bytes as Latin-1 text. A small `Buffer` would keep its whole slab alive. */
+  /** A lease, or a value. */
   readonly content: number | string;
   readonly version: number;
   expiresAt: number;
   usedAt: number;
 }
 
-const textOf = (bytes: Uint8Array) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
-export const bytesOf = (text: string): Uint8Array => Buffer.from(text, "latin1");
+/** A substring would keep its whole source alive. */
+const copyOf = (text: string, encoding: BufferEncoding) => Buffer.from(text, encoding).toString(encoding);
 
 export const sizeOf = ({ key, content }: Pick<Entry, "key" | "content">): number =>
   ENTRY_BYTES + 2 * key.length + (typeof content === "string" ? content.length : 0);
@@ -68,7 +68,7 @@ export class Table {
     const entry = this.#use(key, now);
     const content = entry?.content;
     if (verb === "get" || verb === "claim") {
-      if (typeof content === "string") return ["hit", 0, bytesOf(content)];
+      if (typeof content === "string") return ["hit", 0, content];
       if (verb === "get") return ["miss"];
       if (content !== undefined) return ["loading", content];
       const lease = ++this.#version;
@@ -80,14 +80,14 @@ export class Table {
       if (token < changed || token > this.#version) return ["conflict", this.#version];
     } else if (verb !== "delete" && content !== token) return ["miss"];
     if (verb === "renew") entry!.expiresAt = now + LEASE_MS;
-    else if (value?.length) this.#store(key, textOf(value), now + ttl, now);
+    else if (value !== undefined) this.#store(key, copyOf(value, "latin1"), now + ttl, now);
     else this.delete(key);
     return [typeof content === "string" ? "hit" : "miss"];
   }
 
   /** Stores an entry of an earlier owner, unless it would evict one that was used later. */
-  adopt([key, ttl, idleMs, moved]: MovedEntry, sentAt: number): void {
-    const content = typeof moved === "number" ? moved : textOf(moved);
+  adopt([key, ttl, idleMs, lease, value]: MovedEntry, sentAt: number): void {
+    const content = value ?? lease;
     const usedAt = sentAt - idleMs;
     const isFull = this.bytes + sizeOf({ key, content }) > this.#entries.maxSize;
     const [oldest] = isFull ? this.#entries.rvalues() : [];
@@ -98,6 +98,10 @@ export class Table {
   /** The most recently used first. Adopted entries are out of order in the LRU list, until all entries were touched in reverse. */
   list(): Entry[] {
     return [...this.#entries.values()].sort((a, b) => b.usedAt - a.usedAt);
+  }
+
+  has(key: string): boolean {
+    return this.#entries.has(key);
   }
 
   touch(key: string): void {
@@ -132,8 +136,7 @@ export class Table {
   }
 
   #store(name: string, content: Entry["content"], expiresAt: number, usedAt: number): void {
-    // A copy, because a substring keeps its whole source alive.
-    const key = this.#entries.peek(name)?.key ?? Buffer.from(name).toString();
+    const key = this.#entries.peek(name)?.key ?? copyOf(name, "utf8");
     const entry = { key, content, version: ++this.#version, expiresAt, usedAt };
     if (sizeOf(entry) <= this.#entries.maxSize) return void this.#entries.set(key, entry);
     this.evictions++;
