@@ -13,6 +13,15 @@ const server = new Server({
   stopOnSignals: false, // Hocuspocus would exit before the hand-over
   extensions: [hearsayExtension(node, { database })],
 });
+
+// At a stop, the clients move to other servers before the node leaves.
+const sockets = new Set();
+server.httpServer.on("upgrade", (_request, socket) => sockets.add(socket.on("close", () => sockets.delete(socket))));
+for (const signal of ["SIGINT", "SIGTERM"])
+  process.once(signal, () => {
+    for (const socket of sockets) socket.destroy();
+  });
+
 await server.listen();
 await run(node, { servers: [server.httpServer], cleanup: database.close });
 console.log(`Hocuspocus listens at ${server.httpURL}`);

@@ -22,10 +22,10 @@ interface Client {
 
 type Patch = readonly [file: string, from: string, to: string];
 const saveEvery = (ms: number): Patch => ["server.js", "{ database })", `{ database, saveMs: ${ms} })`];
-/** Only the hand-over saves, and a save takes 500 ms. */
+/** Only the hand-over saves, and a save takes long enough for clients to ask the new owner meanwhile. */
 const slowSaves: Patch[] = [
   saveEvery(3_600_000),
-  ["database.js", "update.run(", "(await new Promise((resolve) => setTimeout(resolve, 500, update))).run("],
+  ["database.js", "update.run(", "(await new Promise((resolve) => setTimeout(resolve, 2000, update))).run("],
 ];
 const noHandOver: Patch = ["extension.js", "ring.onRelease(", "void ("];
 
@@ -129,6 +129,8 @@ class Site {
     const client = this.connect(name);
     await this.edit(client);
     this.disconnect(client);
+    // The server unloads its replica, which would also restore lost edits.
+    await sleep(1000);
   }
 
   /** Runs each editor before, during and after the change. */
