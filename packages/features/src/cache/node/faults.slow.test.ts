@@ -117,7 +117,7 @@ test("a joining node misses at once", async () => {
   expect(await pool.until(caches[2].get("k"), 1)).toBeUndefined();
 });
 
-const returns = ["pause", "short partition", "long partition"].flatMap((fault) =>
+const returns = ["pause", "short partition", "long partition", "forced leave"].flatMap((fault) =>
   [1, 2, 3].map((seed) => [fault, seed] as const),
 );
 

@@ -42,8 +42,8 @@ export class Move {
 
   /** @param entries the most recently used first */
   async deliver(entries: readonly Entry[]): Promise<void> {
-    // The return of a failed member causes a release, and also a doubt that its answer ends.
-    while (this.#handOver.isInDoubt && this.#isWithin(BATCH_MS)) await pause(this.#time, RETRY_MS, this.#signal);
+    while (entries.length > 0 && this.#isTooEarly && this.#isWithin(BATCH_MS))
+      await pause(this.#time, RETRY_MS, this.#signal);
     const shares = new Map<string, Entry[]>();
     const now = this.#time.now();
     await inSlices(this.#host, entries, (entry) => {
@@ -57,16 +57,20 @@ export class Move {
 
   /** @param stack the most recently used last */
   async #deliverTo(owner: string, stack: Entry[]): Promise<void> {
+    const { stop } = this.#host;
     /** A lower bound of the owner's clock minus this node's, so that the time in transit extends no `ttl`. */
     let offset: number | undefined;
     let maxBytes = FIRST_BATCH_BYTES;
-    while (stack.length > 0 && this.#maySend(owner)) {
+    while (stack.length > 0 && this.#maySend()) {
       if (this.#handOver.ownerOf(stack.at(-1)!.key) !== owner) return this.deliver(stack.reverse());
       const batch = offset === undefined ? [] : takeBatch(stack, maxBytes);
       const now = this.#time.now();
       try {
         const entries = batch.map((entry) => movedOf(entry, now));
-        const [clock, results] = await this.#send(owner, ["move", entries, now + (offset ?? 0)], BATCH_MS);
+        const sent = this.#send(owner, ["move", entries, now + (offset ?? 0)], BATCH_MS);
+        const reply = await stop.unless(() => this.#isLeaving && stop.isSilent(owner), sent);
+        if (!reply) return;
+        const [clock, results] = reply;
         const early = batch.filter((_, i) => results[i]?.[0] === "again");
         offset = Math.max(offset ?? Number.NEGATIVE_INFINITY, clock - this.#time.now());
         if (early.length === 0) {
@@ -83,9 +87,18 @@ export class Move {
     }
   }
 
-  #maySend(owner: string): boolean {
+  get #isLeaving(): boolean {
+    return this.#host.stop.phases.finish.signal.aborted;
+  }
+
+  /** A failed member's return causes a release, and a doubt until its answer. With `isolate`, the ring shows this node's exit late. */
+  get #isTooEarly(): boolean {
+    return this.#handOver.isInDoubt || (this.#isLeaving && this.#handOver.ring.has(this.#host.name));
+  }
+
+  #maySend(): boolean {
     const areCurrent = !this.#handOver.isInDoubt && this.#handOver.term === this.#term;
-    return areCurrent && this.#isWithin(MOVE_MS) && !this.#host.stop.isSilent(owner);
+    return areCurrent && this.#isWithin(MOVE_MS);
   }
 
   #isWithin(ms: number): boolean {
