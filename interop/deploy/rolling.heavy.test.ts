@@ -50,8 +50,11 @@ test("a deploy cuts no request of 2 s, loses no session or count, and each stop 
   for (let stops = 1; stops <= DEPLOYS * PORTS.length; stops++) {
     const i = stops % PORTS.length;
     await sleep(500);
+    const signalledAt = performance.now();
     servers[i]!.kill("SIGTERM");
-    expect(await once(servers[i]!, "close"), errors).toEqual([0, null]);
+    const end = await once(servers[i]!, "close");
+    if (isFull) console.log(`stop ${stops}: ${Math.round(performance.now() - signalledAt)} ms`, traffic.counts);
+    expect(end, errors + output).toEqual([0, null]);
     await expect.poll(leavesSeen, { timeout: mendedMs }).toBe(2 * stops);
     servers[i] = await start(PORTS[i]!);
     await traffic.untilConnected();
