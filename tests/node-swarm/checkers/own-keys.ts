@@ -1,5 +1,14 @@
 /** A member's own keys (docs/state.md): all members get the keys of its present process, and a key with a time to live expires everywhere. */
-import { type Checker, type Context, idOf, type Process, type Violation, valueFor, zoneOf } from "../checker.ts";
+import {
+  type Checker,
+  type Context,
+  idOf,
+  type Process,
+  turnMsSince,
+  type Violation,
+  valueFor,
+  zoneOf,
+} from "../checker.ts";
 import { type Call, has } from "../history.ts";
 
 /** Longest time that a value travels in the network. A copy may expire later by this, and by its waits at paused processes: ms. */
@@ -14,6 +23,7 @@ interface Wait {
 
 /** A value with a time to live. */
 interface Expiring {
+  readonly setAt: number;
   readonly waits: Wait[];
   /** The latest end of each copy. It is fixed when the copy arrives: later pauses do not delay it. */
   readonly ends: Map<Process, number>;
@@ -45,7 +55,12 @@ export class OwnKeyChecker implements Checker {
       const id = this.#expiries.push(run.pool.now() + (ttl ?? Number.POSITIVE_INFINITY)) - 1;
       written.set(key, id);
       this.#writers[id] = process;
-      if (ttl) this.#expiring.set(id, { waits: [], ends: new Map([[process, this.#expiries[id]! + TRANSIT_MS]]) });
+      if (ttl)
+        this.#expiring.set(id, {
+          setAt: run.pool.now(),
+          waits: [],
+          ends: new Map([[process, this.#expiries[id]! + TRANSIT_MS]]),
+        });
       void run.call(
         process,
         `state.set ${key}=${id}`,
@@ -70,7 +85,7 @@ export class OwnKeyChecker implements Checker {
           const ends = this.#expiring.get(id)?.ends;
           if (!ends) continue;
           if (!ends.has(process)) ends.set(process, this.#latestEnd(id));
-          if (!isPaused && ends.get(process)! < now)
+          if (!isPaused && ends.get(process)! + turnMsSince(machine, this.#expiries[id]!) < now)
             this.#run.report(
               "own keys: ttl",
               `${name} has ${key}=${id} of ${owner} ${now - this.#expiries[id]!} ms after its end`,
@@ -117,11 +132,14 @@ export class OwnKeyChecker implements Checker {
     }
   }
 
-  /** For a copy that arrives now, by way of any of the processes that were paused. */
+  /** For a copy that arrives now, by way of any of the processes that were paused or slow. */
   #latestEnd(id: number): number {
     // `pausedUntil` is 1 ms after the end of the pause.
     const over = this.#expiring.get(id)!.waits.filter(({ until }) => until - 1 <= this.#run.pool.now());
-    return over.reduce((end, { from, until }) => end + until - from, this.#expiries[id]! + TRANSIT_MS);
+    const machines = new Set(this.#run.started.map(({ machine }) => machine));
+    // A message waits for the next turn of its sender, and of its receiver.
+    const slowMs = [...machines].reduce((sum, one) => sum + 2 * turnMsSince(one, this.#expiring.get(id)!.setAt), 0);
+    return over.reduce((end, { from, until }) => end + until - from, this.#expiries[id]! + TRANSIT_MS + slowMs);
   }
 
   /** Leaves out the keys of roll-outs. */

@@ -22,6 +22,7 @@ import type { CapablePeer } from "@hearsay/mesh/capable-peers";
 import type { Extension, SerfHooks, ZoneScope } from "@hearsay/mesh/extension";
 import { decodeTags } from "@hearsay/serf";
 import { StateExtension } from "../../state/protocol/extension.ts";
+import { generationHash } from "../../state/protocol/process-generations.ts";
 import { ConfirmedLeave } from "./confirmed-leave.ts";
 import {
   decode,
@@ -52,6 +53,8 @@ const perSecond = 2000;
 /** Limit for the first questions of all other members together: per second. A node may ask `burst` at once. */
 const poolPerSecond = 10_000;
 const burst = 32;
+/** The bits of an id that come from the first generation of its process's keys. */
+const generationBits = 0xfff;
 
 interface Question {
   nonce: number;
@@ -85,6 +88,8 @@ export class Processes implements Extension {
   readonly #waiting = new Set<string>();
   readonly #questions = new Map<string, Question>();
   readonly #held = new Map<string, Held>();
+  /** Until when the first keys of a member wait for its answer: ms. */
+  readonly #keysHeldUntil = new Map<string, number>();
   /** Members that have restarted, until they are alive here. */
   #restarted: Set<string> | undefined;
   #leave: ConfirmedLeave | undefined;
@@ -100,7 +105,9 @@ export class Processes implements Extension {
   constructor(scope: ZoneScope) {
     this.#scope = scope;
     this.#rng = scope.rng.fork("extension-processes");
-    this.#id = this.#random();
+    this.#id =
+      (this.#random() & ~generationBits) | (generationHash(scope.name, this.#state.generation) & generationBits);
+    this.#state.holdFirstKeysIf((owner, generation) => this.#holdsKeys(owner, generation));
     this.#ids = new NameMap(scope.names ?? new NameTable());
   }
 
@@ -128,9 +135,10 @@ export class Processes implements Extension {
     const canAnswer = (peer?.revision ?? 0) >= processRevision;
     if (!canAnswer && this.#ids.delete(name)) this.#restarted?.delete(name);
     this.#held.delete(name);
+    this.#keysHeldUntil.delete(name);
     this.#questions.delete(name);
     if (!canAnswer || !peer!.alive) return void this.#waiting.delete(name);
-    const claimed = this.#takesClaim(name, now) ? processIdIn(this.#versionsOf(name)) : undefined;
+    const claimed = this.#scope.isLargePool || this.#isBusy ? processIdIn(this.#versionsOf(name)) : undefined;
     if (claimed !== undefined && this.#isPlain(name, claimed)) return void this.#setId(name, claimed);
     this.#waiting.add(name);
     this.#askAt = Math.min(this.#askAt, Math.max(now, this.#freeAt));
@@ -205,6 +213,20 @@ export class Processes implements Extension {
     return true;
   }
 
+  /** Keys whose generation does not match the id of the claim may belong to an earlier process. The owner's answer decides. */
+  #holdsKeys(owner: string, generation: number): boolean {
+    const { now, peers } = this.#scope;
+    const id = this.#ids.get(owner);
+    if (id === undefined || ((id ^ generationHash(owner, generation)) & generationBits) === 0) return false;
+    const peer = peers.find(owner);
+    if (!peer?.alive || peer.revision! < namedClaimRevision) return false;
+    if (!this.#keysHeldUntil.has(owner)) {
+      this.#keysHeldUntil.set(owner, now + holdMs);
+      this.#onHint(peer, undefined, now);
+    }
+    return this.#questions.has(owner) && now < this.#keysHeldUntil.get(owner)!;
+  }
+
   #release(held: Held | undefined, now: number): void {
     if (!held?.claim) return;
     const { claim } = held;
@@ -255,12 +277,10 @@ export class Processes implements Extension {
     else if (this.#waiting.delete(from.name)) this.#setId(from.name, id);
   }
 
-  #takesClaim(name: string, now: number): boolean {
-    const { isLargePool, lateness, serf } = this.#scope;
-    // The questions of all pairs would make a busy process later still, also while its pool is still small.
-    if (lateness.usualMs(now) > 0 || serf.swim.isSwamped) return true;
-    // With a higher incarnation the member may have had an earlier process, whose keys are still on their way to this node.
-    return isLargePool && (this.#ids.get(name) !== undefined || serf.swim.member(name)?.incarnation === 1);
+  /** The questions of all pairs would make a busy process later still, also while its pool is still small. */
+  get #isBusy(): boolean {
+    const { lateness, serf, now } = this.#scope;
+    return lateness.usualMs(now) > 0 || serf.swim.isSwamped;
   }
 
   /** Whether an id may be taken without the member's answer: no other id is known, and there are no keys or signatures to check. */

@@ -81,6 +81,8 @@ export class NodeMaps {
   readonly #unlisted = new Set<string>();
   /** Generations that live owners have announced, and that have not arrived yet. Earlier ones are refused. */
   readonly #announced = new Map<string, number>();
+  /** Whether to refuse the first keys of an owner for now. A later exchange brings them again. */
+  holdsFirstKeys: ((owner: string, generation: number) => boolean) | undefined;
   /** Monotonic ms of the first expiry in any map, or earlier. */
   #expiresAt = Number.POSITIVE_INFINITY;
   readonly #onChange: OnNodeChange;
@@ -282,6 +284,8 @@ export class NodeMaps {
     const announced = this.#announced.get(delta.owner) ?? 0;
     // An owner whose clock was far ahead lowers its generation.
     if (delta.generation < announced && this.isCredible(announced)) return "stale";
+    const areFirstKeys = map.maxVersion === 0 && delta.writes.length > 0 && announced === 0;
+    if (areFirstKeys && this.holdsFirstKeys?.(delta.owner, delta.generation)) return "stale";
     const { maxKeysPerOwner, maxOwnerBytes, maxOwnersBytes } = this.#config;
     const { bytes } = map;
     const isDead = this.#diedAt.has(map.owner);
