@@ -13,6 +13,8 @@ import { arbitersOf, holdersOf, inquire } from "./inquiries.ts";
 const NOTICE_MS = 1000;
 /** Most peers that are asked at once. */
 const WIDTH = 64;
+/** Beyond this number of failed terms, the terms of reaped members are forgotten. */
+const MAX_FAILED = 256;
 
 interface Peer {
   readonly name: string;
@@ -22,6 +24,8 @@ interface Peer {
   readonly met: "early" | "late" | "paused";
   /** Until then, or until its answer, the peer delays all keys. */
   delaysAllUntil: number;
+  /** Whether the peer has ever had a state. */
+  hasAnswered?: true;
   state?: "yielded" | "settled" | "out";
 }
 
@@ -84,18 +88,23 @@ export class EarlierOwners {
     this.isSettled = false;
     this.#arbiters = [];
     if (cause !== "pause") this.#sources.clear();
+    this.askAgain(cause === "pause" ? undefined : "early");
+  }
+
+  /** Delays all keys until each peer has given its verdict again. */
+  askAgain(met?: "early"): void {
     this.#barriers = undefined;
-    const delaysAllUntil = this.#beganAt + NOTICE_MS;
+    const delaysAllUntil = this.#now() + NOTICE_MS;
     for (const { state: _, ...peer } of this.#peers.values())
-      this.#peers.set(peer.name, { ...peer, met: cause === "pause" ? peer.met : "early", delaysAllUntil });
+      this.#peers.set(peer.name, { ...peer, met: met ?? peer.met, delaysAllUntil });
   }
 
   /** Ends a lost term. The peers that it has not counted in are lost, too, unless this node was only paused. */
   lose(ownTerm: string): void {
     this.#lostAs = [this.#host.name + ownTerm];
     if (this.isSettled || this.#cause !== "pause") this.#meetsUntil = this.#now() + LIMIT_MS;
-    for (const { name, term, met, state } of this.#peers.values())
-      if (this.isSettled && met === "late" && !state) this.#failed.set(name, term!);
+    for (const { name, term, met, hasAnswered } of this.#peers.values())
+      if (this.isSettled && met === "late" && !hasAnswered) this.#failed.set(name, term!);
   }
 
   /** Follows the member list. Returns false if no peer is left that could report a take-over during this node's pause. */
@@ -109,7 +118,8 @@ export class EarlierOwners {
     for (const { name, term, state } of this.#peers.values()) {
       if (this.holders.terms.get(name) === term) continue;
       this.#peers.delete(name);
-      if (node.member(name)?.status === "failed") this.#failed.set(name, term!);
+      // After `forceLeave` a dead member has the status "left", or is not listed.
+      if ((node.member(name)?.state ?? "dead") === "dead") this.#failed.set(name, term!);
       if (state !== "out") this.#asker.onMissed();
     }
     const met = this.isSettled ? "late" : this.#cause === "pause" ? "paused" : "early";
@@ -119,7 +129,8 @@ export class EarlierOwners {
       const since = this.#failed.has(name) ? this.#now() : this.isSettled ? Number.NEGATIVE_INFINITY : this.#beganAt;
       this.#peers.set(name, { name, term, met, delaysAllUntil: since + NOTICE_MS });
     }
-    for (const [name, term] of this.#failed) if (this.#termOf(name) !== term) this.#failed.delete(name);
+    for (const [name, term] of this.#failed)
+      if (node.member(name) ? this.#termOf(name) !== term : this.#failed.size > MAX_FAILED) this.#failed.delete(name);
     return !(isUnconfirmed && this.#cause === "pause" && !this.isSettled && this.#peers.size === 0);
   }
 
@@ -156,7 +167,8 @@ export class EarlierOwners {
 
   verdictOn(name: string): Pick<Standing, "failed" | "late"> {
     const peer = this.#peers.get(name);
-    const failed = Array.from(this.#failed, ([member, term]) => member + term).concat(this.#lostAs);
+    const listed = [...this.#failed].filter(([member]) => member === name || this.#host.node.member(member));
+    const failed = listed.map(([member, term]) => member + term).concat(this.#lostAs);
     return { failed, late: peer?.met === "late" ? peer.term : undefined };
   }
 
@@ -235,7 +247,7 @@ export class EarlierOwners {
   }
 
   #conclude(peer: Peer, state: Peer["state"]): void {
-    if (state) peer.state = state;
+    if (state) Object.assign(peer, { state, hasAnswered: true });
     if (state === "settled" && this.#cause === "entry" && !this.isSettled)
       this.#sources.set(peer.name + peer.term, peer.name);
     peer.delaysAllUntil = 0;

@@ -123,6 +123,24 @@ test("a paused member serves no old copy, and is lost only after a take-over", a
   expect(lostCounts(servers)).toEqual([1, 0, 0]);
 });
 
+test.each([false, true])("a member that was forced to leave is lost at its return (prune: %s)", async (prune) => {
+  const { pool, a, b } = await inUse();
+  pool.pause(0, "30s");
+  await pool.until(b.node.forceLeave(a.node.name, { prune }));
+  await pool.until(() => a.reasons.includes("lost"), "2m");
+});
+
+test("a member that has refuted its death serves no old copy", async () => {
+  const { pool, a, b, idOf, edit } = await inUse();
+  const id = idOf(a);
+  a.node.setHealthy(false);
+  await pool.until(() => b.node.member(a.node.name)!.status === "failed");
+  await pool.advance("1s");
+  const [meanwhile] = await pool.until(edit(id));
+  a.node.setHealthy(true);
+  expect(await pool.until(edit(id, 1, a.ring))).toContain(meanwhile);
+});
+
 test("both sides of a partition are lost when they meet", async () => {
   const { pool, servers, during, editAll } = await inUse();
   pool.partition([0]);

@@ -39,6 +39,7 @@ export class HandOver {
   #announced: Promise<unknown> = Promise.resolve();
   #version = Number.NaN;
   #names: readonly string[];
+  #self = { incarnation: 0, tags: "" };
   #hasServed = false;
   /** The latest key that had to wait. */
   #wanted: string | undefined;
@@ -69,12 +70,6 @@ export class HandOver {
     this.#announce(this.#belongs ? Stage.owning : Stage.out);
   }
 
-  /** Whether all peers have yielded to this node. */
-  get isSettled(): boolean {
-    this.#follow();
-    return this.#earlier.isSettled;
-  }
-
   /** Whether all keys that this node owns are open, and it holds no others. */
   get holdsShare(): boolean {
     this.#follow();
@@ -90,12 +85,6 @@ export class HandOver {
   get isInDoubt(): boolean {
     this.#follow();
     return this.#earlier.isInDoubt;
-  }
-
-  /** The other members that may hold keys. */
-  get holders(): string[] {
-    this.#follow();
-    return [...this.#earlier.holders.terms.keys()].filter((name) => name !== this.#host.name);
   }
 
   ownerOf(key: string): string | undefined {
@@ -215,6 +204,7 @@ export class HandOver {
     const entered = this.#names.filter((one) => !known.has(one));
     if (this.#isJoining && !this.#earlier.isSettled) this.#earlier.begin("entry");
     this.#isJoining = this.#host.awaitsJoin();
+    if (this.#hasRefuted() && this.#earlier.isSettled) this.#earlier.askAgain();
     const isConfirmable = this.#earlier.follow();
     if (this.#stage !== Stage.owning) {
       if (this.#belongs && !this.#hasExited) this.#beginTerm("entry");
@@ -222,6 +212,14 @@ export class HandOver {
     else if (!isConfirmable) this.#beginTerm("lost");
     else if (entered.length > 0) this.#releases.add("join", entered);
     this.#supervisor.reviewSoon();
+  }
+
+  /** A new incarnation with the same tags has refuted a claim, which may have been this node's death. */
+  #hasRefuted(): boolean {
+    const before = this.#self;
+    const { incarnation, tags, reservedTags } = this.#host.node.member(this.#host.name)!;
+    this.#self = { incarnation, tags: JSON.stringify([tags, reservedTags]) };
+    return incarnation !== before.incarnation && this.#self.tags === before.tags;
   }
 
   #beginTerm(cause: "entry" | "lost"): void {
