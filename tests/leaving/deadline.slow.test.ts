@@ -10,7 +10,7 @@ const never = () => new Promise<never>(() => {});
 async function start(node: TestNodeOptions = {}) {
   const warnings: string[] = [];
   const warn = (_: object, text: string) => text.includes("left behind") && warnings.push(text);
-  const logger = { debug() {}, info() {}, error() {}, warn };
+  const logger = { trace() {}, debug() {}, info() {}, error() {}, warn };
   const cluster = await startCluster({ size: 4, server: { connectionStateRecovery: {} }, node: { logger, ...node } });
   const { pool } = cluster;
   const [leaver, witness, io] = [pool.nodes[0]!, pool.nodes[3]!, cluster.servers[0]!];
