@@ -5,6 +5,9 @@ import type { PushPullNode } from "./messages.ts";
 /** `dispute`: a suspicion or a refutation, which only gossip spreads. It replaces waiting news about its member. */
 export type NewsKind = "join" | "change" | "death" | "dispute";
 
+/** Probe intervals between two probes while `Carrier.isSwamped`. */
+export const swampedIntervals = 3;
+
 export interface Carrier {
   /**
    * Offers an encoded message. Returns whether the carrier spreads it. The node that has made the message gossips it in any case.

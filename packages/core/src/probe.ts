@@ -27,6 +27,7 @@
  */
 
 import { BlockedPackets } from "./blocked-packets.ts";
+import { swampedIntervals } from "./carrier.ts";
 import type { Claims } from "./claims.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { Exchanges } from "./exchanges.ts";
@@ -47,8 +48,6 @@ import { TimerKind } from "./timers.ts";
 const verifiers = 3;
 /** Long turns in which a probe waits for the direct ack alone: one for each direction. More pings would add to the load. */
 const directTurns = 2;
-/** Probe intervals between two probes while `Carrier.isSwamped`. */
-const swampedIntervals = 3;
 
 interface ActiveProbe {
   readonly seqNo: number;

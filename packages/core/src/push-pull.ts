@@ -10,9 +10,10 @@
  * memberlist waits for the periodic exchange, which takes 30 s to several minutes. An early sync takes two or three seconds,
  * and costs at most one exchange per `settleIntervalMs` and node.
  */
+import { swampedIntervals } from "./carrier.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { Exchanges } from "./exchanges.ts";
-import { pushPullScale } from "./formulas.ts";
+import { pushPullScale, suspicionMinMs } from "./formulas.ts";
 import type { Member } from "./member.ts";
 import type { MergeResult } from "./merge.ts";
 import { MemberState } from "./messages.ts";
@@ -24,6 +25,8 @@ import { TimerKind } from "./timers.ts";
 const burstShare = 1 / 16;
 /** Pool size above which early syncs come later, in proportion to the size. */
 const earlySyncUnstretched = 500;
+/** Longest member list that is exchanged after each stall. */
+const maxCheapList = 200;
 /** Number of consecutive early syncs without a result after which only periodic exchanges follow. */
 const maxUnproductiveSyncs = 3;
 /** Time without a ping, ack or nack that counts as a silence, in probe intervals. A connected node gets an ack in each interval. */
@@ -95,7 +98,8 @@ export class PushPuller {
   onHeard({ address, port }: Endpoint): void {
     const { now, config, members } = this.#s;
     const silentMs = now - this.#heardAt;
-    this.#heardAt = now;
+    // A swamped node probes less often, so its next ack comes later.
+    this.#heardAt = now + (this.#s.options.carrier?.isSwamped ? swampedIntervals * config.probeIntervalMs : 0);
     if (silentMs < silentIntervals * config.probeIntervalMs || config.probeIntervalMs <= 0) return;
     this.#returnedAt = now;
     const sender = members.all().find(({ endpoint }) => endpoint.address === address && endpoint.port === port);
@@ -115,10 +119,13 @@ export class PushPuller {
   }
 
   /** This process has not read its packets for a probe interval or more. Peers may have declared it dead. */
-  onLongStall(): void {
-    if (this.#s.leaving) return;
-    this.#heardAt = this.#s.now;
-    this.earlySyncSoon();
+  onLongStall(ms = Number.POSITIVE_INFINITY): void {
+    const { leaving, now, config, members } = this.#s;
+    if (leaving) return;
+    this.#heardAt = Math.max(this.#heardAt, now);
+    // Exchanges of long lists cause stalls themselves, and the suspicions of a large pool outlast a short one.
+    const isShort = ms < suspicionMinMs(config.suspicionMult, members.length, config.probeIntervalMs) / 2;
+    if (!isShort || members.length <= maxCheapList) this.earlySyncSoon();
   }
 
   /** A packet came from a node that is unknown or dead in this member list: exchanges states with it. */

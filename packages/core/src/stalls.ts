@@ -101,7 +101,7 @@ export class Stalls {
     for (const kind of shortWaits) s.timers.postpone(kind, lateMs);
     if (isPause && !this.#isSpread) this.#spreadTimers();
     s.evidence(s.name, { type: "stalled", at: s.now, incarnation: s.incarnation, lateMs });
-    if (lateMs >= s.config.probeIntervalMs) this.#pushPuller.onLongStall();
+    if (lateMs >= s.config.probeIntervalMs) this.#pushPuller.onLongStall(lateMs);
   }
 
   /** After a pause, overdue timers are set again, most of them with jitter, instead of all firing at this moment. */
