@@ -2,12 +2,16 @@
 import { openSync, readdirSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 
+import type { OwnerFact } from "../../tests/owner-model/facts.ts";
+
 export const VARIANTS = ["plain", "encrypted", "isolate", "grace", "signed", "old"] as const;
 export const NAMES = ["n0", "n1", "n2", "n3", "n4"] as const;
 /** The member that runs 0.3.0 in the variant `old`. */
 export const OLD_NAME = "n1";
 /** The hits after which the rate limit blocks a client. */
 export const LIMIT = 10;
+/** The tags of the ring with a hand-over, which the member of 0.3.0 lacks. */
+export const DOCUMENT_TAGS = { serves: "documents" };
 
 export interface Plan {
   /** Determines the faults and the calls, but not the kernel's timing. */
@@ -87,6 +91,7 @@ export type Fact =
       readonly living?: readonly string[];
     }
   | { readonly type: "handled"; readonly id: string; readonly from: string; readonly owner?: string | undefined }
+  | { readonly type: "owner"; readonly fact: OwnerFact }
   | { readonly type: "io-ready" }
   | { readonly type: "io-asked"; readonly id: string }
   | { readonly type: "count"; readonly count: number }

@@ -31,7 +31,7 @@ process.on("disconnect", () => process.exit());
 watchEventLoop();
 if (job.options.isolate) watchThreads();
 
-const library = await loadLibrary(job.checkout);
+const library = await loadLibrary(job);
 const log = (_: object, text: string) => record({ type: "log", text });
 const ignore = () => {};
 const logger = { trace: ignore, debug: ignore, info: ignore, warn: log, error: log };

@@ -1,4 +1,5 @@
 /** For each kind of violation, a change of a recorded history that the checkers have to notice. */
+import { type Activity, KEYS, type OwnerFact } from "../../tests/owner-model/facts.ts";
 import { type Event, type Fact, LIMIT, type Operation, type Phase } from "./events.ts";
 import type { EventOf, History } from "./history.ts";
 
@@ -82,6 +83,23 @@ const unblock = add(
   ...call({ ...HIT, op: "blocked-hit" }, { value: 1 }),
 );
 
+/** Adds activities that follow each other, long after all faults. Each has its index as its id, and the first id as its value. */
+const act = (...activities: (Activity & { process?: string })[]): Plant =>
+  add(
+    "rest",
+    ...activities.flatMap(({ process = "n0.1", ...activity }, i) => {
+      const opened: OwnerFact[] = process === "n0.1" ? [] : [{ type: "opened", member: process, parts: [] }];
+      const facts: OwnerFact[] = [
+        ...opened,
+        { type: "began", id: `${i}`, ...activity },
+        { type: "ended", id: `${i}`, value: "0" },
+      ];
+      return facts.map((fact) => ({ type: "owner", fact, process, afterMs: 300_000 }) as const);
+    }),
+  );
+const HANDLER = { is: "handler", key: "a", call: "0" } as const;
+const RUN = { is: "run", job: "frequent", tick: 1000, wallNow: 1000 } as const;
+
 export const plants: Readonly<Record<string, Plant>> = {
   "processes: crash": add("storm", { type: "exit", of: "n0.1", status: "1" }),
   "processes: descriptors": changeUsageAtRest({ descriptors: 200 }),
@@ -119,6 +137,11 @@ export const plants: Readonly<Record<string, Plant>> = {
     ...call({ op: "ask", limitMs: 5000 }, { value: { names: ["n1", "n1"], living: [] } }),
   ),
   "socket.io: answer missing": missingAnswer,
+
+  "hand-over: two owners": act({ is: "edit", key: "a" }, HANDLER, { ...HANDLER, process: "planted" }),
+  "hand-over: false loss": act({ is: "release", keys: KEYS, reason: "lost" }),
+  "cache: older value": act({ is: "set", key: "a" }, { is: "delete", key: "a" }, { is: "get", key: "a" }),
+  "jobs: tick repeated": act(RUN, RUN),
 
   "members: not all alive": changeView({ alive: [] }),
   "state: different owners": changeView({ owners: "" }),

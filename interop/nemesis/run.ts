@@ -7,6 +7,7 @@ import type { NodeOptions } from "hearsay";
 import { build } from "rolldown";
 import { Network } from "../network.ts";
 import {
+  DOCUMENT_TAGS,
   hasStateFile,
   NAMES,
   now,
@@ -112,6 +113,7 @@ class Run {
       name,
       bind: addresses[i]!,
       seeds: addresses,
+      ...(!this.#isOld(name) && { tags: DOCUMENT_TAGS }),
       channels: { maxMessages: retainedBy(this.#plan) },
       ...(hasStateFile(name) && { stateFile: file("state") }),
       ...(this.#key && { keyringFile: file("keys") }),

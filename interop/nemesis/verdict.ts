@@ -1,6 +1,7 @@
 /** Runs all checkers on a history, and describes the result. */
 import { checkCalls } from "./checkers/calls.ts";
 import { checkChannels } from "./checkers/channels.ts";
+import { checkOwners } from "./checkers/owners.ts";
 import { checkProcesses, heapByQuarter } from "./checkers/processes.ts";
 import { checkRateLimit } from "./checkers/rate-limit.ts";
 import { checkRequests } from "./checkers/requests.ts";
@@ -8,7 +9,16 @@ import { checkSocketIo } from "./checkers/socket-io.ts";
 import { checkState } from "./checkers/state.ts";
 import { groupBy, type History, type Violation } from "./history.ts";
 
-const checkers = [checkProcesses, checkCalls, checkChannels, checkRequests, checkRateLimit, checkSocketIo, checkState];
+const checkers = [
+  checkProcesses,
+  checkCalls,
+  checkChannels,
+  checkRequests,
+  checkRateLimit,
+  checkSocketIo,
+  checkState,
+  checkOwners,
+];
 
 export const violationsOf = (history: History): Violation[] => checkers.flatMap((check) => [...check(history)]);
 
@@ -44,6 +54,7 @@ export function summaryOf(history: History): string[] {
   return [
     `faults: ${tally(history.all("fault").map(({ kind }) => kind))}; key rotations ${history.all("key-rotated").length}`,
     `calls: ${tally(history.calls.map(({ op, end }) => `${op}:${end ? (end.code ?? "ok") : "open"}`))}`,
+    `owners: ${tally(history.all("owner").flatMap(({ fact }) => (fact.type !== "began" ? [] : fact.is === "release" ? fact.reason : fact.is)))}`,
     `messages: ${messages.length} delivered, ${sum(messages.map(({ missed }) => missed))} missed`,
     `heap of n0 in the quarters of the storm: ${heaps.join(", ")} MiB`,
     `CPU: ${Math.round(cpuMs / 1000)} s; ${deployStalls.length} stalls in the deploy; stalled for ${Math.round(100 * stalledShare(history))} % after the storm`,

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import type { HearsayNode } from "hearsay";
 import { type Answers, LIMIT, NAMES, now, type Operation, type Plan, type Recorder } from "./events.ts";
+import { ownerWork, type Work } from "./owner-workload.ts";
 import { Random } from "./random.ts";
 
 const TICK_MS = 200;
@@ -31,12 +32,17 @@ function idIfWhole(value: unknown): string | undefined {
   return typeof id === "string" && typeof length === "number" && padding === paddingOf(id, length) ? id : undefined;
 }
 
-export async function loadLibrary(checkout: string) {
+export async function loadLibrary({ checkout, root }: Setting) {
   const load = (file: string) => import(pathToFileURL(join(checkout, "dist", file)).href);
   return {
     ...((await load("index.js")) as typeof import("hearsay")),
     ...((await load("rate-limit.js")) as typeof import("hearsay/rate-limit")),
     ...((await load("socket.io.js")) as typeof import("hearsay/socket.io")),
+    // 0.3.0 lacks these entry points.
+    owners: checkout === root && {
+      ...((await load("app.js")) as typeof import("hearsay/app")),
+      ...((await load("cache.js")) as typeof import("hearsay/cache")),
+    },
   };
 }
 
@@ -53,6 +59,7 @@ export class Workload {
   readonly #ring: ReturnType<HearsayNode["ring"]>;
   readonly #stores: Record<"hit" | "blocked-hit", ReturnType<Library["expressStore"]>>;
   readonly #io: import("socket.io").Server;
+  readonly #ownerWork: readonly Work[];
   #timer: NodeJS.Timeout | undefined;
   #calls = 0;
   /** Whether blocked clients keep trying. */
@@ -69,6 +76,7 @@ export class Workload {
     const subscribed = channels.map((channel) => this.#subscribe(channel));
     this.#ring = node.ring();
     this.#handleJobs();
+    this.#ownerWork = library.owners ? ownerWork(node, library.owners, setting.process, this.#random, record) : [];
     this.#stores = { hit: this.#openStore(120_000), "blocked-hit": this.#openStore(3_600_000) };
     const { Server } = createRequire(join(setting.root, "package.json"))("socket.io") as typeof import("socket.io");
     const { routing } = setting.plan;
@@ -78,7 +86,7 @@ export class Workload {
 
   start(): void {
     const random = this.#random;
-    const work: [perSecond: number, call: () => unknown][] = [
+    const work: Work[] = [
       [3, () => this.#publish("all")],
       [1, () => this.#publish("few")],
       [3, () => this.#request(random.pick(NAMES))],
@@ -90,6 +98,7 @@ export class Workload {
       [0.3, () => this.call({ op: "own" }, (id) => this.#node.state.set("last", id))],
       [0.3, () => this.#writeShared()],
       [0.3, () => this.#ask()],
+      ...this.#ownerWork,
     ];
     this.#timer = setInterval(() => {
       for (const [perSecond, call] of work) if (random.fraction() < (perSecond * TICK_MS) / 1000) call();

@@ -2,7 +2,8 @@
 import type { Device, HearsayNode, RolloutOptions } from "hearsay";
 import type { ExpressStore } from "hearsay/rate-limit";
 import type { TestPool } from "hearsay/testing";
-import type { Call, DeviceSpec, Ending, History, NodeSpec } from "./history.ts";
+import type { OwnerLibrary } from "../owner-model/program.ts";
+import type { Call, DeviceSpec, Ending, History, NodeSpec, Step } from "./history.ts";
 
 /** A broken promise. */
 export interface Violation {
@@ -59,6 +60,7 @@ export interface Context {
   readonly disturbedAt: number;
   /** The time on a right wall clock: that of the pool, plus all downtimes. */
   readonly wallNow: number;
+  readonly library: OwnerLibrary;
   createStore(node: HearsayNode): ExpressStore;
   report(kind: string, text: string): void;
   /** Whether no fault lies between two nodes now, and the first one knows that the second one is alive. */
@@ -91,6 +93,10 @@ export interface Checker {
   onDeviceStart?(process: Process<Device>): void;
   /** @param ended resolves when `leave` or `close` has resolved, to false if the process was killed first */
   onEnd?(process: Process, ended: Promise<boolean>): void;
+  /** The process is about to be killed, perhaps during its leave. */
+  onKill?(process: Process): void;
+  /** A step begins or ends a fault. */
+  onFault?(step: Step): void;
   onCall?(call: Call, process: Process): void;
   onDeviceCall?(call: Call, process: Process<Device>): void;
   /** The state files of a machine were copied, or replaced with that copy. */

@@ -4,6 +4,7 @@
  */
 import { Dice } from "./dice.ts";
 import { AGED_SEEDS, drawAgedHistory } from "./draw-aged.ts";
+import { drawOwnerHistory, OWNER_SEEDS } from "./draw-owners.ts";
 import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type Scope, type Step } from "./history.ts";
 
 /** Every seed that this number divides has guests, and measures memory. */
@@ -20,6 +21,7 @@ export const LARGE_SEEDS = 500_000;
 type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Step[] };
 
 export function drawHistory(seed: number): History {
+  if (seed > OWNER_SEEDS) return drawOwnerHistory(seed);
   if (seed > AGED_SEEDS) return drawAgedHistory(seed);
   const history = { ...drawBaseHistory(seed), ...(seed > LARGE_SEEDS && { maxSmallPool: 8 }) };
   // Dice of its own leave the other draws of the seed as they are.

@@ -1,5 +1,8 @@
 /** A history of the swarm: a pool, and the calls and faults in it. It is plain data, so a test can contain it. */
 
+import type { Part } from "../owner-model/facts.ts";
+import type { OwnerCall } from "../owner-model/program.ts";
+
 export type Scope = "zone" | "all";
 
 export interface NodeSpec {
@@ -30,6 +33,15 @@ export interface DeviceSpec {
 /** The counter that the call `reset` deletes. */
 export const RESET = "r";
 
+/** Calls of `OwnerProgram`, for each letter of `keys`. Default: once for all keys. */
+export interface Use {
+  readonly call: OwnerCall;
+  readonly keys?: string;
+  readonly ms?: number;
+  readonly times?: number;
+  readonly everyMs?: number;
+}
+
 /** A call of the program on a node. A node that does not run, or is paused, skips it. */
 export type Call = { readonly on: string } & (
   | { readonly do: "set-own"; readonly key: string; readonly bytes: number; readonly ttl?: number }
@@ -55,6 +67,7 @@ export type Call = { readonly on: string } & (
   // Sends a request to the owner of each of some keys. The handler takes `ms`.
   | { readonly do: "ask-owners"; readonly ms: number }
   | { readonly do: "drain" }
+  | ({ readonly do: "use" } & Use)
   // Hits each of some rate limit keys `count` times.
   | { readonly do: "hit"; readonly count: number }
   | { readonly do: "publish-file"; readonly file: string; readonly scope: Scope; readonly bytes: number }
@@ -68,7 +81,7 @@ export type Ending = "crash" | "power-cut" | "close" | "leave";
 
 /** A fault of a node or device, or the end of one. */
 export type Fault = { readonly on: string } & (
-  | { readonly do: "stop"; readonly by: Ending }
+  | { readonly do: "stop"; readonly by: Ending; readonly timeoutMs?: number }
   | { readonly do: "start" }
   | { readonly do: "pause"; readonly ms: number }
   | { readonly do: "clock"; readonly offsetMs: number }
@@ -125,6 +138,8 @@ export interface History {
   /** The option of all nodes. */
   readonly hostGraceMs?: number;
   readonly age?: Age;
+  /** Each node runs `OwnerProgram` with these settings, and uses no other feature. */
+  readonly owners?: { readonly parts: readonly Part[]; readonly saveMs: number };
   readonly nodes: readonly NodeSpec[];
   readonly devices: readonly DeviceSpec[];
   readonly steps: readonly Step[];

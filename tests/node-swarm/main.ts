@@ -13,7 +13,7 @@ import { shrink, testOf } from "./shrink.ts";
 const USAGE = `npm run swarm -- FROM TO [--step N] [--jobs N]   runs these seeds, and prints a line for each violation
 npm run swarm -- SEED [--trace]                  runs one seed, shrinks each violation and prints it as a test; --trace adds its calls and logs
 From 3 in steps of 4, the seeds use only channels. From 6 in steps of 10, they use only rings and rate limits.
-From 500001 on, the pools are large. From 1000001 on, they are aged.
+From 500001 on, the pools are large. From 1000001 on, they are aged. From 2000001 on, they use hand-overs, the cache and scheduled jobs.
 Exit codes: 0 no violations, or only known ones; 1 violations; 64 wrong arguments`;
 
 interface Result {

@@ -2,15 +2,17 @@
 import { expect, test } from "vitest";
 import { fixedSeeds } from "../seeds.ts";
 import { drawHistory } from "./draw.ts";
+import { OWNER_SEEDS } from "./draw-owners.ts";
 import type { History } from "./history.ts";
 import { cases, historyOf, isCaught, losesWrites, restart, set, wait } from "./planted.ts";
+import { furtherOwnerCases, mainOwnerCases } from "./planted-owners.ts";
 import { runHistory } from "./run.ts";
 import { seedOffset } from "./seed-tests.ts";
 import { shrink, testOf } from "./shrink.ts";
 
 fixedSeeds();
 
-test.each(cases)("%s", async (...planted) => {
+test.each([...cases, ...mainOwnerCases, ...furtherOwnerCases])("%s", async (...planted) => {
   for (const seed of [seedOffset + 2, seedOffset + 3]) expect(await isCaught(planted, seed), `seed ${seed}`).toBe(true);
 });
 
@@ -32,8 +34,11 @@ test("a failing history is shrunk, and printed as a test that fails in the same 
   expect(printed).toEqual([small]);
 });
 
-test.each([1, 2, 3, 6].map((seed) => seedOffset + seed))("the seed %i has one history", async (seed) => {
-  const { digest } = await runHistory(drawHistory(seed));
-  expect((await runHistory(drawHistory(seed))).digest).toBe(digest);
-  expect((await runHistory({ ...drawHistory(seed), seed: seed + 1 })).digest).not.toBe(digest);
-});
+test.each([1, 2, 3, 6, OWNER_SEEDS + 6].map((seed) => seedOffset + seed))(
+  "the seed %i has one history",
+  async (seed) => {
+    const { digest } = await runHistory(drawHistory(seed));
+    expect((await runHistory(drawHistory(seed))).digest).toBe(digest);
+    expect((await runHistory({ ...drawHistory(seed), seed: seed + 1 })).digest).not.toBe(digest);
+  },
+);

@@ -7,10 +7,14 @@ import { type History, RESET, type Step } from "./history.ts";
 import { type RunOptions, runHistory } from "./run.ts";
 
 type Plant = (node: HearsayNode) => void;
-type Case = [kind: string, plant: Plant | RunOptions, history: History];
+export type Case = [kind: string, plant: Plant | RunOptions, history: History];
 
 /** Replaces a method. The replacement receives the real one. */
-function patch<T extends object, K extends keyof T>(object: T, method: K, replace: (real: T[K]) => unknown): void {
+export function patch<T extends object, K extends keyof T>(
+  object: T,
+  method: K,
+  replace: (real: T[K]) => unknown,
+): void {
   Object.defineProperty(object, method, { value: replace((object[method] as () => unknown).bind(object) as T[K]) });
 }
 

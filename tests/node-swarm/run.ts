@@ -1,10 +1,13 @@
 /** Runs a history in a test pool: makes its calls and faults, ends all faults, and waits until the checkers are satisfied. */
 import { createHash } from "node:crypto";
 import type { Device, HearsayNode, Logger } from "hearsay";
+import { schedule } from "hearsay/app";
+import { createCache } from "hearsay/cache";
 import { type ExpressStore, expressStore } from "hearsay/rate-limit";
 import type { TestLink, TestNodeOptions, TestPool } from "hearsay/testing";
 import { createTestPool } from "hearsay/testing";
 import { counterHistory } from "../counter-history.ts";
+import type { OwnerLibrary } from "../owner-model/program.ts";
 import type { Checker, Context, Machine, Process, Violation } from "./checker.ts";
 import { ChannelChecker } from "./checkers/channels.ts";
 import { FileChecker } from "./checkers/files.ts";
@@ -14,6 +17,7 @@ import { FORGET_MS, forgetful, MemoryChecker } from "./checkers/memory.ts";
 import { OldCounterChecker } from "./checkers/old-counters.ts";
 import { OldKeyChecker } from "./checkers/old-keys.ts";
 import { OwnKeyChecker } from "./checkers/own-keys.ts";
+import { OwnerChecker } from "./checkers/owners.ts";
 import { RateLimitChecker } from "./checkers/rate-limits.ts";
 import { RequestChecker } from "./checkers/requests.ts";
 import { RestartChecker } from "./checkers/restarts.ts";
@@ -35,6 +39,8 @@ export interface RunOptions {
   readonly plant?: (node: HearsayNode) => void;
   /** The same for each new rate limit store. */
   readonly plantInStore?: (store: ExpressStore, node: HearsayNode) => void;
+  /** Replaces `createCache` or `schedule`, likewise. */
+  readonly library?: Partial<OwnerLibrary>;
   /** Receives the steps, the results of calls, and the nodes' logs. */
   readonly trace?: (line: string) => void;
 }
@@ -52,6 +58,7 @@ export const runHistory = (history: History, options: RunOptions = {}): Promise<
 
 class Run implements Context {
   readonly history: History;
+  readonly library: OwnerLibrary;
   pool!: TestPool;
   nodes: Process[] = [];
   devices: Process<Device>[] = [];
@@ -82,6 +89,7 @@ class Run implements Context {
   constructor(history: History, options: RunOptions) {
     this.history = history;
     this.#options = options;
+    this.library = { createCache, schedule, ...options.library };
     const fresh = () => ({ warnings: [], pausedUntil: 0, turnMs: 0, slowUntil: 0, clockOffsetMs: 0, fullUntil: 0 });
     for (const spec of history.nodes) this.#machines.set(spec.name, { name: spec.name, spec, ...fresh() });
     const zone = history.nodes.find(({ isGateway }) => isGateway)?.zone;
@@ -89,8 +97,7 @@ class Run implements Context {
       const { name } = device;
       this.#machines.set(name, { name, spec: { name, ...(zone && { zone }) }, device, ...fresh() });
     }
-    this.#checkers = [
-      MemberChecker,
+    const usual = [
       OwnKeyChecker,
       SharedDataChecker,
       ChannelChecker,
@@ -102,7 +109,8 @@ class Run implements Context {
       RestartChecker,
       MemoryChecker,
       ...(history.age ? [OldCounterChecker, OldKeyChecker, ListenerChecker] : []),
-    ].map((Kind) => new Kind(this));
+    ];
+    this.#checkers = [MemberChecker, ...(history.owners ? [OwnerChecker] : usual)].map((Kind) => new Kind(this));
   }
 
   async play(): Promise<Outcome> {
@@ -249,6 +257,8 @@ class Run implements Context {
     this.note(JSON.stringify(step));
     if (["partition", "link", "cut", "pause", "turn"].includes(step.do) || (step.do === "stop" && step.by !== "leave"))
       this.isOrderly = false;
+    if (isFault(step) || step.do === "partition" || step.do === "heal")
+      for (const checker of this.#checkers) checker.onFault?.(step);
     if (step.do === "heal") {
       this.#side = [];
       this.#cuts = [];
@@ -336,7 +346,7 @@ class Run implements Context {
     const { place } = machine;
     if (fault.do === "start") this.#start(machine);
     else if (place === undefined) return;
-    else if (fault.do === "stop") this.#stop(machine, place, fault.by);
+    else if (fault.do === "stop") this.#stop(machine, place, fault.by, fault.timeoutMs);
     else if (fault.do === "clock") {
       pool.setClock(place, this.#downtimeMs + fault.offsetMs);
       machine.clockOffsetMs = fault.offsetMs;
@@ -422,7 +432,7 @@ class Run implements Context {
     });
   }
 
-  #stop(machine: Machine, place: number | Device, by: Ending): void {
+  #stop(machine: Machine, place: number | Device, by: Ending, timeoutMs?: number): void {
     const process = this.#processOn(machine);
     if (!process) return;
     const node = this.nodes.find((one) => one === process);
@@ -438,6 +448,7 @@ class Run implements Context {
     });
     if (node) for (const checker of this.#checkers) checker.onEnd?.(node, ended);
     const kill = () => {
+      if (node) for (const checker of this.#checkers) checker.onKill?.(node);
       this.isOrderly = false;
       this.disturbedAt = this.pool.now();
       end(false);
@@ -447,12 +458,14 @@ class Run implements Context {
     if (ending === "crash" || ending === "power-cut") kill();
     else {
       this.#busy.set(machine, kill);
-      void this.call(process, ending, node && ending === "leave" ? node.api.leave() : process.api.close()).then(
-        (result) => {
-          end(result !== undefined);
-          if (this.#busy.get(machine) === kill) this.#busy.delete(machine);
-        },
-      );
+      void this.call(
+        process,
+        ending,
+        node && ending === "leave" ? node.api.leave(timeoutMs ? { timeoutMs } : {}) : process.api.close(),
+      ).then((result) => {
+        end(result !== undefined);
+        if (this.#busy.get(machine) === kill) this.#busy.delete(machine);
+      });
     }
   }
 

@@ -31,11 +31,13 @@ export async function shrink(
 
 /** The history without one of its machines or settings. */
 function simplerPools(history: History): History[] {
-  const { nodes, devices, steps } = history;
+  const { nodes, devices, steps, owners } = history;
   const isUsed = (name: string) => steps.some((step) => "on" in step && step.on === name);
   const withNodes = (changed: readonly NodeSpec[]) => ({ ...history, nodes: changed });
   const needsZones = steps.some((step) => "scope" in step && step.scope === "all");
+  const parts = owners && owners.parts.length > 1 ? owners.parts : [];
   const candidates = [
+    ...parts.map((part) => ({ ...history, owners: { ...owners!, parts: [part] } })),
     ...devices.map((device) => ({ ...history, devices: devices.filter((one) => one !== device) })),
     ...nodes.filter(({ name }) => !isUsed(name)).map((node) => withNodes(nodes.filter((one) => one !== node))),
     ...(nodes[0]?.zone && !needsZones ? [withNodes(nodes.map((node) => without(node, "zone")))] : []),

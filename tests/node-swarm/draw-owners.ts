@@ -1,0 +1,156 @@
+/** Draws the histories in which documents, cache entries and scheduled jobs change their owners. */
+import { KEYS, PARTS, type Part } from "../owner-model/facts.ts";
+import { Dice } from "./dice.ts";
+import type { Ending, History, NodeSpec, Step, Use } from "./history.ts";
+
+/** The seeds above this number have these histories. */
+export const OWNER_SEEDS = 2_000_000;
+
+/** The rows of the manual's tables. The seed selects one, and each can meet deploys. */
+const ROWS = ["deploy", "crash", "pause", "cut", "partition", "mixed"] as const;
+
+const wait = (ms: number): Step => ({ do: "wait", ms });
+
+export function drawOwnerHistory(seed: number): History {
+  const dice = new Dice(seed);
+  const row = ROWS[(seed - OWNER_SEEDS - 1) % ROWS.length]!;
+  const hasStateFile = dice.chance(20);
+  const nodes: NodeSpec[] = [
+    ...Array.from({ length: 3 + dice.below(2) }, (_, i) => ({ name: `n${i}`, ...(hasStateFile && { hasStateFile }) })),
+    ...["g0", "g1"].slice(dice.below(3)).map((name) => ({ name, isGuest: true })),
+  ];
+  const parts = dice.some(PARTS, 70);
+  const script = new Script(dice, nodes, parts);
+  script.traffic(1000);
+  for (let i = 2 + dice.below(2); i > 0; i--) {
+    const kind = () => (row === "mixed" ? dice.pick(["crash", "pause", "cut", "partition", "grey"]) : row);
+    const inner = dice.pick([undefined, "deploy", row === "cut" || row === "partition" ? "deploy" : kind()]);
+    const [first, second] = inner && dice.chance(30) ? [inner, kind()] : [kind(), inner];
+    script[first](() => {
+      if (!second) return script.traffic(dice.pick([300, 3000, 12_000]));
+      script.traffic(dice.pick([0, 30, 300, 8000]));
+      script[second](() => script.traffic(dice.pick([0, 1000, 8000])));
+      script.traffic(dice.pick([0, 300, 3000]));
+    });
+    script.traffic(dice.pick([30, 1000, 4000]));
+  }
+  const owners = { parts, saveMs: dice.pick([0, 50, 500, 500, 2000]) };
+  return { seed, ...(dice.chance(5) && { signedClaims: "enforce" }), owners, nodes, devices: [], steps: script.steps };
+}
+
+/** Each method of a situation adds its start, the steps of `meanwhile`, and its end. */
+class Script {
+  readonly steps: Step[] = [];
+  readonly #dice: Dice;
+  readonly #parts: readonly Part[];
+  readonly #guests: string[];
+  #running: string[];
+
+  constructor(dice: Dice, nodes: readonly NodeSpec[], parts: readonly Part[]) {
+    this.#dice = dice;
+    this.#parts = parts;
+    this.#guests = nodes.flatMap(({ name, isGuest }) => (isGuest ? name : []));
+    this.#running = nodes.flatMap(({ name, isGuest }) => (isGuest ? [] : name));
+  }
+
+  /** Lets this time pass, with calls at its start and near its end. Repeated calls continue into the next steps. */
+  traffic(ms: number): void {
+    const dice = this.#dice;
+    for (const share of ms > 1000 ? [0.8, 0.2] : [1]) {
+      const keys = () => dice.some(KEYS, 50).join("");
+      const repeated = () => ({ times: dice.pick([1, 2, 4]), everyMs: dice.pick([3, 100, 700]) });
+      this.#use({ call: "edit", ms: dice.pick([0, 0, 100, 1500]), ...repeated() });
+      const call = dice.pick(["set", "set", "set", "set", "delete", "delete", "clear"]);
+      if (dice.chance(70)) this.#use({ call, keys: keys(), ms: dice.pick([0, 0, 0, 3000]) });
+      const fetch: Use = { call: "fetch", keys: keys(), ms: dice.pick([0, 400, 5000]) };
+      for (let i = dice.pick([0, 0, 2]); i > 0; i--) this.#use(fetch);
+      this.#use({ call: "get", ...repeated() });
+      this.steps.push(wait(ms * share));
+    }
+  }
+
+  deploy(meanwhile: () => void): void {
+    if (this.#guests.length === 0 || this.#dice.chance(60)) this.#restart("leave", meanwhile);
+    else {
+      this.#start(this.#guests.splice(0, this.#dice.pick([1, 2])));
+      meanwhile();
+    }
+  }
+
+  crash(meanwhile: () => void): void {
+    this.#restart(this.#dice.pick(["crash", "crash", "power-cut"]), meanwhile);
+  }
+
+  pause(meanwhile: () => void): void {
+    const on = this.#dice.pick(this.#running);
+    // The second of these calls is the first thing that the process does after its pause.
+    for (const call of ["get", "edit"] as const) this.#use({ call, times: 3, everyMs: 20 }, on);
+    this.steps.push(wait(this.#dice.pick([0, 1, 10])));
+    this.steps.push({ do: "pause", on, ms: this.#dice.pick([800, 2000, 5000, 12_000, 12_000, 20_000]) });
+    meanwhile();
+  }
+
+  cut(meanwhile: () => void): void {
+    const on = this.#dice.pick(this.#running);
+    const others = this.#running.filter((name) => name !== on);
+    if (others.length > 0) this.#between({ do: "cut", on, from: this.#dice.pick(others) }, meanwhile, { do: "heal" });
+  }
+
+  partition(meanwhile: () => void): void {
+    this.#between({ do: "partition", side: this.#dice.some(this.#running, 30) }, meanwhile, { do: "heal" });
+  }
+
+  grey(meanwhile: () => void): void {
+    const dice = this.#dice;
+    const on = dice.pick(this.#running);
+    const [begin, end] = dice.pick<[Step, Step]>([
+      [
+        { do: "turn", on, ms: dice.pick([200, 800]) },
+        { do: "turn", on, ms: 0 },
+      ],
+      [
+        { do: "link", on, loss: 0.3 },
+        { do: "link", on },
+      ],
+      [
+        { do: "clock", on, offsetMs: dice.pick([-20_000, -2000, 2000, 20_000]) },
+        { do: "clock", on, offsetMs: 0 },
+      ],
+    ]);
+    this.#between(begin, meanwhile, end);
+  }
+
+  #between(begin: Step, meanwhile: () => void, end: Step): void {
+    this.steps.push(begin);
+    meanwhile();
+    this.steps.push(end);
+  }
+
+  /** One member always stays. */
+  #restart(by: Ending, meanwhile: () => void): void {
+    const dice = this.#dice;
+    const names = dice.some(this.#running, 25).slice(0, Math.min(2, this.#running.length - 1));
+    for (const on of names) {
+      if (by === "leave" && dice.chance(25)) {
+        this.#use({ call: "drain" }, on);
+        this.traffic(dice.pick([30, 3000]));
+      }
+      this.steps.push({ do: "stop", on, by, ...(by === "leave" && dice.chance(40) && { timeoutMs: 8000 }) });
+      this.#running = this.#running.filter((name) => name !== on);
+    }
+    meanwhile();
+    if (by === "leave") for (const on of names) this.steps.push({ do: "await", on });
+    this.#start(names);
+  }
+
+  #start(names: readonly string[]): void {
+    for (const on of names) this.steps.push({ do: "start", on });
+    this.steps.push(wait(this.#dice.pick([0, 10])));
+    this.#running.push(...names);
+  }
+
+  #use(use: Use, on = this.#dice.pick(this.#running)): void {
+    if (this.#parts.includes(use.call === "edit" || use.call === "drain" ? "documents" : "cache"))
+      this.steps.push({ do: "use", on, ...use });
+  }
+}

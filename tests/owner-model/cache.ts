@@ -1,0 +1,113 @@
+/** The promises of docs/cache.md. */
+import { KEYS } from "./facts.ts";
+import { always, type Finding, inTime, overlaps, type Span, type Timeline } from "./timeline.ts";
+
+const LIMITS_MS = { get: 500, set: 10_000, delete: 10_000, clear: 10_000 };
+/** `fetch` waits this long for a hand-over. */
+const FETCH_MS = 2000;
+/** Another caller takes over a load within this time. */
+const TAKE_OVER_MS = 4000;
+const SLACK_MS = 100;
+
+type Write = Span<"set" | "delete" | "clear">;
+
+export function* checkCache(timeline: Timeline): Iterable<Finding> {
+  for (const key of KEYS) {
+    const hasKey = (span: Span) => !("key" in span) || span.key === key;
+    const writes = timeline.all("set", "delete", "clear").filter(hasKey);
+    const loads = timeline.all("load").filter(hasKey);
+    for (const read of timeline.all("get", "fetch").filter(hasKey)) {
+      if (read.outcome !== "ok") continue;
+      if (read.is === "get" && read.value === undefined) yield* checkMiss(timeline, read, writes);
+      else yield* checkValue(timeline, read, writes);
+      if (read.is === "fetch" && longestIdleMs(read, loads) > TAKE_OVER_MS + SLACK_MS && isAwake(timeline, read))
+        yield inTime("cache: no caller loads", read);
+    }
+    yield* checkLoads(timeline, loads, writes);
+  }
+  for (const call of timeline.all("get", "fetch", "set", "delete", "clear")) {
+    if (call.life.stoppedAt <= call.to) continue;
+    const mayFail =
+      call.is !== "get" && call.is !== "fetch" && !(timeline.isOrderly(call) && timeline.isInhabited(call));
+    if (call.outcome !== "ok" && !mayFail) yield inTime("cache: call fails", call);
+    // The wait for a silent owner can follow the wait for a hand-over.
+    const waits = call.is === "get" && !timeline.isOrderly(call) ? 2 : 1;
+    if (call.is !== "fetch" && call.to - call.from > waits * LIMITS_MS[call.is] + SLACK_MS && isAwake(timeline, call))
+      yield inTime("cache: slow call", call);
+  }
+}
+
+const isAwake = (timeline: Timeline, call: Span) =>
+  timeline.pausesOf(call.life, call).length + timeline.during(call, "delay").length === 0;
+
+/** A load reads the database at its start. A `set` precedes the writes after its end, also if it has rejected. */
+function precedes(source: Span, write: Write): boolean {
+  const isOrdered = source.is === "load" || (source.life === write.life && write.is !== "clear");
+  return (isOrdered ? source.from : source.to) < write.from;
+}
+
+function* checkValue(timeline: Timeline, read: Span<"get" | "fetch">, writes: readonly Write[]): Iterable<Finding> {
+  const source = timeline.byId(read.value);
+  if ((source?.is !== "set" && source?.is !== "load") || source.key !== read.key)
+    return yield always("cache: foreign value", read);
+  const newer = writes.find(
+    (write) =>
+      write.outcome === "ok" && write.to < read.from && precedes(source, write) && !areApart(timeline, write, read),
+  );
+  if (newer) yield always("cache: older value", read, newer, source);
+  if (source.is === "set" && source.ttl && source.outcome === "ok" && read.from > source.to + source.ttl + SLACK_MS)
+    if (timeline.during({ from: source.from, to: read.to }, "delay").length === 0)
+      yield inTime("cache: expired value", read, source);
+}
+
+/** Whether a partition may hide a write from a read. */
+function areApart(timeline: Timeline, write: Span, read: Span): boolean {
+  if (write.life !== read.life && timeline.isForgotten(write)) return true;
+  if (!timeline.isSplit(write) || !timeline.isSplit(read)) return false;
+  const [first, second] = timeline.splits.filter((split) => overlaps(split, { from: write.from, to: read.to }));
+  const { kind, members, to } = first!.cause;
+  if (second || kind !== "partition" || members.length === 0 || read.to > to) return true;
+  return members.includes(write.life.member) !== members.includes(read.life.member);
+}
+
+/** In calm and in a deploy, the value of a `set` that has met no other write stays. */
+function* checkMiss(timeline: Timeline, read: Span, writes: readonly Write[]): Iterable<Finding> {
+  const set = writes.findLast(({ from }) => from < read.to);
+  if (set?.is !== "set" || set.outcome !== "ok" || set.to > read.from) return;
+  const period = { from: set.from, to: read.to };
+  if (set.ttl && read.to >= set.from + set.ttl - SLACK_MS) return;
+  if (writes.some((other) => other !== set && overlaps(other, period))) return;
+  const hasWaited = read.to - read.from >= LIMITS_MS.get - SLACK_MS && timeline.hasDeploy(read);
+  if (
+    !hasWaited &&
+    timeline.staying(read).includes(read.life) &&
+    timeline.isOrderly(period) &&
+    timeline.isInhabited(period)
+  )
+    yield inTime("cache: entry lost", read, set);
+}
+
+function* checkLoads(timeline: Timeline, loads: readonly Span<"load">[], writes: readonly Write[]): Iterable<Finding> {
+  for (const [i, load] of loads.entries()) {
+    const earlier = loads[i - 1];
+    if (!earlier || earlier.to < load.from) continue;
+    const fetchOf = ({ call }: Span<"load">) => timeline.byId(call)!;
+    const period = { from: Math.min(fetchOf(earlier).from, fetchOf(load).from), to: load.from };
+    const isExcused = (one: Span<"load">) =>
+      !timeline.staying({ from: fetchOf(one).from, to: load.from }).includes(one.life) ||
+      (one.from - fetchOf(one).from >= FETCH_MS - SLACK_MS && timeline.hasDeploy(period));
+    if (timeline.isOrderly(period) && ![earlier, load].some(isExcused) && !writes.some((one) => overlaps(one, period)))
+      yield inTime("cache: two loads", load, earlier);
+  }
+}
+
+/** The longest time for which a `fetch` has waited while no load ran. */
+function longestIdleMs(fetch: Span, loads: readonly Span[]): number {
+  let longestMs = 0;
+  let idleSince = fetch.from;
+  for (const load of loads.filter((one) => overlaps(one, fetch))) {
+    longestMs = Math.max(longestMs, load.from - idleSince);
+    idleSince = Math.max(idleSince, load.to);
+  }
+  return Math.max(longestMs, fetch.to - idleSince);
+}

@@ -1,0 +1,84 @@
+/** The promises of docs/schedule.md. */
+import { JOBS, type Period } from "./facts.ts";
+import {
+  AFTERMATH_MS,
+  always,
+  type Finding,
+  instant,
+  inTime,
+  NEVER,
+  type Span,
+  type Timeline,
+  withPast,
+} from "./timeline.ts";
+
+/** The longest time for which a due tick may wait while no run is under way. */
+const IDLE_MS = { calm: 250, deploy: 3000, fault: 30_000 };
+/** A leave lets a run continue for at least this time. */
+const LEAVE_MS = 450;
+/** The time in which members learn of a take-over or a finished tick, once they reach each other. */
+const NEWS_MS = 3000;
+
+type Run = Span<"run">;
+
+const hasFinished = ({ outcome, abortedAt }: Run) => outcome !== "open" && abortedAt === NEVER;
+
+export function* checkSchedule(timeline: Timeline): Iterable<Finding> {
+  const first = timeline.lives.find(({ parts }) => parts.includes("jobs"));
+  if (!first) return;
+  for (const [job, { everyMs }] of Object.entries(JOBS)) {
+    const runs = timeline.all("run").filter((run) => run.job === job);
+    let dueAt = first.from + everyMs;
+    for (const [i, run] of runs.entries()) {
+      const lateMs = run.wallNow - run.tick;
+      if (run.tick % everyMs !== 0 || lateMs < 0) yield always("jobs: not a tick", run);
+      if (lateMs > everyMs + IDLE_MS.calm) yield inTime("jobs: missed tick runs", run);
+      if (run.abortedAt < run.life.stoppedAt + LEAVE_MS && !mayBeReplaced(timeline, run, run.abortedAt, AFTERMATH_MS))
+        yield always("jobs: aborted without a stop", run);
+      for (const earlier of runs.slice(0, i)) yield* checkPair(timeline, earlier, run);
+      if (isOverdue(timeline, { from: dueAt, to: run.from }))
+        yield inTime("jobs: tick does not run", run, ...runs.slice(i - 1, i));
+      // Without the record of a finished tick, the job waits for its next one.
+      const isRepeated = !hasFinished(run) && (!run.life.hasCrashed || runs.slice(0, i).some(hasFinished));
+      dueAt = Math.max(i > 0 ? dueAt : 0, run.to, isRepeated ? 0 : run.from - lateMs + everyMs);
+    }
+    if (isOverdue(timeline, { from: dueAt, to: timeline.end }))
+      yield inTime("jobs: tick does not run", ...runs.slice(-1));
+  }
+}
+
+/** Whether a partition or a pause shortly before a time lets another member run the job, too. */
+function mayBeReplaced(timeline: Timeline, { life }: Run, at: number, pastMs: number): boolean {
+  const period = withPast(instant(at), pastMs);
+  return timeline.isSplit(period) || timeline.isGivenUp(life, period);
+}
+
+function* checkPair(timeline: Timeline, earlier: Run, run: Run): Iterable<Finding> {
+  if (earlier.to > run.from) {
+    const until = Math.min(earlier.to, run.to, timeline.end);
+    if (earlier.life === run.life || !mayBeReplaced(timeline, earlier, run.from, NEWS_MS))
+      yield always("jobs: runs overlap", run, earlier);
+    else if (![earlier, run].some((one) => mayBeReplaced(timeline, one, until, NEWS_MS)))
+      yield inTime("jobs: replaced run continues", earlier, run);
+  } else if (earlier.tick >= run.tick && hasFinished(earlier)) {
+    const period = withPast({ from: earlier.to, to: run.from }, NEWS_MS);
+    const isRecordLost =
+      (earlier.life.hasCrashed && earlier.life.to < run.from) ||
+      timeline.isSplit(period) ||
+      timeline.isGivenUp(earlier.life, period) ||
+      !timeline.isInhabited({ from: earlier.to, to: run.from });
+    if (earlier.life === run.life || !isRecordLost) yield always("jobs: tick repeated", run, earlier);
+  }
+}
+
+function isOverdue(timeline: Timeline, idle: Period): boolean {
+  const ms = idle.to - idle.from;
+  if (ms <= IDLE_MS.calm || !timeline.isInhabited(idle)) return false;
+  // A clock that is ahead finishes ticks early.
+  if (timeline.during({ from: 0, to: idle.to }, "clock").length > 0) return false;
+  if (!timeline.isResponsive(idle) || timeline.hasCrash(idle)) {
+    const last = withPast(instant(idle.to), IDLE_MS.fault);
+    return ms > IDLE_MS.fault && timeline.staying(last).some((life) => timeline.pausesOf(life, last).length === 0);
+  }
+  return ms > IDLE_MS.deploy || !timeline.hasDeploy(idle);
+}
