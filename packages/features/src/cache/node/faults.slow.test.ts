@@ -127,6 +127,7 @@ test.each(returns)("no member reads an older value when an owner returns from a 
   await write(0, "old");
   if (fault === "pause") pool.pause(2, "20s");
   else pool.partition([2]);
+  if (fault === "forced leave") void codeOf(pool.nodes[0]!.forceLeave("node-2"));
   await pool.until(() => pool.nodes[0]!.alive().length === 1);
   await write(0, "new", [key]);
   if (fault === "long partition") await pool.advance("30s");

@@ -22,7 +22,7 @@ export async function setUp({ nodes = 3, seed = 1, maxBytes = 64_000_000 } = {})
   const open = (node: HearsayNode) => createCache(node, { name: "test", maxBytes });
   const caches = pool.nodes.map(open) as [Cache, Cache, Cache, ...Cache[]];
   await pool.advance("3s");
-  const all = <T>(calls: Promise<T>[]) => pool.until(Promise.all(calls));
+  const all = (calls: Promise<unknown>[]) => pool.until(Promise.all(calls));
   return {
     pool,
     caches,
