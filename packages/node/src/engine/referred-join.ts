@@ -18,6 +18,8 @@ const MAX_DOUBLINGS = 5;
 const TURNS = 32;
 /** Most seeds with a question. DNS could return new addresses each time. */
 const MAX_QUESTIONS = 64;
+/** The address in an older referral may belong to another pool by now: ms. */
+const KEPT_MS = 300_000;
 
 export interface ReferralHost extends ReturnPathHost {
   readonly swim: Swim;
@@ -33,7 +35,7 @@ interface Question {
   askedAt: number;
   unanswered: number;
   /** The seed's answer, until a join takes it. */
-  referral?: Referral | undefined;
+  referral?: (Referral & { readonly at: number }) | undefined;
   /** Tells the latest running join of an answer. */
   follow?: (() => void) | undefined;
 }
@@ -121,14 +123,14 @@ export class ReferredJoins {
     if (question.unanswered === 0) return;
     question.unanswered = 0;
     if (!referral || !this.#isWanted) return;
-    question.referral = referral;
+    question.referral = { ...referral, at: this.#host.time.now() };
     // The protocol machine makes this call, and is not reentrant.
     queueMicrotask(() => (question.follow ?? this.#host.joinSoon)());
   }
 
   async #follow(question: Question, join: Join, onJoined: () => void): Promise<void> {
     const { referral } = question;
-    if (!referral) return;
+    if (!referral || this.#host.time.now() - referral.at > KEPT_MS) return;
     question.referral = undefined;
     this.#isFollowing = true;
     this.#referrer = referral.seed;
