@@ -16,6 +16,8 @@ const calmIntervals = 20;
 const longestIntervals = 180;
 /** Turns of the event loop for a probe and a pull. */
 const pullTurns = 8;
+/** Growth that takes longer begins no rush: probe intervals. */
+const slowIntervals = 600;
 
 interface Growth {
   readonly beganAt: number;
@@ -33,8 +35,10 @@ interface Growth {
 
 export class JoinRush {
   readonly #scope: ZoneScope;
-  /** Number of living members at the latest growth, or the lowest number since then. */
+  /** Number of living members at `#markedAt`, or the lowest number since then. */
   #mark = 0;
+  #markedAt = 0;
+  #previousCount = 0;
   #latest: Growth | undefined;
 
   constructor(scope: ZoneScope) {
@@ -65,12 +69,18 @@ export class JoinRush {
 
   /** Call after a change of the member list. The loss of many members ends a rush. */
   review(): void {
-    const { now } = this.#scope;
+    const { now, config } = this.#scope;
     if (this.#count * continueFactor < (this.#latest?.count ?? 0)) this.#latest = undefined;
     const growth = this.#growth;
+    if (now - this.#markedAt > slowIntervals * config.probeIntervalMs) {
+      this.#mark = this.#previousCount;
+      this.#markedAt = now;
+    }
+    this.#previousCount = this.#count;
     this.#mark = Math.min(this.#mark, this.#count);
     if (this.#count < this.#mark * (growth ? continueFactor : beginFactor) || this.#count <= 1) return;
     this.#mark = this.#count;
+    this.#markedAt = now;
     this.#latest = {
       beganAt: now,
       wasLate: false,
@@ -117,9 +127,11 @@ export class JoinRush {
 
   get #growth(): Growth | undefined {
     if (!this.#latest) return undefined;
-    const { lateness, now } = this.#scope;
+    const { lateness, config, now } = this.#scope;
     const overMs = now - this.#latest.signAt - this.#msOf(calmIntervals);
-    if (overMs > 0 && overMs > pullTurns * lateness.ms(now)) this.#latest = undefined;
+    // Lateness grows without limit while packets stay unread.
+    if (overMs > 0 && overMs > Math.min(pullTurns * lateness.ms(now), longestIntervals * config.probeIntervalMs))
+      this.#latest = undefined;
     return this.#latest;
   }
 

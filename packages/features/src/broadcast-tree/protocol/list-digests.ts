@@ -32,7 +32,7 @@ export class ListDigests {
   readonly #rush: JoinRush;
   #checksum = 0;
   #changedAt = Number.NEGATIVE_INFINITY;
-  /** Since when there has always been a recent change. */
+  /** The first change after the latest pause in the changes. */
   #changingSince = Number.NEGATIVE_INFINITY;
   #mismatches = 0;
   #backoff = 1;
@@ -56,9 +56,13 @@ export class ListDigests {
 
   /** Whether this process is late while the list changes. Each refutation is a change, so false suspicions do not feed on each other. */
   get isInTurmoil(): boolean {
-    const { now, config, serf, lateness } = this.#scope;
-    if (!this.#hasRecentChange || lateness.usualMs(now) <= config.gossipIntervalMs) return false;
+    const { now, config, serf } = this.#scope;
+    if (!this.#hasRecentChange || !this.#isLate) return false;
     return now - this.#changingSince < turmoilIntervals * serf.swim.aliveCount * config.probeIntervalMs;
+  }
+
+  get #isLate(): boolean {
+    return this.#scope.lateness.usualMs(this.#scope.now) > this.#scope.config.gossipIntervalMs;
   }
 
   get #hasRecentChange(): boolean {
@@ -72,8 +76,11 @@ export class ListDigests {
   noteChange(): void {
     const { membersChecksum } = this.#scope.serf.swim;
     if (membersChecksum === this.#checksum) return;
-    if (!this.#hasRecentChange) this.#changingSince = this.#scope.now;
-    this.#changedAt = this.#scope.now;
+    const { now, config } = this.#scope;
+    // A late node needs time for its verdicts between two turmoils.
+    const isLongPause = now - this.#changedAt > 2 * recentIntervals * config.probeIntervalMs;
+    if (!this.#hasRecentChange && (isLongPause || !this.#isLate || this.#rush.isOn)) this.#changingSince = now;
+    this.#changedAt = now;
     this.#checksum = membersChecksum;
   }
 

@@ -1,0 +1,65 @@
+/** A node that is always late withholds its verdicts only for a bounded time. */
+import { Lateness, lanConfig } from "@hearsay/core";
+import type { ZoneScope } from "@hearsay/mesh/extension";
+import { expect, test } from "vitest";
+import { JoinRush } from "./join-rush.ts";
+import { ListDigests } from "./list-digests.ts";
+
+/** A node with turns of 0.3 s that has just received a list of 100 members. */
+function lateNode() {
+  const swim = { aliveCount: 100, membersChecksum: 0 };
+  const lateness = new Lateness();
+  const scope = { now: 0, config: lanConfig, isLargePool: true, lateness, serf: { swim } };
+  const rush = new JoinRush(scope as unknown as ZoneScope);
+  const digests = new ListDigests(scope as unknown as ZoneScope, rush);
+  const change = (joins: number) => {
+    swim.aliveCount += joins;
+    swim.membersChecksum++;
+    rush.review();
+    digests.noteChange();
+  };
+  /** Returns the number of seconds in a rush, and in turmoil. */
+  const run = (seconds: number) => {
+    const spent = { rush: 0, turmoil: 0 };
+    for (let i = 0; i < seconds; i++) {
+      scope.now += 1000;
+      lateness.noteWakeUp(300, scope.now);
+      if (rush.isOn) spent.rush++;
+      if (digests.isInTurmoil) spent.turmoil++;
+    }
+    return spent;
+  };
+  change(0);
+  return { change, run, lateness };
+}
+
+test.each([5, 16, 25, 31])("a change every %i s leaves half of the time for verdicts", (everyS) => {
+  const { change, run } = lateNode();
+  run(60);
+  let turmoilS = 0;
+  for (let i = 0; i < 20; i++) {
+    change(0);
+    turmoilS += run(everyS).turmoil;
+  }
+  expect(turmoilS).toBeGreaterThan(0);
+  expect(turmoilS).toBeLessThan(10 * everyS);
+});
+
+test("a pool that grows over hours has no rush, until it grows at once", () => {
+  const { change, run } = lateNode();
+  run(60);
+  for (let i = 0; i < 60; i++) {
+    change(1);
+    expect(run(120).rush).toBe(0);
+  }
+  run(700);
+  change(80);
+  expect(run(60).rush).toBeGreaterThan(0);
+});
+
+test("a rush ends although packets stay unread", () => {
+  const { run, lateness } = lateNode();
+  lateness.noteUnread(true, 0);
+  expect(run(200).rush).toBeGreaterThan(190);
+  expect(run(800).rush).toBe(0);
+});
