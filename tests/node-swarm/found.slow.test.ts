@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { fixedSeeds } from "../seeds.ts";
 import { drawBaseHistory } from "./draw.ts";
+import { drawOwnerHistory } from "./draw-owners.ts";
 import type { History } from "./history.ts";
 import { runHistory } from "./run.ts";
 
@@ -265,3 +266,6 @@ test.each([71, 231, 439, 483, 591, 1191])(
   "subscriptions that begin in a partition keep the contract of channels: seed %i",
   (seed) => expectNoViolation(drawBaseHistory(seed)),
 );
+
+test("no outdated document outlasts a partition in which one side has restarted", () =>
+  expectNoViolation(drawOwnerHistory(2_000_089)));
