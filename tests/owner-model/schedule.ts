@@ -80,5 +80,6 @@ function isOverdue(timeline: Timeline, idle: Period): boolean {
     const last = withPast(instant(idle.to), IDLE_MS.fault);
     return ms > IDLE_MS.fault && timeline.staying(last).some((life) => timeline.pausesOf(life, last).length === 0);
   }
-  return ms > IDLE_MS.deploy || !timeline.hasDeploy(idle);
+  // A member that has refuted a suspicion waits a second for the other member of a cut pair.
+  return ms > IDLE_MS.deploy || (!timeline.hasDeploy(idle) && timeline.isOrderly(idle));
 }
