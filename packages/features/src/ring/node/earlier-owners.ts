@@ -177,7 +177,8 @@ export class EarlierOwners {
     const isSource = (one: string) => this.#sources.has(one) && this.#peers.has(this.#sources.get(one)!);
     if (failed.some((one) => one === this.#host.name + ownTerm || isSource(one))) return true;
     const peer = this.#peers.get(name);
-    return late === ownTerm && peer?.term === term && peer.met !== "early";
+    // A failed peer that returns is met late, but is no stranger.
+    return late === ownTerm && peer?.term === term && peer.met !== "early" && this.#failed.get(name) !== term;
   }
 
   onOut(name: string, term: string): void {
