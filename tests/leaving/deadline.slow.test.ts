@@ -2,6 +2,7 @@
 import { expressStore } from "hearsay/rate-limit";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { type Switchboard, switchboardMethod } from "../../packages/features/src/socket-io/node/feature.ts";
 import { range, startCluster } from "../../packages/features/src/socket-io/node/testing/cluster.ts";
 
 const never = () => new Promise<never>(() => {});
@@ -134,5 +135,82 @@ describe.each<[string, (i: number) => TestNodeOptions]>([
     await pool.until(leaver.leave({ timeoutMs }), timeoutMs + 10);
     await pool.advance("1s");
     expect(events).toEqual(["member-leave"]);
+  });
+});
+
+test.each([0, 1, 2])("heirs whose main threads freeze after %i frames delay a plain leave briefly", async (frames) => {
+  const { pool, leaver, client, warnings, durationOf } = await start();
+  // As with `isolate`, their nodes still answer.
+  for (const node of pool.nodes.slice(1)) {
+    const { listeners } = (node as unknown as Record<symbol, () => Switchboard>)[switchboardMethod]!();
+    for (const listener of listeners.values()) {
+      const onFrame = listener.onFrame.bind(listener);
+      let read = 0;
+      listener.onFrame = (...args) => void (read++ < frames && onFrame(...args));
+    }
+  }
+  expect(await durationOf(leaver.leave())).toBeLessThan(2000);
+  expect(warnings).toEqual([expect.stringContaining("1 sessions")]);
+  await pool.until(() => !client.isOpen, "1s");
+});
+
+test("a server without links names its sessions", async () => {
+  const { pool, leaver, warnings } = await start();
+  pool.partition([0], [1, 2, 3]);
+  await pool.advance("40s");
+  await pool.until(leaver.leave());
+  expect(warnings).toEqual([expect.stringContaining("1 sessions")]);
+});
+
+test.each(["in turn", "together"])("servers that all leave %s name no sessions", async (order) => {
+  const { pool, warnings } = await start();
+  const nodes = [...pool.nodes];
+  if (order === "in turn") for (const node of nodes) await pool.until(node.leave());
+  await pool.until(Promise.all(nodes.map((node) => node.leave())));
+  expect(warnings.join()).not.toContain("sessions");
+});
+
+describe("with two zones", () => {
+  async function startZones() {
+    const warnings: string[] = [];
+    const warn = (_: object, text: string) => text.includes("left behind") && warnings.push(text);
+    const logger = { trace() {}, debug() {}, info() {}, error() {}, warn };
+    const pool = await createTestPool({
+      nodes: [..."aaaab"].map((zone) => ({ tags: { zone }, levels: { bridges: 2 }, logger })),
+    });
+    onTestFinished(() => pool.until(pool.close()));
+    await pool.advance("30s");
+    return { pool, warnings };
+  }
+
+  test.each([0, 1])("the data of all zones passes silent bridge %i in the reserved time", async (silent) => {
+    const { pool, warnings } = await startZones();
+    const zones = await pool.until(Promise.all(pool.nodes.map((node) => node.zones())));
+    const leaver = pool.nodes[zones.findIndex(({ isBridge }) => !isBridge)]!;
+    leaver.handle("endless", never);
+    leaver.request(leaver.name, "endless").catch(() => {});
+    await pool.advance(100);
+    pool.pause(range(4).filter((i) => zones[i]!.isBridge)[silent]!, "20s");
+    for (const scope of ["zone", "all"] as const) void leaver.shared.set("key", "last", { scope });
+    await pool.until(leaver.leave({ timeoutMs: 800 }), 810);
+    expect(warnings).toEqual([expect.stringContaining(": 1 running request handlers;")]);
+  });
+
+  test("one log line names the lost data of both scopes", async () => {
+    const { pool, warnings } = await startZones();
+    const leaver = pool.nodes[0]!;
+    pool.partition([0], [1, 2, 3, 4]);
+    for (const scope of ["zone", "all"] as const) void leaver.shared.set("key", "last", { scope });
+    await pool.until(leaver.leave({ timeoutMs: 800 }), 810);
+    expect(warnings).toEqual([expect.stringMatching(/several zones, its latest replicated data/)]);
+  });
+
+  test("a second call bounds the leave of a bridge", async () => {
+    const { pool } = await startZones();
+    const bridge = pool.nodes[4]!;
+    pool.partition([4], [0, 1, 2, 3]);
+    void bridge.leave();
+    await pool.advance(200);
+    await pool.until(bridge.leave({ timeoutMs: 300 }), 310);
   });
 });

@@ -94,6 +94,8 @@ export interface Service {
   /** Called before the node announces its leave, and `leave` at the same time. The leave waits for both, so they keep `Serf.leaveLimit`. */
   handOver?(): Promise<void>;
   leave?(): Promise<void>;
+  /** `Serf.leaveLimit` has changed, which can happen during the leave. */
+  onLeaveLimit?(): void;
   /** Read after the leave, for its warning. */
   readonly leftBehind?: string | undefined;
   /** Called when the node stops. @param error for the calls that wait */

@@ -237,6 +237,10 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
       await nextCheck(this.#host.platform.scheduler.time);
   }
 
+  onLeaveLimit(): void {
+    this.#pool?.limitLeave(this.#host.machine.serf.leaveLimit);
+  }
+
   get #isLate(): boolean {
     return this.#now + CHECK_MS > this.#host.machine.serf.leaveLimit.announceAt;
   }
@@ -394,7 +398,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
     this.#keys.onUpperClosed();
     this.#change(async () => {
       const pool = this.#pool;
-      if (pool) pool.machine.serf.leaveLimit = this.#host.machine.serf.leaveLimit;
+      this.onLeaveLimit();
       // After a close there is nothing to leave.
       await pool?.leave().catch(() => {});
       await pool?.close();

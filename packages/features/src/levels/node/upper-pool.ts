@@ -94,6 +94,11 @@ export class UpperPool {
     return this.#engine.run(command);
   }
 
+  limitLeave(limit: PoolMachine["serf"]["leaveLimit"]): void {
+    const { machine } = this;
+    if (!this.#engine.closed) this.run((now) => machine.run(now, () => (machine.serf.leaveLimit = limit)));
+  }
+
   /** Bytes of packets. */
   get traffic(): { readonly bytesSent: number; readonly bytesReceived: number } {
     return this.#engine.driver.counters;

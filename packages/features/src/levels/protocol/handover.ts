@@ -23,6 +23,8 @@ export interface HandoverScope extends Scope {
   isInUpper(name: string): boolean;
   /** Whether a living member is not about to leave. */
   isStaying(name: string): boolean;
+  /** See `Silences.givenUp`. */
+  isGivenUp(name: string): boolean;
 }
 
 export class Handover implements Extension {
@@ -122,6 +124,8 @@ export class Handover implements Extension {
     const first = scope.bridge();
     const isFirst = (name: string) => name === first || !scope.zone.has(name);
     const others = living.filter((name) => !isFirst(name) && scope.isStaying(name));
-    return [...living.filter(isFirst), ...others].map((name) => scope.peers.find(name)!);
+    const all = [...living.filter(isFirst), ...others];
+    const answering = all.filter((name) => !scope.isGivenUp(name));
+    return (answering.length > 0 ? answering : all).map((name) => scope.peers.find(name)!);
   }
 }

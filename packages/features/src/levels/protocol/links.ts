@@ -178,6 +178,11 @@ export class Links implements HandoverScope {
     return place?.machine.serf.member(place.name)?.status === "alive";
   }
 
+  isGivenUp(name: string): boolean {
+    const place = this.#placeOf(name);
+    return place?.level === "lower" && this.#options.host.lower.scope.silences.givenUp.has(place.name);
+  }
+
   // For `Levels`
 
   /** A bridge of this zone has sent a notice. */

@@ -248,8 +248,11 @@ export class Hub implements ExchangeHost, StopPart {
     const moves = this.#moves;
     if (!moves) return this.#closing ?? this.exchange.drain(CLOSE_MS);
     this.#leftAt = this.now();
+    // With `isolate`, the node of a frozen server is not silent.
+    let isStalled = false;
+    void this.exchange.peers.stalled().then(() => (isStalled = true));
     // The node may take longer to leave than a silent server takes to return, so the hand-over continues.
-    const isInVain = () => moves.isStuck && !Number.isFinite(phase.leftMs);
+    const isInVain = () => (isStalled || moves.isStuck) && !Number.isFinite(phase.leftMs);
     return this.#switchboard.stop.unless(isInVain, this.#closing ?? this.#closeWithClients());
   }
 

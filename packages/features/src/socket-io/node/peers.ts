@@ -26,6 +26,8 @@ import type { LinkActivity } from "./metrics.ts";
 
 /** A server that owes an answer, and sends no byte for this long, counts as silent: ms. */
 export const SILENCE_MS = 900;
+/** A stall lasts this many steps of this many ms: longer than a peer may itself wait for a silent server. */
+const STALL = { steps: 12, stepMs: 100 };
 /** Longest wait for the answer to a check while other bytes arrive: ms. */
 const MAX_CHECK_MS = 10_000;
 /** Pause before the second attempt to open a link, and before each further one: ms. */
@@ -246,6 +248,15 @@ export class Peers implements FrameListener, LinkHost {
 
   checkWaits(): void {
     for (const check of this.#waits) check();
+  }
+
+  /** Resolves when no request makes progress any more, or at the close. A pause of this process counts as one step. */
+  async stalled(): Promise<void> {
+    for (let steps = 1; steps <= STALL.steps; steps++) {
+      const since = this.now();
+      await this.until(() => false, STALL.stepMs);
+      if (this.linked().some(({ heardAt }) => heardAt >= since)) steps = 0;
+    }
   }
 
   /** Resolves when each living member has a link, has no server, or has been unreachable for `ms`. */

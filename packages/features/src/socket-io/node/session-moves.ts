@@ -82,7 +82,9 @@ export class SessionMoves {
   /** For each open move: the calls since its beginning. */
   readonly #recordings = new Set<Delivery[]>();
   /** The servers that may still take the stored sessions. */
-  #heirs: Peer[] | undefined;
+  #heirs: Peer[] = [];
+  /** The servers that have refused them because they close, too. */
+  readonly #closing = new Set<Peer>();
   isClosing = false;
 
   constructor(exchange: Exchange, sessions: Sessions, report: Report) {
@@ -106,13 +108,13 @@ export class SessionMoves {
 
   /** Whether the hand-over waits only for silent servers. */
   get isStuck(): boolean {
-    const heirs = this.#heirs ?? [];
-    return heirs.length > 0 && heirs.every(({ name }) => this.#exchange.peers.stop.isSilent(name));
+    return this.#heirs.length > 0 && this.#heirs.every(({ name }) => this.#exchange.peers.stop.isSilent(name));
   }
 
-  /** The sessions that have not moved. None if no server would take them, as when all servers stop. */
+  /** The sessions that have not moved. None if all servers stop. */
   get leftBehind(): number {
-    return this.#heirs?.length === 0 ? 0 : this.#sessions.stored.size;
+    const stays = (peer: Peer) => peer.hello?.recovers && peer.status !== "absent" && !this.#closing.has(peer);
+    return [...this.#exchange.peers.all.values()].some(stays) ? this.#sessions.stored.size : 0;
   }
 
   /** Hands the stored sessions to other servers. Those that still arrive follow, so that a silent holder delays no others. */
@@ -147,6 +149,7 @@ export class SessionMoves {
       const isReplaced = () => stop.isSilent(heir.name) && !this.isStuck;
       const reply = await stop.unless(isReplaced, peers.request(heir, offer, leftMs(), end - peers.now()));
       if (reply !== undefined && batch.every((session) => stored.has(session))) refusers.add(heir);
+      if (reply === false) this.#closing.add(heir);
       // A taker may yet refuse the sessions that it was sent.
       const silent = peers.linked().filter(({ name }) => stop.isSilent(name));
       const isSettled = ({ sentIn }: Session) => !sentIn || silent.some(({ hello }) => sentIn.startsWith(hello!.id));
