@@ -29,6 +29,8 @@ export class RingChecker implements Checker {
   readonly #views = new Map<Process, readonly string[]>();
   /** The processes that have called `drain`, each with the processes that have confirmed the drain. */
   readonly #drains = new Map<Process, readonly Process[]>();
+  /** The processes that leave, each with the time from which the leave drains its rings: never after a shorter leave. */
+  readonly #leaves = new Map<Process, number>();
 
   constructor(run: Context) {
     this.#run = run;
@@ -63,6 +65,13 @@ export class RingChecker implements Checker {
       if (request.ms > 0) await this.#run.sleep(request.ms);
       return id;
     });
+  }
+
+  onEnd(process: Process, ended: Promise<boolean>): void {
+    if (process.ending !== "leave") return;
+    const drainsAt = this.#run.pool.now() + 500;
+    this.#leaves.set(process, drainsAt);
+    void ended.then(() => this.#run.pool.now() < drainsAt && this.#leaves.delete(process));
   }
 
   onCall(call: Call, process: Process): void {
@@ -110,6 +119,7 @@ export class RingChecker implements Checker {
     if (`${view}` !== `${names}`) run.report("rings: no change", `${text}, and its events give [${view}]`);
     const candidates = namesOf(process.api.owners("", 100));
     const drained = Array.from(this.#drains.keys(), ({ machine }) => machine.name);
+    for (const [{ machine }, drainsAt] of this.#leaves) if (run.pool.now() >= drainsAt) drained.push(machine.name);
     const isMissing = (name: string) => !names.includes(name) && !drained.includes(name);
     if (candidates.some(isMissing) || names.some((name) => !candidates.includes(name)))
       run.report("rings: members", `${text}, and the candidates are [${candidates}]`);
