@@ -77,6 +77,7 @@ export class LinkedMember<T> {
       extensions: new ExtendedSerf({ ...options, codec: createCodec({}) }, extensions).scope.extensions,
       wallAt: (now: number) => zones.wallAt(now),
       lateness: new Lateness(),
+      silences: { givenUp: new Set() },
       run: (now: number, command: (now: number) => unknown) => command(now),
       send: (to: string, message: Uint8Array) => {
         if (message.length > scope.maxBytes) throw new Error(`a message of ${message.length} bytes fits no packet`);
