@@ -1,7 +1,7 @@
 /** The loads of `fetch` in one process: takes and renews their leases, and shares their results among callers. All times are ms. */
 
 import { setMaxListeners } from "node:events";
-import { abortedError, throwIfAborted } from "@hearsay/node/api/errors";
+import { abortable, throwIfAborted } from "@hearsay/node/api/errors";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import { pause, within } from "@hearsay/node/time/pause";
 import type { RingHost } from "../../ring/node/node-ring.ts";
@@ -39,12 +39,16 @@ export class Loads {
   readonly #router: Router;
   /** The latest load of each key. */
   readonly #running = new Map<string, Running>();
+  /** The loads share a listener for the node's end, because adding one to a signal takes linear time. */
+  readonly #stops = new Set<AbortController>();
   #begun = 0;
 
   constructor(host: RingHost, router: Router) {
     this.#host = host;
     this.#router = router;
-    setMaxListeners(0, host.ended);
+    onAbort(host.ended, () => {
+      for (const stop of this.#stops) stop.abort(host.ended.reason);
+    });
   }
 
   /** Resolves to the encoded value. */
@@ -52,7 +56,7 @@ export class Loads {
     throwIfAborted(call.signal, "fetch");
     // Otherwise Node.js warns of a leak when many calls share a signal.
     if (call.signal instanceof EventTarget) setMaxListeners(0, call.signal);
-    return call.signal ? abortable(this.#fetch(call), call.signal) : this.#fetch(call);
+    return abortable(this.#fetch(call), call.signal, "fetch");
   }
 
   async #fetch(call: Fetch): Promise<string | undefined> {
@@ -76,9 +80,9 @@ export class Loads {
   async #begin(call: Fetch, lease: number | undefined): Promise<string | undefined> {
     const { key, signal } = call;
     const [stop, done] = [new AbortController(), new AbortController()];
-    const sources = signal ? [signal, this.#host.ended] : [this.#host.ended];
-    const listeners = sources.map((source) => onAbort(source, () => stop.abort(source.reason)));
-    if (sources.some((source) => source.aborted)) stop.abort();
+    const stopListening = onAbort(signal, () => stop.abort(signal!.reason));
+    if (signal?.aborted || this.#host.ended.aborted) stop.abort();
+    this.#stops.add(stop);
     const number = ++this.#begun;
     const result = this.#load(call, lease, stop.signal);
     const unlessAborted = result.then(
@@ -92,7 +96,8 @@ export class Loads {
     try {
       return await result;
     } finally {
-      for (const stopListening of listeners) stopListening();
+      stopListening();
+      this.#stops.delete(stop);
     }
   }
 
@@ -100,7 +105,7 @@ export class Loads {
     let kept: string | undefined;
     try {
       throwIfAborted(signal, "fetch");
-      const value = textOf(await abortable(Promise.resolve(load(key, { signal })), signal));
+      const value = textOf(await abortable(Promise.resolve(load(key, { signal })), signal, "fetch"));
       if (value !== undefined && value.length <= MAX_VALUE_BYTES) kept = value;
       return value;
     } catch (error) {
@@ -124,12 +129,4 @@ export class Loads {
     const written = this.#router.write(operation, time.now() + WRITE_MS).catch(() => false);
     return within(time, READ_MS, written, () => false);
   }
-}
-
-function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(abortedError(signal, "fetch"));
-    work.then(resolve, reject).then(onAbort(signal, abort));
-    if (signal.aborted) abort();
-  });
 }
