@@ -139,6 +139,23 @@ test.each(returns)("no member reads an older value when an owner returns from a 
   }
 });
 
+test.each([2, 4])("an owner that returns without a refutation gives no peer an older value (seed %i)", async (seed) => {
+  const { pool, caches, all, write, keyAt } = await setUp({ seed, nodes: 4 });
+  const [key, peers] = [keyAt(2), [0, 1, 3]];
+  await write(0, "old");
+  pool.partition([2]);
+  await pool.until(() => peers.every((i) => pool.nodes[i]!.member("node-2")!.status === "failed"));
+  await write(0, "new", [key]);
+  // The new incarnation overrides the claim of the owner's death.
+  void codeOf(pool.nodes[2]!.setTags({ load: "low" }));
+  const reads: Promise<unknown>[] = [];
+  for (const i of peers) pool.nodes[i]!.ring().on("change", () => reads.push(caches[i]!.get(key)));
+  pool.heal();
+  await pool.until(() => reads.length >= peers.length, "5m");
+  expect(await all(reads)).not.toContain("old");
+  await write(0, "newer", [key]);
+});
+
 test("a burst above the limits of requests has no misses", async () => {
   const { read, write, keyAt } = await setUp({ nodes: 2 });
   const large = "x".repeat(1_000_000);

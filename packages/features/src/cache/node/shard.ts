@@ -43,8 +43,10 @@ export class Shard {
       this.table.fence();
     });
     const handler = `hearsay:cache:${this.handOver.ring.id}`;
-    this.send = async (to, message, timeoutMs) =>
-      readResults(await host.requests.request(to, handler, pack(message, IN_REQUEST), { timeoutMs }), message);
+    this.send = async (to, message, timeoutMs) => {
+      if (message[0] === "run" && this.handOver.isUninformed(to)) return [0, message[1].map((): Result => ["again"])];
+      return readResults(await host.requests.request(to, handler, pack(message, IN_REQUEST), { timeoutMs }), message);
+    };
     host.requests.handle(handler, (bytes, { from }) => {
       const message = readMessage(bytes);
       if (message[0] === "run") return pack(this.#runAll(message[1]), IN_REPLY);

@@ -165,6 +165,10 @@ export class EarlierOwners {
     return peer !== undefined && this.#isAwaited(peer) && !this.#failed.has(name);
   }
 
+  isUninformed(name: string): boolean {
+    return this.#failed.has(name) && !this.#peers.get(name)?.state;
+  }
+
   verdictOn(name: string): Pick<Standing, "failed" | "late"> {
     const peer = this.#peers.get(name);
     const listed = [...this.#failed].filter(([member]) => member === name || this.#host.node.member(member));

@@ -87,6 +87,12 @@ export class HandOver {
     return this.#earlier.isInDoubt;
   }
 
+  /** Whether a member has returned from a failure, and may not know yet that it has lost its keys. */
+  isUninformed(member: string): boolean {
+    this.#follow();
+    return this.#earlier.isUninformed(member);
+  }
+
   ownerOf(key: string): string | undefined {
     return this.ring.ownerOf(key);
   }
