@@ -106,6 +106,13 @@ test("an error is reported, and finishes its tick", async () => {
   expect(warnings).toEqual(ticks.map((tick) => `the job "bad" has failed in its tick of ${tick.toISOString()}: no`));
 });
 
+test("a function that ignores its argument is refused, and one without further ticks is not", async () => {
+  const { pool } = await setUp({ everyMs: 1 }, 0, { nodes: 1 });
+  const add = (next: () => Date | null) => schedule(pool.nodes[0]!, "job", { next }, () => {});
+  expect(() => add(() => new Date(pool.now() + 1000))).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));
+  expect(() => add(() => null)).not.toThrow();
+});
+
 test("a member runs 40 jobs, and refuses a taken name and jobs that do not fit its tags", async () => {
   const { pool } = await setUp({ everyMs: 1 }, 0);
   const ran = new Set<number>();

@@ -71,8 +71,9 @@ class Job {
     this.#next = next;
     this.#run = run;
     this.#registeredAt = time.wallNow();
-    // A wrong function throws to the caller.
-    next(this.#registeredAt);
+    // A wrong function throws to the caller. The second call detects one that ignores its argument, whose tick would never be due.
+    const first = next(this.#registeredAt);
+    if (Number.isFinite(first)) next(first);
     this.#handOver = host.handOvers.open(`job ${name}`, {
       patienceMs: { join: Number.POSITIVE_INFINITY, exit: LIMIT_MS, leave: PATIENCE_MS, lost: 0 },
       release: ({ isReleased }) => isReleased(name) && this.#abort(),
