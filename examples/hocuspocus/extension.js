@@ -45,10 +45,13 @@ export function hearsayExtension(node, { database, saveMs = 10_000 }) {
   return {
     extensionName: "Hearsay",
     async onLoadDocument({ document }) {
+      const forget = () => replicas.get(document.name) === document && replicas.delete(document.name);
       replicas.set(document.name, document);
-      document.on("destroy", () => replicas.delete(document.name));
+      document.on("destroy", forget);
       // If the owner crashes during the first attempt, the second attempt waits for the next owner.
-      await sync(document).catch(() => sync(document));
+      const loaded = sync(document).catch(() => sync(document));
+      loaded.catch(forget);
+      await loaded;
     },
     async beforeSync({ documentName: name, connection, type, payload }) {
       if (type === messageYjsSyncStep1 || connection.readOnly) return;
