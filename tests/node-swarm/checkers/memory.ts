@@ -26,6 +26,7 @@ export class MemoryChecker implements Checker {
     this.#run = run;
     // The test pool remembers the names of all its nodes, and a bridge has a second name.
     const names = 2 * run.history.nodes.length;
+    const lasting = run.history.nodes.filter(({ isGuest }) => !isGuest).length;
     this.#limits = new Map([
       ...limitedTables,
       ["MemberList.#seen", names],
@@ -33,6 +34,8 @@ export class MemoryChecker implements Checker {
       // The channels of a history, and the timers of probes that are under way.
       ["Budget.#keeping", 2],
       ["TimerHeap.#byKey", 4],
+      // In a large pool, a node does not connect to all lasting members in the first round.
+      ...(run.history.maxSmallPool ? [["ConnectionTable.#pairs", lasting - 1] as const] : []),
     ]);
   }
 
