@@ -86,8 +86,9 @@ function check(isValid: boolean): asserts isValid {
   if (!isValid) throw new NodeError("BAD_VALUE", "the message of the cache is malformed");
 }
 
-function unpack(bytes: unknown, valueAt: number): [unknown, unknown[][], ...unknown[]] {
-  check(Buffer.isBuffer(bytes) && bytes.length > HEAD_BYTES);
+function unpack(view: unknown, valueAt: number): [unknown, unknown[][], ...unknown[]] {
+  check(ArrayBuffer.isView(view) && view.byteLength > HEAD_BYTES);
+  const bytes = Buffer.from(view.buffer, view.byteOffset, view.byteLength);
   let at = HEAD_BYTES + bytes.readUInt32BE();
   const fields = decodeValue(bytes.subarray(HEAD_BYTES, at));
   check(Array.isArray(fields) && Array.isArray(fields[1]) && fields[1].length <= BATCH_ITEMS);

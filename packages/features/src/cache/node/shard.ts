@@ -47,6 +47,7 @@ export class Shard {
       if (message[0] === "run" && this.handOver.isUninformed(to)) return [0, message[1].map((): Result => ["again"])];
       return readResults(await host.requests.request(to, handler, pack(message, IN_REQUEST), { timeoutMs }), message);
     };
+    host.requests.binary.add(handler);
     host.requests.handle(handler, (bytes, { from }) => {
       const message = readMessage(bytes);
       if (message[0] === "run") return pack(this.#runAll(message[1]), IN_REPLY);

@@ -100,6 +100,8 @@ export class NodeRequests {
   readonly handlers = new Map<string, RequestHandler>();
   /** The reserved handlers that pass their requests to a handler of the program. Each function reads that handler's name from a value. */
   readonly delegates = new Map<string, (value: unknown) => string>();
+  /** The reserved handlers with a format of their own. Their values and replies are bytes, which pass without the codec and its copies. */
+  readonly binary = new Set<string>();
   /** The name under which the current call of a handler is timed. A handler that delegates the request sets the other handler's name. */
   timedName = "";
   readonly #calls = new Map<number, Call>();
@@ -181,7 +183,7 @@ export class NodeRequests {
       const { timeoutMs, signal, headers } = requestOptions("request", options);
       if (typeof to !== "string") throw optionError("member", to, "is no member's name");
       checkHandlerName(name);
-      const bytes = encodeLimited(value);
+      const bytes = encodeLimited(value, this.binary.has(name));
       this.requireOpen();
       throwIfAborted(signal, "the request");
       const number = ++this.#lastCall;
@@ -334,7 +336,7 @@ export class NodeRequests {
     if (!call) return;
     try {
       if (outcome !== "replied") throw failureOf(outcome, call.to, call.name, decodeValue(value));
-      call.resolve(decodeValue(value));
+      call.resolve(this.binary.has(call.name) ? value : decodeValue(value));
       this.#counts.replies++;
     } catch (error) {
       // BAD_VALUE would tell the program that nothing was sent.
@@ -363,7 +365,7 @@ export class NodeRequests {
     this.timedName = name;
     let reply: unknown;
     try {
-      reply = handler(decodeValue(value), job);
+      reply = handler(this.binary.has(name) ? value : decodeValue(value), job);
       run.isPending = isThenable(reply);
     } catch (error) {
       reply = Promise.reject(error);
@@ -380,7 +382,7 @@ export class NodeRequests {
 
   async #reply(key: string, reply: unknown, run: Run): Promise<void> {
     try {
-      this.#submit(["answer", key, encodeLimited(await reply), "replied"]);
+      this.#submit(["answer", key, encodeLimited(await reply, this.binary.has(run.name)), "replied"]);
     } catch (error) {
       this.#submit(["answer", key, encodeLimited(describeThrown(error)), "threw"]);
     } finally {

@@ -51,8 +51,8 @@ export function checkHandlerName(name: unknown): void {
 }
 
 /** @throws NodeError BAD_VALUE, VALUE_TOO_LARGE */
-export function encodeLimited(value: unknown): Uint8Array {
-  const bytes = encodeValue(value);
+export function encodeLimited(value: unknown, isBinary = false): Uint8Array {
+  const bytes = isBinary && Buffer.isBuffer(value) ? value : encodeValue(value);
   if (bytes.length <= MAX_VALUE_BYTES + CODEC_BYTES) return bytes;
   throw new NodeError("VALUE_TOO_LARGE", `the value has ${bytes.length} bytes; want at most 4 MiB`);
 }
