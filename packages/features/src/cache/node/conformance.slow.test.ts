@@ -24,7 +24,8 @@ describe.each(variants)("$where", (variant) => {
     const [a] = await nodes.pool(["a"]);
     const cache = createCache(a, options);
     await cache.set("k", 1);
-    setTimeout(() => cache.delete("k"), 20);
+    const deleted = new Promise((resolve) => setTimeout(() => resolve(cache.delete("k")), 20));
     while (await cache.get("k"));
+    await deleted;
   });
 });
