@@ -4,7 +4,7 @@ import { NodeError, show } from "@hearsay/node/api/errors";
 import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { RingHost } from "../../ring/node/node-ring.ts";
-import { Lane } from "./lane.ts";
+import { Lane, READ_MS } from "./lane.ts";
 import type { Operation, Result } from "./messages.ts";
 import type { Shard } from "./shard.ts";
 
@@ -64,7 +64,7 @@ export class Router {
     let version: number | undefined;
     this.#host.requests.requireOpen();
     for (let attempt = 0, now: number; (now = this.#time.now()) < deadline; ) {
-      const isQuick = attempt === 0 && (value?.length ?? 0) <= QUICK_BYTES;
+      const isQuick = attempt === 0 && deadline - now >= READ_MS && (value?.length ?? 0) <= QUICK_BYTES;
       const lane = this.#laneOf(isQuick ? this.#quick : this.#patient, key, now);
       version ??= (lane ?? this.#shard.table).version;
       let sent = operation;
