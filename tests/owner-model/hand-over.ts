@@ -61,15 +61,18 @@ function* checkDocument(timeline: Timeline, key: string): Iterable<Finding> {
       if (!isOverdue || edit.outcome === "ok") yield always("hand-over: handler during release", handler, release);
     }
     const held = copies.filter(({ to }) => to > from);
+    const own = held.find((copy) => copy.life === life);
     for (const other of held.filter((copy) => copy.life !== life)) {
       const period = { from: other.from, to: from };
       // A `lost` listener saves nothing, so the new owner need not wait for it.
       const mayBeLost = timeline.isSplit(withPast(instant(from), AFTERMATH_MS));
       if (!mayBeLost && !timeline.isGivenUp(other.life, withPast(period, 1000)))
         yield always("hand-over: two owners", handler, other.first, ...(other.release ? [other.release] : []));
-      if (!timeline.isForgotten(handler)) other.rival ??= handler;
+      // Of two copies in a partition, the later load has the fencing token, and may stay.
+      const isFenced = mayBeLost && own !== undefined && own.from < other.from;
+      if (!isFenced && !timeline.isForgotten(handler)) other.rival ??= handler;
     }
-    const own = held.find((copy) => copy.life === life);
+
     if (!own) copies.push({ life, from, to: release ? endOf(release) : life.to, first: handler, release });
     else if (own.rival && !timeline.isSplit(withPast(instant(from), PROMPT_MS)))
       yield always("hand-over: outdated copy", handler, own.first, own.rival);
