@@ -272,3 +272,26 @@ test("no outdated document outlasts a partition in which one side has restarted"
 
 test("the return of a paused member is no loss for a member that entered the ring after it", () =>
   expectNoViolation(drawOwnerHistory(2_000_345)));
+
+test("a write to the cache that has waited for an earlier one rejects in time", () =>
+  expectNoViolation(drawOwnerHistory(2_000_177)));
+
+test("a delete behind a partition counts, although its owner crashes before the sides meet", () =>
+  expectNoViolation({
+    seed: 1,
+    owners: { parts: ["cache"], saveMs: 0 },
+    nodes: ["n0", "n1", "n2", "n3", "n4"].map((name) => ({ name })),
+    devices: [],
+    steps: [
+      { do: "partition", side: ["n1", "n3"] },
+      { do: "wait", ms: 10_000 },
+      { do: "use", on: "n0", call: "set", keys: "de" },
+      { do: "wait", ms: 500 },
+      { do: "use", on: "n3", call: "delete", keys: "de" },
+      { do: "wait", ms: 100 },
+      { do: "stop", on: "n1", by: "crash" },
+      { do: "heal" },
+      { do: "use", on: "n3", call: "get", keys: "de", times: 20, everyMs: 1000 },
+      { do: "wait", ms: 20_000 },
+    ],
+  }));

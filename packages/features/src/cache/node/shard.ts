@@ -36,6 +36,7 @@ export class Shard {
     this.table = new Table(maxBytes, 1 + Number.parseInt(unique.slice(0, 13), 16));
     this.handOver = host.handOvers.open(`cache ${name}`, {
       movesData: true,
+      onReturn: () => this.table.clear(),
       release: (release) => this.#release(release),
     });
     this.handOver.ring.on("change", () => {

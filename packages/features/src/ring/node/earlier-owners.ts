@@ -26,6 +26,8 @@ interface Peer {
   delaysAllUntil: number;
   /** Whether the peer has ever had a state. */
   hasAnswered?: true;
+  /** Until its first answer: the term with which this node has regarded the member as failed. */
+  failedAs?: string | undefined;
   state?: "yielded" | "settled" | "out";
 }
 
@@ -43,6 +45,7 @@ interface Asker {
   onStanding(from: string, standing: Standing): void;
   /** A peer is gone that has not reported the end of its release. */
   onMissed(): void;
+  onReturn(): void;
   onProgress(): void;
 }
 
@@ -127,7 +130,7 @@ export class EarlierOwners {
       if (name === own || this.#peers.has(name)) continue;
       if (isMeeting && !known.has(name) && !this.#failed.has(name)) this.#failed.set(name, term);
       const since = this.#failed.has(name) ? this.#now() : this.isSettled ? Number.NEGATIVE_INFINITY : this.#beganAt;
-      this.#peers.set(name, { name, term, met, delaysAllUntil: since + NOTICE_MS });
+      this.#peers.set(name, { name, term, met, delaysAllUntil: since + NOTICE_MS, failedAs: this.#failed.get(name) });
     }
     for (const [name, term] of this.#failed)
       if (node.member(name) ? this.#termOf(name) !== term : this.#failed.size > MAX_FAILED) this.#failed.delete(name);
@@ -242,6 +245,12 @@ export class EarlierOwners {
 
   #onAnswer(peer: Peer, { isSeen, holders, standing }: Answer): void {
     if (standing) this.#asker.onStanding(peer.name, standing);
+    if (standing && peer.failedAs) {
+      // A restarted process knows nothing of that term.
+      if (standing.term === peer.failedAs || standing.failed.includes(peer.name + peer.failedAs))
+        this.#asker.onReturn();
+      peer.failedAs = undefined;
+    }
     if ((isSeen || this.isSettled) && peer.delaysAllUntil > 0) this.#conclude(peer, undefined);
     // The peer may have yielded keys to a member that gossip has not brought here yet.
     if (holders.some(([name, term]) => name !== this.#host.name && this.#termOf(name) !== term)) return;

@@ -14,6 +14,8 @@ export type Cause = "join" | "exit" | "leave" | "lost";
 
 export interface Holder {
   release(release: RingRelease): unknown;
+  /** A failed process is back. Members of its side that do not return may have served this node's keys. */
+  onReturn?(): void;
   /** How long a release waits for running work: ms. Default `LIMIT_MS`. If set, work that overruns is no failure. */
   readonly patienceMs?: Readonly<Record<Cause, number>>;
   /** Whether a leave releases in its phase `handOver` instead of `finish`. Such a holder always asks its peers at once. */

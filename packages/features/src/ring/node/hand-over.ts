@@ -61,6 +61,7 @@ export class HandOver {
       },
       onStanding: (from, standing) => this.#onStanding(from, standing),
       onMissed: () => holder.note?.onMissed(),
+      onReturn: () => holder.onReturn?.(),
       onProgress: () => supervisor.reviewSoon(),
     });
     ring.refresh();
