@@ -44,51 +44,53 @@ async function startSite(pool: Pool) {
   onTestFinished(() => traffic[Symbol.dispose]());
   await traffic.start(blocked, CLIENTS, 100);
 
-  /** Checks all but the sessions. */
   async function check(): Promise<void> {
     await traffic.finish();
     const failures = count(/member-failed/g);
     console.log({ ...traffic.counts, failures }, log("error"));
     const stops = DEPLOYS * WORKERS;
-    expect(traffic.faults).toEqual([]);
+    expect([traffic.faults, traffic.counts.notRecovered]).toEqual([[], 0]);
+    expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
     expect([...new Set(ofPm2.match(/exited with code.*/g))]).toEqual(["exited with code [0] via signal [SIGINT]"]);
     expect(count(/^(\S+): member-leave (?!\1$)/gm)).toBeGreaterThanOrEqual(stops * WORKERS);
     expect(count(OWN_LEAVE)).toBe(stops);
     expect(count(/member-failed \S+:7946$/gm)).toBe(failures);
   }
-  return { member, traffic, count, check, reload: () => run(folder, "env", ...command, "reload", "web") };
+  const exits = () => ofPm2.match(/exited with code/g)?.length ?? 0;
+  return { member, traffic, count, exits, check, reload: () => run(folder, "env", ...command, "reload", "web") };
 }
 
 describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.platform === "linux"), () => {
   test("a member freezes before each stop: no request is cut, and no session or count is lost", async () => {
     await using pool = new Pool("frozen");
-    const { member, traffic, count, check, reload } = await startSite(pool);
-    const until = (pattern: RegExp, least: number) =>
-      expect.poll(() => count(pattern), { interval: 10, timeout: mendedMs }).toBeGreaterThanOrEqual(least);
+    const { member, traffic, count, exits, check, reload } = await startSite(pool);
+    const joins = () => count(/member-join/g);
+    const until = (read: () => number, least: number) =>
+      expect.poll(read, { interval: 10, timeout: mendedMs }).toBeGreaterThanOrEqual(least);
     for (let deploy = 0; deploy < DEPLOYS; deploy++) {
       const reloading = reload();
-      // PM2 replaces two workers, then the third. The member is frozen from the first join of each batch to its last leave.
+      // PM2 replaces two workers, then the third. The member is frozen from the first join of each batch to its last exit.
       for (const stopped of [2, 3]) {
-        await until(/member-join/g, count(/member-join/g) + 1);
+        await until(joins, joins() + 1);
         member.kill("SIGSTOP");
-        await until(OWN_LEAVE, deploy * WORKERS + stopped);
+        await until(exits, deploy * WORKERS + stopped);
         member.kill("SIGCONT");
       }
       await reloading;
       await traffic.untilConnected();
     }
     await check();
-    expect(traffic.counts.notRecovered).toBe(0);
-    expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
   });
 
-  // docs/socket-io.md: sessions that began before a server was declared failed do not recover, because they may lack its calls.
-  test("a member stays frozen, and is declared failed: the same, but a client can lose its session once", async () => {
+  test("a member stays frozen, and is declared failed: the same", async () => {
     await using pool = new Pool("failed");
-    const { member, traffic, check, reload } = await startSite(pool);
+    const { member, traffic, count, check, reload } = await startSite(pool);
     member.kill("SIGSTOP");
-    for (let deploy = 0; deploy < DEPLOYS; deploy++) await reload();
+    for (let deploy = 0; deploy < DEPLOYS; deploy++) {
+      await reload();
+      await traffic.untilConnected();
+    }
     await check();
-    expect(traffic.counts.notRecovered).toBeLessThanOrEqual(CLIENTS);
+    expect(count(/member-failed/g)).toBeGreaterThan(0);
   });
 });
