@@ -14,14 +14,6 @@ const server = new Server({
   extensions: [hearsayExtension(node, { database })],
 });
 
-// At a stop, the clients move to other servers before the node leaves.
-const sockets = new Set();
-server.httpServer.on("upgrade", (_request, socket) => sockets.add(socket.on("close", () => sockets.delete(socket))));
-for (const signal of ["SIGINT", "SIGTERM"])
-  process.once(signal, () => {
-    for (const socket of sockets) socket.destroy();
-  });
-
 await server.listen();
 await run(node, { servers: [server.httpServer], cleanup: database.close });
 console.log(`Hocuspocus listens at ${server.httpURL}`);

@@ -15,6 +15,10 @@ import { sleep } from "../harness.ts";
 /** Each defines `server`, which serves `handle`. */
 const kinds = {
   "node:http": "const server = createServer(handle).listen(port, host);",
+  upgrades: `
+    const server = createServer(handle).listen(port, host).on("upgrade", (_, socket) => {
+      socket.on("close", () => node.shared.set("closed", node.local().status)).write("HTTP/1.1 101");
+    });`,
   Fastify: `
     const server = (await import("fastify")).default().get("/*", (request, reply) => void handle(request.raw, reply.hijack().raw));
     await server.addHook("onClose", () => node.shared.set("closed", true)).listen({ port, host });`,
@@ -116,6 +120,17 @@ test.each([
   },
 );
 
+test("an upgraded connection ends before the leave", async () => {
+  const app = await start({ kind: "upgrades" });
+  await app.ready;
+  const socket = connect(app.port, loopback).on("error", () => {});
+  socket.write("GET / HTTP/1.1\r\nHost: app\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n");
+  await once(socket, "data");
+  app.child.kill();
+  await app.untilLeft();
+  expect([await app.exitCode, app.peer.shared.get("closed")]).toEqual([0, "alive"]);
+});
+
 test("the connections that wait in the accept queue at the signal are served", async () => {
   const app = await start();
   await app.ready;
@@ -162,6 +177,17 @@ test.each([
   app.child.kill();
   expect(await app.exitCode).toBe(1);
   expect(app.output()).toMatch(new RegExp(`cleanup has failed.*${cause}`));
+});
+
+test("a process that is paused past its deadline still leaves", async () => {
+  const app = await startWithOpenRequest({ options: "timeoutMs: 6000" });
+  app.child.kill();
+  await expect.poll(() => app.probe("/readyz")).toBe(503);
+  app.child.kill("SIGSTOP");
+  await sleep(6000);
+  app.child.kill("SIGCONT");
+  expect(await app.exitCode, app.output()).toBe(0);
+  await app.untilLeft();
 });
 
 test("before the node is ready, the probes answer, and a signal stops the process", async () => {

@@ -48,7 +48,7 @@ test.each([
   [{ HEARSAY_ENCRYPT_KEY: "secret" }, "HEARSAY_ENCRYPT_KEY[0]: is 4 bytes long"],
   [{ HEARSAY_SEEDS: "web # the service" }, 'HEARSAY_SEEDS[1]: "#"'],
   [{ HEARSAY_NAME: `web HEARSAY_ENCRYPT_KEY=${key}` }, "HEARSAY_NAME: contains another variable"],
-  [{ HEARSAY_BIND: "127.0.0.1:9-1" }, "HEARSAY_BIND:"],
+  [{ HEARSAY_BIND: "127.0.0.1:7949-7946" }, "HEARSAY_BIND:"],
   [{ HEARSAY_ADVERTISE: "0.0.0.0" }, "HEARSAY_ADVERTISE:"],
 ])("%j is refused", (env, message) => {
   expect(() => optionsFromEnv(env)).toThrow(message);

@@ -16,7 +16,7 @@ import { defaultTimeoutMs, stopRequested } from "./supervisor.ts";
 /** Options of `run`. */
 export interface RunOptions {
   /** The servers to close at the stop: of `node:http`, Fastify or Socket.IO. A Socket.IO server includes its HTTP server. */
-  readonly servers?: readonly { close(): unknown }[];
+  readonly servers?: readonly { listen: unknown; close(): unknown }[];
   /** Time for which the unready process keeps serving, so that a load balancer can remove it: ms. Part of `timeoutMs`. Default 0. */
   readonly delayMs?: number;
   /**
@@ -77,15 +77,16 @@ function planStop({ delayMs = 0, timeoutMs = defaultTimeoutMs(process.env), clea
   const requestsMs = timeoutMs - reservedMs;
   if (delayMs >= requestsMs)
     warnOnce("HEARSAY_STOP", `delayMs leaves open requests no time: they end at ${requestsMs} ms; raise timeoutMs`);
-  const leaveMs = timeoutMs - reservedMs / (cleanup ? 6 : 20);
+  // Beside a silent member the leave lasts until its deadline, and then still closes sockets and files.
+  const leaveMs = timeoutMs - reservedMs / 6;
   return { delayMs: Math.min(delayMs, requestsMs), requestsMs, leaveMs, timeoutMs, cleanup };
 }
 
 async function stop(node: BaseNode, servers: Servers, plan: ReturnType<typeof planStop>): Promise<never> {
   const startedAt = performance.now();
   const until = (ms: number) => Math.max(1, Math.floor(startedAt + ms - performance.now()));
-  const step = (name: string, work: () => unknown) => {
-    const late = sleep(until(plan.timeoutMs)).then(() => Promise.reject(`timeoutMs (${plan.timeoutMs}) is over`));
+  const step = (name: string, work: () => unknown, limit: Promise<void> = sleep(until(plan.timeoutMs))) => {
+    const late = limit.then(() => Promise.reject(`timeoutMs (${plan.timeoutMs}) is over`));
     return Promise.race([Promise.resolve().then(work), late]).catch((error) => fail(name, error));
   };
 
@@ -96,7 +97,9 @@ async function stop(node: BaseNode, servers: Servers, plan: ReturnType<typeof pl
   if (cut > 0) warnOnce("HEARSAY_STOP", `${cut} open requests are cut after ${plan.requestsMs} ms; raise timeoutMs`);
   const closing = step("closing a server", () => servers.close((error) => fail("closing a server", error)));
   await Promise.race([closing, sleep(until(plan.requestsMs))]);
-  await step("the leave", () => node.leave({ timeoutMs: until(plan.leaveMs) }));
+  // With one timer, a process that was paused past both deadlines would exit before it has announced its leave.
+  const leaveLimit = sleep(until(plan.leaveMs)).then(() => sleep(plan.timeoutMs - plan.leaveMs));
+  await step("the leave", () => node.leave({ timeoutMs: until(plan.leaveMs) }), leaveLimit);
   await Promise.all([closing, step("cleanup", () => plan.cleanup?.())]);
   // Node.js prints warnings in a later tick.
   await nextTurn();

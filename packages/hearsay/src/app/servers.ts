@@ -3,6 +3,7 @@
 import { subscribe } from "node:diagnostics_channel";
 import type { Server as HttpServer, ServerResponse } from "node:http";
 import { type AddressInfo, Server as NetServer } from "node:net";
+import type { Duplex } from "node:stream";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { optionError } from "@hearsay/node/api/errors";
 
@@ -30,6 +31,8 @@ export class Servers {
   readonly #fastify: Fastify[] = [];
   readonly #socketServers: SocketServer[] = [];
   readonly #open = new Set<ServerResponse>();
+  /** WebSockets other than those of Socket.IO, which ends its own after their sessions have moved. */
+  readonly #upgraded = new Set<Duplex>();
   #keepsAlive = true;
 
   /** @throws NodeError BAD_OPTION */
@@ -43,6 +46,7 @@ export class Servers {
       const http: HttpServer = server.httpServer ?? server.server ?? server;
       if (http instanceof NetServer) this.#http.add(http);
     }
+    for (const server of this.#http) this.#watchUpgrades(server);
     subscribe("http.server.request.start", (message) => {
       const { server, response } = message as { server: HttpServer; response: ServerResponse };
       this.#onRequest(server, response);
@@ -76,7 +80,18 @@ export class Servers {
     for (const server of this.#socketServers) if (server.engine) close(server).catch(onError);
     // An HTTP/2 server lacks the method. Fastify closes its sessions.
     for (const server of this.#http) server.closeAllConnections?.();
+    for (const socket of this.#upgraded) socket.destroy();
+    // The program's listeners of `close` may use the node.
+    if (this.#upgraded.size > 0) await sleep(POLL_MS);
     await Promise.all(this.#fastify.map((server) => close(server).catch(onError)));
+  }
+
+  #watchUpgrades(server: HttpServer): void {
+    // The first listener would stop Node.js from serving such requests as ordinary ones.
+    if (server.listenerCount("upgrade") === 0) return;
+    server.prependListener("upgrade", ({ url }, socket) => {
+      if (!this.#isOfSocketServer(url)) this.#upgraded.add(socket.once("close", () => this.#upgraded.delete(socket)));
+    });
   }
 
   #onRequest(server: HttpServer, response: ServerResponse): void {
@@ -93,10 +108,14 @@ export class Servers {
 
   /** Event streams and long polls do not end by themselves, and their clients reconnect. */
   #isEndless(response: ServerResponse & { readonly _header?: string | null }): boolean {
-    const { method, url = "" } = response.req;
+    const { method, url } = response.req;
     if (method !== "GET") return false;
     // `getHeader` lacks the headers of `writeHead`.
     if (/^content-type: text\/event-stream/im.test(response._header ?? "")) return true;
+    return this.#isOfSocketServer(url);
+  }
+
+  #isOfSocketServer(url = ""): boolean {
     return url.includes("EIO=") && this.#socketServers.some((server) => url.startsWith(server.path()));
   }
 }
