@@ -11,7 +11,8 @@ module.exports = {
       wait_ready: true,
       listen_timeout: 60_000,
       merge_logs: true,
-      env: { NODE_ENV: "production" },
+      // The default kill_timeout leaves a request 480 ms, and its count can wait twice for a frozen member.
+      env: { NODE_ENV: "production", COUNT_TIMEOUT_MS: "150" },
     },
   ],
 };
