@@ -215,6 +215,12 @@ export class Timeline {
       const cut = this.during(one, "cut").flatMap(({ members }) => members);
       return this.staying(one).every((life) => cut.includes(life.member) || this.pausesOf(life, one).length > 0);
     }
+    // A process that starts while only the paused member runs founds a second pool.
+    if (one.kind === "pause")
+      return this.lives.some(({ from }) => {
+        const members = this.staying(instant(from)).map(({ member }) => member);
+        return overlaps(one, instant(from)) && `${members}` === `${one.members}`;
+      });
     if (one.kind !== "delay") return one.kind === "partition";
     return this.#failures.some(({ at, failed }) => {
       const recent = withPast(instant(at), 1000);
