@@ -43,8 +43,8 @@ interface Terminal {
 }
 
 function start(file: string, ...args: string[]): Terminal {
-  // These tests may run in a container.
-  const node = [process.execPath, "--disable-warning=HEARSAY_CONTAINER_ALONE"];
+  // These tests may run in a container, and after a build, which sets NODE_ENV.
+  const node = ["env", "-u", "NODE_ENV", process.execPath, "--disable-warning=HEARSAY_CONTAINER_ALONE"];
   const terminal = { child: pool.run([...node, join(projectOf(file), file), ...args]), output: "" };
   for (const stream of [terminal.child.stdout!, terminal.child.stderr!])
     stream.on("data", (data) => (terminal.output += data));

@@ -180,12 +180,16 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     this.run(now, () => {
       const mayLeave = () => scope.extensions.every((extension) => extension.mayLeave?.(scope.now) ?? true);
       this.serf.leave(now, () => (scope.handoff?.isOver(scope.now) ?? true) && mayLeave());
-      this.handOff(now);
+      this.#handOff(now);
     });
   }
 
   /** Starts to hand the replicated data over. `leave` starts anew, for the writes since. To be called within `run`. */
-  handOff(now: number): void {
+  static handOff<E>(machine: ExtendedSerf<E>, now: number): void {
+    machine.#handOff(now);
+  }
+
+  #handOff(now: number): void {
     const scope = this.#scope;
     if (!this.#holdsAnything || this.#hasLeft) return;
     scope.handoff = new Handoff(scope.list.data, () => this.#receivers(), scope.lateness);

@@ -1,6 +1,6 @@
 /** The store for express-rate-limit 6 to 8. */
 
-import type { RingApi } from "../../ring/node/ring-api.ts";
+import type { NodeWithRings } from "../../ring/node/ring-api.ts";
 import { Limiter } from "./limiter.ts";
 import type { ExpressStore, RateLimitOptions } from "./rate-limit-api.ts";
 import { watchSharedCount } from "./shared-count.ts";
@@ -12,7 +12,7 @@ import { RESET } from "./windows.ts";
  * @example
  * app.use(rateLimit({ windowMs: 60_000, limit: 100, store: expressStore(node) }));
  */
-export function expressStore(node: RingApi, options?: RateLimitOptions): ExpressStore {
+export function expressStore(node: NodeWithRings, options?: RateLimitOptions): ExpressStore {
   const limiter = new Limiter(node, options);
   let windowMs = 60_000;
   let onKey: ((key: string) => void) | undefined;

@@ -1,6 +1,6 @@
 /** The store for @fastify/rate-limit 8 to 11. */
 
-import type { RingApi } from "../../ring/node/ring-api.ts";
+import type { NodeWithRings } from "../../ring/node/ring-api.ts";
 import { Limiter } from "./limiter.ts";
 import type { FastifyCall, FastifyStore, RateLimitOptions } from "./rate-limit-api.ts";
 
@@ -59,7 +59,7 @@ function limitsOf({ timeWindow, max }: Settings, first: number, second = -1): [w
  * @example
  * await fastify.register(fastifyRateLimit, { timeWindow: 60_000, max: 100, store: fastifyStore(node) });
  */
-export function fastifyStore(node: RingApi, options?: RateLimitOptions): new (settings: object) => FastifyStore {
+export function fastifyStore(node: NodeWithRings, options?: RateLimitOptions): new (settings: object) => FastifyStore {
   const limiter = new Limiter(node, options);
   return class Store implements FastifyStore {
     readonly incr: FastifyCall;

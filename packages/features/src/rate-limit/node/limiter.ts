@@ -5,7 +5,7 @@ import { toUSVString } from "node:util";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
-import type { RingApi } from "../../ring/node/ring-api.ts";
+import type { NodeWithRings } from "../../ring/node/ring-api.ts";
 import { MAX_KEY_LENGTH } from "./messages.ts";
 import { NodeCounts } from "./node-counts.ts";
 import type { RateLimitOptions } from "./rate-limit-api.ts";
@@ -34,7 +34,7 @@ export class Limiter {
   readonly #timeoutMs: number;
 
   /** @throws NodeError BAD_OPTION, UNSUPPORTED, LEFT, CLOSED */
-  constructor(node: RingApi, options: RateLimitOptions = {}) {
+  constructor(node: NodeWithRings, options: RateLimitOptions = {}) {
     checkNames("options", options, ["tags", "prefix", "timeoutMs"]);
     this.#timeoutMs = Number(checkSetting("timeoutMs", options.timeoutMs ?? DEFAULT_TIMEOUT_MS, [1, MAX_DELAY_MS]));
     this.prefix = options.prefix ?? "";

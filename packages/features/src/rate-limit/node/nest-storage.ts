@@ -1,6 +1,6 @@
 /** The storage for @nestjs/throttler 5 and 6. */
 
-import type { RingApi } from "../../ring/node/ring-api.ts";
+import type { NodeWithRings } from "../../ring/node/ring-api.ts";
 import { Limiter } from "./limiter.ts";
 import type { NestStorage, RateLimitOptions } from "./rate-limit-api.ts";
 import { BLOCKED } from "./windows.ts";
@@ -11,7 +11,7 @@ import { BLOCKED } from "./windows.ts";
  * @example
  * const throttlerOptions = { throttlers: [{ ttl: 60_000, limit: 100 }], storage: nestStorage(node) };
  */
-export function nestStorage(node: RingApi, options?: RateLimitOptions): NestStorage {
+export function nestStorage(node: NodeWithRings, options?: RateLimitOptions): NestStorage {
   const limiter = new Limiter(node, options);
   return {
     // Version 5 passes only `key` and `ttl`.

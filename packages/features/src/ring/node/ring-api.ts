@@ -63,3 +63,8 @@ export interface RingApi {
    */
   ring(tags?: Readonly<Record<string, string>>): Ring;
 }
+
+/** A node, as the stores of rate limiters use it. */
+export interface NodeWithRings {
+  ring(tags?: Readonly<Record<string, string>>): Omit<Ring, "onRelease">;
+}
