@@ -44,13 +44,14 @@ async function startSite(pool: Pool) {
   onTestFinished(() => traffic[Symbol.dispose]());
   await traffic.start(blocked, CLIENTS, 100);
 
-  async function check(): Promise<void> {
+  async function check(mayLose = 0): Promise<void> {
     await traffic.finish();
     const failures = count(/member-failed/g);
     console.log({ ...traffic.counts, failures }, log("error"));
     const stops = DEPLOYS * WORKERS;
-    expect([traffic.faults, traffic.counts.notRecovered]).toEqual([[], 0]);
-    expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
+    expect(traffic.faults).toEqual([]);
+    expect(traffic.counts.notRecovered).toBeLessThanOrEqual(mayLose);
+    expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS - mayLose);
     expect([...new Set(ofPm2.match(/exited with code.*/g))]).toEqual(["exited with code [0] via signal [SIGINT]"]);
     expect(count(/^(\S+): member-leave (?!\1$)/gm)).toBeGreaterThanOrEqual(stops * WORKERS);
     expect(count(OWN_LEAVE)).toBe(stops);
@@ -82,7 +83,8 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
     await check();
   });
 
-  test("a member stays frozen, and is declared failed: the same", async () => {
+  // docs/socket-io.md: sessions that began before a server was declared failed do not recover, because they may lack its calls.
+  test("a member stays frozen, and is declared failed: the same, but a client can lose its session once", async () => {
     await using pool = new Pool("failed");
     const { member, traffic, count, check, reload } = await startSite(pool);
     member.kill("SIGSTOP");
@@ -90,7 +92,7 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
       await reload();
       await traffic.untilConnected();
     }
-    await check();
+    await check(CLIENTS);
     expect(count(/member-failed/g)).toBeGreaterThan(0);
   });
 });

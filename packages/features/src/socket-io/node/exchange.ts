@@ -81,7 +81,7 @@ export class Exchange implements PeerEvents {
   constructor(switchboard: Switchboard, key: string, abilities: Omit<Hello, "id">, host: ExchangeHost) {
     this.#host = host;
     this.peers = new Peers(switchboard, key, abilities, this, host);
-    this.origins = new Origins(this.peers, (...loss) => host.sessions?.onLost(...loss));
+    this.origins = new Origins(this.peers, (origin) => host.sessions?.onCrash(origin));
     this.routes = abilities.routesByRooms ? new Routes(this.peers) : undefined;
     this.#reviewedAt = this.peers.startedAt;
   }

@@ -21,10 +21,6 @@ const RELAY_MS = 2000;
 const TRANSIT_MS = 500;
 /** Longest wait for the reply to a contact: ms. */
 const CONTACT_MS = 10_000;
-/** Longest time for which the crash of a server goes unnoticed: ms. */
-const UNNOTICED_MS = 60_000;
-/** The first revision of the protocol with `doubts` in a release. */
-export const DOUBTS_REVISION = 6;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 /** A time in which this process did not run. */
@@ -106,45 +102,28 @@ export class Origin {
   }
 }
 
-/** The last calls of the server `id`, which was lost at `lostAt`, will not follow. After a crash, `aliveAt` is its last news. */
-type OnLost = (id: string, lostAt: number, aliveAt?: number) => void;
-
 export class Origins {
   readonly all = new Map<string, Origin>();
-  /** By id: when a server that may yet replay its calls was declared failed. Moved sessions add servers that this one never met. */
-  readonly doubts = new Map<string, number>();
   /** Set by a recovery. The next review contacts each origin, so that a later crash casts no doubt on that recovery. */
   needsContact = false;
   readonly #peers: Peers;
-  readonly #onLost: OnLost;
+  readonly #onCrash: (origin: Origin) => void;
   /** The latest `detectedAt` of the origins that are forgotten. */
   #forgottenUntil = NEVER;
 
-  constructor(peers: Peers, onLost: OnLost) {
+  constructor(peers: Peers, onCrash: (origin: Origin) => void) {
     this.#peers = peers;
-    this.#onLost = onLost;
+    this.#onCrash = onCrash;
   }
 
-  /** A session that began before this time may lack calls for which it cannot wait, here or on the taker. */
-  doubtfulUntil(taker?: Peer): number {
-    const untold = taker && taker.revision < DOUBTS_REVISION ? this.doubts.values() : [];
-    return Math.max(...untold, ...Array.from(this.all.values(), (origin) => this.#doubtOf(origin)));
+  /** A session that began before this time may lack calls that a silent server can still deliver. */
+  get doubtfulUntil(): number {
+    return Math.max(...Array.from(this.all.values(), (origin) => this.#doubtOf(origin)));
   }
 
   /** A client whose outage began before this time may lack the last calls of a server that is gone. */
   get lastDetectedAt(): number {
-    return Math.max(this.#forgottenUntil, ...Array.from(this.all.keys(), (id) => this.detectedAt(id)));
-  }
-
-  /** `Origin.detectedAt`, once the doubt about that server has ended. */
-  detectedAt(id: string): number {
-    return this.doubts.has(id) ? NEVER : (this.all.get(id)?.detectedAt ?? NEVER);
-  }
-
-  /** A moved session waits for the server `id`. No effect on a known origin, whose failure this server detects itself. */
-  addDoubt(id: string, failedAt: number): void {
-    if (this.all.has(id) || this.doubts.size >= MAX_ORIGINS) return;
-    this.doubts.set(id, Math.min(this.#peers.now(), Math.max(failedAt, this.doubts.get(id) ?? NEVER)));
+    return Math.max(this.#forgottenUntil, ...Array.from(this.all.values(), ({ detectedAt }) => detectedAt));
   }
 
   /** The origin on the peer's present or last link. */
@@ -160,7 +139,6 @@ export class Origins {
     origin.provenAt = undefined;
     origin.isFinal = false;
     this.all.set(hello.id, origin);
-    this.doubts.delete(hello.id);
     for (const other of this.all.values()) if (other.goneAt !== undefined) tellProgress(peer, other);
     if (before && before.id !== hello.id) this.onGone(this.all.get(before.id), peer, true);
   }
@@ -170,9 +148,8 @@ export class Origins {
     if (origin.goneAt === undefined) {
       origin.lostAt = downSince;
       origin.hasLeft = hasLeft;
-      if (!origin.hasClosed && !hasLeft) this.doubts.set(origin.id, this.#peers.now());
+      if (!origin.hasClosed && !hasLeft) this.#onCrash(origin);
     }
-    if (isFinal) this.#endDoubt(origin);
     // A failed member that is only removed from the list may still run.
     const isRemoved = origin.goneAt !== undefined && !this.#peers.all.has(origin.name);
     if (isFinal && !isRemoved) origin.provenAt ??= this.#peers.now();
@@ -183,18 +160,13 @@ export class Origins {
 
   onMembers(members: readonly Member[]): void {
     const crashed = new Set(members.filter(({ cause }) => cause === "connection refused").map(({ name }) => name));
-    for (const origin of this.all.values()) {
-      if (!crashed.has(origin.name)) continue;
-      origin.provenAt ??= this.#peers.now();
-      this.#endDoubt(origin);
-    }
+    for (const origin of this.all.values()) if (crashed.has(origin.name)) origin.provenAt ??= this.#peers.now();
   }
 
   onProgress(peer: Peer, { id, seq, at, hasClosed, isAnswer }: Control & { is: "progress" }): void {
     const origin = this.all.get(id);
     if (!origin) return;
     origin.hasClosed ||= hasClosed === true;
-    if (origin.hasClosed) this.#endDoubt(origin);
     // The peer accepts no call after a gap.
     const calls = origin.kept?.after(seq) ?? [];
     if (calls[0]?.seq === seq + 1) for (const { at, text } of calls) peer.tell({ is: "relay", id, at, call: text });
@@ -216,11 +188,6 @@ export class Origins {
     const missed: [string, number][] = [];
     if (this.needsContact) for (const peer of this.#peers.linked()) void this.#contact(peer, now);
     this.needsContact = false;
-    for (const [id, failedAt] of this.doubts) {
-      if (now < failedAt + KEEP_MS) continue;
-      this.doubts.delete(id);
-      this.#onLost(id, failedAt);
-    }
     for (const origin of this.all.values()) {
       const { kept, goneAt } = origin;
       if (kept) kept.maxBytes = Math.min(ORIGIN_BYTES, ALL_BYTES / this.all.size);
@@ -243,10 +210,6 @@ export class Origins {
     return missed;
   }
 
-  #endDoubt({ id, at, contactAt, lostAt }: Origin): void {
-    if (this.doubts.delete(id)) this.#onLost(id, lostAt, Math.max(at, contactAt, lostAt - UNNOTICED_MS));
-  }
-
   #backlogOf(name: string): Backlog {
     for (const origin of this.all.values()) if (origin.name === name) return origin.backlog;
     return new Backlog(this.#peers.budget, () => {
@@ -261,11 +224,11 @@ export class Origins {
     if (origin && hasReplied && peer.holdBack?.hasGap === false) origin.contactAt = now;
   }
 
-  #doubtOf({ id, name, goneAt, provenAt, detectedAt, hasClosed, seq, knownSeq }: Origin): number {
+  #doubtOf({ name, goneAt, provenAt, detectedAt, hasClosed, seq, knownSeq }: Origin): number {
     if (goneAt !== undefined) {
-      // Other servers may yet pass on the last calls of a closed server. A removed member keeps its calls for `KEEP_MS`.
+      // Other servers may yet pass on the last calls of a closed server. A silent server keeps its calls for `KEEP_MS`.
       const mayDeliver = hasClosed || (provenAt === undefined && this.#peers.now() < detectedAt + KEEP_MS);
-      return mayDeliver ? this.detectedAt(id) : NEVER;
+      return mayDeliver ? detectedAt : NEVER;
     }
     const peer = this.#peers.all.get(name);
     return peer && !peer.link.isUp && !(hasClosed && knownSeq <= seq) ? peer.downSince : NEVER;

@@ -36,8 +36,6 @@ export interface Release {
   /** The ids of the servers that cannot return, and of the servers whose calls the holder still expects. */
   ended: string[];
   living?: string[];
-  /** From revision 6 on: the holder's `Origins.doubts`. */
-  doubts?: [id: string, failedAt: number][];
   /** The number of requested sessions that this move deals with. The others did not fit. */
   handled?: number;
 }

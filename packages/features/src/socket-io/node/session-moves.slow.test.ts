@@ -208,71 +208,14 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     },
   );
 
-  /** Server 3 makes calls that reach no other server, while these are replaced before and after it is declared failed. */
-  async function deployBesideSilent() {
-    const setup = await start(1, { routing, size: 4 });
-    const { cluster, pool, client, connectAll, say } = setup;
-    say(3);
-    await pool.advance("2s");
-    for (const turn of range(9)) {
-      pool.partition([3]);
-      say(3);
-      await pool.until(cluster.stop(turn % 3));
-      await pool.advance(turn === 0 ? "30s" : "1s");
-      await connectAll((turn + 1) % 3);
-      expect([turn, client.recovered]).toEqual([turn, true]);
-      await cluster.restart(turn % 3);
-    }
-    expect(client.heard).toEqual([1, 2]);
-    return setup;
-  }
-
-  test("a client recovers through deploys beside a failed server, and gets its calls when it returns", async () => {
-    const { pool, client, expectRecovered } = await deployBesideSilent();
-    pool.heal();
-    await pool.advance("11m");
-    expect(client.isConnected).toBe(true);
-    expectRecovered();
-  });
-
-  test("a session that waits in vain for a failed server ends, also on a server that never met that one", async () => {
-    const { pool, client } = await deployBesideSilent();
-    await pool.advance("10m");
-    expect([client.isConnected, (await client.connect(0)).recovered]).toEqual([false, false]);
-  });
-
-  test("so does a session that has moved there before the failure was declared", async () => {
-    const { cluster, pool, client, say } = await start(1, { routing, node: { profile: "wan" } });
-    await pool.until(cluster.stop(1));
-    pool.partition([2]);
-    say(2);
-    await cluster.restart(1);
-    client.close();
-    expect((await client.connect(1)).recovered).toBe(true);
-    await pool.advance("11m");
-    expect(client.isConnected).toBe(false);
-  });
-
   test("a silent server is in doubt for as long as it keeps its calls", async () => {
     const { pool, clients } = await start(2, { routing });
     pool.crash(2, { powerCut: true });
     for (const [i, wait] of (["9m", "2m"] as const).entries()) {
       await pool.advance(wait);
       clients[i]!.close();
-      expect((await clients[i]!.connect(1)).recovered).toBe(true);
+      await clients[i]!.connect(1);
     }
-    await pool.advance("11m");
-    expect(clients.map(({ isConnected }) => isConnected)).toEqual([false, true]);
-  });
-
-  test("a restart of a failed server ends the sessions that wait for it", async () => {
-    const { cluster, pool, client } = await start(1, { routing });
-    pool.crash(2, { powerCut: true });
-    await pool.advance("1m");
-    client.close();
-    expect((await client.connect(1)).recovered).toBe(true);
-    await cluster.restart(2);
-    await pool.advance("5s");
-    expect([client.isConnected, (await client.connect(1)).recovered]).toEqual([false, false]);
+    expect(clients.map(({ recovered }) => recovered)).toEqual([false, true]);
   });
 });

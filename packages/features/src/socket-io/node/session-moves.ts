@@ -141,7 +141,7 @@ export class SessionMoves {
       this.#heirs = peers.linked().filter((peer) => peer.hello?.recovers && !refusers.has(peer));
       const heir = await firstToAgree(this.#heirs, (peer) => peers.request(peer, { is: "sync" }, leftMs()));
       if (!heir) return;
-      const doubtfulUntil = origins.doubtfulUntil(heir);
+      const { doubtfulUntil } = origins;
       const batch = [...stored].filter(({ since }) => since > doubtfulUntil);
       const pids = batch.slice(0, settles(heir) ? MAX_STORED : BATCH_SESSIONS).map(({ pid }) => pid);
       const patienceMs = Math.min(stop.patienceMs, stop.phases.handOver.leftMs / 2);
@@ -335,8 +335,6 @@ export class SessionMoves {
   ): Set<Session> {
     const { peers, origins } = this.#exchange;
     const installed = new Set<Session>();
-    const { doubts = [] } = release;
-    if (!doubts.every(([id, failedAt]) => isId(id) && Number.isFinite(failedAt))) throw malformed();
     for (const moved of move.reader.read(release, peers.now())) {
       const { positions } = moved;
       const isTooEarly = required.some(([id, seq]) => (positions.get(id) ?? seq) < seq);
@@ -345,8 +343,7 @@ export class SessionMoves {
       const session = new Session(moved.nsp, moved.sid, moved.pid, holder.link.localTime(moved.since));
       // The holder may yet receive the last calls of a server that this one has found gone.
       const living = release.living ?? [...positions.keys()];
-      const awaited = new Map(doubts.filter(([id, failedAt]) => positions.has(id) && moved.since < failedAt));
-      if ([...living, ...awaited.keys()].some((id) => session.since <= origins.detectedAt(id))) continue;
+      if (living.some((id) => session.since <= (origins.all.get(id)?.detectedAt ?? Number.NaN))) continue;
       const mayReturn = (id: string) => !origins.all.get(id)?.isFinal && !release.ended.includes(id);
       const isCovered = (id: string) =>
         id === peers.hello.id || (positions.get(id) ?? 0) >= (marks.get(id) ?? Number.NaN);
@@ -354,8 +351,6 @@ export class SessionMoves {
       session.behind = new Set(ids.filter((id) => mayReturn(id) && !isCovered(id)));
       // The waiting calls would reach the session before the earlier ones that it lacks.
       if ([...session.behind].some((id) => origins.all.get(id)?.hasBacklog)) continue;
-      for (const [id, failedAt] of awaited) origins.addDoubt(id, holder.link.localTime(failedAt));
-      for (const id of living) if (session.behind.has(id)) origins.addDoubt(id, peers.now());
       session.positions = positions;
       session.floor = moved.floor;
       move.taken.add(moved.pid);

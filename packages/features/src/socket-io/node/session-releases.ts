@@ -2,7 +2,6 @@
 
 import type { Exchange } from "./exchange.ts";
 import { MiB, type Positions, type Report, type Request } from "./messages.ts";
-import { DOUBTS_REVISION } from "./origins.ts";
 import { type Peer, SILENCE_MS, type Subscription } from "./peers.ts";
 import { type Release, SESSION_BYTES, SessionWriter } from "./session-codec.ts";
 import type { Session, Sessions } from "./sessions.ts";
@@ -80,13 +79,11 @@ export class SessionReleases {
 
     const ended = origins.filter(({ isFinal }) => isFinal).map(({ id }) => id);
     const release: Release = { sessions: [], events: [], ended };
-    if (taker.revision >= DOUBTS_REVISION) release.doubts = [...this.#exchange.origins.doubts];
-    const doubtfulUntil = this.#exchange.origins.doubtfulUntil(taker);
     const first = writer.eventCount;
     let [handled, bytes] = [0, 0];
     while (handled < claimed.length && bytes <= (isOld ? SESSION_BYTES : maxBytes)) {
       const session = claimed[handled++];
-      if (!session || !this.#sessions.stored.has(session) || session.since <= doubtfulUntil) continue;
+      if (!session || !this.#sessions.stored.has(session)) continue;
       try {
         const positions = [...new Map([...(isOld ? common : []), ...ownPositions(session, common)])];
         bytes += writer.write(release, session, this.#sessions.roomsOf(session), positions);

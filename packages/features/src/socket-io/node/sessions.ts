@@ -7,7 +7,7 @@ import { randomBytes } from "node:crypto";
 import { Fifo } from "@hearsay/core";
 import { Adapter, type Session as Persisted } from "socket.io-adapter";
 import { type Call, CallType, type Delivery, decode, encode, MiB, type Packet } from "./messages.ts";
-import type { Origins } from "./origins.ts";
+import type { Origin, Origins } from "./origins.ts";
 import type { Routes } from "./routes.ts";
 import { concerns, optionsOf, select } from "./selection.ts";
 
@@ -20,6 +20,8 @@ const REFERENCE_BYTES = 12;
 export const MAX_STORED = 100_000;
 /** Interval at which dropped events and expired sessions are removed: ms. */
 const SWEEP_MS = 1000;
+/** Longest time for which the crash of a server goes unnoticed: ms. */
+const UNNOTICED_MS = 60_000;
 /** The type of an event in Socket.IO's protocol. */
 const EVENT = 2;
 
@@ -238,7 +240,7 @@ export class Sessions {
     socket?.conn.close(true);
     if (session.deferred) this.#dismissEntrant(session);
     if (!this.stored.has(session) || session.deferred || this.#isExpired(session)) return undefined;
-    if (since <= origins.doubtfulUntil()) return undefined;
+    if (since <= origins.doubtfulUntil) return undefined;
 
     const received = session.events.splice(0, session.events.findLastIndex((event) => event.offset === offset) + 1);
     if (received.length > 0) session.floor = offset;
@@ -293,8 +295,9 @@ export class Sessions {
     }
   }
 
-  /** Ends the sessions that are behind a lost server, or have recovered since `aliveAt`, because its last calls will not follow. */
-  onLost(id: string, lostAt: number, aliveAt = Number.POSITIVE_INFINITY): void {
+  /** Ends the sessions that have recovered since the last news of a crashed server, because its last calls will not follow. */
+  onCrash({ id, at, contactAt, lostAt }: Origin): void {
+    const aliveAt = Math.max(at, contactAt, lostAt - UNNOTICED_MS);
     for (const session of this.byPid.values()) {
       if (session.since < lostAt && (session.restoredAt > aliveAt || session.behind.has(id))) this.#abandon(session);
     }
