@@ -66,5 +66,8 @@ export interface RingApi {
 
 /** A node, as the stores of rate limiters use it. */
 export interface NodeWithRings {
-  ring(tags?: Readonly<Record<string, string>>): Omit<Ring, "onRelease">;
+  ring(tags?: Readonly<Record<string, string>>): PlainRing;
 }
+
+/** A ring without the hand-over. */
+export interface PlainRing extends TypedEmitter<RingEventMap>, Pick<Ring, "owner" | "owners" | "request" | "drain"> {}
