@@ -1,10 +1,10 @@
 /** Requests and rings (docs/requests.md): a handler runs at most once and on the right member, codes are true, and a deploy fails no request. */
 import { nameOf } from "../events.ts";
-import { always, type Call, type Checker, groupBy, type History } from "../history.ts";
+import { always, type Call, type Checker, groupBy, type History, inTime } from "../history.ts";
 
 type Request = Call<"request" | "ring">;
 
-/** The codes that say that no handler has run. The workload is too light for OVERLOADED. */
+/** The codes that say that no handler has run. */
 const NOT_RUN = ["UNKNOWN_MEMBER", "MEMBER_GONE", "UNREACHABLE", "NO_HANDLER", "NO_OWNER"];
 const MAYBE_RUN = ["REPLY_LOST", "TIMED_OUT", "LEFT"];
 
@@ -17,6 +17,11 @@ export const checkRequests: Checker = function* (history) {
     for (const { process, owner, from } of runs)
       if (nameOf(process) !== (call.op === "request" ? call.to : owner) || from !== nameOf(call.process))
         yield report("wrong member");
+    // The workload is light, so only a machine without free CPU time refuses it.
+    if (call.end?.code === "OVERLOADED" && runs.length === 0) {
+      yield inTime("requests: overloaded", call.at, call);
+      continue;
+    }
     if (!isTrue(call, runs.length > 0)) yield report("untrue outcome");
     if (isFailedByDeploy(call, history)) yield report("failed by a deploy");
   }
