@@ -90,9 +90,10 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
     member.kill("SIGSTOP");
     for (let deploy = 0; deploy < DEPLOYS; deploy++) {
       await reload();
+      // A worker of these reloads lives too briefly for a suspicion to end.
+      await waitFor(() => count(/member-failed/g) > 0);
       await traffic.untilConnected();
     }
     await check(CLIENTS);
-    expect(count(/member-failed/g)).toBeGreaterThan(0);
   });
 });

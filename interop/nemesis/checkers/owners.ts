@@ -14,8 +14,8 @@ const SILENCE_MS = 10_000;
 const BY_TIME_LIMIT = ["hand-over: false loss", "jobs: aborted without a stop"];
 
 export const checkOwners: Checker = (history) =>
-  findingsOf(new Timeline(eventsOf(history), [...disturbancesOf(history)], history.events.at(-1)!.at)).map((one) =>
-    BY_TIME_LIMIT.includes(one.kind) ? { ...one, holds: "in time" as const } : one,
+  [...findingsOf(new Timeline(eventsOf(history), [...disturbancesOf(history)], history.events.at(-1)!.at))].map(
+    (one) => (BY_TIME_LIMIT.includes(one.kind) ? { ...one, holds: "in time" as const } : one),
   );
 
 function eventsOf(history: History): OwnerEvent[] {
