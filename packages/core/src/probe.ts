@@ -110,7 +110,8 @@ export class Prober {
     const s = this.#s;
     // Jitter moves nodes apart that probe at the same time. The period counts from the last due time, so that a late wake-up
     // does not lengthen it. Missed probes are not made up for.
-    const intervalMs = s.config.probeIntervalMs * (s.options.carrier?.isSwamped ? swampedIntervals : 1);
+    const isSlowed = s.options.carrier?.isSwamped && s.lateness.longestSince(s.now - s.config.probeIntervalMs) > 0;
+    const intervalMs = s.config.probeIntervalMs * (isSlowed ? swampedIntervals : 1);
     const from = s.now - this.#tickAt > intervalMs ? s.now : this.#tickAt;
     this.#tickAt = from + s.rng.jitter.jitter(intervalMs, 0.05);
     s.timers.set(TimerKind.probe, 0, this.#tickAt);

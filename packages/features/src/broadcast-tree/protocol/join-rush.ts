@@ -113,6 +113,9 @@ export class JoinRush {
     this.#noteSign(growth);
     if (count <= this.#count) return false;
     if (isWhole) growth.wholeCount = Math.max(growth.wholeCount, count);
+    const { lateness, config, now } = this.#scope;
+    // A process that has caught up can afford any pull.
+    if (lateness.longestSince(now - config.probeIntervalMs) === 0) return true;
     return isWhole || count >= pullFactor * this.#count || unchangedMs > 2 * this.#msOf(calmIntervals);
   }
 
