@@ -88,10 +88,10 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
     await using pool = new Pool("failed");
     const { member, traffic, count, check, reload } = await startSite(pool);
     member.kill("SIGSTOP");
+    // A reload may replace the workers before their suspicion ends.
+    await waitFor(() => count(/member-failed/g) > 0);
     for (let deploy = 0; deploy < DEPLOYS; deploy++) {
       await reload();
-      // A worker of these reloads lives too briefly for a suspicion to end.
-      await waitFor(() => count(/member-failed/g) > 0);
       await traffic.untilConnected();
     }
     await check(CLIENTS);
