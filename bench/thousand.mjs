@@ -5,7 +5,7 @@
  *
  *   node bench/thousand.mjs [--n 1000] [--beside 200] [--settle 20] [--limit 600]
  *
- * `--beside` is the size of a pool of memberlist and of one of Hearsay, and `--n` that of Hearsay alone; 0 skips either. `--settle` is the
+ * `--beside` is the size of a pool of memberlist and of one of Hearsay, and `--n` the size of Hearsay alone; 0 skips either. `--settle` is the
  * pause after the start and after the kill, and `--limit` the time for forming a pool: seconds. Ends with 1 if a pool of Hearsay does not
  * form, misses the kill, or fails a living member.
  */

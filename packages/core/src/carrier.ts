@@ -14,7 +14,7 @@ export interface Carrier {
    * @param name the member of a claim
    */
   offer(message: Uint8Array, kind: NewsKind, name?: string): boolean;
-  /** Whether the members of a push/pull's list, and those of this node's, would find a difference without gossip. */
+  /** Whether all members in a push/pull's list and in this node's list would find a difference without gossip. */
   covers(nodes: readonly PushPullNode[]): boolean;
   /** Whether news is arriving, so that new and unknown members are no sign of a loss. */
   readonly isBusy: boolean;

@@ -22,7 +22,7 @@ export function projectPool(): { bind: string; seeds: string[]; label: string } 
 function projectFolder(): string {
   const starts = [process.argv[1], process.env.pm_exec_path, process.cwd()]
     .flatMap((path) => (path && existsSync(path) ? realpathSync(path) : []))
-    // The main script may be that of a tool, such as Next.js or PM2.
+    // The main script may belong to a tool, such as Next.js or PM2.
     .filter((path) => !path.includes("node_modules"));
   for (const start of starts) {
     for (let folder = start; folder !== dirname(folder); folder = dirname(folder))

@@ -31,7 +31,7 @@ export class Servers {
   readonly #fastify: Fastify[] = [];
   readonly #socketServers: SocketServer[] = [];
   readonly #open = new Set<ServerResponse>();
-  /** WebSockets other than those of Socket.IO, which ends its own after their sessions have moved. */
+  /** Plain WebSockets. Socket.IO ends its own WebSockets after their sessions have moved. */
   readonly #upgraded = new Set<Duplex>();
   #keepsAlive = true;
 

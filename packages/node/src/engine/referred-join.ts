@@ -11,7 +11,7 @@ import { onAbort } from "../api/on-abort.ts";
 import { pause } from "../time/pause.ts";
 import type { ReturnPathHost } from "./return-path.ts";
 
-/** Pause before a question: probe timeouts. It doubles with each unanswered one, because the seed must read those of all joiners. */
+/** Pause before a question: probe timeouts. It doubles with each unanswered one, because all joiners ask the same seed. */
 const PAUSE = 2;
 const MAX_DOUBLINGS = 5;
 /** A busy process also waits this many of its own turns for an answer. A seed that is as busy reads 1,000 questions in that time. */

@@ -12,7 +12,7 @@ import { type Router, WRITE_MS } from "./router.ts";
 import { LEASE_MS } from "./table.ts";
 import { textOf } from "./values.ts";
 
-/** Longest wait for a hand-over. It exceeds that of `get`, because a load without a lease is not stored. */
+/** Longest wait for a hand-over. It exceeds the wait of `get`, because a load without a lease is not stored. */
 const CLAIM_MS = 2000;
 /** Time after which other callers no longer wait for a load. */
 const MAX_LOAD_MS = 60_000;
