@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/alerts.md says what to do about each alert.
+# Alert rules for Prometheus. docs/production/alerts.md says what to do about each alert.
 # The rules assume one scrape job for each pool. HearsayDown and HearsayNoTargets assume that the job's name is hearsay.
 groups:
   - name: hearsay

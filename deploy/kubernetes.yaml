@@ -1,4 +1,4 @@
-# A pool of three agents. docs/containers.md describes the image and the secret that it needs.
+# A pool of three agents. docs/agent/docker-and-kubernetes.md describes the image and the secret that it needs.
 apiVersion: v1
 kind: Service
 metadata:

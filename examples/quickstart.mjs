@@ -3,7 +3,7 @@
 //     npm run build && node examples/quickstart.mjs
 //
 // In production each node runs in its own process on its own machine, with `bind: "0.0.0.0:7946"` (the default)
-// and a key: see docs/keys.md.
+// and a key: see docs/production/encryption.md.
 import { createNode } from "hearsay";
 
 // The `local` profile detects failures faster on one machine. Omit it on a network.

@@ -247,7 +247,7 @@ class Reference {
       .replaceAll(
         /\s*@throws (\w+)/g,
         (_, name) =>
-          `\n\n**Throws** ${name === "NodeError" ? "[NodeError](../errors.md)" : this.#link(name, page, name)}`,
+          `\n\n**Throws** ${name === "NodeError" ? "[NodeError](../reference/errors.md)" : this.#link(name, page, name)}`,
       )
       .trim();
   }

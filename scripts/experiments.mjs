@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Checks the tables and pictures in docs/experiments*.md: runs the commands named there and compares the output byte for byte.
+ * Checks the tables and pictures in docs/internals/experiments*.md: runs the commands named there and compares the output byte for byte.
  * The simulator gives the same output for the same seed.
  *
  *   node scripts/experiments.mjs                       lists the differences
@@ -23,12 +23,12 @@ import { build } from "./build.mjs";
 /** @typedef {{ command: string, text: string }} Table */
 /** @typedef {{ command: string, file: string, source: string }} Picture */
 
-const pages = readdirSync(join(root, "docs"))
+const pages = readdirSync(join(root, "docs/internals"))
   .filter((name) => name.startsWith("experiments"))
-  .map((name) => join(root, "docs", name));
+  .map((name) => join(root, "docs/internals", name));
 export const readPages = () => pages.map((page) => readFileSync(page, "utf8")).join("\n");
 const fence = /^```text (hearsay [^\n]*)\n([\s\S]*?)^```$/gm;
-const image = /^!\[[^\]]*\]\((pictures\/[^ )]+)(?: "(hearsay [^"]*): ([a-z-]+)")?\)$/gm;
+const image = /^!\[[^\]]*\]\(\.\.\/(pictures\/[^ )]+)(?: "(hearsay [^"]*): ([a-z-]+)")?\)$/gm;
 
 async function main() {
   const { write, only, list } = options();

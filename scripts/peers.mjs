@@ -149,7 +149,7 @@ export function findPm2() {
   return cachedProgram(pm2, "node_modules/pm2/bin/pm2");
 }
 
-/** The versions of rate limiters beside those in `devDependencies`, with their frameworks. docs/rate-limit.md names them. */
+/** The versions of rate limiters beside those in `devDependencies`, with their frameworks. docs/guides/rate-limit.md names them. */
 const limiters = [
   "fastify-4@npm:fastify@4.29.1",
   "fastify-rate-limit-8@npm:@fastify/rate-limit@8.1.1",

@@ -11,7 +11,7 @@ import { root, runMain, SetupError } from "./bootstrap.mjs";
 const places = [
   { files: ["packages/node/src/version.ts"], around: /(VERSION = ")[^"]+/g },
   { files: ["README.md"], around: /(hearsay-)\d[^ ]*(?=\.tgz)/g },
-  { files: ["docs/commands.md"], around: /(^Hearsay v)\d+\.\d+\.\S+/gm },
+  { files: ["docs/agent/commands.md"], around: /(^Hearsay v)\d+\.\d+\.\S+/gm },
   {
     files: ["package.json", ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/package.json`)],
     around: /("(?:version|@hearsay\/\w+)": ")[^"]+/g,

@@ -1,5 +1,5 @@
 /**
- * The contract of channels as a model: what a subscription may and must receive from one sender (docs/channels.md). The swarm
+ * The contract of channels as a model: what a subscription may and must receive from one sender (docs/guides/channels.md). The swarm
  * and the fault test of real processes record histories, and this file judges them. All times are ms on one clock.
  */
 

@@ -1,5 +1,5 @@
 // A whole web application: Express, Socket.IO with recovery, a rate limit and metrics. The same file runs on a laptop, under PM2, in
-// Compose and in Kubernetes; docs/platforms.md lists its variables.
+// Compose and in Kubernetes; docs/production/container-platforms.md lists its variables.
 import { setTimeout as sleep } from "node:timers/promises";
 import express from "express";
 import { rateLimit } from "express-rate-limit";

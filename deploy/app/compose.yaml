@@ -1,4 +1,4 @@
-# Three containers of app.mjs, for Compose and for Swarm. docs/platforms.md has the commands.
+# Three containers of app.mjs, for Compose and for Swarm. docs/production/container-platforms.md has the commands.
 services:
   web:
     image: ${IMAGE:-hearsay-app}

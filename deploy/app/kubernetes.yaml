@@ -1,4 +1,4 @@
-# Three pods of app.mjs. docs/platforms.md describes the image and the secret that they need.
+# Three pods of app.mjs. docs/production/container-platforms.md describes the image and the secret that they need.
 apiVersion: v1
 kind: Service
 metadata:

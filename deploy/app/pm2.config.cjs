@@ -1,4 +1,4 @@
-// Three workers of app.mjs on each host. docs/platforms.md has the commands.
+// Three workers of app.mjs on each host. docs/production/container-platforms.md has the commands.
 module.exports = {
   apps: [
     {

@@ -1,4 +1,4 @@
-/** The examples of docs/sidecar.md, run as printed: Python, Go and shell programs that use the HTTP API of an agent. */
+/** The examples of docs/start/sidecar-or-library.md, run as printed: Python, Go and shell programs that use the HTTP API of an agent. */
 import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Agent, canNetns, hearsayMembers, mayEnd, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
 import { Network } from "../network.ts";
 
-const page = readFileSync(fileURLToPath(new URL("../../docs/sidecar.md", import.meta.url)), "utf8");
+const page = readFileSync(fileURLToPath(new URL("../../docs/start/sidecar-or-library.md", import.meta.url)), "utf8");
 
 /** The code of a section. */
 function example(section: string): string {

@@ -12,7 +12,7 @@ type Variables = Readonly<Record<string, string>>;
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
 const key = Buffer.alloc(32, 1).toString("base64");
-const page = read("docs/platforms.md");
+const page = read("docs/production/container-platforms.md");
 const dockerfile = read("deploy/app/Dockerfile");
 const command: readonly string[] = JSON.parse(/^CMD (.*)$/m.exec(dockerfile)![1]!);
 const ofImage: Variables = Object.fromEntries(

@@ -83,7 +83,7 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
     await check();
   });
 
-  // docs/socket-io.md: sessions that began before a server was declared failed do not recover, because they may lack its calls.
+  // docs/guides/socket-io.md: sessions that began before a server was declared failed do not recover, because they may lack its calls.
   test("a member stays frozen, and is declared failed: the same, but a client can lose its session once", async () => {
     await using pool = new Pool("failed");
     const { member, traffic, count, check, reload } = await startSite(pool);

@@ -41,9 +41,11 @@ const spec = template.spec.containers[0]!;
 const argsOf = (podIp: string) => spec.args.map((arg) => arg.replace("$(POD_IP)", podIp));
 const bracketed = (address: string) => (address.includes(":") ? `[${address}]` : address);
 
-/** The settings that docs/containers.md puts into the secret. */
+/** The settings that docs/agent/docker-and-kubernetes.md puts into the secret. */
 async function newSecret(): Promise<object> {
-  const [, line] = /^(echo .*http_token.*) > private\/agent.json$/m.exec(read("../../docs/containers.md"))!;
+  const [, line] = /^(echo .*http_token.*) > private\/agent.json$/m.exec(
+    read("../../docs/agent/docker-and-kubernetes.md"),
+  )!;
   const { stdout } = await run("sh", [
     "-c",
     `hearsay() { "$0" "$bin" "$@"; }; bin=$1; HEARSAY_ENCRYPT_KEY=$(hearsay keygen); ${line}`,

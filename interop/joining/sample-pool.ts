@@ -1,4 +1,4 @@
-/** Processes that run the explicit options of docs/processes.md on the hosts of a `Network`, and report what a user would see. */
+/** Processes that run the explicit options of docs/production/cluster-and-pm2.md on the hosts of a `Network`, and report what a user would see. */
 import { type ChildProcess, execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
@@ -7,7 +7,7 @@ import { launch, mendedMs, waitFor } from "../harness.ts";
 import { type Host, Network } from "../network.ts";
 
 const library = new URL("../../dist/index.js", import.meta.url).href;
-const page = readFileSync(new URL("../../docs/processes.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../docs/production/cluster-and-pm2.md", import.meta.url), "utf8");
 const sample = /```js\n(const node.*?)```/s.exec(page)![1]!;
 
 export const key = Buffer.alloc(32, 1).toString("base64");

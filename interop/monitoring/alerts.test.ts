@@ -69,12 +69,12 @@ function withTarget(inputs: readonly Input[]): readonly Input[] {
   return inputs.some(([series]) => series === "up{}") ? inputs : [...inputs, ["up{}", "1x30", "1x30"]];
 }
 
-test("each rule has a case and a row in docs/alerts.md, and uses documented metrics", () => {
+test("each rule has a case and a row in docs/production/alerts.md, and uses documented metrics", () => {
   expect(rules.map(({ alert }) => alert)).toEqual(Object.keys(CASES));
-  const rows = [...read("docs/alerts.md").matchAll(/^\| `(Hearsay\w+)` .* \| (\d+) min \|/gm)];
+  const rows = [...read("docs/production/alerts.md").matchAll(/^\| `(Hearsay\w+)` .* \| (\d+) min \|/gm)];
   expect(rows.map(([, alert, minutes]) => [alert, `${minutes}m`])).toEqual(rules.map((one) => [one.alert, one.for]));
   const metrics = rules.flatMap(({ expr }) => expr.replaceAll("_bucket", "").match(/hearsay_\w+/g) ?? []);
-  expect(metrics.filter((name) => !read("docs/metrics.md").includes(`| \`${name}\` |`))).toEqual([]);
+  expect(metrics.filter((name) => !read("docs/production/metrics.md").includes(`| \`${name}\` |`))).toEqual([]);
 });
 
 test.skipIf(prometheus === undefined)("promtool test rules", async () => {

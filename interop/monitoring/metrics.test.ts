@@ -1,5 +1,5 @@
 /**
- * Prometheus reads the metrics of five agents for some seconds, with the configurations of docs/metrics.md.
+ * Prometheus reads the metrics of five agents for some seconds, with the configurations of docs/production/metrics.md.
  * HEARSAY_SCRAPE_SECONDS=60 lets it read for a minute:
  * `HEARSAY_SCRAPE_SECONDS=60 npm test -- --project interop metrics`.
  */
@@ -74,7 +74,7 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
 
   /** The scrape job of the page that has this text, with the addresses and the token file of this test. */
   function documentedJob(text: string) {
-    const page = readFileSync(new URL("../../docs/metrics.md", import.meta.url), "utf8");
+    const page = readFileSync(new URL("../../docs/production/metrics.md", import.meta.url), "utf8");
     const yaml = [...page.matchAll(/^```yaml\n(.*?)^```/gms)].find(([block]) => block.includes(text))![1]!;
     const local = yaml
       .replaceAll(/10\.0\.0\.(\d+)/g, (_, host) => agents[host - 1]!.address)

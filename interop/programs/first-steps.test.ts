@@ -76,7 +76,7 @@ test("the README's two terminals print what the README shows", async () => {
 });
 
 test("the web servers of Getting started share a rate limit and their broadcasts", async () => {
-  const text = textAfter("docs/getting-started.md", "web.mjs");
+  const text = textAfter("docs/start/getting-started.md", "web.mjs");
   // On a busy machine, the owner of the count can miss the default time limit.
   const address = save("web.mjs", text.replace("expressStore(node)", "expressStore(node, { timeoutMs: 30_000 })"));
   const ports = new Map<string, number>();

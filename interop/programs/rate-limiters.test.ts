@@ -21,7 +21,7 @@ afterEach(() => nodes.close());
 /** A busy machine must not cause local counts. */
 const patient = { timeoutMs: 30_000 };
 const timeWindow = 600_000;
-const page = readFileSync(new URL("../../docs/rate-limit.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../docs/guides/rate-limit.md", import.meta.url), "utf8");
 
 /** Sends a request, and returns its status, the remaining requests, and the time until the reset in tens of minutes. */
 type Client = (path: string, headers?: Record<string, string>) => Promise<string>;

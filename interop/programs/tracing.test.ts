@@ -1,4 +1,4 @@
-/** The example of docs/tracing.md, with the real OpenTelemetry SDK in three processes. */
+/** The example of docs/production/tracing.md, with the real OpenTelemetry SDK in three processes. */
 
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";

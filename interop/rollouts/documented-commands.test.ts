@@ -56,17 +56,17 @@ function terminal(pool: Pool) {
 }
 
 describe.concurrent("the commands of", () => {
-  it("docs/rollouts.md", async () => {
+  it("docs/fleets/rollouts.md", async () => {
     await using pool = new Pool("page");
     const { run, until, read } = terminal(pool);
-    const [first, second] = blocksOf("rollouts.md");
+    const [first, second] = blocksOf("fleets/rollouts.md");
     await until("hearsay state get rollout/app", run(first!));
     const commands = run(second!);
     expect([await commands.code, read("installed")], commands.output).toEqual([3, "1.1"]);
     expect(commands.output).toMatch(/state +complete\n.*AT THE ROLLBACK.*unhealthy +1.2-bad: exit status 1/s);
   });
 
-  it("docs/devices.md", async () => {
+  it("docs/fleets/sleeping-devices.md", async () => {
     await using pool = new Pool("page");
     const { folder, address, run, until, read } = terminal(pool);
     const local = (text: string) =>
@@ -74,7 +74,7 @@ describe.concurrent("the commands of", () => {
         .replaceAll(/\/(?:etc|run|var\/lib|usr\/local\/bin)\/(?=firmware|hearsay)/g, `${folder}/device-`)
         .replace("10.0.0.1", address)
         .replace("-for=20m", "-for=0s");
-    const [gateway, device, command, rollOut, rollBack] = blocksOf("devices.md").map(local);
+    const [gateway, device, command, rollOut, rollBack] = blocksOf("fleets/sleeping-devices.md").map(local);
     const files = {
       "device-firmware": command!,
       "install-image": '#!/bin/sh\ncp "$1" flash\n',

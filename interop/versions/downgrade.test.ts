@@ -1,4 +1,4 @@
-/** The rollback of docs/upgrading.md: the releases open the files of this version, and this version opens them again. */
+/** The rollback of docs/production/upgrading.md: the releases open the files of this version, and this version opens them again. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -47,7 +47,7 @@ function badLink({ world, nodes }: ExtendedPool, member: ExtendedNode): void {
 
 const times = (count: number) => Array.from({ length: count }, () => ["suspect", "failed", "join"]).flat();
 
-// The numbers are in docs/detectors.md.
+// The numbers are in docs/fleets/failure-detectors.md.
 test("ten minutes on a bad link: 60 events without damping, 15 with it", () => {
   expect(play(undefined, badLink).events).toEqual(times(20));
   expect(play({}, badLink).events).toEqual(times(5));

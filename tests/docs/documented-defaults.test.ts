@@ -10,7 +10,7 @@ import { heartbeatDefaults, phiOf } from "../../packages/features/src/detectors/
 
 const page = (name: string) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), "utf8");
 const section = (title: string) =>
-  page("options.md")
+  page("reference/options.md")
     .split(/^#+ /m)
     .find((text) => text.startsWith(title))!;
 const units: Record<string, number> = { "": 1, h: 3_600_000, min: 60_000, MiB: 2 ** 20 };
@@ -60,11 +60,11 @@ test("phi accrual", () => {
 test("flow control, aggregates and channels", () => {
   const flow = [...section("Settings in `state`").matchAll(/`(\w+)` \(([\d.]+)\)/g)];
   expect(Object.fromEntries(flow.map(([, name, value]) => [name, Number(value)]))).toEqual(flowDefaults);
-  const counters = page("counters.md");
+  const counters = page("guides/counters.md");
   for (const name of ["roundMs", "epochRounds"] as const)
     expect(valueIn(cellsOf(counters, name)[0]!)).toBe(aggregateDefaults[name]);
   const { maxMessages, maxBytes, maxAgeMs, maxTotalBytes } = channelDefaults;
   const ofSender = `${maxMessages.toLocaleString("en")} messages, ${maxBytes / 2 ** 20} MiB, ${maxAgeMs / 60_000} min`;
-  expect(page("channels.md")).toContain(`| ${ofSender}`);
-  expect(page("channels.md")).toContain(`| ${maxTotalBytes / 2 ** 20} MiB;`);
+  expect(page("guides/channels.md")).toContain(`| ${ofSender}`);
+  expect(page("guides/channels.md")).toContain(`| ${maxTotalBytes / 2 ** 20} MiB;`);
 });

@@ -1,5 +1,5 @@
 /**
- * The pages docs/experiments*.md name the command that produced each table and picture, so that `node scripts/experiments.mjs` can
+ * The pages docs/internals/experiments*.md name the command that produced each table and picture, so that `node scripts/experiments.mjs` can
  * produce them again.
  */
 import { readdirSync } from "node:fs";
@@ -12,7 +12,7 @@ import { pictures, readPages, tables } from "../../scripts/experiments.mjs";
 const docs = fileURLToPath(new URL("../../docs/", import.meta.url));
 const page = readPages();
 
-describe("docs/experiments*.md", () => {
+describe("docs/internals/experiments*.md", () => {
   it("names the command of every table", () => {
     const fences = page.match(/^```.+$/gm) ?? [];
     expect(fences.length).toBeGreaterThan(10);

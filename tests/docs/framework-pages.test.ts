@@ -6,11 +6,11 @@ import { root } from "../../scripts/bootstrap.mjs";
 
 const read = (path: string) => readFileSync(join(root, path), "utf8").replaceAll(/^ +/gm, "");
 
-test.each(["nestjs", "nextjs"])("docs/%s.md", (name) => {
+test.each(["nestjs", "nextjs"])("docs/guides/%s.md", (name) => {
   const files = readdirSync(join(root, "examples", name), { recursive: true, encoding: "utf8" });
   const sources = files.filter((file) => /^(?!node_modules|\.).*\.[jt]s$/.test(file));
   const example = sources.map((file) => read(`examples/${name}/${file}`)).join("");
-  const blocks = [...read(`docs/${name}.md`).matchAll(/^```[jt]s\n(.*?)^```/gms)].map(([, code]) => code!);
+  const blocks = [...read(`docs/guides/${name}.md`).matchAll(/^```[jt]s\n(.*?)^```/gms)].map(([, code]) => code!);
   expect(blocks.length).toBeGreaterThan(2);
   expect(blocks.filter((code) => !example.includes(code))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** docs/limits.md has the limits of the code. */
+/** docs/reference/limits.md has the limits of the code. */
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { maxOpenAnswers } from "../../packages/serf/src/answerable-queries.ts";
@@ -14,7 +14,7 @@ import { maxTagBytes } from "../../packages/serf/src/tags.ts";
 import * as wire from "../../packages/wire/src/limits.ts";
 
 const rows = new Map(
-  readFileSync(new URL("../../docs/limits.md", import.meta.url), "utf8")
+  readFileSync(new URL("../../docs/reference/limits.md", import.meta.url), "utf8")
     .split("\n")
     .filter((line) => line.startsWith("| "))
     .map((line) => line.split(" | "))

@@ -49,9 +49,9 @@ test("each file that takes a key from the environment says how to make one", () 
 test("each page that begins with such a sample shows the form for one laptop", () => {
   const beginning = (page: string) => /^```\w*\n(.*?)^```/ms.exec(read(page))?.[1] ?? "";
   // These pages need other machines: a Consul datacenter, or the hosts of a service.
-  const exempt = ["docs/consul.md", "docs/systemd.md"];
+  const exempt = ["docs/agent/consul.md", "docs/agent/systemd.md"];
   const found = pages.filter((page) => hasKey(beginning(page)) && !exempt.includes(page));
-  expect(found).toContain("docs/agent.md");
+  expect(found).toContain("docs/agent/configuration.md");
   expect(found.filter((page) => !/laptop.*127\.0\.0\.1/.test(read(page)))).toEqual([]);
 });
 
@@ -60,8 +60,8 @@ test("the firewall rules open each port range that a sample binds", () => {
   expect(ranges.size).toBeGreaterThan(0);
   for (const range of ranges) {
     for (const protocol of ["udp", "tcp"]) {
-      expect(read("docs/ports.md")).toContain(`${protocol} dport ${range} accept`);
-      expect(read("docs/ports.md")).toContain(`port ${range.replace("-", ":")} proto ${protocol}`);
+      expect(read("docs/production/ports.md")).toContain(`${protocol} dport ${range} accept`);
+      expect(read("docs/production/ports.md")).toContain(`port ${range.replace("-", ":")} proto ${protocol}`);
     }
   }
 });

@@ -1,10 +1,10 @@
-/** docs/troubleshooting.md explains every condition that the log can report, and quotes log lines as the code writes them. */
+/** docs/agent/troubleshooting.md explains every condition that the log can report, and quotes log lines as the code writes them. */
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const page = readFileSync(`${root}docs/troubleshooting.md`, "utf8");
+const page = readFileSync(`${root}docs/agent/troubleshooting.md`, "utf8");
 const source = ["core", "mesh", "node", "agent", "features"]
   .flatMap((name) => sourcesOf(`${root}packages/${name}/src/`))
   .join("\n");

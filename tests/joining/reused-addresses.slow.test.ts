@@ -1,4 +1,4 @@
-/** A member of another pool gets the address of a failed member: what docs/containers.md says about keys and labels. */
+/** A member of another pool gets the address of a failed member: what docs/agent/docker-and-kubernetes.md says about keys and labels. */
 import { createNode, type NodeOptions } from "hearsay";
 import { test } from "vitest";
 import { loopback } from "../loopback.ts";

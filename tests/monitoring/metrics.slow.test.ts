@@ -117,8 +117,8 @@ test("names follow Prometheus' conventions", () => {
   }
 });
 
-test("docs/metrics.md has a row for each metric", () => {
-  const rows = file("docs/metrics.md")
+test("docs/production/metrics.md has a row for each metric", () => {
+  const rows = file("docs/production/metrics.md")
     .split("\n")
     .filter((line) => /^\| `(hearsay|process)_/.test(line))
     .map((line) => line.split("|").map((cell) => cell.trim().replaceAll("`", "")));
@@ -127,7 +127,7 @@ test("docs/metrics.md has a row for each metric", () => {
     return [spec.name, spec.type, labels, spec.help.replaceAll("`", "")];
   });
   expect(rows.map((cells) => cells.slice(1, 5)).sort()).toEqual(inCode.sort());
-  for (const { name } of serfMetricSpecs()) expect(file("docs/metrics.md")).toContain(`\`${name}\``);
+  for (const { name } of serfMetricSpecs()) expect(file("docs/production/metrics.md")).toContain(`\`${name}\``);
 });
 
 test("the dashboard names only metrics of the code", () => {

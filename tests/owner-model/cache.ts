@@ -1,4 +1,4 @@
-/** The promises of docs/cache.md. */
+/** The promises of docs/guides/cache.md. */
 import { KEYS } from "./facts.ts";
 import { always, type Finding, inTime, overlaps, type Span, type Timeline } from "./timeline.ts";
 

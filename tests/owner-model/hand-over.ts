@@ -1,4 +1,4 @@
-/** The promises of docs/hand-over.md. */
+/** The promises of docs/guides/hand-over.md. */
 import { KEYS } from "./facts.ts";
 import {
   AFTERMATH_MS,

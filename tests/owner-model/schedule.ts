@@ -1,4 +1,4 @@
-/** The promises of docs/schedule.md. */
+/** The promises of docs/guides/scheduled-jobs.md. */
 import { JOBS, type Period } from "./facts.ts";
 import {
   AFTERMATH_MS,

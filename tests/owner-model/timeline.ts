@@ -6,7 +6,7 @@ export const NEVER = Number.POSITIVE_INFINITY;
 export const AFTERMATH_MS = 20_000;
 /** The time after a join or a leave in which hand-overs may still run. */
 const DEPLOY_MS = 12_000;
-/** A new owner waits this long for a silent member (docs/hand-over.md). */
+/** A new owner waits this long for a silent member (docs/guides/hand-over.md). */
 const SILENCE_MS = 10_000;
 
 /** A process, from the start of its program to its end. */

@@ -27,7 +27,7 @@ test("the image: in its volume, for which each pod of the manifest has a claim",
 });
 
 test("git ignores each file into which the page on containers writes a key", () => {
-  const written = [...read("../docs/containers.md").matchAll(/^echo .*encrypt_key.* > (\S+)$/gm)].map(
+  const written = [...read("../docs/agent/docker-and-kubernetes.md").matchAll(/^echo .*encrypt_key.* > (\S+)$/gm)].map(
     ([, path]) => path!,
   );
   expect(written).toHaveLength(2);

@@ -1,6 +1,6 @@
 /**
  * Bytes that a forged packet makes a pool send to a third party, for each byte of the packet. The pool has no encryption: otherwise
- * forged packets are dropped unread. docs/forged-input.md has the factors as a table, which is compared here.
+ * forged packets are dropped unread. docs/reference/forged-input.md has the factors as a table, which is compared here.
  */
 import { readFileSync } from "node:fs";
 import { type Endpoint, MessageType, type PacketMessage } from "@hearsay/core";
@@ -233,9 +233,9 @@ const forgeries: Readonly<Record<string, readonly Forgery[]>> = {
   ],
 };
 
-it("docs/forged-input.md says how much a forged packet makes a pool send to a third party", () => {
+it("docs/reference/forged-input.md says how much a forged packet makes a pool send to a third party", () => {
   const scene = new Scene();
-  const page = readFileSync(new URL("../../docs/forged-input.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/reference/forged-input.md", import.meta.url), "utf8");
   for (const [name, list] of Object.entries(forgeries)) {
     const measured = [outsider, scene.member.endpoint].map((victim) =>
       Math.max(

@@ -1,4 +1,4 @@
-/** Rate limits (docs/rate-limit.md): a count has each hit once, or twice if the hit has timed out. It is exact in a healthy pool, and survives a deploy. */
+/** Rate limits (docs/guides/rate-limit.md): a count has each hit once, or twice if the hit has timed out. It is exact in a healthy pool, and survives a deploy. */
 import { LIMIT, NAMES } from "../events.ts";
 import { always, type Call, type Checker, groupBy, type History, inTime, type Violation } from "../history.ts";
 

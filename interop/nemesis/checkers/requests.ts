@@ -1,4 +1,4 @@
-/** Requests and rings (docs/requests.md): a handler runs at most once and on the right member, codes are true, and a deploy fails no request. */
+/** Requests and rings (docs/guides/requests.md): a handler runs at most once and on the right member, codes are true, and a deploy fails no request. */
 import { nameOf } from "../events.ts";
 import { always, type Call, type Checker, groupBy, type History, inTime } from "../history.ts";
 

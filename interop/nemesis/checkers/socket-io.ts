@@ -1,4 +1,4 @@
-/** Socket.IO (docs/socket-io.md): each server handles a call once, and a resolved question has the answer of each server that stayed. */
+/** Socket.IO (docs/guides/socket-io.md): each server handles a call once, and a resolved question has the answer of each server that stayed. */
 import { type Answers, nameOf } from "../events.ts";
 import { always, type Checker, groupBy, hasSucceeded, inTime } from "../history.ts";
 

@@ -23,7 +23,7 @@ test("scripts/version.mjs sets the version in all files, including dependencies 
     "package.json",
     "package-lock.json",
     "README.md",
-    "docs/commands.md",
+    "docs/agent/commands.md",
     "packages/node/src/version.ts",
   ];
   const scripts = ["version", "bootstrap", "manifest"].map((name) => `scripts/${name}.mjs`);

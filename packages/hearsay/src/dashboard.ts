@@ -38,7 +38,7 @@ const PATHS = new Set([
 ]);
 
 /**
- * A request handler that serves the read-only [dashboard](../../../docs/dashboard.md#in-a-program) of a node. It works until the
+ * A request handler that serves the read-only [dashboard](../../../docs/production/dashboard.md#in-a-program) of a node. It works until the
  * node closes.
  * @throws NodeError BAD_OPTION, UNSUPPORTED (a node of another version), CLOSED
  * @example

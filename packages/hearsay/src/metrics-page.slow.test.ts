@@ -1,4 +1,4 @@
-/** Runs the programs in docs/metrics.md with the built package, on loopback. */
+/** Runs the programs in docs/production/metrics.md with the built package, on loopback. */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const isBuilt = existsSync(join(root, "dist/index.js"));
-const page = readFileSync(join(root, "docs/metrics.md"), "utf8");
+const page = readFileSync(join(root, "docs/production/metrics.md"), "utf8");
 const programs = [...page.matchAll(/```js\n(.*?)```/gs)].map(([, code]) =>
   code!.replace("127.0.0.1:7946", "127.0.0.1:0").replace("9464", "0"),
 );

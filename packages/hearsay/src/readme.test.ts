@@ -11,7 +11,8 @@ test("the README has under 1,000 words", () => {
 });
 
 test("no page installs the package by its name alone, which npm's registry may have given to others", () => {
-  const pages = ["README.md", ...readdirSync(join(root, "docs")).map((name) => `docs/${name}`)];
+  const docs = readdirSync(join(root, "docs"), { recursive: true });
+  const pages = ["README.md", ...docs.map((name) => `docs/${name}`)];
   const found = pages
     .filter((page) => page.endsWith(".md"))
     .flatMap((page) => readFileSync(join(root, page), "utf8").match(/npm (install|i|exec) (-\S+ )*hearsay\b.*/g) ?? []);

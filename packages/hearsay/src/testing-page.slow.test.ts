@@ -1,11 +1,11 @@
-/** Runs the programs in docs/testing.md as printed. */
+/** Runs the programs in docs/guides/testing.md as printed. */
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
-const programs = [...readFileSync(`${root}docs/testing.md`, "utf8").matchAll(/```js\n(.*?)```/gs)].map(
+const programs = [...readFileSync(`${root}docs/guides/testing.md`, "utf8").matchAll(/```js\n(.*?)```/gs)].map(
   ([, code]) => code!,
 );
 

@@ -38,7 +38,7 @@ import type { Extension, ZoneScope } from "./extension.ts";
 import type { ZoneStreams } from "./zone-streams.ts";
 
 const MiB = 1024 * 1024;
-/** docs/connections.md lists these limits. */
+/** docs/internals/connections.md lists these limits. */
 export const connectionLimits = {
   connections: 512,
   /** From this number on, each new connection closes the idle one that was used least recently. */

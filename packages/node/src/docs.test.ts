@@ -19,7 +19,7 @@ const types = ["./api/", "../../features/src/"]
   .join("");
 
 test("options", () => {
-  const text = page("options.md") + page("raw-pools.md");
+  const text = page("reference/options.md") + page("reference/memberlist-pools.md");
   const options = types.matchAll(
     /export interface (?:Pool|Base|Keys|Detector|Gateway|Memberlist|Identity|\w+Node)Options[^{]*\{(.*?)\n\}/gs,
   );
@@ -33,7 +33,7 @@ test("options", () => {
 test("settings, with the profiles' numbers", () => {
   const plain = (value: number | boolean) =>
     value === true ? "on" : value === 24 * 3600 * 1000 ? "24 h" : String(value);
-  const rows = page("options.md")
+  const rows = page("reference/options.md")
     .split("\n")
     .filter((line) => line.startsWith("|") && line.split("|").length === 7);
   for (const key of Object.keys(lanConfig) as (keyof typeof lanConfig)[]) {
@@ -45,7 +45,7 @@ test("settings, with the profiles' numbers", () => {
 });
 
 test("settings of replicated state, flow control and phi accrual", () => {
-  const text = page("options.md");
+  const text = page("reference/options.md");
   const names = [stateDefaults, flowDefaults, phiDefaults].flatMap((defaults) => Object.keys(defaults));
   expect(names.length).toBeGreaterThan(40);
   for (const name of names) expect(text).toContain(`\`${name}\``);
@@ -55,12 +55,12 @@ test("events", () => {
   const body = types.match(/export interface (BaseEventMap|\w+Events) \{.*?\n\}/gs)!.join("\n");
   const names = [...body.matchAll(/^ {2}"?([\w-]+)"?: \[/gm)].map(([, name]) => name!);
   expect(names.length).toBeGreaterThan(20);
-  for (const name of names) expect(page("events.md"), name).toMatch(new RegExp(`^\\| \`${name}\` `, "m"));
+  for (const name of names) expect(page("guides/node-events.md"), name).toMatch(new RegExp(`^\\| \`${name}\` `, "m"));
 });
 
 test("error codes", () => {
   const body = /export type NodeErrorCode =(.*?);/s.exec(source("./api/errors.ts"))![1]!;
   const codes = [...body.matchAll(/"(\w+)"/g)].map(([, code]) => code!);
   expect(codes.length).toBeGreaterThan(12);
-  for (const code of codes) expect(page("errors.md"), code).toMatch(new RegExp(`^\\| \`${code}\` `, "m"));
+  for (const code of codes) expect(page("reference/errors.md"), code).toMatch(new RegExp(`^\\| \`${code}\` `, "m"));
 });

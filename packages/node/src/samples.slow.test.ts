@@ -68,8 +68,11 @@ function sample(page: string, text: string): string {
 
 const silent = { log() {}, error() {} };
 
-test("dashboard.md", async () => {
-  const program = sample("dashboard.md", "createDashboard").replace("app.listen(3000", "const server = app.listen(0");
+test("production/dashboard.md", async () => {
+  const program = sample("production/dashboard.md", "createDashboard").replace(
+    "app.listen(3000",
+    "const server = app.listen(0",
+  );
   const names = { express, createNode: create, createDashboard, process: { env: { DASHBOARD_TOKEN: "sesame" } } };
   const { server } = await run<{ server: Server }>(program, { ...names, console: silent }, "server");
   onTestFinished(() => void server.close());
@@ -80,9 +83,9 @@ test("dashboard.md", async () => {
   });
 });
 
-test("state.md and counters.md", async () => {
+test("guides/replicated-state.md and counters.md", async () => {
   const node = await create({ name: "docs", stateFile: join(folder, "a") });
-  const programs = [...samples("state.md"), ...samples("counters.md")];
+  const programs = [...samples("guides/replicated-state.md"), ...samples("guides/counters.md")];
   expect(programs.length).toBeGreaterThanOrEqual(6);
   for (const program of programs) {
     await run(program, { node, createNode: create, stateFile: join(folder, "b"), console: silent });
@@ -92,24 +95,24 @@ test("state.md and counters.md", async () => {
 });
 
 const pages = [
-  "options.md",
-  "members.md",
-  "events.md",
-  "snapshot.md",
-  "queries.md",
-  "channels.md",
-  "requests.md",
-  "ring.md",
-  "keys.md",
-  "errors.md",
-  "isolate.md",
-  "rollouts.md",
+  "reference/options.md",
+  "guides/members.md",
+  "guides/node-events.md",
+  "agent/snapshot-file.md",
+  "guides/user-events-and-queries.md",
+  "guides/channels.md",
+  "guides/requests.md",
+  "guides/sharding.md",
+  "production/encryption.md",
+  "reference/errors.md",
+  "production/blocked-event-loop.md",
+  "fleets/rollouts.md",
 ];
 
 test.each(pages)("%s", async (page) => {
   // Some samples send to all zones.
   const wan = `127.61.9.1:${await freePort("127.61.9.1")}`;
-  const zones = page === "channels.md" ? { tags: { zone: "eu" }, levels: { bind: wan, seeds: [wan] } } : {};
+  const zones = page === "guides/channels.md" ? { tags: { zone: "eu" }, levels: { bind: wan, seeds: [wan] } } : {};
   const node = await create({ name: "docs", keys: [key], ...zones });
   const signal = AbortSignal.abort();
   const names = { node, createNode: create, NodeError, old: key, os, signal, seeds: [], console: silent };
@@ -121,7 +124,7 @@ test.each(pages)("%s", async (page) => {
   }
 });
 
-test("devices.md", async () => {
+test("fleets/sleeping-devices.md", async () => {
   const node = await create({ name: "docs", keys: [key], devices: true, files: { folder: join(folder, "gateway") } });
   const image = join(folder, "image");
   writeFileSync(image, "sea and land");
@@ -129,7 +132,7 @@ test("devices.md", async () => {
   const seeds = [`127.61.9.1:${node.port}`];
   const place = { seeds, bind: "127.61.9.1:0", files: { folder: join(folder, "device") } };
   const start = (options: DeviceOptions) => createDevice({ ...options, ...place, periodMs: 1000 });
-  const [program] = samples("devices.md");
+  const [program] = samples("fleets/sleeping-devices.md");
   const names = { createDevice: start, install: async () => {} };
   const { device, path } = await run<{ device: Device; path: string }>(program!, names, "device, path");
   expect(readFileSync(path, "utf8")).toBe("sea and land");
@@ -137,9 +140,9 @@ test("devices.md", async () => {
   await device.close();
 });
 
-test("getting-started.md", async () => {
+test("start/getting-started.md", async () => {
   const lines: unknown[][] = [];
-  const [program] = samples("getting-started.md");
+  const [program] = samples("start/getting-started.md");
   const start = (name: string, variables: Record<string, string> = env) => {
     const process = { argv: ["node", "member.mjs", name], pid: `${name}-pid` };
     const log = (...words: unknown[]) => lines.push([name, ...words]);
@@ -157,7 +160,7 @@ test("getting-started.md", async () => {
   await expect.poll(() => lines).toContainEqual(["one", "member-leave", "two"]);
 });
 
-test("health.md", async () => {
+test("production/health-checks.md", async () => {
   let handle: (request: object, response: object) => void = () => {};
   const createServer = (handler: typeof handle) => {
     handle = handler;
@@ -167,7 +170,7 @@ test("health.md", async () => {
   const response = { writeHead: (status: number) => ({ end: () => statuses.push(status) }) };
   await create({ name: "other", keys: [key] });
   const { node } = await run<{ node: HearsayNode }>(
-    sample("health.md", "createServer"),
+    sample("production/health-checks.md", "createServer"),
     { createNode: create, createServer },
     "node",
   );
@@ -178,10 +181,10 @@ test("health.md", async () => {
   expect(statuses).toEqual([200, 503]);
 });
 
-test("recipes.md: wait for other members", async () => {
+test("guides/recipes.md: wait for other members", async () => {
   const node = await create({ name: "web-1", tags: { role: "web" } });
   let isOver = false;
-  const program = run(sample("recipes.md", "length < 2"), { node, setTimeout }).then(() => (isOver = true));
+  const program = run(sample("guides/recipes.md", "length < 2"), { node, setTimeout }).then(() => (isOver = true));
   await create({ name: "web-2", tags: { role: "web" } });
   await expect.poll(() => node.alive({ role: "web" }).length).toBe(1);
   expect(isOver).toBe(false);
@@ -192,7 +195,7 @@ test("recipes.md: wait for other members", async () => {
   await program;
 });
 
-test("recipes.md: cache invalidation", async () => {
+test("guides/recipes.md: cache invalidation", async () => {
   const stored = new Map([["a", 1]]);
   const database = {
     get: async (key: string) => stored.get(key),
@@ -202,7 +205,7 @@ test("recipes.md: cache invalidation", async () => {
     load(key: string): Promise<number>;
     save(key: string, value: number): Promise<void>;
   }
-  const program = sample("recipes.md", "invalidate");
+  const program = sample("guides/recipes.md", "invalidate");
   const start = async (name: string) => run<Cache>(program, { node: await create({ name }), database }, "load, save");
   const [one, two] = [await start("one"), await start("two")];
   await expect.poll(() => open[0]!.members().length).toBe(2);
@@ -212,10 +215,13 @@ test("recipes.md: cache invalidation", async () => {
   await expect.poll(() => two.load("a")).toBe(2);
 });
 
-test("recipes.md: configuration push", async () => {
+test("guides/recipes.md: configuration push", async () => {
   let stored: object = { logLevel: "info", cache: true };
   const readSettings = async () => stored;
-  const program = sample("recipes.md", "readSettings").replace("follow();", "follow(); const read = () => settings;");
+  const program = sample("guides/recipes.md", "readSettings").replace(
+    "follow();",
+    "follow(); const read = () => settings;",
+  );
   const start = async (name: string) =>
     run<{ read(): object }>(program, { node: await create({ name }), readSettings }, "read");
   const both = [await start("one"), await start("two")];
@@ -225,25 +231,25 @@ test("recipes.md: configuration push", async () => {
   await expect.poll(() => both.map(({ read }) => read())).toEqual([stored, stored]);
 });
 
-test("hand-over.md: a drain saves with the epoch of the load", async () => {
+test("guides/hand-over.md: a drain saves with the epoch of the load", async () => {
   const node = await create();
   const query = vi.fn(async (_text: string, _values: unknown[]) => ({ rows: [{ text: "> ", epoch: 7 }] }));
-  await run(sample("hand-over.md", "onRelease"), { node, database: { query } });
+  await run(sample("guides/hand-over.md", "onRelease"), { node, database: { query } });
   await node.ring().drain();
   expect(query.mock.calls.map(([, values]) => values)).toEqual([["readme"], ["readme", "> Hello", 7]]);
 });
 
-test("schedule.md: a closed job frees its name", async () => {
+test("guides/scheduled-jobs.md: a closed job frees its name", async () => {
   const names = { node: await create(), schedule, database: { query() {} } };
-  for (let i = 0; i < 2; i++) await run(sample("schedule.md", "everyMs"), names);
+  for (let i = 0; i < 2; i++) await run(sample("guides/scheduled-jobs.md", "everyMs"), names);
 });
 
-test("recipes.md: a job that must run once", async () => {
+test("guides/recipes.md: a job that must run once", async () => {
   const sent: number[] = [];
   const leases = [[{ token: 7 }], []];
   const database = { query: async () => ({ rows: leases.shift() }) };
   const names = { node: { name: "web-1" }, database, sendInvoices: async (token: number) => sent.push(token) };
-  const program = sample("recipes.md", "takeLease");
+  const program = sample("guides/recipes.md", "takeLease");
   const { tryToRun } = await run<{ tryToRun(): Promise<void> }>(program, names, "tryToRun");
   await tryToRun();
   await tryToRun();

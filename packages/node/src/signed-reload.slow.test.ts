@@ -1,4 +1,4 @@
-/** Workers with a port range and signed claims: the set-ups of docs/processes.md survive a reload, and the default name warns. */
+/** Workers with a port range and signed claims: the set-ups of docs/production/cluster-and-pm2.md survive a reload, and the default name warns. */
 
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,7 +19,7 @@ async function start(options: NodeOptions): Promise<HearsayNode> {
 }
 
 function startSample(): Promise<HearsayNode> {
-  const page = readFileSync(new URL("../../../docs/processes.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../docs/production/cluster-and-pm2.md", import.meta.url), "utf8");
   const [, sample] = /^## Signed claims\n.*?```js\n(.*?)```/ms.exec(page)!;
   const program = `return (async () => { ${sample} return node; })()`;
   const env = { HEARSAY_SEEDS: host, HEARSAY_ENCRYPT_KEY: Buffer.alloc(32, 1).toString("base64") };

@@ -1,8 +1,8 @@
-/** docs/drop-reasons.md explains every drop reason of the Serf layer. */
+/** docs/reference/drop-reasons.md explains every drop reason of the Serf layer. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 
-const page = readFileSync(new URL("../../../docs/drop-reasons.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../docs/reference/drop-reasons.md", import.meta.url), "utf8");
 const source = readFileSync(new URL("./types.ts", import.meta.url), "utf8");
 
 test("drop reasons", () => {

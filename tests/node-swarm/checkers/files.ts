@@ -1,5 +1,5 @@
 /**
- * Files (docs/files.md): a complete file has the published content; a node keeps its files across a restart; `fetchFile` resolves once a
+ * Files (docs/fleets/file-distribution.md): a complete file has the published content; a node keeps its files across a restart; `fetchFile` resolves once a
  * running member has the file.
  */
 import type { Device, HearsayNode, PoolFile } from "hearsay";

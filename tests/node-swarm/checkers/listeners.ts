@@ -1,5 +1,5 @@
 /**
- * `state-change` and `shared-change` (docs/state.md): listeners get at least the latest state of every key, and no deletion of a key
+ * `state-change` and `shared-change` (docs/guides/replicated-state.md): listeners get at least the latest state of every key, and no deletion of a key
  * that its owner has kept.
  */
 import { type Checker, type Context, type Process, type Violation, zoneOf } from "../checker.ts";

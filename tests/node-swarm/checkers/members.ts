@@ -1,4 +1,4 @@
-/** After all faults, each node is ready, lists the running members of its zone, and knows the other zones (docs/members.md, docs/levels.md). */
+/** After all faults, each node is ready, lists the running members of its zone, and knows the other zones (docs/guides/members.md, docs/fleets/federation.md). */
 import { type Checker, type Context, type Violation, zoneOf } from "../checker.ts";
 
 export class MemberChecker implements Checker {

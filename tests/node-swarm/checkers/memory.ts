@@ -1,4 +1,4 @@
-/** Memory (docs/limits.md): after members have come and gone, the tables of a node return to their size. */
+/** Memory (docs/reference/limits.md): after members have come and gone, the tables of a node return to their size. */
 import type { TestNodeOptions } from "hearsay/testing";
 import { exceededLimits, limitedTables, tableSizes } from "../../table-sizes.ts";
 import type { Checker, Context } from "../checker.ts";

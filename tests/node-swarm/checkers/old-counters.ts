@@ -1,5 +1,5 @@
 /**
- * The counts of former processes (docs/counters.md, docs/health.md). A node is ready only with these counts, however long they travel.
+ * The counts of former processes (docs/guides/counters.md, docs/production/health-checks.md). A node is ready only with these counts, however long they travel.
  * Only a fault lets it give up, and `health()` then says so until it has them. A leave and a state file lose none of them.
  */
 import { formerMember, oldCounter } from "../../counter-history.ts";

@@ -1,5 +1,5 @@
 /**
- * The shared keys of an aged pool (docs/state.md): a deleted key stays deleted, a key that was not deleted stays, and a key that
+ * The shared keys of an aged pool (docs/guides/replicated-state.md): a deleted key stays deleted, a key that was not deleted stays, and a key that
  * expires frees its place. The checker tracks the versions that each process must know: from its own reads and writes, from its state
  * file, and from the members that it has met.
  */

@@ -1,4 +1,4 @@
-/** A member's own keys (docs/state.md): all members get the keys of its present process, and a key with a time to live expires everywhere. */
+/** A member's own keys (docs/guides/replicated-state.md): all members get the keys of its present process, and a key with a time to live expires everywhere. */
 import {
   type Checker,
   type Context,

@@ -1,5 +1,5 @@
 /**
- * Rate limits (docs/rate-limit.md): counts are exact through joins, leaves and drains. Under other faults, each hit is answered in time,
+ * Rate limits (docs/guides/rate-limit.md): counts are exact through joins, leaves and drains. Under other faults, each hit is answered in time,
  * continues from its server's last count, and counts twice only after a fallback.
  */
 import type { ExpressStore } from "hearsay/rate-limit";

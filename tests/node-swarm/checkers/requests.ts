@@ -1,4 +1,4 @@
-/** Requests (docs/requests.md): a handler runs at most once, the reply is the call's own, and the error's code is true. */
+/** Requests (docs/guides/requests.md): a handler runs at most once, the reply is the call's own, and the error's code is true. */
 import { type Checker, type Context, idOf, type Process, type Violation, valueFor } from "../checker.ts";
 import { type Call, has } from "../history.ts";
 

@@ -1,4 +1,4 @@
-/** Rings (docs/ring.md): `change` reports every change, a request runs at most once and only on an owner, and a drain reaches all members. */
+/** Rings (docs/guides/sharding.md): `change` reports every change, a request runs at most once and only on an owner, and a drain reaches all members. */
 import { rendezvous } from "hearsay";
 import { type Checker, type Context, type Process, type Violation, zoneOf } from "../checker.ts";
 import { type Call, has } from "../history.ts";

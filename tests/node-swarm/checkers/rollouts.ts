@@ -1,5 +1,5 @@
 /**
- * Roll-outs (docs/rollouts.md, docs/devices.md): the status equals what is installed on members and devices; a roll-out ends; an awaited
+ * Roll-outs (docs/fleets/rollouts.md, docs/fleets/sleeping-devices.md): the status equals what is installed on members and devices; a roll-out ends; an awaited
  * command takes effect; a bad version is never complete.
  */
 import type { RolloutOptions, RolloutStatus } from "hearsay";

@@ -1,6 +1,6 @@
 /**
- * Shared keys and counters (docs/state.md, docs/counters.md): an awaited change is there, or its loss was reported. A process never loses
- * a change; the state file and `leave()` keep what they promise; a ready node has the data (docs/health.md); all members agree in the end.
+ * Shared keys and counters (docs/guides/replicated-state.md, docs/guides/counters.md): an awaited change is there, or its loss was reported. A process never loses
+ * a change; the state file and `leave()` keep what they promise; a ready node has the data (docs/production/health-checks.md); all members agree in the end.
  */
 import type { Counter } from "hearsay";
 import {

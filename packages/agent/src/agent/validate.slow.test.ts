@@ -196,13 +196,13 @@ test("several problems of valid values, in several files", async () => {
   ]);
 });
 
-test("the example in docs/commands.md", async () => {
+test("the example in docs/agent/commands.md", async () => {
   const path = put(
     "agent.json",
     '{\n  "node_name": "web-1",\n  "snapshot_pat": "pool.snapshot",\n  "profile": "fast"\n}',
   );
   const { problems } = await validate([path]);
-  const page = readFileSync(new URL("../../../../docs/commands.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../../docs/agent/commands.md", import.meta.url), "utf8");
   const output = problems.map((line) => line.replace(`${folder}/`, "")).join("\n");
   expect(page).toContain(`$ hearsay validate agent.json\n${output}\n`);
 });

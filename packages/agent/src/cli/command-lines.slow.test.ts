@@ -9,9 +9,8 @@ import { parseCommand } from "./parse.ts";
 import { Flags } from "./spec.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
-const pages = ["README.md", ...readdirSync(join(root, "docs")).map((name) => `docs/${name}`)].filter((name) =>
-  name.endsWith(".md"),
-);
+const docs = readdirSync(join(root, "docs"), { recursive: true });
+const pages = ["README.md", ...docs.map((name) => `docs/${name}`)].filter((name) => name.endsWith(".md"));
 const key = Buffer.alloc(32, 1).toString("base64");
 const lines = pages.flatMap(commandLines);
 
@@ -51,8 +50,8 @@ test.each(lines.map((line) => [`${line.page}: ${line.text}`, line] as const))("%
   if (problem !== undefined) expect(next).toBe(problem);
 });
 
-test("the configuration file in agent.md", async () => {
-  const [, file] = /```json\n(.*?)```/s.exec(readFileSync(join(root, "docs/agent.md"), "utf8"))!;
+test("the configuration file in agent/configuration.md", async () => {
+  const [, file] = /```json\n(.*?)```/s.exec(readFileSync(join(root, "docs/agent/configuration.md"), "utf8"))!;
   const folder = mkdtempSync(join(tmpdir(), "hearsay-docs-"));
   try {
     const path = join(folder, "agent.json");

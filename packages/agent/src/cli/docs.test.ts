@@ -1,8 +1,9 @@
 /**
- * docs/commands.md has all commands, and has or links to their flags.
- * The tables of docs/agent.md have the settings of the agent, and no others.
+ * docs/agent/commands.md has all commands, and has or links to their flags.
+ * The tables of docs/agent/configuration.md have the settings of the agent, and no others.
  */
 import { readFileSync } from "node:fs";
+import { posix } from "node:path";
 import { describe, expect, test } from "vitest";
 import { COMMAND_SPECS, settingEntries } from "../../test/composed.ts";
 import { type AgentSetting, isRepeatable } from "../config/settings.ts";
@@ -10,8 +11,8 @@ import { formatDuration } from "../duration.ts";
 import { RPC_FLAGS } from "./client/rpc-connection.ts";
 
 const read = (name: string) => readFileSync(new URL(`../../../../docs/${name}`, import.meta.url), "utf8");
-const commandsPage = `${read("commands.md")}\n## `;
-const agentPage = read("agent.md");
+const commandsPage = `${read("agent/commands.md")}\n## `;
+const agentPage = read("agent/configuration.md");
 /** Without `sim` and `plan`, whose many settings are described by their help and on their own pages. */
 const told = COMMAND_SPECS.filter(({ name }) => name !== "sim" && name !== "plan");
 
@@ -22,11 +23,11 @@ function section(name: string): string {
 
 /** The pages that describe a command's subcommands and flags in place of its section. */
 const topics: Record<string, string> = {
-  agent: "agent.md",
-  device: "devices.md",
-  health: "health.md",
-  identity: "identity.md",
-  rollout: "rollouts.md",
+  agent: "agent/configuration.md",
+  device: "fleets/sleeping-devices.md",
+  health: "production/health-checks.md",
+  identity: "production/signed-claims.md",
+  rollout: "fleets/rollouts.md",
 };
 
 /** The section of a command or subcommand, and the topic's page to which that section links. */
@@ -34,7 +35,7 @@ function description(name: string): string {
   const command = name.split(" ")[0]!;
   const topic = topics[command];
   if (topic === undefined) return section(command);
-  expect(section(command), name).toContain(`](${topic}`);
+  expect(section(command), name).toContain(`](${posix.relative("agent", topic)}`);
   return section(command) + read(topic);
 }
 

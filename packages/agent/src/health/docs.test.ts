@@ -1,4 +1,4 @@
-/** docs/health.md explains all reasons and exit codes, and docs/troubleshooting.md the conditions among the reasons. */
+/** docs/production/health-checks.md explains all reasons and exit codes, and docs/agent/troubleshooting.md the conditions among the reasons. */
 import { readFileSync } from "node:fs";
 import { judge } from "@hearsay/node/health";
 import { expect, test } from "vitest";
@@ -6,7 +6,7 @@ import { parts } from "../../test/composed.ts";
 import { RecentConditions } from "./recent-conditions.ts";
 
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
-const page = read("../../../../docs/health.md");
+const page = read("../../../../docs/production/health-checks.md");
 
 test("each reason, and the output of the example", () => {
   const sources = read("../../../node/src/health.ts") + read("./clock-jumps.ts");
@@ -20,7 +20,7 @@ test("each reason, and the output of the example", () => {
 test("each condition", () => {
   const conditions = [...new RecentConditions().own, ...parts.flatMap(({ conditions = [] }) => conditions)];
   expect(conditions.length).toBeGreaterThan(5);
-  for (const name of conditions) expect(read("../../../../docs/troubleshooting.md")).toContain(`| \`${name}\` |`);
+  for (const name of conditions) expect(read("../../../../docs/agent/troubleshooting.md")).toContain(`| \`${name}\` |`);
 });
 
 test("each exit code", () => {

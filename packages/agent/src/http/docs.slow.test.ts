@@ -1,4 +1,4 @@
-/** docs/http.md: its tables of routes and errors are complete, and its commands work as printed. */
+/** docs/agent/http-api.md: its tables of routes and errors are complete, and its commands work as printed. */
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { agent, cli, endAgents } from "../../test/running-agents.ts";
 import { createClient } from "./client/client.ts";
 
 const folder = fileURLToPath(new URL(".", import.meta.url));
-const page = readFileSync(join(folder, "../../../../docs/http.md"), "utf8");
+const page = readFileSync(join(folder, "../../../../docs/agent/http-api.md"), "utf8");
 afterAll(endAgents);
 
 test("the page has each route with its summary, and no others", () => {

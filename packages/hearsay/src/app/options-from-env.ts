@@ -28,7 +28,7 @@ export interface EnvOptions {
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
- * Options for `createNode` from [environment variables](../../../../docs/app.md#variables). Without variables, the processes of one
+ * Options for `createNode` from [environment variables](../../../../docs/guides/start-and-shutdown.md#variables). Without variables, the processes of one
  * project form a pool on loopback.
  * @param env default: `process.env`
  * @throws NodeError BAD_OPTION (also for missing seeds with `NODE_ENV=production`), BAD_KEY (also for a missing key beyond loopback)

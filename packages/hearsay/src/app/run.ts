@@ -37,7 +37,7 @@ let isRunning = false;
 
 /**
  * Resolves when the node and its adapters are ready, and tells PM2. On SIGINT, SIGTERM or `disconnect`, it
- * [stops the process](../../../../docs/app.md#the-stop) gracefully. Do not use it in a framework that handles signals itself.
+ * [stops the process](../../../../docs/guides/start-and-shutdown.md#the-stop) gracefully. Do not use it in a framework that handles signals itself.
  * @throws NodeError BAD_OPTION, ALREADY_OPEN (a second call), ADDRESS_IN_USE, BIND_FAILED, LEFT, CLOSED
  * @example
  * await run(node, { servers: [io] });

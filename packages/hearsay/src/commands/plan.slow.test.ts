@@ -260,8 +260,8 @@ test.each([
   expect(value(amount, unit)).toBe(text);
 });
 
-test("docs/scopes.md has the planner's traffic between zones", async () => {
-  const page = readFileSync(new URL("../../../../docs/scopes.md", import.meta.url), "utf8");
+test("docs/fleets/data-centres.md has the planner's traffic between zones", async () => {
+  const page = readFileSync(new URL("../../../../docs/fleets/data-centres.md", import.meta.url), "utf8");
   const rows = [...page.matchAll(/^\| Traffic between zones, ([\d,]+) members in (\d+) zones \| (.*) \|$/gm)];
   expect(rows).toHaveLength(3);
   for (const [, members, zones, cells] of rows) {

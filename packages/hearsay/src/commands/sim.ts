@@ -40,7 +40,7 @@ async function list({ io }: Call, words: readonly string[], known: readonly Expe
   }
   io.out(table(known.map(({ name, summary }) => [name, summary])));
   io.out(
-    '\n"hearsay sim run NAME -h" shows the settings of an experiment. For scenario files see docs/scenarios.md.\n',
+    '\n"hearsay sim run NAME -h" shows the settings of an experiment. For scenario files see docs/internals/scenarios.md.\n',
   );
   return 0;
 }

@@ -14,7 +14,7 @@ the same output, byte for byte.
   hearsay sim list                lists the experiments
   hearsay sim run NAME -h         explains an experiment and its settings
   hearsay sim run NAME [flags]    runs an experiment and prints its tables
-  hearsay sim run FILE [flags]    runs a scenario, see docs/scenarios.md
+  hearsay sim run FILE [flags]    runs a scenario, see docs/internals/scenarios.md
 
 Ctrl-C ends a run early and keeps the measurements made so far.`,
   flags: [],

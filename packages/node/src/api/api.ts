@@ -345,7 +345,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    * await node.ready({ signal: AbortSignal.timeout(30_000) });
    */
   ready(options?: CallOptions): Promise<void>;
-  /** The node's metrics, as [the page on metrics](../../../../docs/metrics.md) lists them. `metricsText` writes them for Prometheus. */
+  /** The node's metrics, as [the page on metrics](../../../../docs/production/metrics.md) lists them. `metricsText` writes them for Prometheus. */
   metrics(options?: MetricsOptions): readonly MetricFamily[];
   /**
    * Member events from this call on, until `signal` aborts or the node closes. The buffer holds 1024 events. If the reader is

@@ -7,7 +7,7 @@ import { types } from "node:util";
 import { onAbort } from "./on-abort.ts";
 
 /**
- * The stable code of a `NodeError`. [Error codes](../../../../docs/errors.md) gives the cause and the remedy for each code, and says which failed
+ * The stable code of a `NodeError`. [Error codes](../../../../docs/reference/errors.md) gives the cause and the remedy for each code, and says which failed
  * calls can have an effect.
  */
 export type NodeErrorCode =

@@ -1,4 +1,4 @@
-/** Tests that every drop reason has a text with its cause, and is explained in docs/drop-reasons.md. */
+/** Tests that every drop reason has a text with its cause, and is explained in docs/reference/drop-reasons.md. */
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -68,8 +68,8 @@ test.each([...core, ...serf, ...extended, ...state, ...aggregates, ...counters, 
   },
 );
 
-test("docs/drop-reasons.md explains the reasons", () => {
-  const rows = read("../../../../docs/drop-reasons.md")
+test("docs/reference/drop-reasons.md explains the reasons", () => {
+  const rows = read("../../../../docs/reference/drop-reasons.md")
     .split("\n")
     .filter((line) => line.startsWith("| `"))
     .map((line) => line.split("|")[1]!);

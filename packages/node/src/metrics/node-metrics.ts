@@ -1,4 +1,4 @@
-/** The metrics of a node: their names, types and meaning. `docs/metrics.md` has the same table. */
+/** The metrics of a node: their names, types and meaning. `docs/production/metrics.md` has the same table. */
 
 import type { MetricFamily } from "../api/metric-api.ts";
 import { histogramLimits } from "../time/histogram.ts";
@@ -11,7 +11,7 @@ import { serfMetricSpecs } from "./serf-names.ts";
 export interface FeatureMetrics extends FeatureLimits {
   /** Its numbers for metrics and health, with the values that they have on a node that does not use the feature. */
   readonly measures?: Measures;
-  /** Its metrics, which read `NodeNumbers`. `docs/metrics.md` has the same table. */
+  /** Its metrics, which read `NodeNumbers`. `docs/production/metrics.md` has the same table. */
   metrics?(): readonly MetricSpec<never>[];
   /** Name of the metric that they follow. Default: the last one. */
   readonly metricsAfter?: string;
@@ -104,7 +104,7 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
       name: "hearsay_dropped_messages_total",
       type: "counter",
       label: "reason",
-      help: "Input from the network that was dropped. docs/drop-reasons.md explains the reasons.",
+      help: "Input from the network that was dropped. docs/reference/drop-reasons.md explains the reasons.",
       read: ({ stats }) => stats.drops,
     },
     counter("hearsay_push_pulls_total", "pushPulls", "Push/pull exchanges that this node started."),

@@ -22,6 +22,6 @@ export function noteUnnamedNode(bind: string, node: Node): void {
   warnOnce(
     "HEARSAY_SECOND_NODE",
     `this process has the node ${earlier.name} in the range ${bind} already, and now a second one, as after a hot reload; ` +
-      "keep one node with `await (globalThis.hearsay ??= createNode(options))` (docs/nextjs.md), or give each node a name",
+      "keep one node with `await (globalThis.hearsay ??= createNode(options))` (docs/guides/nextjs.md), or give each node a name",
   );
 }

@@ -1,5 +1,5 @@
 /**
- * Checks that docs/scenarios.md is complete: all commands with their syntax, all conditions, settings with their values,
+ * Checks that docs/internals/scenarios.md is complete: all commands with their syntax, all conditions, settings with their values,
  * and examples.
  */
 import { readdirSync, readFileSync } from "node:fs";
@@ -10,7 +10,10 @@ import { forms } from "./parse.ts";
 import { configNames, configUsage, nodesUsage } from "./settings.ts";
 import { parseDuration } from "./syntax.ts";
 
-const page = readFileSync(new URL("../../../../docs/scenarios.md", import.meta.url), "utf8").replaceAll("\\|", "|");
+const page = readFileSync(new URL("../../../../docs/internals/scenarios.md", import.meta.url), "utf8").replaceAll(
+  "\\|",
+  "|",
+);
 
 test("contains every command, as in the error messages", () => {
   for (const usage of [nodesUsage, configUsage]) expect(page).toContain(`| \`${usage}\` | `);

@@ -251,7 +251,7 @@ describe("mistakes are one line with file and line number", () => {
     ["nodes 5 layer serf meta 7", "rack.txt:1: meta is for layer memberlist; Serf's nodes have tags"],
     ["nodes 5\nnodes 6", "rack.txt:2: nodes is there twice"],
     ["nodes 5\nconfig probe-interva 1s", 'rack.txt:2: unknown setting "probe-interva"; did you mean "probe-interval"?'],
-    ["nodes 5\nconfig zzz 1s", 'rack.txt:2: unknown setting "zzz"; docs/scenarios.md lists them'],
+    ["nodes 5\nconfig zzz 1s", 'rack.txt:2: unknown setting "zzz"; docs/internals/scenarios.md lists them'],
     ["nodes 5\nconfig gossip-nodes 3s", 'rack.txt:2: gossip-nodes: a whole number from 0 to 1000 expected, not "3s"'],
     ["nodes 5\nconfig probe-interval 0s", "rack.txt:2: probe-interval: from 1ms to 24h, not 0s"],
     ["nodes 5\nconfig user-share 60%", "rack.txt:2: user-share: at most 50%"],

@@ -1,4 +1,4 @@
-/** A parsed scenario as plain data, before anything runs. docs/scenarios.md describes the language. */
+/** A parsed scenario as plain data, before anything runs. docs/internals/scenarios.md describes the language. */
 import type { ProfileName, SwimConfig } from "@hearsay/core";
 import type { FidelityName } from "../world/fidelity.ts";
 import type { NetworkConditions } from "../world/network.ts";

@@ -63,7 +63,9 @@ export function parseConfig(words: Words, settings: PoolSettings): PoolSettings 
   const key = keys.get(word);
   if (key === undefined) {
     const names = [...keys.keys()];
-    throw words.wrong(`unknown setting "${word}"${suggestionText(word, names) || "; docs/scenarios.md lists them"}`);
+    throw words.wrong(
+      `unknown setting "${word}"${suggestionText(word, names) || "; docs/internals/scenarios.md lists them"}`,
+    );
   }
   const value = readValue(words, word, key);
   words.end();

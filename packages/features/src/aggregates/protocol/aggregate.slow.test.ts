@@ -49,7 +49,7 @@ describe("the error stated by an estimate", () => {
   }
 
   it("nearly always covers the actual error, without being much larger", () => {
-    // docs/counters.md promises an estimate, not a bound, so this asks for the usual confidence of 95 %. A whole round can miss:
+    // docs/guides/counters.md promises an estimate, not a bound, so this asks for the usual confidence of 95 %. A whole round can miss:
     // an error that all members share shows in no difference between partners.
     const runs = [1, 2, 3, 4, 5, 6].map(uncoveredShares);
     expect(meanOf(runs.flat())).toBeLessThan(0.05);

@@ -1,4 +1,4 @@
-/** The table of docs/cache.md: deploys, crashes, pauses, cut pairs and partitions in the test pool. */
+/** The table of docs/guides/cache.md: deploys, crashes, pauses, cut pairs and partitions in the test pool. */
 
 import { createCache } from "hearsay/cache";
 import { createTestPool } from "hearsay/testing";

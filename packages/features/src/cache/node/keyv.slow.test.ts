@@ -1,4 +1,4 @@
-/** Keyv's own suite, cache-manager and the samples of docs/cache.md, on real sockets. */
+/** Keyv's own suite, cache-manager and the samples of docs/guides/cache.md, on real sockets. */
 import { readFileSync } from "node:fs";
 import keyvTestSuite from "@keyv/test-suite";
 import { createCache as createManager } from "cache-manager";
@@ -30,7 +30,7 @@ test("two instances of cache-manager share their entries", async () => {
 });
 
 test("the samples of the manual run", async () => {
-  const page = readFileSync(new URL("../../../../../docs/cache.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../../../docs/guides/cache.md", import.meta.url), "utf8");
   const names = { node: a, createCache, createManager, keyvStore, Keyv };
   for (const [, program] of page.matchAll(/^```js\n(.*?)^```/gms)) {
     const body = `return (async () => { ${program!.replaceAll(/^import .*/gm, "")} })()`;

@@ -1,4 +1,4 @@
-/** Channels among real agents, by the command line: the transcripts in docs/commands.md. */
+/** Channels among real agents, by the command line: the transcripts in docs/agent/commands.md. */
 import { readFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
 import { loopback } from "../../../../../tests/loopback.ts";
@@ -13,7 +13,7 @@ interface Typed {
 
 /** The commands in the section on `hearsay channel`, each with its output. */
 function transcripts(): readonly Typed[] {
-  const page = readFileSync(new URL("../../../../../docs/commands.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../../../docs/agent/commands.md", import.meta.url), "utf8");
   const [, section = ""] = /^## hearsay channel\n(.*?)^## /ms.exec(page) ?? [];
   return [...section.matchAll(/^\$ hearsay (.*)\n((?:(?!\$|```).*\n)*)/gm)].map(([, line, out]) => ({
     words: [...line!.matchAll(/'([^']*)'|\S+/g)].map(([word, quoted]) => quoted ?? word),

@@ -23,7 +23,7 @@ const folder = mkdtempSync(join(tmpdir(), "hearsay-file-commands-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 afterEach(endAgents);
 
-const page = readFileSync(new URL("../../../../../docs/files.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../../../docs/fleets/file-distribution.md", import.meta.url), "utf8");
 
 const path = (name: string) => join(folder, name);
 const httpOf = async ({ out }: RunningAgent) => /HTTP API at (\S+)/.exec(out)![1]!;

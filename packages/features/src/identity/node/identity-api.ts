@@ -7,7 +7,7 @@ export interface IdentityOptions {
    * Signed claims: only a member itself can change its status, address, tags, own keys and share of counters at other members.
    * `observe`: sign, check the other members, and report claims without a proof, but believe them. `enforce`: refuse these
    * claims. Default `off`: every holder of the encryption key can speak about every member. See
-   * [identity.md](../../../docs/identity.md).
+   * [Signed claims](../../../docs/production/signed-claims.md).
    */
   readonly signedClaims?: "off" | "observe" | "enforce";
   /**

@@ -69,7 +69,7 @@ export interface RemoteMember {
 export interface LevelsNodeOptions {
   /**
    * Joins this node's pool, which is one zone, to the pools of other zones: some nodes of each zone are bridges. Needs the tag `zone`
-   * and replicated state. Default: none. See [levels.md](../../../../../docs/levels.md).
+   * and replicated state. Default: none. See [Federation](../../../../../docs/fleets/federation.md).
    */
   readonly levels?: LevelsOptions;
 }

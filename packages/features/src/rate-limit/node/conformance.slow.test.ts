@@ -1,4 +1,4 @@
-/** The samples of docs/rate-limit.md with the real libraries, on three servers, and a leave on real sockets. */
+/** The samples of docs/guides/rate-limit.md with the real libraries, on three servers, and a leave on real sockets. */
 
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -18,7 +18,7 @@ const nodes = new Nodes(variants[0]!);
 afterEach(() => nodes.close());
 /** A busy machine must not cause local counts. */
 const patient = { timeoutMs: 30_000 };
-const page = readFileSync(new URL("../../../../../docs/rate-limit.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../../../docs/guides/rate-limit.md", import.meta.url), "utf8");
 const samples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, code]) => code!.replaceAll(/^import .*/gm, ""));
 
 function runSample(index: number, names: Record<string, unknown>): Promise<void> {

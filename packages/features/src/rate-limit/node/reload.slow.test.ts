@@ -45,7 +45,7 @@ describe("a leave", () => {
     await leaver.shared.set("key", 1);
     silence(pool, 1);
     leaver.request("node-1", "work").catch(() => {});
-    // docs/members.md: a second with unresponsive members, and 0.5 s for open requests.
+    // docs/guides/members.md: a second with unresponsive members, and 0.5 s for open requests.
     expect(await timed(leaver.leave())).toBeLessThan(1000 + 500);
     expect(others.map((node) => [statusAt(node), node.shared.get("key")])).toEqual(others.map(() => ["left", 1]));
   });

@@ -40,7 +40,7 @@ export interface RequestApi {
   handle<T = unknown>(name: string, handler: RequestHandler<T>): HandlerRegistration;
   /**
    * Runs a handler of a member, or of this node, at most once. Resolves to its reply. Values are JSON with bytes at any depth, up to 4 MiB.
-   * [Requests](../../../../../docs/requests.md) explains each error.
+   * [Requests](../../../../../docs/guides/requests.md) explains each error.
    * @throws NodeError UNKNOWN_MEMBER, MEMBER_GONE, OLD_MEMBER, UNREACHABLE, NO_HANDLER, OVERLOADED, BAD_KEY_NAME, BAD_VALUE,
    * VALUE_TOO_LARGE, UNSUPPORTED: the handler has not run
    * @throws NodeError HANDLER_FAILED: the handler has thrown, or its reply cannot be sent

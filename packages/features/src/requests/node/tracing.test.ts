@@ -1,4 +1,4 @@
-/** Headers of requests, and the tracing channels of requests and messages: docs/tracing.md. */
+/** Headers of requests, and the tracing channels of requests and messages: docs/production/tracing.md. */
 import { tracingChannel } from "node:diagnostics_channel";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";

@@ -1,4 +1,4 @@
-/** Publishes a program's requests and handlers on tracing channels of `node:diagnostics_channel`: docs/tracing.md. */
+/** Publishes a program's requests and handlers on tracing channels of `node:diagnostics_channel`: docs/production/tracing.md. */
 
 import { tracingChannel } from "node:diagnostics_channel";
 import { warnOnce } from "@hearsay/node/log/process-warning";
@@ -34,7 +34,7 @@ function areSendable(headers: Headers): boolean {
     return true;
   } catch {
     const problem = "a subscriber of hearsay:request has added headers that are too long or no strings";
-    warnOnce("HEARSAY_TRACE_HEADERS", `${problem}; such requests go without them, see docs/tracing.md`);
+    warnOnce("HEARSAY_TRACE_HEADERS", `${problem}; such requests go without them, see docs/production/tracing.md`);
     return false;
   }
 }

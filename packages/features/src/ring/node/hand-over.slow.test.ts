@@ -1,4 +1,4 @@
-/** The promises of docs/hand-over.md, through the public API. */
+/** The promises of docs/guides/hand-over.md, through the public API. */
 import { rendezvous } from "hearsay";
 import { expect, test } from "vitest";
 import { deploy, documents, ids, sleep } from "./testing/documents.ts";

@@ -11,7 +11,7 @@ const settings = {
     flag: ["rollout", "NAME=COMMAND"],
     needs: ["state"],
     quotedBy: [/^-rollout [\w.-]+: /, /^roll-out of [\w.-]+: applying .* has failed: /],
-    help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/rollouts.md. May be repeated.",
+    help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/fleets/rollouts.md. May be repeated.",
   }),
   rolloutOperators: list("rollout_operators", [], {
     flag: ["rollout-operator", "KEY"],

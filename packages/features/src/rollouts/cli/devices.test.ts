@@ -34,8 +34,8 @@ firmware  meter-17  2.0: exit status 1: no radio
   expect(JSON.parse(await stand.ok("devices", "-format=json"))).toEqual(await stand.node.devices());
 });
 
-test("the output in docs/devices.md", async () => {
-  const page = readFileSync(new URL("../../../../../docs/devices.md", import.meta.url), "utf8");
+test("the output in docs/fleets/sleeping-devices.md", async () => {
+  const page = readFileSync(new URL("../../../../../docs/fleets/sleeping-devices.md", import.meta.url), "utf8");
   const [, shown] = /^\$ hearsay devices\n(.*?)^```/ms.exec(page)!;
   const counts = [
     { version: "1.0", devices: 19_781, healthy: 19_781 },

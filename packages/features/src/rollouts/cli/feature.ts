@@ -153,7 +153,7 @@ exit code is then 1 if no gateway has answered.`,
       name: "rollout",
       value: "NAME=COMMAND",
       repeatable: true,
-      help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/rollouts.md. May be repeated.",
+      help: "Take part in the staged roll-outs of NAME: COMMAND installs and checks versions, see docs/fleets/rollouts.md. May be repeated.",
     },
     {
       name: "rollout-operator",

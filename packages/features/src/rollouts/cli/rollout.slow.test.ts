@@ -162,8 +162,8 @@ d-7  no radio
   expect(await stand.ok("rollout", "status", "app")).not.toContain("waiting");
 });
 
-test("the output in docs/rollouts.md", async () => {
-  const page = readFileSync(new URL("../../../../../docs/rollouts.md", import.meta.url), "utf8");
+test("the output in docs/fleets/rollouts.md", async () => {
+  const page = readFileSync(new URL("../../../../../docs/fleets/rollouts.md", import.meta.url), "utf8");
   const [, start, started, shown] =
     /^\$ hearsay (rollout start .*?)\n(.*?)\$ hearsay rollout status app\n(.*?)^```/ms.exec(page)!;
   show(status);

@@ -1,4 +1,4 @@
-/** The metrics of roll-outs. `docs/metrics.md` has the same table. */
+/** The metrics of roll-outs. `docs/production/metrics.md` has the same table. */
 
 import type { MetricSpec } from "@hearsay/node/metrics/metric-table";
 import type { RolloutStatus } from "./rollout-api.ts";

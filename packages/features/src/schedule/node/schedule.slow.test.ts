@@ -1,4 +1,4 @@
-/** The promises of docs/schedule.md, through the public API. */
+/** The promises of docs/guides/scheduled-jobs.md, through the public API. */
 import { type HearsayNode, rendezvous } from "hearsay";
 import { type ScheduleOptions, schedule } from "hearsay/app";
 import { expect, test } from "vitest";

@@ -191,8 +191,8 @@ test("the only running server asks its own clients and serves its ring, and stay
   expect(a.node.health()).toMatchObject({ ready: false, reasons: [{ code: "joining" }] });
 });
 
-test("the samples of docs/socket-io.md", async () => {
-  const page = readFileSync(new URL("../../../../../docs/socket-io.md", import.meta.url), "utf8");
+test("the samples of docs/guides/socket-io.md", async () => {
+  const page = readFileSync(new URL("../../../../../docs/guides/socket-io.md", import.meta.url), "utf8");
   const samples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text!.replace(/^import .*/gm, ""));
   const a = await serve({ name: "a" });
   const node = await createNode({ name: "b", bind: `${loopback}:0`, seeds: [`${loopback}:${a.node.port}`] });

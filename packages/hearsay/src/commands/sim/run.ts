@@ -67,7 +67,9 @@ export async function runCommand(call: Call, words: readonly string[], known: re
   const experiment = known.find((one) => one.name === name);
   const flags = experiment ? acceptedFlags(experiment.settings) : [];
   if (wantsHelp) {
-    const about = experiment ? `${experiment.summary.replace(/\.?$/, ".")}` : "Runs a scenario, see docs/scenarios.md.";
+    const about = experiment
+      ? `${experiment.summary.replace(/\.?$/, ".")}`
+      : "Runs a scenario, see docs/internals/scenarios.md.";
     const shown = experiment ? settingFlags(experiment.settings) : [];
     call.io.out(
       commandHelp(simSpec("run", experiment ? name : "FILE", about, [...shown, ...RUN_FLAGS]), call.io.columns),
