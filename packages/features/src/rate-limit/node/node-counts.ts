@@ -55,6 +55,7 @@ export class NodeCounts {
       for (const { owners } of this.#rings.values()) owners.learn(from, true);
       return this.#serve(checkHits(hits), "hits", undefined);
     });
+    host.activities.add(() => ({ kind: "rate-limit", ...this.measures, ...this.numbers().stats }));
     host.metrics.push(() => readMetrics(rateLimitMetricSpecs, this.numbers()));
     host.stop.add({
       handOver: (phase) => Promise.all(Array.from(this.#rings.values(), (counts) => counts.leave(phase))),

@@ -74,7 +74,8 @@ export const ringFeature: Feature<Drains, Calls<Drains>> = {
     const base = handOverHostOf(api, ending.signal, setDrainTag);
     const { node, requests } = base;
     const handOvers = new HandOvers(base, (name) => new NodeRing(host, idOf(JSON.stringify(name)), {}, name));
-    const host: RingHost = { ...base, handOvers, metrics: [], joinWait: joinWaitOf(api, ending.signal) };
+    const joinWait = joinWaitOf(api, ending.signal);
+    const host: RingHost = { ...base, handOvers, metrics: [], activities: new Set(), joinWait };
     const rings = new Map<string, NodeRing>();
     const ringOf = (tags: unknown, isKept: boolean): NodeRing => {
       const entries = Object.entries(checkWantedTags(tags)).sort(([a], [b]) => (a < b ? -1 : 1));
@@ -115,6 +116,7 @@ export const ringFeature: Feature<Drains, Calls<Drains>> = {
         handOvers.reviewSoon();
       },
       metrics: () => host.metrics.flatMap((read) => read()),
+      activity: () => (host.activities.size > 0 ? Array.from(host.activities, (read) => read()) : undefined),
       finish: () => void drainInLongLeave(host, rings),
       end: () => ending.abort(),
     };

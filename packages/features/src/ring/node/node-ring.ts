@@ -43,6 +43,8 @@ export interface RingHost extends HandOverHost {
   readonly handOvers: HandOvers;
   /** Sources of further metrics of the node. */
   readonly metrics: (() => readonly MetricFamily[])[];
+  /** Sources of the node's activity, for the dashboards. Each returns one row of the table that `kind` names. */
+  readonly activities: Set<() => { readonly kind: string }>;
   /** A signal that fires when the node has joined, serves alone, or has stopped. Undefined: the node does not wait for its join. */
   joinWait(): AbortSignal | undefined;
 }

@@ -54,6 +54,7 @@ class Job {
   readonly #run: (tick: Tick) => unknown;
   readonly #handOver: HandOver;
   readonly #registeredAt: number;
+  readonly #counts = { runs: 0, failures: 0 };
   /** The latest record that this node has seen: no tick up to this time is due. */
   #record: number | undefined;
   #running: { readonly abort: AbortController; readonly ended: Promise<void> } | undefined;
@@ -105,6 +106,11 @@ class Job {
   async #loop(): Promise<void> {
     const { node, ended } = this.#host;
     const stopListening = onAbort(ended, () => this.#abort());
+    const activity = () => {
+      const owner = this.#handOver.ring.ownerOf(this.#name);
+      return { kind: "job", name: this.#name, owner, isRunning: this.#running !== undefined, ...this.#counts };
+    };
+    this.#host.activities.add(activity);
     while (!this.#isClosed && !ended.aborted) {
       this.#sleep = new AbortController();
       // A run that has outlasted its release rejects.
@@ -113,6 +119,7 @@ class Job {
       await pause(node.scheduler.time, typeof waitMs === "number" ? waitMs : CHECK_MS, this.#sleep.signal);
     }
     stopListening();
+    this.#host.activities.delete(activity);
   }
 
   /** Runs the latest due tick, if there is one. Resolves to the time until the next step: ms. */
@@ -138,6 +145,7 @@ class Job {
   }
 
   async #runTick(tick: number, signal: AbortSignal): Promise<void> {
+    this.#counts.runs++;
     try {
       await this.#run({ time: new Date(tick), signal });
     } catch (error) {
@@ -165,6 +173,7 @@ class Job {
   }
 
   #report(where: string, error: unknown): void {
+    this.#counts.failures++;
     const message = `the job ${show(this.#name)} has failed ${where}: ${describeThrown(error)[0]}`;
     this.#host.warn("job-failed", "HEARSAY_JOB_FAILED", message, error);
   }
