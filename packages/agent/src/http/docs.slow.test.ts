@@ -1,4 +1,4 @@
-/** docs/agent/http-api.md: its tables of routes and errors are complete, and its commands work as printed. */
+/** docs/agent/http-api.md: its routes and errors are complete, and its commands work as printed. */
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
@@ -14,8 +14,11 @@ const folder = fileURLToPath(new URL(".", import.meta.url));
 const page = readFileSync(join(folder, "../../../../docs/agent/http-api.md"), "utf8");
 afterAll(endAgents);
 
-test("the page has each route with its summary, and no others", () => {
-  const rows = [...page.matchAll(/^\| `([A-Z]+ \/\S*)` \| (.*) \|$/gm)].map(([, route, text]) => `${route}: ${text}`);
+test("the linked reference has each route with its summary, and no others", () => {
+  expect(page).toContain("](../api/client.md#interface-routes)");
+  const reference = readFileSync(join(folder, "../../../../docs/api/client.md"), "utf8");
+  const sections = reference.matchAll(/^### ([A-Z]+ \/\S*)\n\n```ts\n.*?```\n\n(.*?)\n\n/gms);
+  const rows = [...sections].map(([, route, text]) => `${route}: ${text!.replaceAll("\n", " ")}`);
   expect(rows.sort()).toEqual(ROUTES.map(({ method, path, summary }) => `${method} ${path}: ${summary}`).sort());
 });
 

@@ -80,6 +80,17 @@ test("docs/reference/drop-reasons.md explains the reasons", () => {
   for (const reason of [...own, ...channels, ...levels]) expect(explained).toContain(reason);
 });
 
+test("docs/reference/drop-reasons.md lists the reasons of a healthy pool", () => {
+  const [, section] = /^## Normal reasons$(.*?)^## /ms.exec(read("../../../../docs/reference/drop-reasons.md"))!;
+  const listed = [...section!.matchAll(/^- (?:`(\w+:)`)?(.*)/gm)].flatMap(([, prefix = "", names]) =>
+    [...names!.matchAll(/`([\w-]+)`/g)].map(([, name]) => `${prefix} ${name}`.trim()),
+  );
+  const all = [...core, ...serf, ...extended, ...state, ...aggregates, ...counters, ...channels, ...levels];
+  // A refused clock is a fault. Its drops are quiet because the fault has a warning of its own.
+  const quiet = all.filter((reason) => textOf(reason).isNormal && reason !== "state: clock-refused");
+  expect(listed.sort()).toEqual(quiet.sort());
+});
+
 test("no two reasons of one part have the same line", () => {
   for (const part of [core, serf, extended, state, aggregates, counters, channels]) {
     expect(new Set(part.map((reason) => textOf(reason).cause)).size).toBe(part.length);

@@ -37,7 +37,7 @@ test("contains every setting with its value in the LAN profile", () => {
 test("contains every example", () => {
   const files = readdirSync(new URL("../../../../examples/scenarios/", import.meta.url));
   for (const file of files.filter((name) => name.endsWith(".txt")))
-    expect(page).toContain(`(../examples/scenarios/${file})`);
+    expect(page).toContain(`(../../examples/scenarios/${file})`);
 });
 
 test("shows the transcript of the example", () => {
