@@ -96,7 +96,7 @@ describe("members of all releases and of the current version", () => {
   });
 
   it("are told apart by the command in docs/production/upgrading.md", async () => {
-    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-4].*"]);
+    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-5].*"]);
     expect(text.match(/^\S+/gm)).toEqual(
       [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease].map(({ name }) => name).sort(),
     );

@@ -1,4 +1,4 @@
-/** Runs the programs in docs/production/metrics.md with the built package, on loopback. */
+/** Runs the programs in docs/production/metrics.md, and the one for events in tracing.md, with the built package, on loopback. */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,8 +28,8 @@ function run(program: string, env: Readonly<Record<string, string>> = {}) {
   return spawnSync(process.execPath, [file], { encoding: "utf8", env: { ...process.env, ...env } });
 }
 
-test("there are three", () => {
-  expect(programs).toHaveLength(3);
+test("there are two", () => {
+  expect(programs).toHaveLength(2);
 });
 
 test.skipIf(!isBuilt)("a server of the program's own, with the node's log on standard error", () => {
@@ -54,7 +54,9 @@ test.skipIf(!isBuilt)("a subscriber to the events of all nodes", () => {
     import { createNode } from "hearsay";
     const node = await createNode({ name: "web-1", bind: "127.0.0.1:0" });
     await node.leave();`;
-  const { status, stdout, stderr } = run(programs[2]! + events);
+  const tracing = readFileSync(join(root, "docs/production/tracing.md"), "utf8");
+  const [, program] = /```js\n(import \{ subscribe .*?)```/s.exec(tracing)!;
+  const { status, stdout, stderr } = run(program! + events);
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   expect(stdout).toBe("web-1 member-join\nweb-1 member-leave\n");
 });
