@@ -12,14 +12,19 @@ const known = { endpoint, incarnation: 3 };
 
 /** The case's judge: `state` is what it sees, `checks` and `verdicts` what it is told to do. */
 function setUp() {
-  const state = { subject: known as Subject | undefined, size: 10, answeredAt: Number.NEGATIVE_INFINITY };
+  const state = {
+    subject: known as Subject | undefined,
+    size: 10,
+    answeredAt: Number.NEGATIVE_INFINITY,
+    lateness: new Lateness(),
+  };
   const checks: string[] = [];
   const notes: string[] = [];
   const verdicts: [name: string, dead: boolean][] = [];
   const refusals = new Refusals("me", {
     graceMs: 250,
     answerMs: 50,
-    lateness: new Lateness(),
+    lateness: state.lateness,
     subject: () => state.subject,
     poolSize: () => state.size,
     check: (name) => checks.push(name),
@@ -186,4 +191,21 @@ it("a second observer after the judgement leads to another one, after a ping", (
   expect(verdicts).toEqual([["x", false]]);
   run(1650);
   expect(verdicts).toHaveLength(2);
+});
+
+it("a late process judges all members of a mass crash with one ping each, also if their reports take half a minute", () => {
+  state.size = 1000;
+  const names = Array.from({ length: 70 }, (_, i) => `m${i}`);
+  const hear = (name: string, now: number) => refusals.add({ ...report("a", "b"), name, ageMs: now - 1000 }, now);
+  state.lateness.noteWakeUp(300, 1000);
+  for (const name of names.slice(0, 40)) hear(name, 1000);
+  for (const [i, name] of names.slice(40).entries()) {
+    const now = 2000 + 1000 * i;
+    run(now);
+    state.lateness.noteWakeUp(300, now);
+    hear(name, now);
+  }
+  run(33_000);
+  expect(checks).toEqual(names);
+  expect(verdicts).toEqual(names.map((name) => [name, true]));
 });

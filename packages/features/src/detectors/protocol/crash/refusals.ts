@@ -55,6 +55,8 @@ interface Case {
   readonly endpoint: Endpoint;
   readonly incarnation: number;
   readonly refusedAt: number;
+  /** When a judged case is dropped: ms. */
+  endsAt: number;
   readonly observers: Set<string>;
   /** Signatures of observers, for members that check them. */
   readonly signatures: Map<string, Uint8Array>;
@@ -77,7 +79,7 @@ const pingEveryMs = 30;
 const readMs = 1;
 /** How long a case is kept after the first refusal: ms. */
 export const keptMs = 10_000;
-/** The same for a case that a late process has not judged yet. */
+/** The same in a late process: for a case that it has not judged yet, and for all cases while it is overloaded. */
 const undecidedMs = 120_000;
 /** Shortest time between two cases about one member: ms. Reports cause pings by every member. */
 const betweenCasesMs = 1000;
@@ -95,6 +97,8 @@ export class Refusals {
   #next = Number.POSITIVE_INFINITY;
   /** Until when verdicts are private: ms. */
   #privateUntil = Number.NEGATIVE_INFINITY;
+  /** Until when lateness counts as overload: ms. The reports of a mass crash keep arriving after the first verdicts. */
+  #crowdedUntil = Number.NEGATIVE_INFINITY;
 
   /** @param name this node's name */
   constructor(name: string, judge: Judge) {
@@ -116,7 +120,7 @@ export class Refusals {
     if (isClosed) this.#cases.delete(name);
     const known = this.#current(name, incarnation, refusedAt, now);
     if (known) return this.#confirm(known, report, now);
-    if (ageMs > keptMs || this.#cases.size >= maxCases) return false;
+    if (ageMs > (this.#isOverloaded(now) ? undecidedMs : keptMs) || this.#cases.size >= maxCases) return false;
     if (!isClosed && this.#judge.answeredAt(name) > refusedAt) return false;
     const { graceMs, answerMs } = this.#judge;
     const judgeAt = Math.max(refusedAt + graceMs, now + answerMs) - readMs;
@@ -126,6 +130,7 @@ export class Refusals {
       endpoint: { address: endpoint.address, port: endpoint.port },
       incarnation,
       refusedAt,
+      endsAt: refusedAt + keptMs,
       observers: new Set(observers.slice(0, maxObservers)),
       signatures: new Map(signatures),
       repeatAt: isClosed ? Number.POSITIVE_INFINITY : now + pingEveryMs,
@@ -137,6 +142,7 @@ export class Refusals {
     };
     this.#cases.set(name, added);
     if (this.hasMany) this.#privateUntil = now + keptMs;
+    if (this.#cases.size > maxRepeatedCases) this.#crowdedUntil = now + undecidedMs;
     this.#setNext();
     if (isClosed) return before?.isClosed !== true;
     if (added.observers.size >= this.#needed) this.#note(added);
@@ -192,6 +198,7 @@ export class Refusals {
     if (now < this.#next) return;
     const isOverloaded = this.#isOverloaded(now);
     for (const one of [...this.#cases.values()]) {
+      if (isOverloaded && !one.isClosed) one.endsAt = one.refusedAt + undecidedMs;
       if (now >= endOf(one)) this.#cases.delete(one.name);
       else if (one.isClosed) continue;
       else if (now >= one.judgeAt) this.#decide(one, now, isOverloaded);
@@ -282,7 +289,7 @@ export class Refusals {
     } else if (one.observers.size >= this.#needed) {
       const report = this.reportAt(name, now)!;
       this.#cases.delete(name);
-      judge.report(name, incarnation, true, now < this.#privateUntil || one.refusedAt + keptMs <= now);
+      judge.report(name, incarnation, true, isOverloaded || now < this.#privateUntil || one.refusedAt + keptMs <= now);
       judge.onVerdict?.(report, now);
     } else if (one.observers.has(this.#name)) {
       this.#note(one);
@@ -297,7 +304,7 @@ export class Refusals {
   }
 
   #isOverloaded(now: number): boolean {
-    return this.#cases.size > maxRepeatedCases && this.#judge.lateness.ms(now) > 0;
+    return now < this.#crowdedUntil && this.#judge.lateness.ms(now) > 0;
   }
 
   get #needed(): number {
@@ -311,8 +318,8 @@ export class Refusals {
   }
 }
 
-function endOf({ refusedAt, judgeAt }: Case): number {
-  return refusedAt + (judgeAt === Number.POSITIVE_INFINITY ? keptMs : undecidedMs);
+function endOf({ refusedAt, judgeAt, endsAt }: Case): number {
+  return judgeAt === Number.POSITIVE_INFINITY ? endsAt : refusedAt + undecidedMs;
 }
 
 export function isSame(a: Endpoint, b: Endpoint): boolean {
