@@ -33,6 +33,8 @@ const maxUnproductiveSyncs = 3;
 const silentIntervals = 2;
 /** Time after a silence in which this node counts as out of date, in probe intervals. */
 const returnIntervals = 3;
+/** A node counts as on time after this time without a long stall: ms. */
+const onTimeMs = 60_000;
 
 export class PushPuller {
   readonly #s: Shared;
@@ -49,6 +51,9 @@ export class PushPuller {
   #exchangedAt = 0;
   /** A busy node starts no early sync before this time: ms. One exchange runs at a time, and a pause of its length follows. */
   #freeAt = 0;
+  /** The number of running exchanges, and the start of the latest: ms. */
+  #running = 0;
+  #beganAt = 0;
   /** When the latest ping, ack or nack arrived: ms. */
   #heardAt = 0;
   /** When the latest silence ended: ms. */
@@ -158,7 +163,11 @@ export class PushPuller {
 
   /** See `Swim.syncWith`. */
   syncWith(peer: Endpoint, isPull: boolean): boolean {
-    if (this.#s.now < this.#freeAt) return false;
+    const { now, config, lateness } = this.#s;
+    // If this node is on time, a slow exchange waits in the queue of a busy peer. One more may overtake it.
+    const isSlow = now - this.#beganAt > config.probeTimeoutMs;
+    const mayOvertake = isSlow && this.#running === 1 && lateness.longestSince(now - onTimeMs) < config.probeIntervalMs;
+    if (now < this.#freeAt && !mayOvertake) return false;
     this.#exchange(peer, isPull);
     return true;
   }
@@ -211,9 +220,12 @@ export class PushPuller {
     const to = hint ?? this.#randomPeer();
     if (!to) return;
     const began = s.now;
+    this.#beganAt = began;
+    this.#running++;
     // The time limit applies to connecting, and again to the reply.
     this.#freeAt = began + 2 * s.config.streamTimeoutMs;
     const done = (_error: string | undefined, result: MergeResult | undefined) => {
+      this.#running--;
       this.#freeAt = s.now + (result ? Math.min(s.now - began, s.config.streamTimeoutMs) : 0);
       if (!result || result.refused !== undefined || (result.learned === 0 && !result.disagreed))
         this.#unproductiveSyncs++;

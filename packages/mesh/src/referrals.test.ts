@@ -11,7 +11,10 @@ test("a busy seed refers a few joiners in an interval to each living member", ()
     { name: "member", state: "alive", endpoint: member },
     { name: "suspect", state: "suspect", endpoint: seed },
   ];
-  const [serf, lateness] = [{ swim: { members, endpoint: seed } }, { allowanceMs: () => 0, ms: () => 0 }];
+  const [serf, lateness] = [
+    { swim: { members, endpoint: seed, aliveCount: 3 } },
+    { allowanceMs: () => 0, ms: () => 0, longestSince: () => 2000, hasUnread: false },
+  ];
   const scope = { name: "seed", now: 0, revision: 6, config: lanConfig, rootRng: new Rng(1), serf, lateness };
   const referrals = new Referrals(scope as unknown as ZoneScope);
   const ofTen = () => Array.from({ length: 10 }).flatMap(() => decodeReferral(referrals.next()) ?? []);
@@ -19,6 +22,12 @@ test("a busy seed refers a few joiners in an interval to each living member", ()
   lateness.ms = () => 100;
   expect(ofTen()).toEqual(new Array(4).fill({ member, seed }));
   scope.now += lanConfig.probeIntervalMs;
+  lateness.hasUnread = true;
+  expect(ofTen()).toEqual([]);
+  // The questions of sixty joiners wait for one turn.
+  lateness.longestSince = () => 250;
+  expect(ofTen()).toHaveLength(4);
+  serf.swim.aliveCount *= 2;
   expect(ofTen()).toHaveLength(4);
 });
 

@@ -19,6 +19,8 @@ const endpointLength = addressLength + 2;
 const referralLength = 1 + 2 * endpointLength;
 /** Referrals per living member and probe interval. With more, the first few members would become the queue. */
 const perMember = 4;
+/** For this time after a long stall, unread packets mean a crowd of joiners: ms. */
+const crowdMs = 60_000;
 
 function encodeEndpoint({ address, port }: Endpoint): number[] {
   return [...mappedBytes(addressBytes(address)!), port >> 8, port & 0xff];
@@ -42,6 +44,8 @@ export class Referrals {
   /** The living members at the start of the present interval, and the number of referrals that remain in it. */
   #members: readonly Endpoint[] = [];
   #remaining = 0;
+  /** The interval also ends when the pool has twice this size. */
+  #aliveCount = 0;
   #renewAt = Number.NEGATIVE_INFINITY;
 
   constructor(scope: ZoneScope) {
@@ -53,10 +57,12 @@ export class Referrals {
     const { now, config, serf, name: self, lateness, isLargePool, rootRng } = this.#scope;
     if (this.#scope.revision < 6) return null;
     // With a crowd of joiners, each of the first few members would form a small pool, in which all members talk to all.
-    if (!isLargePool && (lateness.ms(now) === 0 || lateness.hasUnread)) return null;
-    if (now >= this.#renewAt) {
+    const isCrowd = lateness.hasUnread && lateness.longestSince(now - crowdMs) > config.probeIntervalMs;
+    if (!isLargePool && (lateness.ms(now) === 0 || isCrowd)) return null;
+    if (now >= this.#renewAt || serf.swim.aliveCount >= 2 * this.#aliveCount) {
       const others = serf.swim.members().filter(({ name, state }) => name !== self && state === "alive");
       this.#members = others.map(({ endpoint }) => endpoint);
+      this.#aliveCount = serf.swim.aliveCount;
       this.#remaining = perMember * others.length;
       this.#renewAt = now + config.probeIntervalMs + lateness.allowanceMs(now);
     }

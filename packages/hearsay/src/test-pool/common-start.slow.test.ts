@@ -84,3 +84,13 @@ test("late members in a rush of joins suspect no slower member, and later detect
   const { name } = pool.nodes[39]!;
   await pool.until(() => pool.nodes[0]!.member(name)?.status === "failed", 90_000);
 });
+
+test("busy members of a moderate pool list a scale-out within seconds", async () => {
+  await using pool = new MemoryPool(1, undefined, true, 8);
+  await pool.start(new Array(12).fill({}));
+  for (const index of pool.nodes.keys()) pool.setTurn(index, 100);
+  await pool.advance("40s");
+  await Promise.all(Array.from({ length: 10 }, () => pool.add()));
+  await pool.advance("5s");
+  expect(new Set(pool.nodes.map((node) => node.stats().alive))).toEqual(new Set([22]));
+});

@@ -95,3 +95,13 @@ test("lazy: nothing before another member was alive, then as usual", () => {
   expect(plan.deadline).toBe(30 + 500);
   expect(plan.take(600)).toBe("join");
 });
+
+test("a referral during a failing round ends the next pause, and only that one", () => {
+  const plan = new SeedPlan({ random: () => 0 });
+  plan.take(0);
+  plan.hurry(10);
+  plan.done(20);
+  expect(plan.take(20)).toBe("join");
+  plan.done(30);
+  expect(plan.deadline).toBe(530);
+});

@@ -9,7 +9,7 @@ import { ListDigests } from "./list-digests.ts";
 function lateNode() {
   const swim = { aliveCount: 100, membersChecksum: 0 };
   const lateness = new Lateness();
-  const scope = { now: 0, config: lanConfig, isLargePool: true, lateness, serf: { swim } };
+  const scope = { now: 0, config: lanConfig, isLargePool: true, maxSmallPool: 32, lateness, serf: { swim } };
   const rush = new JoinRush(scope as unknown as ZoneScope);
   const digests = new ListDigests(scope as unknown as ZoneScope, rush);
   const change = (joins: number) => {

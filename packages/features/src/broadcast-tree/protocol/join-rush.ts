@@ -10,6 +10,10 @@ const beginFactor = 1.5;
 const continueFactor = 1.05;
 /** A list that is longer by this factor is worth a pull before the joins have ended. */
 const pullFactor = 2;
+/** In a pool that exceeds a small one by this factor, the news of all joins can swamp a process. */
+const costlyFactor = 3;
+/** A joiner may wait this long in a crowd before its list grows: probe intervals. */
+const crowdIntervals = 60;
 /** The growth has ended after this time without a sign of it: probe intervals. In smaller pools, one for each member. */
 const calmIntervals = 20;
 /** Limit for the signs after the last growth, in the same unit. A peer may lie, and a pool that is always late must detect failures. */
@@ -27,6 +31,7 @@ interface Growth {
   /** The latest sign that this node or a peer has work left. */
   signAt: number;
   wasLate: boolean;
+  isCostly: boolean;
   /** Joins that this node has heard of as news, and not from a list. */
   joins: number;
   /** Length of the longest list that a peer has called whole. */
@@ -53,6 +58,21 @@ export class JoinRush {
     growth.wasLate ||= lateMs > (isLargePool ? 0 : config.gossipIntervalMs);
     if (isLargePool && lateMs > config.probeTimeoutMs) this.#noteSign(growth);
     return growth.wasLate;
+  }
+
+  /**
+   * Whether this node limits its news and pulls. In a smaller pool that would save little, and delay the lists.
+   * @param peerCount length of a peer's list
+   */
+  isFrugal(peerCount = 0): boolean {
+    const growth = this.#growth;
+    if (!growth || !this.isOn) return false;
+    const { lateness, config, maxSmallPool } = this.#scope;
+    // A long stall can be the first sign of a crowd that no list shows yet.
+    growth.isCostly ||=
+      lateness.longestSince(growth.beganAt - crowdIntervals * config.probeIntervalMs) > config.probeIntervalMs;
+    growth.isCostly ||= Math.max(this.#count, peerCount) > costlyFactor * maxSmallPool;
+    return growth.isCostly;
   }
 
   /** Whether this node is the seed and its list has settled, or has pulled such a list. */
@@ -84,6 +104,7 @@ export class JoinRush {
     this.#latest = {
       beganAt: now,
       wasLate: false,
+      isCostly: false,
       joins: 0,
       wholeCount: 0,
       ...growth,
@@ -113,9 +134,8 @@ export class JoinRush {
     this.#noteSign(growth);
     if (count <= this.#count) return false;
     if (isWhole) growth.wholeCount = Math.max(growth.wholeCount, count);
-    const { lateness, config, now } = this.#scope;
-    // A process that has caught up can afford any pull.
-    if (lateness.longestSince(now - config.probeIntervalMs) === 0) return true;
+    // A short list is cheap, and a process that has caught up can afford any pull.
+    if (!this.isFrugal(count) || this.#scope.lateness.ms(this.#scope.now) === 0) return true;
     return isWhole || count >= pullFactor * this.#count || unchangedMs > 2 * this.#msOf(calmIntervals);
   }
 

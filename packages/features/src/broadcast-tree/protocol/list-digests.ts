@@ -134,9 +134,9 @@ export class ListDigests {
       return;
     }
     if (this.#rush.isOn && !(this.isWhole && this.#rush.isNear(count))) {
-      if (this.#rush.onOtherList(count, (flags & Flag.whole) !== 0, now - this.#changedAt))
-        serf.swim.syncWith(peer, true, now);
-      return;
+      const isWanted = this.#rush.onOtherList(count, (flags & Flag.whole) !== 0, now - this.#changedAt);
+      if (isWanted) serf.swim.syncWith(peer, true, now);
+      if (isWanted || this.#rush.isFrugal(count)) return;
     }
     // If this node's whole zone is behind, the next digest will be equal again.
     this.#mismatches += zone.has(name) ? 1 : settledMismatches;

@@ -73,7 +73,7 @@ class MemberNews implements Extension, Carrier {
     if (name !== undefined) this.#batch.delete(name);
     if (name !== undefined && kind === "join") this.#rush.onJoin();
     if (kind === "dispute" || !this.#isActive) return false;
-    if (kind === "join" && this.#outsiders.count === 0 && this.#rush.isOn && !this.#digests.isWhole) return true;
+    if (kind === "join" && this.#outsiders.count === 0 && this.#rush.isFrugal() && !this.#digests.isWhole) return true;
     const { now, config } = this.#scope;
     const { delay, gap } = kind === "death" ? timing.death : timing.change;
     const at = Math.max(now + delay * config.gossipIntervalMs, this.#sentAt + gap * config.gossipIntervalMs);
@@ -89,6 +89,10 @@ class MemberNews implements Extension, Carrier {
     const unknown = living.filter(({ name }) => !this.#isLinkable(name));
     // Two large pools meet. By digests alone, each member would have to fetch a list.
     if (unknown.length === living.length && this.#scope.isLargePool) return false;
+    // A few late joiners have probably missed this node's links, too.
+    const { swim } = this.#scope.serf;
+    const isFew = this.#rush.isNear(swim.aliveCount + unknown.length);
+    if (isFew && unknown.some(({ name }) => !swim.member(name))) return false;
     return [...new Set(unknown.map(({ meta }) => meta))].every((meta) => carriesNews(decodeTags(meta ?? emptyBytes)));
   }
 
