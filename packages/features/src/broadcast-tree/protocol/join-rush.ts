@@ -1,7 +1,7 @@
 /**
  * A rush of joins: the pool grows by half or more, and the work for the new members makes this process late. Its peers have the same
- * work. A node then does the least that completes its list. It forwards no joins, probes less often, and accuses no silent member.
- * The seed hears of every join, and its list spreads by pulls when the joins have ended.
+ * work. A node then probes less often, and accuses no silent member. In a crowd it also forwards no joins (`isFrugal`):
+ * the seed hears of every join, and its list spreads by pulls when the joins have ended.
  */
 import type { ZoneScope } from "@hearsay/mesh/extension";
 
