@@ -42,8 +42,10 @@ export async function startSimulatedAgent({ members, zones = 4, changesPerSecond
     "/v1/members": () => ({ members: pool }),
     "/v1/self": () => pool[0],
     "/v1/coordinates": () => ({ coordinates: pool.map((member, i) => coordinateOf(member, i)) }),
-    "/v1/health": () => ({ live: true, ready: true, reasons: [] }),
     "/v1/activity": () => ({
+      atMs: performance.now(),
+      latenessMs: 0,
+      reasons: [],
       connections: { open: 0, lost: 0, sentBytes: 0, receivedBytes: 0, queuedBytes: 0 },
       features: {},
     }),

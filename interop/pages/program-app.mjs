@@ -2,15 +2,19 @@
 /**
  * An Express application with Socket.IO and the dashboard below `/admin/pool`, for `program.ts`. `POST /fault/MEMBER/KIND` starts a fault.
  *
- *   node program-app.mjs WORKERS TOKEN [isolate] [rooms]
+ *   node program-app.mjs WORKERS TOKEN [isolate] [rooms] [round-robin]
  *
  * With 0 workers it is one process. Each process prints a line of JSON when it listens.
  */
 import cluster from "node:cluster";
 import { once } from "node:events";
 import express from "express";
+import { rateLimit } from "express-rate-limit";
 import { createNode } from "hearsay";
+import { schedule } from "hearsay/app";
+import { createCache } from "hearsay/cache";
 import { createDashboard } from "hearsay/dashboard";
+import { expressStore } from "hearsay/rate-limit";
 import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 
@@ -35,7 +39,16 @@ if (cluster.isPrimary && workers !== "0") {
     for await (const _ of node.channel("orders")) if (faults.has("slow-reader")) await sleep(1000);
   })();
 
+  const users = createCache(node, { name: "users", maxBytes: 1e6 });
+  schedule(node, "report", { everyMs: 2000 }, () => users.set("1", "secret-order").catch(() => {}));
+
   const app = express();
+  app.use((_request, response, next) => {
+    // The primary gives each new connection to the next worker.
+    if (flags.includes("round-robin")) response.setHeader("connection", "close");
+    next();
+  });
+  app.use(rateLimit({ windowMs: 60_000, limit: 100, store: expressStore(node) }));
   app.use("/admin/pool", createDashboard(node, { token }));
   app.post("/fault/:member/:kind", async ({ params }, response) => {
     await node.request(params.member, "fault", params.kind);
@@ -47,6 +60,7 @@ if (cluster.isPrimary && workers !== "0") {
   await once(server, "listening");
   setInterval(() => {
     io.emit("tick");
+    users.get("1").catch(() => {});
     for (let i = 0; i < 20; i++)
       node
         .channel("orders")

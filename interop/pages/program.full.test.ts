@@ -9,7 +9,7 @@ test
     { workers: 0, browser: { viewport: { width: 390, height: 800 } } },
     { workers: 3 },
     { workers: 3, isolate: true, browser: { colorScheme: "dark" as const } },
-    { workers: 3, isolate: true, routing: "rooms" as const },
+    { workers: 3, isolate: true, routing: "rooms" as const, balancer: "round-robin" as const },
   ])("%j", async (story) => {
   const times = await findFaults({ ...story, isFull: true });
   console.log(times);

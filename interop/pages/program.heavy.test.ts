@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { hasChromium } from "../browser.ts";
 import { findFaults } from "./program.ts";
 
-test.skipIf(!hasChromium)("the page stays with one worker, and shows each fault", async () => {
-  expect(Object.keys(await findFaults({ workers: 3 }))).toEqual(["slow-reader", "slow-handler", "frozen"]);
+test.skipIf(!hasChromium)("behind a round-robin balancer, the page shows each fault of another worker", async () => {
+  const times = await findFaults({ workers: 3, balancer: "round-robin" });
+  expect(Object.keys(times).sort()).toEqual(["frozen", "slow-handler", "slow-reader"]);
 });

@@ -1,5 +1,4 @@
 /** The story of `hearsay/dashboard` in Chromium, with the application of `program-app.mjs`. HEARSAY_SCREENSHOTS names a folder for pictures. */
-import { get } from "node:http";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
@@ -14,15 +13,18 @@ interface Story {
   /** 0: one process without `node:cluster`. */
   readonly workers: number;
   readonly isolate?: boolean;
+  /** Default: the browser keeps its connections, and so its workers. */
+  readonly balancer?: "round-robin";
   readonly routing?: "rooms";
-  /** Also opens every view, and waits until the frozen member's own page gives up. */
+  /** Also opens every view, and the frozen member's activity. */
   readonly isFull?: boolean;
   readonly browser?: BrowserContextOptions;
 }
 
-async function startApp({ workers, isolate, routing }: Story): Promise<string> {
+async function startApp({ workers, isolate, routing, balancer }: Story): Promise<string> {
   const program = fileURLToPath(new URL("program-app.mjs", import.meta.url));
-  const child = launch([process.execPath, program, String(workers), TOKEN, isolate ? "isolate" : "", routing ?? ""]);
+  const flags = [isolate ? "isolate" : "", routing ?? "", balancer ?? ""];
+  const child = launch([process.execPath, program, String(workers), TOKEN, ...flags]);
   const listening: { pid: number; port: number }[] = [];
   let errors = "";
   child.stderr!.on("data", (data) => (errors += data));
@@ -54,13 +56,11 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
     const name = `${workers}${story.isolate ? "-isolate" : ""}${story.routing ? "-rooms" : ""}-${title}.png`;
     if (folder) await page.screenshot({ path: join(folder, name), fullPage: true });
   };
-  /** The members that have sent data since the page was loaded. */
+  /** The members that have received polls. */
   const sources = new Set<string | undefined>();
   const show = async (member: string) => {
-    await page.getByLabel("Member").first().selectOption(member);
-    await Promise.all([page.waitForEvent("load"), page.getByRole("button", { name: "Show" }).click()]);
-    await page.getByText(`Only the work of ${member}`).waitFor();
-    sources.clear();
+    await page.getByRole("region", { name: "Health" }).getByRole("link", { name: member }).click();
+    await page.getByText(`The work of ${member} is counted`).waitFor();
   };
   page.on("response", (response) => {
     if (response.status() === 200 && response.url().includes("/v1/")) sources.add(response.headers()["hearsay-member"]);
@@ -81,36 +81,37 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
     await page.getByRole("link", { name: view, exact: true }).click();
     await page.locator(`nav a[aria-current][href="#${view.toLowerCase()}"]`).waitFor();
     await page.getByText("Not known yet").first().waitFor({ state: "hidden" });
-    expect(await page.locator("body").textContent()).not.toMatch(/not known|secret-order/i);
+    expect(await page.locator("body").textContent()).not.toMatch(/not known|secret-order|hearsay:|NaN/i);
     if (isFull) await check(view);
   }
+  await show("web-1");
+  await Promise.all([
+    find("slow-reader", () => row("Warnings", new RegExp(`${last}: Slow reader`))),
+    find("slow-handler", () => row("Warnings", new RegExp(`${last}: Slow handler: price`))),
+  ]);
+  await headline(/attention/);
+  await row("Caches", /\d\/s/);
+  await row("Rate limits", /^all$/);
+  await row("Jobs", /report/);
+  await check("pool");
   await show(last);
-  await find("slow-reader", () => row("Channels", /slow reader/));
-  await find("slow-handler", () => row("Slow work", /Slow handler: price/));
+  await row("Channels", /slow reader/);
   await check("slow");
-  expect([...sources]).toEqual([last]);
+  if (story.balancer) expect(sources.size).toBeGreaterThan(1);
 
   if (workers > 1) {
     await show("web-1");
     expect(await page.getByRole("region", { name: "Channels" }).textContent()).not.toContain("slow reader");
     await find("frozen", () =>
       // With `isolate`, the member stays alive.
-      story.isolate ? row("Slow work", /Silent Socket.IO server: web-3/) : page.getByText(/^web-3[.;] /).waitFor(),
+      story.isolate ? row("Warnings", /web-3: No answer/) : page.getByText(/^web-3[.;] /).waitFor(),
     );
     await check("frozen");
-    expect([...sources]).toEqual(["web-1"]);
-  } else await find("frozen", () => headline("No connection to web-1"));
+  } else await find("frozen", () => headline("No connection to the program"));
 
   if (isFull && workers > 1) {
-    // The primary gives a frozen worker one connection, which must not carry the page's files.
-    for (let i = 0; i < workers; i++)
-      await new Promise<unknown>((resolve) =>
-        get(origin, { agent: false, timeout: 1000 }, resolve)
-          .on("timeout", () => resolve(0))
-          .on("error", resolve),
-      );
-    await page.goto(`${origin}/admin/pool/?member=${last}`);
-    await headline(`No connection to ${last}`);
+    await Promise.all([page.waitForResponse(/member=web-3/), page.goto(`${origin}/admin/pool/#activity/${last}`)]);
+    await page.getByText(`The work of ${last} is not known`).waitFor();
     await check("unreachable");
   }
   expect(visit.problems).toEqual([]);

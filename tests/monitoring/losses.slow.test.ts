@@ -155,7 +155,7 @@ test("a ring's requests are timed under the names of the program's handlers", as
   );
   await pool.advance("2s");
   expect(activityOf(b)!.read().features.requests).toMatchObject({
-    handlers: [{ name: "put", open: 1 }, { name: "get", open: 0 }, { name: "broken" }, { name: "hearsay:ring" }],
+    handlers: [{ name: "put", open: 1 }, { name: "get", open: 0 }, { name: "broken" }],
   });
   finish();
   expect(await pool.until(Promise.all(replies))).toEqual(["stored", "value", "HANDLER_FAILED", "NO_HANDLER"]);

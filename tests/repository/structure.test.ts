@@ -113,6 +113,11 @@ describe("names of features", () => {
       /^(channel|socket\.io)/,
       "`node:diagnostics_channel`, and the servers that `run` closes",
     ],
+    [
+      /^agent\/http\/activity\//,
+      /^(channel|no handler|handler failed)/,
+      "the dashboard's figures, and its requests for them",
+    ],
     [/^features\/channels\//, /^publisher/, "the sending end of publish/subscribe"],
     [/^features\/requests\/node\/tracing\.ts/, /^channel/, "the channels of node:diagnostics_channel"],
     [/^(mesh|node|agent)\//, /^damp/, "the public field `Member.damped`, and the events that set it"],

@@ -34,19 +34,23 @@ const plan = { time: before(600), healthy: 0.99, forMs: 300_000, atLeast: 1 };
 const stage = (healthy: number, unhealthy = 0, pending = 0, failed = 0) => ({ healthy, unhealthy, pending, failed });
 const finding = (name: string, state: string, text: string) => ({ count: 1, first: [{ name, state, text }] });
 
+export const activity = {
+  atMs: 0,
+  latenessMs: 2,
+  reasons: ["packets cannot be sent: open UDP port 7946"],
+  connections: { open: 2, lost: 1, sentBytes: 15_000_000, receivedBytes: 4200, queuedBytes: 0 },
+  features: {
+    channels: {
+      ...{ published: 20, waiting: 0, delivered: 30, missed: { "slow-reader": 7, "not-kept": 0 }, channels: 1 },
+      subscribed: [{ name: "news", subscriptions: 1, delivered: 30, unread: 99, missed: 7 }],
+    },
+  },
+};
+
 const answers: Readonly<Record<string, unknown>> = {
   "GET v1/members": { members },
   "GET v1/self": { name: "web-1" },
-  "GET v1/health": { reasons: [{ code: "SEND_FAILED", message: "packets cannot be sent: open UDP port 7946" }] },
-  "GET v1/activity": {
-    connections: { open: 2, lost: 1, sentBytes: 15_000_000, receivedBytes: 4200, queuedBytes: 0 },
-    features: {
-      channels: {
-        ...{ published: 20, waiting: 0, delivered: 30, missed: { "slow-reader": 7, "not-kept": 0 }, channels: 1 },
-        subscribed: [{ name: "news", subscriptions: 1, delivered: 30, unread: 99, missed: 7 }],
-      },
-    },
-  },
+  "GET v1/activity": activity,
   "GET v1/coordinates": {
     coordinates: [
       { member: "web-1", vec: [0, 0, 0] },

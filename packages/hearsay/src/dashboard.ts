@@ -1,6 +1,7 @@
 /** `hearsay/dashboard`: the dashboard of a node, as a request handler for the program's own HTTP server. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Peers } from "@hearsay/agent/http/activity/survey";
 import { MountedDashboard } from "@hearsay/agent/http/mounted";
 import { operationRoutes } from "@hearsay/agent/http/operation-routes";
 import { ACTIVITY_ROUTE } from "@hearsay/agent/http/routes/activity";
@@ -11,6 +12,8 @@ import { MEMBER_ROUTES } from "@hearsay/agent/http/routes/members";
 import { STATS_ROUTES } from "@hearsay/agent/http/routes/stats";
 import { COUNTER_OPERATIONS } from "@hearsay/features/counters/operations";
 import { LEVELS_OPERATIONS } from "@hearsay/features/levels/operations";
+import { NodeRing } from "@hearsay/features/ring/node/node-ring";
+import type { RingApi } from "@hearsay/features/ring/node/ring-api";
 import { ROLLOUT_OPERATIONS } from "@hearsay/features/rollouts/operations";
 import { STATE_OPERATIONS } from "@hearsay/features/state/operations";
 import { activityOf } from "@hearsay/node/activity";
@@ -30,7 +33,9 @@ export interface DashboardOptions {
   readonly path?: string;
 }
 
-/** The paths that a program serves. None sends to other members, opens storage, or shows messages, encryption keys or settings. */
+const PEER_HANDLER = "hearsay:dashboard";
+
+/** The paths that a program serves, also to peers. None sends to other members, opens storage, or shows messages, encryption keys or settings. */
 const PATHS = new Set([
   ...["/v1/members", "/v1/members/{name}", "/v1/self", "/v1/events", "/v1/coordinates", "/v1/zones"],
   ...["/v1/health", "/v1/stats/history", "/v1/activity"],
@@ -66,6 +71,13 @@ export function createDashboard(
     ...[STATE_OPERATIONS, COUNTER_OPERATIONS, ROLLOUT_OPERATIONS, LEVELS_OPERATIONS].flatMap(operationRoutes),
   ].filter((route) => route.method === "GET" && PATHS.has(route.path));
   const prefix = path === undefined ? path : new URL(`http://program${path}`).pathname.replace(/\/$/, "");
-  const dashboard = new MountedDashboard(node as BaseNode, { token, path: prefix, routes, ended });
+  const { requests, node: port } = NodeRing.hostOf((node as BaseNode & RingApi).ring());
+  const peers: Peers = {
+    ask: (member, question, timeoutMs) => requests.request(member, PEER_HANDLER, question, { timeoutMs }),
+    now: () => port.scheduler.time.now(),
+  };
+  const dashboard = new MountedDashboard(node as BaseNode, { token, path: prefix, routes, peers, ended });
+  requests.uncounted.add(PEER_HANDLER);
+  requests.handlers.set(PEER_HANDLER, (question) => dashboard.data.answerPeer(question));
   return (request, response) => void dashboard.answer(request, response);
 }

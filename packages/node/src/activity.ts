@@ -5,6 +5,9 @@ import { keyOfCopies } from "./version.ts";
 export const activityMethod = keyOfCopies("activity");
 
 export interface Activity {
+  /** Monotonic time of the reading. */
+  readonly atMs: number;
+  readonly latenessMs: number;
   readonly connections: Readonly<Record<"open" | "lost" | "sentBytes" | "receivedBytes" | "queuedBytes", number>>;
   /** The results of `ApiPart.activity`, by feature. */
   readonly features: Readonly<Record<string, object>>;

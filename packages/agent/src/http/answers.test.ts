@@ -176,7 +176,7 @@ test("answers of all routes", async () => {
     lines.push(...calls.map((call) => `  calls ${call}`));
     // The end of a message about wrong JSON comes from Node.js, and differs between its versions.
     const text = answer.body === undefined ? "" : ` ${JSON.stringify(answer.body).replace(/(in UTF-8): .*/, "$1 …")}`;
-    lines.push(`  ${answer.status}${text}`, "");
+    lines.push(`  ${answer.status}${text.replace(/"atMs":\d+/, '"atMs":…')}`, "");
   }
   await expect(lines.join("\n")).toMatchFileSnapshot("answers.txt");
 });

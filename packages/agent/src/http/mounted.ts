@@ -6,17 +6,19 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { BaseNode } from "@hearsay/node/api/api";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import type { RpcHost } from "../operations/host.ts";
+import type { Peers } from "./activity/survey.ts";
 import { EventFeed } from "./base/event-feed.ts";
 import { HttpProblem, problemOf } from "./base/problem.ts";
 import type { Route, RouteRequest } from "./base/route.ts";
 import { StatsHistory } from "./base/stats-history.ts";
 import { checkToken, isForeignLoad } from "./guard.ts";
 import { isPagePath } from "./page.ts";
+import { PageData, type Sources } from "./page-data.ts";
 import type { Pages } from "./pages.ts";
 import { readQuery } from "./request.ts";
 import { Router } from "./router.ts";
 
-/** In a request: the member that the page wants. In an answer: this member. Both are URL-encoded. */
+/** In a request: the member that an open page of 0.4.0 wants. In an answer: this member. Both are URL-encoded. */
 const MEMBER_HEADER = "hearsay-member";
 
 interface MountOptions {
@@ -26,6 +28,7 @@ interface MountOptions {
   readonly path: string | undefined;
   /** Routes that need only the node and its health. */
   readonly routes: readonly Route[];
+  readonly peers: Peers;
   /** Aborts when the node closes. */
   readonly ended: AbortSignal;
 }
@@ -34,10 +37,11 @@ interface MountOptions {
 type MountedRequest = IncomingMessage & { readonly originalUrl?: string };
 
 export class MountedDashboard {
+  readonly data: PageData;
   readonly #options: MountOptions;
   readonly #member: string;
   readonly #router: Router;
-  readonly #sources: Pick<RouteRequest<never, never>, "host" | "events" | "history">;
+  readonly #sources: Sources;
   #pages: Pages | undefined;
 
   constructor(node: BaseNode, options: MountOptions) {
@@ -47,7 +51,8 @@ export class MountedDashboard {
     this.#router = new Router(options.routes, "this dashboard has only the routes that its page reads");
     const events = new EventFeed(node, "members");
     const history = new StatsHistory(node);
-    this.#sources = { host: { node, health: () => node.health() } as RpcHost, events, history };
+    this.#sources = { host: { node, health: () => node.health() } as RpcHost, events, history, signal: options.ended };
+    this.data = new PageData(this.#sources, this.#router, options.peers);
     onAbort(options.ended, () => {
       events.close();
       history.close();
@@ -89,9 +94,11 @@ export class MountedDashboard {
       return void response.writeHead(204, { "cache-control": "no-store" }).end();
     }
     if (ended.aborted) throw new HttpProblem(503, "CLOSED", "the node is closed");
+    if (path === "/v1/page")
+      return send(response, 200, "application/json", JSON.stringify(await this.data.answerPage(whole.searchParams)));
     const { route, params } = this.#router.find(method, path);
     const query = readQuery(whole.searchParams, route.query);
-    const call = { ...this.#sources, params, query, signal: ended, lastEventId: headers["last-event-id"] };
+    const call = { ...this.#sources, params, query, lastEventId: headers["last-event-id"] };
     const answer = await route.run!(call as unknown as RouteRequest<never, never>);
     send(response, 200, route.textType ?? "application/json", route.textType ? String(answer) : JSON.stringify(answer));
   }

@@ -1,24 +1,26 @@
 /** The frame of all views: navigation, the state of the pool in one sentence, and the form for the token. */
+
+import type { Activity } from "@hearsay/agent/http/activity/schema";
 import type { JSX } from "preact";
 import { ActionsView } from "./actions/actions-view.tsx";
-import { type Activity, useActivity } from "./activity/activity.ts";
-import { ActivityAlerts, ActivityView } from "./activity/activity-view.tsx";
-import { AgentHealth } from "./agent-health.tsx";
+import { ActivityView } from "./activity/activity-view.tsx";
+import { healthOf, type MemberHealth } from "./activity/health.ts";
+import { Warnings } from "./activity/health-view.tsx";
+import type { Polled } from "./api/poll.ts";
 import { useDashboard } from "./common/dashboard.ts";
 import { Mark } from "./common/mark.tsx";
 import { showTextPlainly } from "./common/plain-text.ts";
 import { type Route, useRoute, VIEWS, type ViewName } from "./common/route.ts";
 import { countText, short } from "./common/text.ts";
-import type { Polled } from "./common/use-polled.ts";
+import { usePolled } from "./common/use-polled.ts";
 import { PoolDataView } from "./data/data-view.tsx";
 import { FlowView } from "./flow/flow-view.tsx";
 import { MapView } from "./map/map-view.tsx";
-import { MemberChoice } from "./member-choice.tsx";
 import { MemberPage } from "./members/member-page.tsx";
 import { MembersView } from "./members/members-view.tsx";
 import { LOOK_WORDS, LOOKS } from "./pool/look.ts";
 import { TokenForm } from "./token-form.tsx";
-import { verdictOf } from "./verdict.ts";
+import { verdictOf, withHealth } from "./verdict.ts";
 import { RolloutAlerts, RolloutPage } from "./versions/rollout-page.tsx";
 import { VersionsView } from "./versions/versions-view.tsx";
 
@@ -42,7 +44,8 @@ export function App(): JSX.Element {
   const views = VIEWS.filter((view) => !isOfProgram || view !== "actions");
   const wanted = useRoute();
   const route: Route = views.includes(wanted.view) ? wanted : { view: "map" };
-  const activity = useActivity(dashboard);
+  const activity = usePolled<Activity>(dashboard, "v1/activity", 2000);
+  const health = healthOf(dashboard, activity);
   return (
     <>
       <header class="bar">
@@ -63,10 +66,8 @@ export function App(): JSX.Element {
         <TokenForm isOfProgram={isOfProgram} isWrong={link.state.isWrong} onToken={(token) => link.unlock(token)} />
       ) : (
         <>
-          {isOfProgram && <MemberChoice />}
-          <Verdict />
-          <AgentHealth />
-          <ActivityAlerts activity={activity} />
+          <Verdict health={health} />
+          {link.state.type === "live" && <Warnings health={health} />}
           {route.view !== "versions" && <RolloutAlerts />}
           <main class={link.state.type === "live" ? undefined : "outdated"}>
             <View route={route} activity={activity} />
@@ -87,7 +88,7 @@ function View({ route, activity }: { readonly route: Route; readonly activity: P
     case "members":
       return route.name === undefined ? <MembersView /> : <MemberPage key={route.name} name={route.name} />;
     case "activity":
-      return <ActivityView activity={activity} />;
+      return <ActivityView name={route.name} activity={activity} />;
     case "data":
       return <PoolDataView />;
     case "versions":
@@ -112,10 +113,11 @@ function LinkSign(): JSX.Element {
   );
 }
 
-function Verdict(): JSX.Element {
+function Verdict({ health }: { readonly health: readonly MemberHealth[] }): JSX.Element {
   const dashboard = useDashboard();
   const { pool, link } = dashboard;
-  const { look, headline, detail } = verdictOf(pool, link.state, dashboard.now(), dashboard.isOfProgram);
+  const verdict = verdictOf(pool, link.state, dashboard.now(), dashboard.isOfProgram);
+  const { look, headline, detail } = dashboard.isOfProgram ? withHealth(verdict, health) : verdict;
   const counts = pool.count();
   return (
     <section class={`verdict ${look}`} aria-label="State of the pool">

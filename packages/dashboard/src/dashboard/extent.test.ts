@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { all, type Browser } from "../../test/browser.ts";
-import { FakeAgent, members } from "../../test/fake-agent.ts";
+import { activity, FakeAgent, members } from "../../test/fake-agent.ts";
 import { visiting } from "../../test/visiting.ts";
 import type { Member } from "./api/types.ts";
 
@@ -156,7 +156,7 @@ test("a pool of one member that has nothing", async () => {
   const agent = new FakeAgent();
   agent.members = [{ ...members[0]!, tags: {}, capabilities: "" }];
   for (const [path, answer] of Object.entries({
-    "v1/health": { reasons: [] },
+    "v1/activity": { ...activity, reasons: [] },
     "v1/coordinates": { coordinates: [] },
     "v1/state": { entries: [] },
     "v1/state?member=web-1": { entries: [] },

@@ -1,7 +1,7 @@
 /** The page is never greener than the truth, and shows the texts of users as text. */
 import { expect, test } from "vitest";
 import { all, type Browser, fire } from "../../test/browser.ts";
-import { FakeAgent, members } from "../../test/fake-agent.ts";
+import { activity, FakeAgent, members } from "../../test/fake-agent.ts";
 import { visiting } from "../../test/visiting.ts";
 import { lookOfRollout, type Rollout } from "./versions/rollout.ts";
 
@@ -185,9 +185,9 @@ test("the page of a canary names the problem that caused the rollback", async ()
 test("unknown health is not shown as good health", async () => {
   const agent = new FakeAgent();
   await visiting(agent, async (browser) => {
-    agent.refused.add("v1/health");
+    agent.refused.add("v1/activity");
     await browser.wait(5500);
-    expect(textOf(browser, '[aria-label="Health of web-1"]')).toBe("The health of web-1 is not known: this is off");
+    expect(textOf(browser, '[aria-label="Warnings"]')).toBe("web-1: Health and activity are not known: this is off");
   });
 });
 
@@ -238,7 +238,7 @@ test("slow readers, handlers and members are named above every view, and unknown
       published: 0,
       delivered: 0,
       missed: {},
-      recoveries: {},
+      recoveries: { recovered: 0, failed: 0 },
       links: [
         { ...link, member: "db-1", silentMs: 4000 },
         { ...link, member: "web-20", silentMs: 5 },
@@ -246,14 +246,12 @@ test("slow readers, handlers and members are named above every view, and unknown
     },
   };
   await visiting(agent, async (browser) => {
-    const troubles = () => all(browser.page, '[aria-label="Slow work"] p').map(({ textContent }) => textContent);
-    expect(troubles()).toEqual([]);
-    agent.own.set("v1/activity", {
-      connections: { open: 0, lost: 0, sentBytes: 0, receivedBytes: 0, queuedBytes: 0 },
-      features,
-    });
+    const troubles = () => all(browser.page, '[aria-label="Warnings"] p').map(({ textContent }) => textContent);
+    expect(troubles()).toEqual([`web-1: ${activity.reasons[0]}`]);
+    agent.own.set("v1/activity", { ...activity, reasons: ["a", "b"], latenessMs: 1000, features });
     await browser.wait(2500);
     expect(troubles()).toEqual([
+      ...["web-1: a", "web-1: b", "web-1: Busy event loop: a timer was 1,000 ms late."],
       "web-1: Slow reader: channel <b> has 100 unread messages.",
       "web-1: Slow reader: channel large has 9 unread messages.",
       "web-1: Slow handler: recent ran for 2.0 s.",
@@ -262,11 +260,11 @@ test("slow readers, handlers and members are named above every view, and unknown
       "And 1 more.",
     ]);
     await browser.visit("#activity");
-    expect(all(browser.page, "main .status")).toHaveLength(6);
+    expect(all(browser.page, "main .status")).toHaveLength(7);
     expect(textOf(browser, "main")).toContain("db-1 silent");
     expect(textOf(browser, "main")).not.toMatch(/NaN|undefined/);
     agent.refused.add("v1/activity");
     await browser.wait(2500);
-    expect(troubles()).toEqual(["The activity of web-1 is not known: this is off"]);
+    expect(troubles()).toEqual(["web-1: Health and activity are not known: this is off"]);
   });
 });

@@ -1,4 +1,5 @@
 /** The sentence at the top of the page: whether the pool is well, and otherwise what is wrong. */
+import type { MemberHealth } from "./activity/health.ts";
 import type { Member } from "./api/types.ts";
 import { addressText, ageText, countText, plural, short } from "./common/text.ts";
 import type { LinkState } from "./pool/link.ts";
@@ -13,7 +14,7 @@ interface Verdict {
 
 /** @param now by the agent's clock */
 export function verdictOf(pool: Pool, link: LinkState, now: number, isOfProgram = false): Verdict {
-  if (link.type === "lost") return lost(link, pool.self);
+  if (link.type === "lost") return lost(link, isOfProgram ? "the program" : pool.self);
   if (link.type !== "live" || pool.members.length === 0)
     return { look: "unknown", headline: `Connecting to the ${isOfProgram ? "program" : "agent"} …`, detail: "" };
   const { alive, failed, suspect, leaving } = pool.count();
@@ -41,6 +42,17 @@ export function verdictOf(pool: Pool, link: LinkState, now: number, isOfProgram 
   }
   const detail = "None has failed, none is suspected.";
   return { look: "alive", headline: `All ${countText(all)} members are alive`, detail };
+}
+
+/** A pool of live members is well only if each member has reported so. */
+export function withHealth(verdict: Verdict, health: readonly MemberHealth[]): Verdict {
+  if (verdict.look !== "alive") return verdict;
+  const troubled = health.filter(({ warnings }) => warnings.length > 0).length;
+  const unknown = health.filter(({ latenessMs }) => latenessMs === undefined).length;
+  const detail = unknown > 0 ? `The health of ${plural(unknown, "member")} is not known.` : verdict.detail;
+  if (troubled === 0) return { ...verdict, look: unknown > 0 ? "unknown" : "alive", detail };
+  const share = `${countText(troubled)} of ${plural(health.length, "member")}`;
+  return { look: "suspect", headline: `${share} ${troubled === 1 ? "needs" : "need"} attention`, detail };
 }
 
 function lost({ since, problem }: Extract<LinkState, { type: "lost" }>, self: string): Verdict {

@@ -195,7 +195,7 @@ test("the list of events shows one kind, and stands still when it is stopped", a
 
 test("each view asks the agent only for what it shows", async () => {
   const agent = new FakeAgent();
-  const always = { "v1/self": 10, "v1/health": 4, "v1/rollouts": 4, "v1/activity": 10 };
+  const always = { "v1/self": 10, "v1/rollouts": 4, "v1/activity": 10 };
   await visiting(agent, async (browser) => {
     for (const [view, own] of [
       ["members/cache", { "v1/coordinates": 2, "v1/state?member=cache": 7, "v1/rollouts": 11 }],

@@ -1,17 +1,30 @@
-/** The work of the member that serves the page: its channels, requests, Socket.IO servers and connections. */
+/** The work of one member: its channels, requests, Socket.IO servers, rate limits, caches, jobs and connections. */
+import type { Activity } from "@hearsay/agent/http/activity/schema";
+import { isLate, isSilent, isSlowReader, slowMsOf } from "@hearsay/agent/http/activity/warnings";
 import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import type { Polled } from "../api/poll.ts";
 import { useDashboard } from "../common/dashboard.ts";
-import { Mark, MemberLink } from "../common/mark.tsx";
+import { MemberLink, marked } from "../common/mark.tsx";
 import { Pairs } from "../common/pairs.tsx";
 import { Table } from "../common/table.tsx";
-import { bytesText, countText, millisecondsText, short } from "../common/text.ts";
-import type { Polled } from "../common/use-polled.ts";
+import { bytesText, countText, millisecondsText, perSecond, short } from "../common/text.ts";
 import { quantile } from "../flow/samples.ts";
-import { type Activity, isLate, isSilent, isSlowReader, slowMsOf, troublesOf } from "./activity.ts";
+import { healthOf } from "./health.ts";
+import { HealthTable } from "./health-view.tsx";
 
 const NAME_LETTERS = 64;
-const MOST_TROUBLES = 5;
 
+type Features = Activity["features"];
+interface Figures {
+  readonly features: Features;
+  /** A count, with its rate since the previous reading: `1,200 (40/s)`. */
+  rated(count: (features: Features) => number | undefined): string;
+}
+
+const named = <Row extends { name: string }>(rows: Row[] | undefined, { name }: Row) =>
+  rows?.find((row) => row.name === name);
+const shareText = (part: number, rest: number): string => `${countText(part)} of ${countText(part + rest)}`;
 const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, number) => sum + number, 0);
 
 /** `12 (slow-reader 10, not-kept 2)` */
@@ -20,35 +33,48 @@ function totalText(counts: Readonly<Record<string, number>>): string {
   return parts.length === 0 ? "0" : `${countText(sumOf(Object.values(counts)))} (${parts.join(", ")})`;
 }
 
-/** The first cell of a row, with a mark and a word if the row needs attention. */
-const marked = (name: JSX.Element | string, trouble: string | false) => (
-  <>
-    {name}{" "}
-    {trouble && (
-      <span class="status">
-        <Mark look="suspect" />
-        {trouble}
-      </span>
-    )}
-  </>
-);
-
-export function ActivityView({ activity: { answer } }: { readonly activity: Polled<Activity> }): JSX.Element {
-  const { pool } = useDashboard();
-  if (answer === undefined) return <p class="muted">Not known yet.</p>;
-  const { connections, features } = answer;
+/** @param name the member that the user has chosen */
+export function ActivityView({
+  name,
+  activity,
+}: {
+  name: string | undefined;
+  activity: Polled<Activity>;
+}): JSX.Element {
+  const dashboard = useDashboard();
+  const { self } = dashboard.pool;
+  useEffect(() => dashboard.api.poll?.choose(name), [dashboard, name]);
+  const member = name ?? self;
+  const answer = member === self && activity.answer;
+  const caption = answer ? "is counted since its start, with the present rates" : "is not known: no answer so far";
   return (
     <>
-      <p class="muted">{`Only the work of ${short(pool.self)}, counted since its start.`}</p>
-      <Channels channels={features.channels} />
-      <Requests requests={features.requests} />
-      <SocketIo socketIo={features["socket-io"]} />
+      <HealthTable health={healthOf(dashboard, activity)} />
+      <p class="muted">{`The work of ${short(member)} ${caption}.`}</p>
+      {answer && <Work now={answer} before={activity.before ?? answer} />}
+    </>
+  );
+}
+
+function Work({ now, before }: { readonly now: Activity; readonly before: Activity }): JSX.Element {
+  const { connections, features } = now;
+  const rated: Figures["rated"] = (count) => {
+    const total = count(features) ?? 0;
+    const rate = (1000 * (total - (count(before.features) ?? Number.NaN))) / (now.atMs - before.atMs);
+    return total > 0 && rate >= 0 ? `${countText(total)} (${perSecond(rate)})` : countText(total);
+  };
+  return (
+    <>
+      <Channels features={features} rated={rated} />
+      <Requests features={features} rated={rated} />
+      <SocketIo features={features} rated={rated} />
+      <Owned features={features} rated={rated} />
       <section class="table" aria-label="Connections">
         <h2>Connections</h2>
         <Pairs
           pairs={[
             ["Open", countText(connections.open)],
-            ["Lost", countText(connections.lost)],
+            ["Broken", countText(connections.lost)],
             ["Sent", bytesText(connections.sentBytes)],
             ["Received", bytesText(connections.receivedBytes)],
             ["Queued", bytesText(connections.queuedBytes)],
@@ -59,7 +85,8 @@ export function ActivityView({ activity: { answer } }: { readonly activity: Poll
   );
 }
 
-function Channels({ channels }: { readonly channels: Activity["features"]["channels"] }): JSX.Element {
+function Channels({ features, rated }: Figures): JSX.Element {
+  const { channels } = features;
   return (
     <Table
       title="Channels"
@@ -68,13 +95,15 @@ function Channels({ channels }: { readonly channels: Activity["features"]["chann
       none="No subscription."
       cells={(row) => [
         marked(short(row.name, NAME_LETTERS), isSlowReader(row) && "slow reader"),
-        ...[row.subscriptions, row.delivered, row.unread, row.missed].map(countText),
+        countText(row.subscriptions),
+        rated((at) => (at === features ? row.delivered : named(at.channels?.subscribed, row)?.delivered)),
+        ...[row.unread, row.missed].map(countText),
       ]}
     >
       {channels && (
         <p>
-          {`Published: ${countText(channels.published)}. Waiting publishes: ${countText(channels.waiting)}. `}
-          {`Delivered: ${countText(channels.delivered)}. Lost: ${totalText(channels.missed)}.`}
+          {`Published: ${rated((at) => at.channels?.published)}. Waiting publishes: ${countText(channels.waiting)}. `}
+          {`Lost in all channels: ${totalText(channels.missed)}.`}
           {channels.channels > channels.subscribed.length &&
             ` The ${channels.subscribed.length} slowest of ${countText(channels.channels)} channels:`}
         </p>
@@ -83,21 +112,22 @@ function Channels({ channels }: { readonly channels: Activity["features"]["chann
   );
 }
 
-function Requests({ requests }: { readonly requests: Activity["features"]["requests"] }): JSX.Element {
+function Requests({ features: { requests }, rated }: Figures): JSX.Element {
   const { handlers = [], awaited = [], limitsMs = [] } = requests ?? {};
   const timeText = (ms: number | undefined) => (ms === undefined || Number.isNaN(ms) ? "" : millisecondsText(ms));
-  /** The last bucket has no upper limit. */
-  const slowestText = (ms: number | undefined) => `${ms === limitsMs.at(-1) ? "≥ " : ""}${timeText(ms)}`;
+  /** Names the bucket: an estimate within it could exceed the duration of the slowest call. The last bucket has no upper limit. */
+  const slowestText = (ms: number | undefined) =>
+    ms === undefined ? "" : `${ms === limitsMs.at(-1) ? "≥" : "≤"} ${timeText(limitsMs.find((limit) => limit >= ms))}`;
   return (
     <>
       <Table
         title="Request handlers"
-        head={["Handler", "#Calls", "#Mean", "#99 % (estimate)", "#Running", "#Oldest"]}
+        head={["Handler", "#Calls", "#Mean", "#99 %", "#Running", "#Oldest"]}
         rows={handlers.toSorted((a, b) => (slowMsOf(b) ?? 0) - (slowMsOf(a) ?? 0) || b.sumMs - a.sumMs)}
         none="No handler has run."
         cells={(row) => [
           marked(short(row.name, NAME_LETTERS), slowMsOf(row) !== undefined && "slow"),
-          countText(sumOf(row.counts)),
+          rated((at) => sumOf(named(at.requests?.handlers, row)?.counts ?? [])),
           timeText(row.sumMs / sumOf(row.counts)),
           slowestText(quantile(limitsMs, row.counts, 0.99)),
           countText(row.open),
@@ -115,13 +145,15 @@ function Requests({ requests }: { readonly requests: Activity["features"]["reque
           timeText(row.oldestMs),
         ]}
       >
-        {requests && <p>{`Replies: ${countText(requests.replies)}. Errors: ${totalText(requests.errors)}.`}</p>}
+        {requests && (
+          <p>{`Replies, also to rate limits and caches: ${rated((at) => at.requests?.replies)}. Errors: ${totalText(requests.errors)}.`}</p>
+        )}
       </Table>
     </>
   );
 }
 
-function SocketIo({ socketIo }: { readonly socketIo: Activity["features"]["socket-io"] }): JSX.Element {
+function SocketIo({ features: { "socket-io": socketIo }, rated }: Figures): JSX.Element {
   return (
     <Table
       title="Socket.IO"
@@ -138,29 +170,57 @@ function SocketIo({ socketIo }: { readonly socketIo: Activity["features"]["socke
     >
       {socketIo && (
         <p>
-          {`Published: ${countText(socketIo.published)}. Received: ${countText(socketIo.delivered)}. `}
-          {`Lost: ${totalText(socketIo.missed)}. Recoveries: ${totalText(socketIo.recoveries)}.`}
+          {`Published: ${rated((at) => at["socket-io"]?.published)}. `}
+          {`Received: ${rated((at) => at["socket-io"]?.delivered)}. Lost: ${totalText(socketIo.missed)}. `}
+          {`Recoveries: ${shareText(socketIo.recoveries.recovered, socketIo.recoveries.failed)}.`}
         </p>
       )}
     </Table>
   );
 }
 
-/** Names slow readers, handlers and members above all views: all members can be alive while their work piles up. */
-export function ActivityAlerts({ activity }: { readonly activity: Polled<Activity> }): JSX.Element | null {
-  const { link, pool } = useDashboard();
-  const { answer, problem } = activity;
-  const troubles = answer ? troublesOf(answer) : [];
-  if (link.state.type !== "live" || (troubles.length === 0 && problem === undefined)) return null;
+/** The features whose keys have owners. */
+function Owned({ features, rated }: Figures): JSX.Element {
+  const limitsOf = ({ ring = [] }: Features) => ring.filter((row) => row.kind === "rate-limit");
+  const cachesOf = ({ ring = [] }: Features) =>
+    ring.filter((row) => row.kind === "cache").map((row) => ({ ...row, reads: row.hits + row.misses }));
   return (
-    <section class="note" aria-label="Slow work">
-      {problem !== undefined && <p>{`The activity of ${short(pool.self)} is not known: ${problem}`}</p>}
-      {troubles.slice(0, MOST_TROUBLES).map((text, place) => (
-        <p key={place}>
-          <a href="#activity">{short(pool.self)}</a>: {text}
-        </p>
-      ))}
-      {troubles.length > MOST_TROUBLES && <p>{`And ${countText(troubles.length - MOST_TROUBLES)} more.`}</p>}
-    </section>
+    <>
+      <Table
+        title="Rate limits"
+        head={["Stores", "#Hits", "#Without the owner", "#Keys", "#Evicted"]}
+        rows={limitsOf(features)}
+        none="No rate limit."
+        cells={(row) => [
+          "all",
+          rated((at) => limitsOf(at)[0]?.hits),
+          ...[row.fallbacks, row.keys, row.evicted].map(countText),
+        ]}
+      />
+      <Table
+        title="Caches"
+        head={["Cache", "#Reads", "#Hit ratio", "#Evicted", "#Size"]}
+        rows={cachesOf(features)}
+        none="No cache."
+        cells={(row) => [
+          short(row.name, NAME_LETTERS),
+          rated((at) => named(cachesOf(at), row)?.reads),
+          row.reads > 0 ? `${Math.floor((100 * row.hits) / row.reads)} %` : "",
+          countText(row.evictions),
+          `${bytesText(row.bytes)} of ${bytesText(row.maxBytes)}`,
+        ]}
+      />
+      <Table
+        title="Jobs"
+        head={["Job", "Owner", "#Runs here", "#Running", "#Failures"]}
+        rows={features.ring?.filter((row) => row.kind === "job") ?? []}
+        none="No scheduled job."
+        cells={(row) => [
+          short(row.name, NAME_LETTERS),
+          row.owner === undefined ? "none" : <MemberLink name={row.owner} />,
+          ...[row.runs, Number(row.isRunning), row.failures].map(countText),
+        ]}
+      />
+    </>
   );
 }

@@ -1,6 +1,6 @@
 /** Requests to the HTTP API of the agent or program that serves this page. */
 import { eventBlocks } from "@hearsay/agent/http/client/event-blocks";
-import type { MemberPin } from "./member-pin.ts";
+import type { Poll } from "./poll.ts";
 
 /** An answer with an error status, or no answer at all (status 0). */
 export class ApiError extends Error {
@@ -37,10 +37,10 @@ export class Api {
   /** The time of the agent's clock minus that of the browser's clock: ms. Up to a second too low. */
   clockOffsetMs = 0;
   /** Set if a program serves the page, instead of an agent. */
-  readonly pin: MemberPin | undefined;
+  readonly poll: Poll | undefined;
 
-  constructor(pin?: MemberPin) {
-    this.pin = pin;
+  constructor(poll?: Poll) {
+    this.poll = poll;
   }
 
   /** Kept by the browser until its tab is closed. Empty: none. */
@@ -84,9 +84,7 @@ export class Api {
       ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),
       ...(signal && { signal }),
     };
-    const response = await (this.pin ? this.pin.fetch(path, request) : fetch(path, request)).catch(unreachable);
-    if (response === undefined)
-      throw new ApiError(0, "OTHER_MEMBER", "the requests to this address do not reach that member");
+    const response = await fetch(path, request).catch(unreachable);
     const date = Date.parse(response.headers.get("date") ?? "");
     if (!Number.isNaN(date)) this.clockOffsetMs = date - Date.now();
     if (response.ok) return response;

@@ -19,12 +19,11 @@ export class Dashboard {
   constructor(api = new Api()) {
     this.api = api;
     this.link = new Link(api, this.pool);
-    this.pool.self = api.pin?.name ?? "";
   }
 
   /** Whether a program serves the page. It has only the routes that read, and none that show messages. */
   get isOfProgram(): boolean {
-    return this.api.pin !== undefined;
+    return this.api.poll !== undefined;
   }
 
   start(): void {

@@ -40,3 +40,16 @@ export function Status({ look }: { readonly look: Look }): JSX.Element {
     </span>
   );
 }
+
+/** The first cell of a row, with a mark and a word if the row needs attention. */
+export const marked = (name: JSX.Element | string, trouble: string | false) => (
+  <>
+    {name}{" "}
+    {trouble && (
+      <span class="status">
+        <Mark look="suspect" />
+        {trouble}
+      </span>
+    )}
+  </>
+);

@@ -1,4 +1,4 @@
-/** The view in the address: `#members`, `#members/NAME` for one member, or `#versions/NAME` for one roll-out. */
+/** The view in the address: `#members`, `#members/NAME` or `#activity/NAME` for one member, or `#versions/NAME` for one roll-out. */
 import { useEffect, useState } from "preact/hooks";
 
 export const VIEWS = ["map", "members", "activity", "data", "versions", "flow", "actions"] as const;
@@ -17,6 +17,7 @@ export function parseRoute(hash: string): Route {
 }
 
 export const memberAddress = (name: string): string => `#members/${encodeURIComponent(name)}`;
+export const activityAddress = (name: string): string => `#activity/${encodeURIComponent(name)}`;
 export const rolloutAddress = (name: string): string => `#versions/${encodeURIComponent(name)}`;
 
 export function useRoute(): Route {

@@ -6,6 +6,8 @@ export const addressText = ({ address, port }: { readonly address: string; reado
 
 export const countText = (count: number | bigint): string => count.toLocaleString("en");
 
+export const perSecond = (rate: number): string => `${rate < 10 ? rate.toFixed(1) : countText(Math.round(rate))}/s`;
+
 /** `1 member`, `5 members`. */
 export const plural = (count: number, noun: string): string => `${countText(count)} ${noun}${count === 1 ? "" : "s"}`;
 

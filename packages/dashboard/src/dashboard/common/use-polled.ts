@@ -1,25 +1,22 @@
 /** Data that the agent has no events for: loaded anew every some seconds while a view needs it. */
 import { useEffect, useState } from "preact/hooks";
 import { ApiError } from "../api/client.ts";
+import type { Polled } from "../api/poll.ts";
 import type { Dashboard } from "./dashboard.ts";
-
-/** Both are missing until the first request has ended. */
-export interface Polled<T> {
-  readonly answer?: T;
-  /** Why the last request has failed. An earlier answer is then dropped, because it may no longer be true. */
-  readonly problem?: string;
-}
 
 /** Time until a refused request is repeated: ms. Most refusals last, for example if replicated state is off. */
 const REFUSED_MS = 30_000;
 
-/** @param path of the API; undefined: nothing is needed now */
+/** @param path of the API; undefined: nothing is needed now. A program's page has one interval for all paths. */
 export function usePolled<T>(dashboard: Dashboard, path: string | undefined, everyMs: number): Polled<T> {
   const [latest, setLatest] = useState<Polled<T> & { readonly path?: string }>({});
   const isLive = dashboard.link.state.type === "live";
+  const { poll } = dashboard.api;
+  useEffect(() => (path === undefined ? undefined : poll?.add(path)), [poll, path]);
   useEffect(() => {
-    if (path === undefined || !isLive) return;
+    if (poll || path === undefined || !isLive) return;
     let timer: number | undefined;
+    let before: T | undefined;
     let isOver = false;
     const load = async () => {
       const result = await dashboard.api.json<T>(path).catch((error: unknown) => {
@@ -28,7 +25,8 @@ export function usePolled<T>(dashboard: Dashboard, path: string | undefined, eve
       });
       if (isOver) return;
       const hasFailed = result instanceof ApiError;
-      setLatest(hasFailed ? { path, problem: result.message } : { path, answer: result });
+      setLatest(hasFailed ? { path, problem: result.message } : { path, answer: result, before });
+      before = hasFailed ? undefined : result;
       timer = window.setTimeout(load, hasFailed && result.status !== 0 ? REFUSED_MS : everyMs);
     };
     void load();
@@ -36,6 +34,7 @@ export function usePolled<T>(dashboard: Dashboard, path: string | undefined, eve
       isOver = true;
       clearTimeout(timer);
     };
-  }, [dashboard, path, everyMs, isLive]);
+  }, [dashboard, poll, path, everyMs, isLive]);
+  if (poll) return (poll.results.get(path ?? "") ?? {}) as Polled<T>;
   return latest.path === path ? latest : {};
 }

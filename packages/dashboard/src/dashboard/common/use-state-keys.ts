@@ -1,8 +1,9 @@
 /** The replicated keys that the members own. */
 import { useMemo } from "preact/hooks";
+import type { Polled } from "../api/poll.ts";
 import type { Dashboard } from "./dashboard.ts";
 import { clipped, plural } from "./text.ts";
-import { type Polled, usePolled } from "./use-polled.ts";
+import { usePolled } from "./use-polled.ts";
 
 export interface StateKey {
   /** The member whose key it is. */

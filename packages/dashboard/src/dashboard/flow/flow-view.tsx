@@ -5,7 +5,7 @@ import { useMemo, useState } from "preact/hooks";
 import type { Stats } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { EventList } from "../common/event-list.tsx";
-import { bytesText, countText, millisecondsText, short } from "../common/text.ts";
+import { bytesText, countText, millisecondsText, perSecond, short } from "../common/text.ts";
 import { usePolled } from "../common/use-polled.ts";
 import type { PoolEvent } from "../pool/pool.ts";
 import { Chart } from "./chart.tsx";
@@ -17,8 +17,6 @@ const KINDS: Readonly<Record<string, (event: PoolEvent) => boolean>> = {
   "user events": ({ type }) => type === "user-event",
   queries: ({ type }) => type === "query",
 };
-
-const perSecond = (value: number): string => `${value < 10 ? value.toFixed(1) : countText(Math.round(value))}/s`;
 
 export function FlowView(): JSX.Element {
   const dashboard = useDashboard();

@@ -6,9 +6,10 @@ import type { Evidence, Explanation } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { Status } from "../common/mark.tsx";
 import { Pairs } from "../common/pairs.tsx";
-import { rolloutAddress } from "../common/route.ts";
+import { activityAddress, rolloutAddress } from "../common/route.ts";
 import { addressText, clipped, millisecondsText, short, timeText } from "../common/text.ts";
 import { useCoordinates } from "../common/use-coordinates.ts";
+import { usePolled } from "../common/use-polled.ts";
 import { useStateKeys, valueText } from "../common/use-state-keys.ts";
 import { healthOf } from "../map/colours.ts";
 import { lookOf } from "../pool/look.ts";
@@ -36,6 +37,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
       ) : (
         explanation && <p class="prose">{sentence(explanation.summary)}</p>
       )}
+      {dashboard.isOfProgram && <a href={activityAddress(name)}>Activity of this member</a>}
       <RolloutTroubles name={name} />
       <div class="columns">
         <section aria-labelledby="evidence-title">
@@ -140,15 +142,19 @@ const sentence = (clause: string): string => `${clause.charAt(0).toUpperCase()}$
 
 /** Loads the explanation again when `version` changes. */
 function useExplanation(name: string, version: string): Explanation | ApiError | undefined {
-  const { api } = useDashboard();
+  const dashboard = useDashboard();
+  const { api } = dashboard;
+  const path = `v1/members/${encodeURIComponent(name)}`;
+  const polled = usePolled<Explanation>(dashboard, api.poll && path, 0);
   const [answer, setAnswer] = useState<Explanation | ApiError>();
   useEffect(() => {
+    if (api.poll) return;
     const aborting = new AbortController();
     api
-      .json<Explanation>(`v1/members/${encodeURIComponent(name)}`, { signal: aborting.signal })
+      .json<Explanation>(path, { signal: aborting.signal })
       .catch((error: unknown) => (error instanceof ApiError ? error : undefined))
       .then((result) => !aborting.signal.aborted && result && setAnswer(result));
     return () => aborting.abort();
-  }, [api, name, version]);
-  return answer;
+  }, [api, path, version]);
+  return polled.problem === undefined ? (polled.answer ?? answer) : new ApiError(0, "", polled.problem);
 }

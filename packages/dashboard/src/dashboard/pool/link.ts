@@ -1,5 +1,6 @@
 /** Loads the members from the agent and follows its events. Connects again whenever the agent was away or the page was hidden. */
-import { type Api, ApiError, type ServerEvent } from "../api/client.ts";
+import { type Api, ApiError } from "../api/client.ts";
+import type { Poll } from "../api/poll.ts";
 import type { Member, MemberChange, Query, UserEvent } from "../api/types.ts";
 import type { Pool } from "./pool.ts";
 
@@ -14,8 +15,6 @@ export type LinkState =
 const HIDDEN = "hidden";
 /** A frozen agent keeps its stream open. So the page asks it at this interval, and gives up after two missing answers: ms. */
 const CHECK_MS = 2000;
-/** Interval at which the page asks a program for events: ms. */
-const POLL_MS = 1000;
 const FIRST_RETRY_MS = 500;
 const LAST_RETRY_MS = 5000;
 /** Time between two loads of the whole list, for the few changes without an event: ms, and ms for each member. */
@@ -37,6 +36,7 @@ export class Link {
 
   /** Never resolves. */
   async run(): Promise<void> {
+    const { poll } = this.#api;
     let retryMs = FIRST_RETRY_MS;
     // A browser opens only six connections to a server, for all tabs together. So the stream ends when the page is hidden, and
     // when the list cannot be loaded.
@@ -46,25 +46,27 @@ export class Link {
     while (true) {
       while (document.hidden) await new Promise<void>((resolve) => (onShown = resolve));
       ending = new AbortController();
-      let problem = `the ${this.#api.pin ? "member" : "agent"} has stopped, or cannot be reached`;
+      let problem = "the agent has stopped, or cannot be reached";
       try {
-        await this.#follow(ending, () => (retryMs = FIRST_RETRY_MS)).finally(() => ending.abort());
+        if (poll) await this.#followProgram(poll, ending.signal);
+        else await this.#follow(ending, () => (retryMs = FIRST_RETRY_MS)).finally(() => ending.abort());
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         // A program may guard the page with a login of its own.
-        if (error.status === 401 && (!this.#api.pin || error.code.startsWith("TOKEN_"))) {
+        if (error.status === 401 && (!poll || error.code.startsWith("TOKEN_"))) {
           this.#set({ type: "locked", isWrong: error.code === "TOKEN_WRONG" });
           await new Promise<void>((resolve) => (this.#wake = resolve));
           continue;
         }
-        problem = error.message;
+        problem = poll ? error.message.replace("agent", "program") : error.message;
       }
       if (ending.signal.reason === HIDDEN) {
         if (this.state.type === "live") this.#set({ type: "connecting" });
         continue;
       }
       this.#lose(problem);
-      await new Promise((resolve) => setTimeout(resolve, retryMs));
+      // A poll waits for its own interval.
+      if (!poll) await new Promise((resolve) => setTimeout(resolve, retryMs));
       retryMs = Math.min(2 * retryMs, LAST_RETRY_MS);
     }
   }
@@ -73,6 +75,7 @@ export class Link {
   unlock(token: string): void {
     this.#api.token = token;
     this.#set({ type: "connecting" });
+    this.#api.poll?.hurry();
     this.#wake();
   }
 
@@ -103,7 +106,7 @@ export class Link {
         );
     }, CHECK_MS);
     try {
-      for await (const { id, type, data } of api.pin ? this.#polled(events, signal) : events) {
+      for await (const { id, type, data } of events) {
         if (type === "missed") {
           // The first connection has no earlier events to miss.
           if (resumed !== undefined) this.#missed((data as { reason: string }).reason);
@@ -121,16 +124,16 @@ export class Link {
     }
   }
 
-  /** A program ends each answer at once. After a gap the events end, so that the members are loaded anew. */
-  async *#polled(first: AsyncIterable<ServerEvent>, signal: AbortSignal): AsyncGenerator<ServerEvent> {
-    yield* first;
+  /** Ends only with an error. */
+  async #followProgram(poll: Poll, signal: AbortSignal): Promise<void> {
+    const pool = this.#pool;
     while (true) {
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-      if (signal.aborted) return;
-      for await (const event of await this.#api.stream("v1/events", { lastEventId: this.#lastEventId, signal })) {
-        if (event.type === "missed") return;
-        yield event;
-      }
+      const { self, members, events, isContinued } = await poll.next(this.#api.json.bind(this.#api), pool.self, signal);
+      pool.self = self;
+      if (!isContinued) pool.events = [];
+      for (const event of events) pool.memberEvent(event.type, event as MemberChange, !isContinued);
+      pool.replace(members as Member[]);
+      this.#set({ type: "live" });
     }
   }
 
@@ -141,10 +144,7 @@ export class Link {
 
   #missed(reason: string): void {
     const time = new Date(Date.now() + this.#api.clockOffsetMs);
-    this.#pool.notice(
-      time,
-      reason.includes("restarted") ? `The ${this.#api.pin ? "member" : "agent"} was restarted.` : `Missed ${reason}.`,
-    );
+    this.#pool.notice(time, reason.includes("restarted") ? "The agent was restarted." : `Missed ${reason}.`);
   }
 
   #lose(problem: string): void {

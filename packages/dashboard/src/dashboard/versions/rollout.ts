@@ -1,8 +1,10 @@
 /** A roll-out of `GET /v1/rollouts`, and its state in the words of `hearsay rollout status`. */
+
+import type { Polled } from "../api/poll.ts";
 import type { DeviceLists } from "../api/types.ts";
 import type { Dashboard } from "../common/dashboard.ts";
 import { countText, short } from "../common/text.ts";
-import { type Polled, usePolled } from "../common/use-polled.ts";
+import { usePolled } from "../common/use-polled.ts";
 import type { Look } from "../pool/look.ts";
 
 export const HEALTHS = ["healthy", "unhealthy", "pending", "failed"] as const;

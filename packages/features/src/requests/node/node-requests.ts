@@ -102,6 +102,8 @@ export class NodeRequests {
   readonly delegates = new Map<string, (value: unknown) => string>();
   /** The reserved handlers with a format of their own. Their values and replies are bytes, which pass without the codec and its copies. */
   readonly binary = new Set<string>();
+  /** The reserved handlers that only observe the pool. This node's calls to them count neither as replies nor as errors. */
+  readonly uncounted = new Set<string>();
   /** The name under which the current call of a handler is timed. A handler that delegates the request sets the other handler's name. */
   timedName = "";
   readonly #calls = new Map<number, Call>();
@@ -144,12 +146,14 @@ export class NodeRequests {
     return { stats: this.#counts, measures, times: this.#times.byName };
   }
 
-  /** The handlers with their durations, and the members whose replies this node awaits. */
+  /** The program's handlers with their durations, and the members whose replies this node awaits. */
   activity() {
     const now = this.#now();
     const runs = oldestOf(this.#jobs.values(), ({ time, startedAt }) => [time, now - startedAt]);
-    const calls = oldestOf(this.#calls.values(), ({ to, at }) => [to, now - at]);
-    const handlers = Array.from(this.#times.byName, ([name, time]) => {
+    const counted = [...this.#calls.values()].filter(({ name }) => !this.uncounted.has(name));
+    const calls = oldestOf(counted, ({ to, at }) => [to, now - at]);
+    const ofProgram = [...this.#times.byName].filter(([name]) => !name.startsWith(RESERVED_PREFIX));
+    const handlers = ofProgram.map(([name, time]) => {
       const { durations, slow } = time;
       const recent = slow && { slow: { ms: slow.ms, agoMs: now - slow.at } };
       return { name, ...durations, ...(runs.get(time) ?? { open: 0, oldestMs: 0 }), ...recent };
@@ -254,7 +258,7 @@ export class NodeRequests {
   }
 
   #reject(call: Call, error: NodeError): void {
-    this.#counts.errors[error.code] = (this.#counts.errors[error.code] ?? 0) + 1;
+    if (!this.uncounted.has(call.name)) this.#counts.errors[error.code] = (this.#counts.errors[error.code] ?? 0) + 1;
     call.reject(error);
   }
 
@@ -337,7 +341,7 @@ export class NodeRequests {
     try {
       if (outcome !== "replied") throw failureOf(outcome, call.to, call.name, decodeValue(value));
       call.resolve(this.binary.has(call.name) ? value : decodeValue(value));
-      this.#counts.replies++;
+      if (!this.uncounted.has(call.name)) this.#counts.replies++;
     } catch (error) {
       // BAD_VALUE would tell the program that nothing was sent.
       const isMalformed = (error as NodeError).code === "BAD_VALUE";
