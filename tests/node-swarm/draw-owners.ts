@@ -97,7 +97,12 @@ class Script {
   }
 
   partition(meanwhile: () => void): void {
-    this.#between({ do: "partition", side: this.#dice.some(this.#running, 30) }, meanwhile, { do: "heal" });
+    const side = this.#dice.some(this.#running, 30);
+    this.steps.push({ do: "partition", side });
+    meanwhile();
+    // With new tags, a member returns without a refutation.
+    if (this.steps.length % 2 === 0) for (const on of side) this.#use({ call: "tag" }, on);
+    this.steps.push({ do: "heal" });
   }
 
   grey(meanwhile: () => void): void {

@@ -21,7 +21,7 @@ export interface Surroundings {
   wallNow(): number;
 }
 
-export type OwnerCall = "edit" | "drain" | "get" | "set" | "delete" | "clear" | "fetch";
+export type OwnerCall = "edit" | "drain" | "get" | "set" | "delete" | "clear" | "fetch" | "tag";
 
 /** Outlasts several hand-overs in a row. */
 const EDIT_LIMIT_MS = 25_000;
@@ -58,13 +58,15 @@ export class OwnerProgram {
 
   /** @param ms the duration of the handler or the load, or the `ttl` of `set`. 0: none */
   call(is: OwnerCall, key: string, ms: number): void {
+    if (is === "tag")
+      return void this.#node.setTags({ ...this.#host.tags, step: `${this.#activities}` }).catch(() => {});
     if (!this.#host.parts.includes(is === "edit" || is === "drain" ? "documents" : "cache")) return;
     const activity: Activity =
       is === "clear" || is === "drain" ? { is } : is === "set" ? { is, key, ttl: ms || undefined } : { is, key };
     this.#track(activity, (id) => this.#perform(is, id, key, ms)).catch(() => {});
   }
 
-  #perform(is: OwnerCall, call: string, key: string, ms: number): Promise<unknown> {
+  #perform(is: Exclude<OwnerCall, "tag">, call: string, key: string, ms: number): Promise<unknown> {
     const cache = this.#cache!;
     switch (is) {
       case "edit":

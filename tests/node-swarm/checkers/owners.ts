@@ -31,6 +31,7 @@ export class OwnerChecker implements Checker {
       wallNow: () => pool.now() + process.machine.clockOffsetMs,
     });
     this.#programs.set(process, program);
+    process.api.on("member-join", () => this.#readAtReunion());
   }
 
   onEnd(process: Process, ended: Promise<boolean>): void {
@@ -75,6 +76,16 @@ export class OwnerChecker implements Checker {
     yield* findings.filter(({ holds }) => holds === "eventually");
   }
 
+  /** The promise of the cache holds from the instant at which the last member list is complete. */
+  #readAtReunion(): void {
+    const { nodes, pool } = this.#run;
+    if (!this.#disturbances.some(({ kind }) => kind === "partition")) return;
+    if (nodes.some(({ api }) => api.alive().length < nodes.length - 1)) return;
+    for (const process of nodes)
+      if (process.machine.pausedUntil <= pool.now() && this.#programs.has(process))
+        void this.#use(process, { call: "get" });
+  }
+
   /** Uses all keys when the members have met again, and once more when the row "Calm" applies. */
   async #probe(): Promise<void> {
     this.#isProbed = true;
@@ -94,7 +105,7 @@ export class OwnerChecker implements Checker {
     const program = this.#programs.get(process)!;
     for (let i = 0; i < times && !process.ending; i++) {
       program.recordMembers();
-      for (const key of call === "clear" || call === "drain" ? [""] : keys) program.call(call, key, ms);
+      for (const key of ["clear", "drain", "tag"].includes(call) ? [""] : keys) program.call(call, key, ms);
       if (i + 1 < times) await this.#sleep(process, everyMs);
     }
   }

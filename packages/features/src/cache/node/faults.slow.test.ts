@@ -156,6 +156,41 @@ test.each([2, 4])("an owner that returns without a refutation gives no peer an o
   await write(0, "newer", [key]);
 });
 
+const tagTimes = ["before", "early in", "late in"].flatMap((time) => [1, 2, 3].map((seed) => [time, seed] as const));
+
+test.each(tagTimes)("an owner with new tags from %s a partition reads no older value (seed %i)", async (time, seed) => {
+  const { pool, caches, all, write, keyAt } = await setUp({ seed, nodes: 4 });
+  const [key, peers] = [keyAt(2), pool.nodes.toSpliced(2, 1)];
+  const setTagsIf = async (now: string) => {
+    if (time === now) void codeOf(pool.nodes[2]!.setTags({ load: "low" }));
+    await pool.advance(20);
+  };
+  await write(0, "old");
+  // The peers answer questions, but get no gossip.
+  pool.setLink(2, { blocksUdp: true });
+  await setTagsIf("before");
+  pool.partition([2]);
+  await setTagsIf("early in");
+  await pool.until(() => peers.every((peer) => peer.member("node-2")!.status === "failed"));
+  await write(0, "new", [key]);
+  await setTagsIf("late in");
+  const reads: Promise<unknown>[] = [];
+  for (const peer of peers) peer.on("member-join", ({ name }) => name === "node-2" && reads.push(caches[2].get(key)));
+  pool.heal();
+  await pool.until(() => reads.length >= peers.length, "5m");
+  expect(await all(reads)).not.toContain("old");
+});
+
+test("new tags cause no miss in calm", async () => {
+  const { pool, read, write } = await setUp();
+  await write(0, 1);
+  for (let i = 0; i < 20; i++) {
+    void codeOf(pool.nodes[2]!.setTags({ load: `${i}` }));
+    expect([await read(2), await read(0)]).toEqual([[1], [1]]);
+    await pool.advance(10 * i);
+  }
+});
+
 test("a burst above the limits of requests has no misses", async () => {
   const { read, write, keyAt } = await setUp({ nodes: 2 });
   const large = "x".repeat(1_000_000);

@@ -4,6 +4,7 @@ import crypto from "node:crypto";
 import type { HandOver } from "../../ring/node/hand-over.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { RingRelease } from "../../ring/node/ring-api.ts";
+import { READ_MS } from "./lane.ts";
 import {
   BATCH_BYTES,
   IN_REPLY,
@@ -68,9 +69,12 @@ export class Shard {
     const [verb, key] = operation;
     if (this.#hasAdopted && holdsShare) this.#restoreOrder();
     // Outside a hand-over the table has only open keys, which saves the hash.
-    if ((holdsShare && this.table.has(key)) || this.handOver.access(key) === "open")
-      return this.table.run(operation, now);
-    return [(verb === "get" || verb === "claim") && this.handOver.isInDoubt ? "miss" : "again"];
+    const isOpen = (holdsShare && this.table.has(key)) || this.handOver.access(key) === "open";
+    const isRead = verb === "get" || verb === "claim";
+    if (!isOpen) return [isRead && this.handOver.isInDoubt ? "miss" : "again"];
+    const { unconfirmedMs } = this.handOver;
+    if (isRead && unconfirmedMs >= 0) return [unconfirmedMs < READ_MS ? "again" : "miss"];
+    return this.table.run(operation, now);
   }
 
   #runAll(operations: readonly Operation[]): Results {

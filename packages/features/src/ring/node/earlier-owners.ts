@@ -5,7 +5,7 @@
 
 import { Candidates } from "@hearsay/node/rendezvous";
 import { markOf } from "../protocol/drain-tag.ts";
-import { type HandOverHost, LIMIT_MS, type RingView } from "./hand-over-contract.ts";
+import { type HandOverHost, type Holder, LIMIT_MS, type RingView } from "./hand-over-contract.ts";
 import type { Answer, Question, Standing } from "./hand-over-messages.ts";
 import { arbitersOf, holdersOf, inquire } from "./inquiries.ts";
 
@@ -15,6 +15,7 @@ const NOTICE_MS = 1000;
 const WIDTH = 64;
 /** Beyond this number of failed terms, the terms of reaped members are forgotten. */
 const MAX_FAILED = 256;
+const FOREVER = Number.POSITIVE_INFINITY;
 
 interface Peer {
   readonly name: string;
@@ -24,6 +25,8 @@ interface Peer {
   readonly met: "early" | "late" | "paused";
   /** Until then, or until its answer, the peer delays all keys. */
   delaysAllUntil: number;
+  /** Until then the peer cannot have declared this node failed and then listed it as alive again. */
+  confirmsUntil: number;
   /** Whether the peer has ever had a state. */
   hasAnswered?: true;
   /** Until its first answer: the term with which this node has regarded the member as failed. */
@@ -33,6 +36,7 @@ interface Peer {
 
 interface Barriers {
   readonly allUntil: number;
+  readonly confirmedUntil: number;
   /** This node, and the peers that are out of the ring but still release. This node must rank first for a key. */
   readonly exiting: Candidates | undefined;
   /** Until this node has settled: the peers that are settled or have not yielded. A settled one must rank first for a key. */
@@ -40,12 +44,10 @@ interface Barriers {
 }
 
 interface Asker {
+  readonly holder: Holder;
   /** Catches up with the member list and with a pause. Undefined: this node needs no answers. */
   question(to: string): Question | undefined;
   onStanding(from: string, standing: Standing): void;
-  /** A peer is gone that has not reported the end of its release. */
-  onMissed(): void;
-  onReturn(): void;
   onProgress(): void;
 }
 
@@ -84,6 +86,17 @@ export class EarlierOwners {
     return this.isSettled ? this.#delaysAll() : this.#cause !== "entry";
   }
 
+  /** For how long a peer's confirmation has been missing; negative if none is. Only for a holder with `movesData`. */
+  get unconfirmedMs(): number {
+    const { confirmedUntil } = (this.#barriers ??= this.#findBarriers());
+    return confirmedUntil === FOREVER ? -1 : this.#now() - confirmedUntil;
+  }
+
+  voidConfirmations(): void {
+    this.#barriers = undefined;
+    for (const peer of this.#peers.values()) peer.confirmsUntil = Math.min(peer.confirmsUntil, this.#now());
+  }
+
   /** Forgets all answers, also those that are under way. */
   begin(cause: "entry" | "pause" | "lost"): void {
     this.#cause = cause;
@@ -96,7 +109,7 @@ export class EarlierOwners {
 
   /** Delays all keys until each peer has given its verdict again. */
   askAgain(met?: "early"): void {
-    this.#barriers = undefined;
+    this.voidConfirmations();
     const delaysAllUntil = this.#now() + NOTICE_MS;
     for (const { state: _, ...peer } of this.#peers.values())
       this.#peers.set(peer.name, { ...peer, met: met ?? peer.met, delaysAllUntil });
@@ -123,14 +136,16 @@ export class EarlierOwners {
       this.#peers.delete(name);
       // After `forceLeave` a dead member has the status "left", or is not listed.
       if ((node.member(name)?.state ?? "dead") === "dead") this.#failed.set(name, term!);
-      if (state !== "out") this.#asker.onMissed();
+      if (state !== "out") this.#asker.holder.note?.onMissed();
     }
     const met = this.isSettled ? "late" : this.#cause === "pause" ? "paused" : "early";
     for (const [name, term] of this.holders.terms) {
       if (name === own || this.#peers.has(name)) continue;
       if (isMeeting && !known.has(name) && !this.#failed.has(name)) this.#failed.set(name, term);
-      const since = this.#failed.has(name) ? this.#now() : this.isSettled ? Number.NEGATIVE_INFINITY : this.#beganAt;
-      this.#peers.set(name, { name, term, met, delaysAllUntil: since + NOTICE_MS, failedAs: this.#failed.get(name) });
+      const failedAs = this.#failed.get(name);
+      const since = failedAs ? this.#now() : this.isSettled ? Number.NEGATIVE_INFINITY : this.#beganAt;
+      const confirmsUntil = failedAs || !this.isSettled ? this.#now() : FOREVER;
+      this.#peers.set(name, { name, term, met, delaysAllUntil: since + NOTICE_MS, confirmsUntil, failedAs });
     }
     for (const [name, term] of this.#failed)
       if (node.member(name) ? this.#termOf(name) !== term : this.#failed.size > MAX_FAILED) this.#failed.delete(name);
@@ -147,6 +162,7 @@ export class EarlierOwners {
       if (this.isSettled) this.#sources.clear();
       this.#barriers = undefined;
     }
+    open.push(...peers.filter((peer) => this.#mustConfirm(peer)));
     for (const peer of open) if (this.#asked.size < WIDTH && !this.#asked.has(peer)) void this.#ask(peer);
   }
 
@@ -199,6 +215,7 @@ export class EarlierOwners {
     const below = peers.filter(({ state }) => state === undefined || state === "settled").map(({ name }) => name);
     return {
       allUntil: peers.reduce((latest, peer) => Math.max(latest, peer.delaysAllUntil), 0),
+      confirmedUntil: Math.min(...peers.map((peer) => peer.confirmsUntil)),
       exiting: exiting.length > 0 ? new Candidates([this.#host.name, ...exiting]) : undefined,
       below: this.isSettled ? undefined : new Candidates(below),
     };
@@ -214,6 +231,11 @@ export class EarlierOwners {
     return this.#peers.get(peer.name) === peer && (this.#ring.has(peer.name) ? !peer.state : peer.state !== "out");
   }
 
+  #mustConfirm(peer: Peer): boolean {
+    const isDue = peer.confirmsUntil < this.#now() + NOTICE_MS / 2;
+    return isDue && this.#asker.holder.movesData === true && this.#peers.get(peer.name) === peer;
+  }
+
   /** A settled node asks a newcomer only to exchange verdicts. */
   #isAwaited(peer: Peer): boolean {
     return this.#isOpen(peer) && !(this.isSettled && this.#ring.has(peer.name));
@@ -222,7 +244,7 @@ export class EarlierOwners {
   /** Empty if a majority has answered. */
   #openArbiters(): Peer[] {
     this.#arbiters = arbitersOf(this.#host, this.#ring.id).map(
-      (name) => this.#arbiters.find((one) => one.name === name) ?? { name, met: "early", delaysAllUntil: 0 },
+      (name) => this.#arbiters.find((one) => one.name === name) ?? { name, met: "early", delaysAllUntil: 0, confirmsUntil: 0 },
     );
     const open = this.#arbiters.filter(({ name, state }) => !state && name !== this.#host.name);
     return 2 * open.length < this.#arbiters.length ? [] : open;
@@ -232,23 +254,28 @@ export class EarlierOwners {
     const { name, term } = peer;
     const question = () => {
       const next = this.#asker.question(name);
-      return this.#isOpen(peer) ? next : undefined;
+      return this.#isOpen(peer) || this.#mustConfirm(peer) ? next : undefined;
     };
     this.#asked.add(peer);
     if (!(await inquire(this.#host, question, (answer) => this.#onAnswer(peer, answer)))) {
       if (term !== undefined && this.#isAwaited(peer)) this.#failed.set(name, term);
-      this.#conclude(peer, this.#ring.has(name) ? "yielded" : "out");
+      // A partition causes suspicions. Without one the peer's program hangs, which can last for ever.
+      if (this.#host.members().every(({ state }) => state === "alive")) peer.confirmsUntil = FOREVER;
+      this.#conclude(peer, this.#ring.has(name) ? (peer.state ?? "yielded") : "out");
     }
     this.#asked.delete(peer);
     this.#asker.onProgress();
   }
 
-  #onAnswer(peer: Peer, { isSeen, holders, standing }: Answer): void {
+  #onAnswer(peer: Peer, { isSeen, incarnation = FOREVER, holders, standing }: Answer): void {
     if (standing) this.#asker.onStanding(peer.name, standing);
+    const isCurrent = incarnation >= this.#host.node.member(this.#host.name)!.incarnation;
+    peer.confirmsUntil = isCurrent ? FOREVER : this.#now() + NOTICE_MS;
+    this.#barriers = undefined;
     if (standing && peer.failedAs) {
       // A restarted process knows nothing of that term.
       if (standing.term === peer.failedAs || standing.failed.includes(peer.name + peer.failedAs))
-        this.#asker.onReturn();
+        this.#asker.holder.onReturn?.();
       peer.failedAs = undefined;
     }
     if ((isSeen || this.isSettled) && peer.delaysAllUntil > 0) this.#conclude(peer, undefined);

@@ -38,6 +38,8 @@ export interface Question {
 export interface Answer {
   /** Whether the sender lists the asker in this term, and does not suspect it. */
   readonly isSeen: boolean;
+  /** The asker's incarnation in the sender's member list, or 0. */
+  readonly incarnation?: number;
   /** The members that may hold keys. Empty if the digests are equal. */
   readonly holders: readonly (readonly [name: string, term: string])[];
   /** Undefined: the sender takes no part in the ring's hand-overs. */
@@ -60,8 +62,9 @@ export function checkQuestion(value: unknown): Question {
 }
 
 export function isAnswer(value: unknown): value is Answer {
-  const { isSeen, holders, standing } = Object(value);
+  const { isSeen, incarnation = 0, holders, standing } = Object(value);
   const isList =
     Array.isArray(holders) && holders.every((one) => Array.isArray(one) && isText(one[0]) && isText(one[1]));
-  return typeof isSeen === "boolean" && isList && (standing === undefined || isStanding(standing));
+  const hasView = typeof isSeen === "boolean" && Number.isSafeInteger(incarnation);
+  return hasView && isList && (standing === undefined || isStanding(standing));
 }

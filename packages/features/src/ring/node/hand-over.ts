@@ -55,13 +55,12 @@ export class HandOver {
     this.holder = holder;
     this.#releases = new Releases(host, ring, holder, () => supervisor.reviewSoon());
     this.#earlier = new EarlierOwners(host, ring, {
+      holder,
       question: (to) => {
         this.#follow();
         return this.#needsAnswers ? this.#question(to) : undefined;
       },
       onStanding: (from, standing) => this.#onStanding(from, standing),
-      onMissed: () => holder.note?.onMissed(),
-      onReturn: () => holder.onReturn?.(),
       onProgress: () => supervisor.reviewSoon(),
     });
     ring.refresh();
@@ -86,6 +85,11 @@ export class HandOver {
   get isInDoubt(): boolean {
     this.#follow();
     return this.#earlier.isInDoubt;
+  }
+
+  /** See `EarlierOwners`. As of the last `access` or `holdsShare`. */
+  get unconfirmedMs(): number {
+    return this.#earlier.unconfirmedMs;
   }
 
   /** Whether a member has returned from a failure, and may not know yet that it has lost its keys. */
@@ -211,7 +215,7 @@ export class HandOver {
     const entered = this.#names.filter((one) => !known.has(one));
     if (this.#isJoining && !this.#earlier.isSettled) this.#earlier.begin("entry");
     this.#isJoining = this.#host.awaitsJoin();
-    if (this.#hasRefuted() && this.#earlier.isSettled) this.#earlier.askAgain();
+    this.#followIncarnation();
     const isConfirmable = this.#earlier.follow();
     if (this.#stage !== Stage.owning) {
       if (this.#belongs && !this.#hasExited) this.#beginTerm("entry");
@@ -221,12 +225,14 @@ export class HandOver {
     this.#supervisor.reviewSoon();
   }
 
-  /** A new incarnation with the same tags has refuted a claim, which may have been this node's death. */
-  #hasRefuted(): boolean {
+  /** Each new incarnation overrides a claim of this node's death. With the same tags, it has refuted a claim. */
+  #followIncarnation(): void {
     const before = this.#self;
     const { incarnation, tags, reservedTags } = this.#host.node.member(this.#host.name)!;
     this.#self = { incarnation, tags: JSON.stringify([tags, reservedTags]) };
-    return incarnation !== before.incarnation && this.#self.tags === before.tags;
+    if (incarnation === before.incarnation) return;
+    if (this.#self.tags === before.tags && this.#earlier.isSettled) this.#earlier.askAgain();
+    else this.#earlier.voidConfirmations();
   }
 
   #beginTerm(cause: "entry" | "lost"): void {

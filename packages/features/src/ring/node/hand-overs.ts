@@ -117,8 +117,10 @@ export class HandOvers implements Supervisor {
     const { ring, from } = question;
     const own = this.#open.get(ring)?.onQuestion(question);
     const { terms, digest } = own ?? holdersOf(this.#host, ring);
+    const asker = this.#host.node.member(from);
     return {
-      isSeen: terms.get(from) === question.standing.term && this.#host.node.member(from)?.state === "alive",
+      isSeen: terms.get(from) === question.standing.term && asker?.state === "alive",
+      incarnation: asker?.incarnation ?? 0,
       holders: digest() === question.digest ? [] : [...terms],
       standing: own?.standing,
     };
