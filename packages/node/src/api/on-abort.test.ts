@@ -14,3 +14,14 @@ test("the signal calls the listeners that have not stopped, and keeps none", () 
   expect(stopped).not.toHaveBeenCalled();
   expect(getEventListeners(controller.signal, "abort")).toEqual([]);
 });
+
+test("any number of callers share one listener, until the last one stops", () => {
+  const { signal } = new AbortController();
+  for (let round = 0; round < 2; round++) {
+    for (const stopListening of Array.from({ length: 100 }, () => onAbort(signal, () => {}))) {
+      expect(getEventListeners(signal, "abort")).toHaveLength(1);
+      stopListening();
+    }
+    expect(getEventListeners(signal, "abort")).toEqual([]);
+  }
+});

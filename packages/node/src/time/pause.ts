@@ -1,12 +1,9 @@
-import { setMaxListeners } from "node:events";
 import { onAbort } from "../api/on-abort.ts";
 import type { TimeSource } from "./scheduler.ts";
 
 /** Resolves after this time, or as soon as the signal fires. Leaves no timer, so that a closed node keeps none. */
 export function pause(time: TimeSource, ms: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
-  // Otherwise Node.js warns of a leak when more than ten calls wait.
-  setMaxListeners(0, signal);
   return new Promise((resolve) => {
     const end = () => {
       time.clearTimer(timer);

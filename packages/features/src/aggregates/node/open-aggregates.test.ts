@@ -27,11 +27,13 @@ test("an aggregate is left by a close, a signal, or the end of the node, and kee
   const { signal, abort } = ((controller) => ({ signal: controller.signal, abort: () => controller.abort() }))(
     new AbortController(),
   );
+  join("a", { signal }).close();
+  expect(getEventListeners(signal, "abort")).toEqual([]);
   const [b, a, c] = ["b", "a", "c"].map((name) => join(name, { signal }));
   expect([aggregates.names(), a!.name]).toEqual([["a", "b", "c"], "a"]);
   expect(() => join("a")).toThrow(expect.objectContaining({ code: "ALREADY_OPEN" }));
   a!.close();
-  expect([[...open.keys()], getEventListeners(signal, "abort").length]).toEqual([["b", "c"], 2]);
+  expect([[...open.keys()], getEventListeners(signal, "abort").length]).toEqual([["b", "c"], 1]);
   const again = join("a");
   a!.close();
   a![Symbol.dispose]();

@@ -1,6 +1,5 @@
 /** The loads of `fetch` in one process: takes and renews their leases, and shares their results among callers. All times are ms. */
 
-import { setMaxListeners } from "node:events";
 import { abortable, throwIfAborted } from "@hearsay/node/api/errors";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import { pause, within } from "@hearsay/node/time/pause";
@@ -39,23 +38,15 @@ export class Loads {
   readonly #router: Router;
   /** The latest load of each key. */
   readonly #running = new Map<string, Running>();
-  /** The loads share a listener for the node's end, because adding one to a signal takes linear time. */
-  readonly #stops = new Set<AbortController>();
   #begun = 0;
 
   constructor(host: RingHost, router: Router) {
     this.#host = host;
     this.#router = router;
-    onAbort(host.ended, () => {
-      for (const stop of this.#stops) stop.abort(host.ended.reason);
-    });
   }
 
   /** Resolves to the encoded value. */
   fetch(call: Fetch): Promise<string | undefined> {
-    throwIfAborted(call.signal, "fetch");
-    // Otherwise Node.js warns of a leak when many calls share a signal.
-    if (call.signal instanceof EventTarget) setMaxListeners(0, call.signal);
     return abortable(this.#fetch(call), call.signal, "fetch");
   }
 
@@ -80,9 +71,8 @@ export class Loads {
   async #begin(call: Fetch, lease: number | undefined): Promise<string | undefined> {
     const { key, signal } = call;
     const [stop, done] = [new AbortController(), new AbortController()];
-    const stopListening = onAbort(signal, () => stop.abort(signal!.reason));
+    const listening = [signal, this.#host.ended].map((one) => onAbort(one, () => stop.abort(one!.reason)));
     if (signal?.aborted || this.#host.ended.aborted) stop.abort();
-    this.#stops.add(stop);
     const number = ++this.#begun;
     const result = this.#load(call, lease, stop.signal);
     const unlessAborted = result.then(
@@ -96,8 +86,7 @@ export class Loads {
     try {
       return await result;
     } finally {
-      stopListening();
-      this.#stops.delete(stop);
+      for (const stopListening of listening) stopListening();
     }
   }
 

@@ -1,6 +1,7 @@
 /** Takes each operation to the owner of its key, and repeats it while the owner changes. All times are ms. */
 
 import { NodeError, show } from "@hearsay/node/api/errors";
+import { onAbort } from "@hearsay/node/api/on-abort";
 import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { RingHost } from "../../ring/node/node-ring.ts";
@@ -35,7 +36,7 @@ export class Router {
       for (const lanes of [this.#quick, this.#patient]) for (const name of removed) lanes.delete(name);
     });
     // A stopped node of a test pool gets no further turn.
-    host.ended.addEventListener("abort", () => {
+    onAbort(host.ended, () => {
       for (const lane of [...this.#quick.values(), ...this.#patient.values()]) lane.abandon(["again"]);
     });
   }

@@ -1,6 +1,7 @@
 /** A member's part of one cache: serves the keys that the ring's hand-over has opened, and gives up those that it releases. */
 
 import crypto from "node:crypto";
+import { onAbort } from "@hearsay/node/api/on-abort";
 import type { HandOver } from "../../ring/node/hand-over.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { RingRelease } from "../../ring/node/ring-api.ts";
@@ -56,7 +57,7 @@ export class Shard {
       if (message[0] === "move") return pack(this.#adopt(from, message[1], message[2]), IN_REPLY);
       return this.#clear(message[2], message[3]).then((isDone) => pack([0, [[isDone ? "hit" : "again"]]], IN_REPLY));
     });
-    host.ended.addEventListener("abort", () => this.table.clear());
+    onAbort(host.ended, () => this.table.clear());
   }
 
   /** A digest of the ring's members. */

@@ -29,7 +29,7 @@ interface Call {
   readonly name: string;
   /** Monotonic ms. */
   readonly at: number;
-  readonly signal: AbortSignal | undefined;
+  readonly stopListening: StopListening | undefined;
   resolve(reply: unknown): void;
   reject(error: unknown): void;
 }
@@ -111,8 +111,6 @@ export class NodeRequests {
   readonly #counts = { replies: 0, handled: 0, errors: {} as Record<string, number> };
   readonly #node: NodePort;
   readonly #port: RequestPort | undefined;
-  /** The calls of each signal. They share one listener, because Node.js warns of more than ten. */
-  readonly #bySignal = new Map<AbortSignal, { readonly calls: Set<number>; readonly stopListening: StopListening }>();
   #commands: Command[] = [];
   #lastCall = 0;
   #leaveCalledAt: number | undefined;
@@ -191,8 +189,8 @@ export class NodeRequests {
       this.requireOpen();
       throwIfAborted(signal, "the request");
       const number = ++this.#lastCall;
-      this.#calls.set(number, { to, name, at: (this.#calledAt ??= this.#now()), signal, resolve, reject });
-      if (signal) this.#callsOf(signal).add(number);
+      const stopListening = signal && onAbort(signal, () => this.#abort(number, signal));
+      this.#calls.set(number, { to, name, at: (this.#calledAt ??= this.#now()), stopListening, resolve, reject });
       this.#submit(["call", number, bytes, to, name, timeoutMs, headers]);
     });
   }
@@ -232,28 +230,15 @@ export class NodeRequests {
     this.handlers.clear();
   }
 
-  #callsOf(signal: AbortSignal): Set<number> {
-    const known = this.#bySignal.get(signal);
-    if (known) return known.calls;
-    const calls = new Set<number>();
-    const stopListening = onAbort(signal, () => {
-      for (const number of calls) {
-        this.#reject(this.#take(number)!, abortedError(signal, "the request"));
-        this.#submit(["abort", number]);
-      }
-    });
-    this.#bySignal.set(signal, { calls, stopListening });
-    return calls;
+  #abort(number: number, signal: AbortSignal): void {
+    this.#reject(this.#take(number)!, abortedError(signal, "the request"));
+    this.#submit(["abort", number]);
   }
 
   #take(number: number): Call | undefined {
     const call = this.#calls.get(number);
     this.#calls.delete(number);
-    const shared = call?.signal && this.#bySignal.get(call.signal);
-    if (shared?.calls.delete(number) && shared.calls.size === 0) {
-      shared.stopListening();
-      this.#bySignal.delete(call!.signal!);
-    }
+    call?.stopListening?.();
     return call;
   }
 

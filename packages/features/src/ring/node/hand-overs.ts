@@ -1,7 +1,6 @@
 /** The hand-overs of a node, in all of its rings: the handler for questions, the shared timer, and the part in a leave. */
 
 import crypto from "node:crypto";
-import { setMaxListeners } from "node:events";
 import { Lateness } from "@hearsay/core";
 import { leftError, NodeError } from "@hearsay/node/api/errors";
 import { TERM_LENGTH } from "../protocol/drain-tag.ts";
@@ -40,8 +39,6 @@ export class HandOvers implements Supervisor {
       const relayed = { ...question, from: context.from };
       return host.requests.request(question.to, handOverHandler, relayed, { signal: context.signal });
     });
-    // Each ring listens to these, and Node.js warns of more than ten listeners.
-    setMaxListeners(0, host.ended, host.stop.phases.handOver.signal);
     host.stop.add({ finish: () => this.#leave("finish"), handOver: () => this.#leave("handOver") });
     host.ended.addEventListener("abort", () => host.node.scheduler.time.clearTimer(this.#timer));
   }

@@ -42,7 +42,7 @@ test("a node that has used all functions leaves nothing open", async () => {
     await node.counter("n").add(1, { signal });
     await node.saveState({ signal });
     await until(() => node.state.get("k") === undefined, "the end of the key");
-    expect(getEventListeners(signal, "abort")).toHaveLength(3);
+    expect(getEventListeners(signal, "abort")).toHaveLength(1);
     await node[end]();
     expect([await reading, getEventListeners(signal, "abort").length, await openIn(folder)]).toEqual(["ended", 0, []]);
     expect(
