@@ -48,11 +48,12 @@ export class Shard {
     const handler = `hearsay:cache:${this.handOver.ring.id}`;
     this.send = async (to, message, timeoutMs) => {
       if (message[0] === "run" && this.handOver.isUninformed(to)) return [0, message[1].map((): Result => ["again"])];
-      return readResults(await host.requests.request(to, handler, pack(message, IN_REQUEST), { timeoutMs }), message);
+      const reply = await host.requests.request(to, handler, pack(message, IN_REQUEST), { timeoutMs });
+      return host.decode(() => readResults(reply, message));
     };
     host.requests.binary.add(handler);
     host.requests.handle(handler, (bytes, { from }) => {
-      const message = readMessage(bytes);
+      const message = host.decode(() => readMessage(bytes));
       if (message[0] === "run") return pack(this.#runAll(message[1]), IN_REPLY);
       if (message[0] === "move") return pack(this.#adopt(from, message[1], message[2]), IN_REPLY);
       return this.#clear(message[2], message[3]).then((isDone) => pack([0, [[isDone ? "hit" : "again"]]], IN_REPLY));

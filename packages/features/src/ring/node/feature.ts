@@ -1,7 +1,8 @@
 /** Rings in a node. Every member answers the requests of rings, also if its program has made none. */
 
 import crypto from "node:crypto";
-import type { ApiHost, ApiPart, Calls, Feature, Host, Service } from "@hearsay/node/feature";
+import type { ApiHost, ApiPart, Feature, Host, Service } from "@hearsay/node/feature";
+import { newer } from "@hearsay/node/log/drop-text";
 import { checkOwnedKey, checkWantedTags } from "@hearsay/node/options/call-checks";
 import { PATIENCE_MS } from "@hearsay/node/stop";
 import { pause } from "@hearsay/node/time/pause";
@@ -9,7 +10,7 @@ import { isThenable } from "../../requests/node/node-requests.ts";
 import { decodeValue } from "../../requests/node/value-codec.ts";
 import { DrainTag, hasDrained } from "../protocol/drain-tag.ts";
 import { notOwner } from "./hand-over.ts";
-import { handOverHostOf, noTagSpace } from "./hand-over-host.ts";
+import { handOverHostOf, noTagSpace, type RingCalls } from "./hand-over-host.ts";
 import { HandOvers } from "./hand-overs.ts";
 import {
   drainedHandler,
@@ -30,13 +31,20 @@ const replied = (value: unknown): OwnerReply => ({ outcome: "replied", value });
 
 const idOf = (text: string) => crypto.hash("sha256", text, "base64url").slice(0, 8);
 
-type Drains = Service & { setDrainTag(value: string): Promise<void> };
+const MALFORMED = "ring: malformed";
 
-const drainsOf = ({ scope }: Host): Drains => ({
-  async setDrainTag(value) {
-    if (!scope.run(DrainTag, (tag) => tag.set(value))) throw noTagSpace();
-  },
-});
+function serviceOf({ scope }: Host): Service & RingCalls {
+  const drops: Record<string, number> = {};
+  return {
+    async setDrainTag(value) {
+      if (!scope.run(DrainTag, (tag) => tag.set(value))) throw noTagSpace();
+    },
+    async countMalformed() {
+      drops[MALFORMED] = (drops[MALFORMED] ?? 0) + 1;
+    },
+    drops: () => drops,
+  };
+}
 
 /** All requests that wait for the join share one timer. */
 function joinWaitOf({ node, awaitsJoin }: ApiHost, ended: AbortSignal): RingHost["joinWait"] {
@@ -65,13 +73,14 @@ async function drainInLongLeave(host: RingHost, rings: ReadonlyMap<string, NodeR
   await Promise.allSettled(own.map(async ({ id }) => host.announce(id, id)));
 }
 
-export const ringFeature: Feature<Drains, Calls<Drains>> = {
+export const ringFeature: Feature<Service & RingCalls, RingCalls> = {
   name: "ring",
   extensions: ({ isExtended }) => (isExtended ? [(scope) => new DrainTag(scope)] : []),
-  open: drainsOf,
-  api(api, { setDrainTag }): ApiPart<RingApi> {
+  dropTexts: { [MALFORMED]: newer("this message of a hand-over or a cache cannot be read") },
+  open: serviceOf,
+  api(api, calls): ApiPart<RingApi> {
     const ending = new AbortController();
-    const base = handOverHostOf(api, ending.signal, setDrainTag);
+    const base = handOverHostOf(api, ending.signal, calls);
     const { node, requests } = base;
     const handOvers = new HandOvers(base, (name) => new NodeRing(host, idOf(JSON.stringify(name)), {}, name));
     const joinWait = joinWaitOf(api, ending.signal);

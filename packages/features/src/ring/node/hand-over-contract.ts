@@ -54,6 +54,8 @@ export interface HandOverHost extends Pick<ApiHost, "node" | "stop" | "port" | "
    * @throws NodeError TAGS_TOO_LARGE, at once
    */
   announce(before: string | undefined, after: string | undefined): Promise<void>;
+  /** Reads a peer's message. An error is counted under a drop reason, and thrown. */
+  decode<T>(read: () => T): T;
   /** Logs a warning, or without a logger emits a process warning. */
   warn(condition: string, code: WarningCode, message: string, error?: unknown): void;
 }

@@ -15,11 +15,12 @@ export const noTagSpace = () =>
     "the tags leave no space to announce a drain, a listener or a name; shorten them by 20 bytes",
   );
 
-export function handOverHostOf(
-  api: ApiHost,
-  ended: AbortSignal,
-  setTag: (value: string) => Promise<void>,
-): HandOverHost {
+export interface RingCalls {
+  setDrainTag(value: string): Promise<void>;
+  countMalformed(): Promise<void>;
+}
+
+export function handOverHostOf(api: ApiHost, ended: AbortSignal, calls: RingCalls): HandOverHost {
   const { node, stop, port, awaitsJoin, logger } = api;
   const { name } = api.settings;
   let listed: { readonly version: number; readonly members: readonly Member[] } | undefined;
@@ -48,7 +49,15 @@ export function handOverHostOf(
       if (next.length > entries.length && !fits({ ...tags, ...reservedTags, [drainTag]: next.join() }))
         throw noTagSpace();
       entries = next;
-      return setTag(next.join());
+      return calls.setDrainTag(next.join());
+    },
+    decode(read) {
+      try {
+        return read();
+      } catch (error) {
+        calls.countMalformed().catch(() => {});
+        throw error;
+      }
     },
     warn(condition, code, message, error) {
       if (logger) logger.warn({ condition, err: error }, message);

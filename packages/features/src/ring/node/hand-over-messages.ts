@@ -61,10 +61,12 @@ export function checkQuestion(value: unknown): Question {
   throw new NodeError("BAD_VALUE", "the question of a hand-over is malformed");
 }
 
-export function isAnswer(value: unknown): value is Answer {
+/** @throws NodeError BAD_VALUE */
+export function checkAnswer(value: unknown): Answer {
   const { isSeen, incarnation = 0, holders, standing } = Object(value);
   const isList =
     Array.isArray(holders) && holders.every((one) => Array.isArray(one) && isText(one[0]) && isText(one[1]));
   const hasView = typeof isSeen === "boolean" && Number.isSafeInteger(incarnation);
-  return hasView && isList && (standing === undefined || isStanding(standing));
+  if (hasView && isList && (standing === undefined || isStanding(standing))) return value as Answer;
+  throw new NodeError("BAD_VALUE", "the answer of a hand-over is malformed");
 }

@@ -34,7 +34,7 @@ export class HandOvers implements Supervisor {
     this.#host = host;
     this.#namedRing = namedRing;
     host.requests.handlers.set(handOverHandler, (value, context) => {
-      const question = checkQuestion(value);
+      const question = host.decode(() => checkQuestion(value));
       if (question.to === host.name) return this.#answer(question);
       const relayed = { ...question, from: context.from };
       return host.requests.request(question.to, handOverHandler, relayed, { signal: context.signal });

@@ -6,7 +6,7 @@ import { Candidates } from "@hearsay/node/rendezvous";
 import { pause } from "@hearsay/node/time/pause";
 import { markOf, Stage } from "../protocol/drain-tag.ts";
 import { type HandOverHost, LIMIT_MS } from "./hand-over-contract.ts";
-import { type Answer, handOverHandler, handOverRevision, isAnswer, type Question } from "./hand-over-messages.ts";
+import { type Answer, checkAnswer, handOverHandler, handOverRevision, type Question } from "./hand-over-messages.ts";
 
 /** First and longest time limit of a question: ms. */
 const FIRST_TIMEOUT_MS = 1000;
@@ -39,9 +39,9 @@ export function arbitersOf(host: HandOverHost, text: string): string[] {
 }
 
 /** Resolves to undefined after any failure. */
-export async function ask(host: HandOverHost, question: Question, timeoutMs: number, via = question.to) {
-  const answer = await host.requests.request(via, handOverHandler, question, { timeoutMs }).catch(() => {});
-  return isAnswer(answer) ? answer : undefined;
+export function ask(host: HandOverHost, question: Question, timeoutMs: number, via = question.to) {
+  const reply = host.requests.request(via, handOverHandler, question, { timeoutMs });
+  return reply.then((value) => host.decode(() => checkAnswer(value))).catch(() => undefined);
 }
 
 /** Asks until `question` returns undefined. Resolves to false if the member has not reported a running release for `LIMIT_MS`. */
