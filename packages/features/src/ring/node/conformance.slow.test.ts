@@ -23,6 +23,15 @@ describe.each(variants)("$where", (variant) => {
     expect(await b.ring().request(key, "who")).toBe("a");
   });
 
+  test.skipIf(variant.missing)("tags that are still being set leave no space for a listener", async () => {
+    const [a] = await nodes.pool(["a"]);
+    const filled = a.setTags({ full: "x".repeat(485) });
+    expect(() => a.ring().onRelease(() => {})).toThrow(expect.objectContaining({ code: "TAGS_TOO_LARGE" }));
+    await filled;
+    await a.setTags({});
+    a.ring().onRelease(() => {});
+  });
+
   test.skipIf(variant.missing)("a leave hands over a key and a job", async () => {
     const [a, b] = await nodes.pool(["a", "b"]);
     const key = [..."abcdefgh"].find((one) => a.ring().owner(one)!.name === "b")!;

@@ -46,8 +46,8 @@ export function handOverHostOf(api: ApiHost, ended: AbortSignal, calls: RingCall
         .concat(after ?? [])
         .sort();
       const { tags, reservedTags } = node.member(name)!;
-      if (next.length > entries.length && !fits({ ...tags, ...reservedTags, [drainTag]: next.join() }))
-        throw noTagSpace();
+      const hasSpace = (own: Member["tags"]) => fits({ ...own, ...reservedTags, [drainTag]: next.join() });
+      if (next.length > entries.length && ![tags, ...(node.pendingTags ?? [])].every(hasSpace)) throw noTagSpace();
       entries = next;
       return calls.setDrainTag(next.join());
     },

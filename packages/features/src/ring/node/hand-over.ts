@@ -257,7 +257,10 @@ export class HandOver {
   #replaceMark(mark: string | undefined): void {
     const before = this.#mark;
     this.#mark = mark;
-    this.#announced = this.#host.announce(before, mark).catch(() => {});
+    this.#announced = this.#host.announce(before, mark).catch(({ code, message }) => {
+      const text = `${this.ring.label} has no hand-over, so unsaved changes may be lost: ${message}`;
+      if (code === "TAGS_TOO_LARGE") this.#host.warn("release-failed", "HEARSAY_RELEASE_FAILED", text);
+    });
   }
 
   #onStanding(from: string, standing: Standing): void {
