@@ -141,6 +141,23 @@ test("a member that has refuted its death serves no old copy", async () => {
   expect(await pool.until(edit(id, 1, a.ring))).toContain(meanwhile);
 });
 
+test("a newcomer that is suspected for long gives up on no member that answers", async () => {
+  const { pool, a, add, servers, lostEdits } = await inUse({ more: { config: { suspicionMult: 30 } } });
+  const node = await pool.add({ tags: {}, config: { suspicionMult: 30 } });
+  await add(node);
+  await pool.advance("2s");
+  pool.setLink(4, { blocksUdp: true });
+  node.setHealthy(false);
+  await pool.until(() => a.node.member(node.name)!.state === "suspect");
+  void codeOf(node.setTags({ role: "editor" }));
+  await pool.advance("15s");
+  pool.pause(0, 2400);
+  node.setHealthy(true);
+  pool.heal();
+  await pool.advance("8s");
+  expect([lostCounts(servers), await lostEdits()]).toEqual([[0, 0, 0, 0], []]);
+});
+
 test("both sides of a partition are lost when they meet", async () => {
   const { pool, servers, during, editAll } = await inUse();
   pool.partition([0]);

@@ -14,6 +14,8 @@ const LONGEST_TIMEOUT_MS = 4000;
 /** The pause before the next question is a tenth of the wait so far, within these bounds: ms. */
 const SHORTEST_PAUSE_MS = 20;
 const LONGEST_PAUSE_MS = 500;
+/** The limit for a member that answers, but whose member list differs. It allows for two push/pulls: ms. */
+const DISAGREEMENT_MS = 60_000;
 
 /** The living members that may hold keys of a ring, with their terms, and a hash of both. */
 export function holdersOf(host: HandOverHost, ring: string) {
@@ -44,7 +46,7 @@ export function ask(host: HandOverHost, question: Question, timeoutMs: number, v
   return reply.then((value) => host.decode(() => checkAnswer(value))).catch(() => undefined);
 }
 
-/** Asks until `question` returns undefined. Resolves to false if the member has not reported a running release for `LIMIT_MS`. */
+/** Asks until `question` returns undefined. Resolves to false if the member is silent for `LIMIT_MS`, or disagrees for too long. */
 export async function inquire(
   host: HandOverHost,
   question: () => Question | undefined,
@@ -53,6 +55,7 @@ export async function inquire(
   const { time } = host.node.scheduler;
   const beganAt = time.now();
   let endsAt = beganAt + LIMIT_MS;
+  let agreedAt = beganAt;
   let failures = 0;
   let relay: string | undefined;
   for (let next = question(); next && !host.ended.aborted; next = question()) {
@@ -63,7 +66,8 @@ export async function inquire(
     if (answer) onAnswer(answer);
     else if (++failures % 2 === 0) relay = undefined;
     else relay = arbitersOf(host, `${from} ${failures}`).find((name) => name !== from && name !== to);
-    if (answer?.standing?.state === "releasing") endsAt = time.now() + LIMIT_MS;
+    if (answer?.standing?.state === "releasing") agreedAt = time.now();
+    if (answer) endsAt = Math.min(time.now() + LIMIT_MS, agreedAt + DISAGREEMENT_MS);
     const pauseMs = Math.min(Math.max(SHORTEST_PAUSE_MS, (time.now() - beganAt) / 10), LONGEST_PAUSE_MS);
     if (question()) await pause(time, Math.ceil(pauseMs), host.ended);
   }
