@@ -70,6 +70,8 @@ export type Fact =
   // Of a member's process
   | { readonly type: "crash"; readonly text: string }
   | { readonly type: "stall"; readonly since: number }
+  /** A late timer, below the length of a stall. */
+  | { readonly type: "lag"; readonly since: number }
   | { readonly type: "log"; readonly text: string }
   | { readonly type: "member"; readonly change: string; readonly name: string }
   | { readonly type: "usage"; readonly heapBytes: number; readonly descriptors: number; readonly cpuMs: number }

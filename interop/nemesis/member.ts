@@ -21,6 +21,7 @@ export type Command =
 const BEAT_MS = 50;
 /** A timer or a thread that waits this long for a CPU counts as a stall. */
 const STALL_MS = 150;
+const LAG_MS = 10;
 
 const job = JSON.parse(process.argv[2]!) as MemberJob;
 const record = recorderOf(job.folder, job.process);
@@ -111,6 +112,7 @@ function watchEventLoop(): void {
   let beatAt = now();
   setInterval(() => {
     if (now() - beatAt > BEAT_MS + STALL_MS) record({ type: "stall", since: beatAt });
+    else if (now() - beatAt > BEAT_MS + LAG_MS) record({ type: "lag", since: beatAt + BEAT_MS });
     beatAt = now();
   }, BEAT_MS);
 }

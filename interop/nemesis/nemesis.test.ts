@@ -11,25 +11,23 @@ import { runNemesis } from "./run.ts";
 import { describeViolations, violationsOf } from "./verdict.ts";
 
 describe.skipIf(!canNetns)("five processes through a deploy and a storm of faults", () => {
+  let folder: string;
   let history: History;
-  /** The history without its stalls, which excuse some violations, and the violations in it. */
+  /** The history without its stalls and lags, which excuse some violations, and the violations in it. */
   let unexcused: History;
   let unplanted: readonly Violation[];
 
   beforeAll(async () => {
-    const folder = mkdtempSync(join(tmpdir(), "hearsay-nemesis-"));
-    try {
-      history = await runNemesis({ seed: 1, seconds: 15, variant: "encrypted" }, { folder, root });
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
-    }
-    unexcused = new History(history.events.filter(({ type }) => type !== "stall"));
+    folder = mkdtempSync(join(tmpdir(), "hearsay-nemesis-"));
+    history = await runNemesis({ seed: 1, seconds: 15, variant: "encrypted" }, { folder, root });
+    unexcused = new History(history.events.filter(({ type }) => type !== "stall" && type !== "lag"));
     unplanted = violationsOf(unexcused);
   }, 600_000);
 
   test("keep all promises that do not depend on speed", () => {
     const violations = violationsOf(history).filter(({ holds }) => holds !== "in time");
-    expect(describeViolations(violations, history)).toEqual([]);
+    expect(describeViolations(violations, history), `the history stays in ${folder}`).toEqual([]);
+    rmSync(folder, { recursive: true, force: true });
   });
 
   test.each(Object.entries(plants))("the checkers notice %s", (kind, plant) => {

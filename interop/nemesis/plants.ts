@@ -123,6 +123,7 @@ export const plants: Readonly<Record<string, Plant>> = {
   "requests: twice": add("storm", ...call(REQUEST, { value: "planted" }), HANDLED, HANDLED),
   "requests: wrong member": add("storm", ...call(REQUEST, { value: "planted" }), HANDLED),
   "requests: untrue outcome": add("storm", ...call(REQUEST, { code: "UNREACHABLE" }), HANDLED),
+  "requests: refused without load": add("storm", ...call(REQUEST, { code: "OVERLOADED" })),
   "requests: failed by a deploy": add("deploy", ...call(REQUEST, { code: "REPLY_LOST" })),
 
   "rate limit: rejects": add("storm", ...call(HIT, { code: "TIMED_OUT" })),
@@ -141,6 +142,11 @@ export const plants: Readonly<Record<string, Plant>> = {
   "hand-over: two owners": act({ is: "edit", key: "a" }, HANDLER, { ...HANDLER, process: "planted" }),
   "hand-over: false loss": act({ is: "release", keys: KEYS, reason: "lost" }),
   "cache: older value": act({ is: "set", key: "a" }, { is: "delete", key: "a" }, { is: "get", key: "a" }),
+  "jobs: aborted without a stop": add(
+    "rest",
+    { type: "owner", fact: { type: "began", id: "planted", ...RUN }, afterMs: 300_000 },
+    { type: "owner", fact: { type: "aborted", id: "planted" }, afterMs: 300_000 },
+  ),
   "jobs: tick repeated": act(RUN, RUN),
 
   "members: not all alive": changeView({ alive: [] }),

@@ -10,13 +10,8 @@ const PAUSE_MS = 1000;
 /** A process whose stalls fill most of this time is silent to its peers, and they to it: ms. */
 const SILENCE_MS = 10_000;
 
-/** A take-over follows from a time limit, which a process without CPU time can miss. The swarm judges these in every run. */
-const BY_TIME_LIMIT = ["hand-over: false loss", "jobs: aborted without a stop"];
-
 export const checkOwners: Checker = (history) =>
-  [...findingsOf(new Timeline(eventsOf(history), [...disturbancesOf(history)], history.events.at(-1)!.at))].map(
-    (one) => (BY_TIME_LIMIT.includes(one.kind) ? { ...one, holds: "in time" as const } : one),
-  );
+  findingsOf(new Timeline(eventsOf(history), [...disturbancesOf(history)], history.events.at(-1)!.at));
 
 function eventsOf(history: History): OwnerEvent[] {
   const lastSignAt = new Map(history.events.map(({ process, at }) => [process, at]));

@@ -17,15 +17,30 @@ export const checkRequests: Checker = function* (history) {
     for (const { process, owner, from } of runs)
       if (nameOf(process) !== (call.op === "request" ? call.to : owner) || from !== nameOf(call.process))
         yield report("wrong member");
-    // The workload is light, so only a machine without free CPU time refuses it.
+    // The workload is light, so only a process whose event loop has lagged refuses it.
     if (call.end?.code === "OVERLOADED" && runs.length === 0) {
-      yield inTime("requests: overloaded", call.at, call);
+      yield hasCalleeLagged(call, history)
+        ? inTime("requests: overloaded", call.at, call)
+        : report("refused without load");
       continue;
     }
     if (!isTrue(call, runs.length > 0)) yield report("untrue outcome");
     if (isFailedByDeploy(call, history)) yield report("failed by a deploy");
   }
 };
+
+/** A queue sheds load for ten time limits after a request has waited for half of its limit. The samples see about half of a lag. */
+function hasCalleeLagged(call: Request, history: History): boolean {
+  const [from, to] = [call.at - 10 * call.limitMs, call.end!.at];
+  // A ring's later attempts have less time.
+  const limitMs = call.op === "ring" ? call.limitMs - (to - call.at) : call.limitMs;
+  const lags = [...history.all("lag"), ...history.all("stall")].filter(
+    ({ process, since, at }) => since < to && at > from && (call.op === "ring" || nameOf(process) === call.to),
+  );
+  return [...groupBy(lags, ({ process }) => process).values()].some(
+    (own) => own.reduce((sum, { since, at }) => sum + at - since, 0) >= limitMs / 4,
+  );
+}
 
 function isTrue({ id, at, end, fails, limitMs }: Request, hasRun: boolean): boolean {
   if (!end) return true;

@@ -244,7 +244,8 @@ export class EarlierOwners {
   /** Empty if a majority has answered. */
   #openArbiters(): Peer[] {
     this.#arbiters = arbitersOf(this.#host, this.#ring.id).map(
-      (name) => this.#arbiters.find((one) => one.name === name) ?? { name, met: "early", delaysAllUntil: 0, confirmsUntil: 0 },
+      (name) =>
+        this.#arbiters.find((one) => one.name === name) ?? { name, met: "early", delaysAllUntil: 0, confirmsUntil: 0 },
     );
     const open = this.#arbiters.filter(({ name, state }) => !state && name !== this.#host.name);
     return 2 * open.length < this.#arbiters.length ? [] : open;
