@@ -46,11 +46,7 @@ export class Loads {
   }
 
   /** Resolves to the encoded value. */
-  fetch(call: Fetch): Promise<string | undefined> {
-    return abortable(this.#fetch(call), call.signal, "fetch");
-  }
-
-  async #fetch(call: Fetch): Promise<string | undefined> {
+  async fetch(call: Fetch): Promise<string | undefined> {
     const begunBefore = this.#begun;
     for (let attempt = 0; ; attempt++) {
       throwIfAborted(call.signal, "fetch");

@@ -18,8 +18,8 @@ export const FOREVER = Number.MAX_SAFE_INTEGER;
 
 const HEAD_BYTES = 4;
 /** The index of the value in a row of a request, and of a reply. */
-export const IN_REQUEST = 4;
-export const IN_REPLY = 2;
+const IN_REQUEST = 4;
+const IN_REPLY = 2;
 
 const verbs = ["get", "claim", "set", "delete", "renew", "fill"] as const;
 
@@ -65,7 +65,8 @@ export type Send = (to: string, message: Message, timeoutMs: number) => Promise<
 export const isDeparture = (error: unknown): boolean =>
   ["MEMBER_GONE", "UNKNOWN_MEMBER", "NO_HANDLER"].includes((error as NodeError).code);
 
-export function pack([label, rows, ...rest]: Message | Results, valueAt: number): Buffer {
+export function pack([label, rows, ...rest]: Message | Results): Buffer {
+  const valueAt = typeof label === "string" ? IN_REQUEST : IN_REPLY;
   const values: string[] = [];
   const bare = rows.map((row: readonly unknown[]) => {
     const value = row[valueAt];

@@ -47,7 +47,7 @@ export class Move {
     const shares = new Map<string, Entry[]>();
     const now = this.#time.now();
     await inSlices(this.#host, entries, (entry) => {
-      const owner = this.#handOver.ownerOf(entry.key);
+      const owner = this.#handOver.ring.ownerOf(entry.key);
       if (owner === undefined || owner === this.#host.name || entry.expiresAt <= now) return;
       if (!shares.has(owner)) shares.set(owner, []);
       shares.get(owner)!.push(entry);
@@ -61,8 +61,8 @@ export class Move {
     /** A lower bound of the owner's clock minus this node's, so that the time in transit extends no `ttl`. */
     let offset: number | undefined;
     let maxBytes = FIRST_BATCH_BYTES;
-    while (stack.length > 0 && this.#maySend()) {
-      if (this.#handOver.ownerOf(stack.at(-1)!.key) !== owner) return this.deliver(stack.reverse());
+    while (stack.length > 0 && this.#areCurrent && this.#isWithin(MOVE_MS)) {
+      if (this.#handOver.ring.ownerOf(stack.at(-1)!.key) !== owner) return this.deliver(stack.reverse());
       const batch = offset === undefined ? [] : takeBatch(stack, maxBytes);
       const now = this.#time.now();
       try {
@@ -96,9 +96,8 @@ export class Move {
     return this.#handOver.isInDoubt || (this.#isLeaving && this.#handOver.ring.has(this.#host.name));
   }
 
-  #maySend(): boolean {
-    const areCurrent = !this.#handOver.isInDoubt && this.#handOver.term === this.#term;
-    return areCurrent && this.#isWithin(MOVE_MS);
+  get #areCurrent(): boolean {
+    return !this.#handOver.isInDoubt && this.#handOver.term === this.#term;
   }
 
   #isWithin(ms: number): boolean {

@@ -1,6 +1,6 @@
 /** The public calls of a cache: checks their arguments, encodes values, and orders the writes of each key. */
 
-import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { abortable, NodeError, optionError } from "@hearsay/node/api/errors";
 import { checkOwnedKey } from "@hearsay/node/options/call-checks";
 import { callOptions } from "@hearsay/node/options/call-options";
 import type { RingHost } from "../../ring/node/node-ring.ts";
@@ -82,7 +82,7 @@ export class NodeCache implements Cache {
     const { ttl, signal } = callOptions("cache.fetch", options, ["ttl", "signal"]);
     if (typeof load !== "function") throw optionError("load", load, "is no function");
     const call = { key: checkKey(key), load, ttl: checkTtl(ttl), signal, count: this.#count };
-    return valueIn(await this.#loads.fetch(call)) as T;
+    return valueIn(await abortable(this.#loads.fetch(call), signal, "fetch")) as T;
   }
 
   readonly #count = (isHit: boolean): void => void this.#counts[isHit ? "hits" : "misses"]++;

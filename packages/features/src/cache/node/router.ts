@@ -76,7 +76,7 @@ export class Router {
       if (outcome === "conflict") conflicts++;
       else await this.backOff(attempt++, deadline);
     }
-    throw this.#timedOut(this.#shard.handOver.ownerOf(key));
+    throw this.#timedOut(this.#shard.handOver.ring.ownerOf(key));
   }
 
   /**
@@ -112,7 +112,7 @@ export class Router {
   /** Undefined: this node's shard answers at once. Beyond the turn's budget it has a lane too, so that a loop of calls yields. */
   #laneOf(lanes: Map<string, Lane>, key: string, now: number): Lane | undefined {
     const { name, node } = this.#host;
-    const owner = this.#shard.handOver.ownerOf(key) ?? name;
+    const owner = this.#shard.handOver.ring.ownerOf(key) ?? name;
     if (owner === name && node.scheduler.budget.admits(noBacklog, now)) return undefined;
     if (!lanes.has(owner)) lanes.set(owner, new Lane(this.#time, this.#shard.send, owner, lanes === this.#quick));
     return lanes.get(owner);

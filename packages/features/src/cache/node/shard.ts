@@ -8,8 +8,6 @@ import type { RingRelease } from "../../ring/node/ring-api.ts";
 import { READ_MS } from "./lane.ts";
 import {
   BATCH_BYTES,
-  IN_REPLY,
-  IN_REQUEST,
   type MovedEntry,
   type Operation,
   pack,
@@ -28,7 +26,6 @@ export class Shard {
   readonly handOver: HandOver;
   readonly send: Send;
   readonly #host: RingHost;
-  #ringChanges = 0;
   #hasAdopted = false;
 
   /** @throws NodeError TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED */
@@ -41,22 +38,19 @@ export class Shard {
       onReturn: () => this.table.clear(),
       release: (release) => this.#release(release),
     });
-    this.handOver.ring.on("change", () => {
-      this.#ringChanges++;
-      this.table.fence();
-    });
+    this.handOver.ring.on("change", () => this.table.fence());
     const handler = `hearsay:cache:${this.handOver.ring.id}`;
     this.send = async (to, message, timeoutMs) => {
       if (message[0] === "run" && this.handOver.isUninformed(to)) return [0, message[1].map((): Result => ["again"])];
-      const reply = await host.requests.request(to, handler, pack(message, IN_REQUEST), { timeoutMs });
+      const reply = await host.requests.request(to, handler, pack(message), { timeoutMs });
       return host.decode(() => readResults(reply, message));
     };
     host.requests.binary.add(handler);
     host.requests.handle(handler, (bytes, { from }) => {
       const message = host.decode(() => readMessage(bytes));
-      if (message[0] === "run") return pack(this.#runAll(message[1]), IN_REPLY);
-      if (message[0] === "move") return pack(this.#adopt(from, message[1], message[2]), IN_REPLY);
-      return this.#clear(message[2], message[3]).then((isDone) => pack([0, [[isDone ? "hit" : "again"]]], IN_REPLY));
+      if (message[0] === "run") return pack(this.#runAll(message[1]));
+      if (message[0] === "move") return pack(this.#adopt(from, message[1], message[2]));
+      return this.#clear(message[2], message[3]).then((isDone) => pack([0, [[isDone ? "hit" : "again"]]]));
     });
     onAbort(host.ended, () => this.table.clear());
   }
@@ -116,11 +110,12 @@ export class Shard {
   /** True if this member has held its whole share of the caller's ring meanwhile. No entry of that share was then in transit. */
   async #clear(prefix: string, view: string): Promise<boolean> {
     if (!this.handOver.holdsShare || view !== this.view) return false;
-    const changes = this.#ringChanges;
+    // Each change of the ring replaces this array.
+    const { names } = this.handOver.ring;
     if (prefix === "") this.table.clear();
     else this.table.fence();
     await inSlices(this.#host, this.table.list(), ({ key }) => key.startsWith(prefix) && this.table.delete(key));
-    return changes === this.#ringChanges;
+    return names === this.handOver.ring.names;
   }
 
   async #release({ isReleased, reason, signal }: RingRelease): Promise<void> {

@@ -1,7 +1,7 @@
 /** The table against delayed and malformed messages, which the test pool does not produce. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { IN_REQUEST, type Message, pack, readMessage } from "./messages.ts";
+import { type Message, pack, readMessage } from "./messages.ts";
 import { Table } from "./table.ts";
 
 const set = (table: Table, key: string, version = table.version, bytes = 1) =>
@@ -31,7 +31,7 @@ test("any message is refused, or keeps the table within its limit", () => {
   const run = fc.tuple(fc.constant("run"), batchOf(verb, key, number, number, bytes));
   const move = fc.tuple(fc.constant("move"), batchOf(key, number, number, number, bytes), number);
   const table = new Table(2000, 1);
-  const packed = fc.oneof(run, move).map((message) => pack(message as never, IN_REQUEST));
+  const packed = fc.oneof(run, move).map((message) => pack(message as never));
   const damaged = fc
     .tuple(packed, fc.nat(), fc.nat(255))
     .map(([all, at, byte]) => Buffer.from(all.with(at % all.length, byte)));

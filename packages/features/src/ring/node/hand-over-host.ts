@@ -21,16 +21,13 @@ export interface RingCalls {
 }
 
 export function handOverHostOf(api: ApiHost, ended: AbortSignal, calls: RingCalls): HandOverHost {
-  const { node, stop, port, awaitsJoin, logger } = api;
+  const { node, logger } = api;
   const { name } = api.settings;
   let listed: { readonly version: number; readonly members: readonly Member[] } | undefined;
   let entries: readonly string[] = [];
   return {
+    ...api,
     name,
-    node,
-    stop,
-    port,
-    awaitsJoin,
     ended,
     requests: requestsOf(api),
     members() {

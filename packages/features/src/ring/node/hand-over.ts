@@ -98,13 +98,9 @@ export class HandOver {
     return this.#earlier.isUninformed(member);
   }
 
-  ownerOf(key: string): string | undefined {
-    return this.ring.ownerOf(key);
-  }
-
   access(key: string): "open" | "waiting" | "foreign" {
     this.#follow();
-    if (this.#stage !== Stage.owning || this.ownerOf(key) !== this.#host.name) return "foreign";
+    if (this.#stage !== Stage.owning || this.ring.ownerOf(key) !== this.#host.name) return "foreign";
     if (this.#releases.covers(key) || this.#earlier.mayHold(key)) {
       if (!this.#needsAnswers) this.#supervisor.reviewSoon();
       this.#wanted = key;
@@ -188,7 +184,7 @@ export class HandOver {
     const { stop } = this.#host;
     const [failure] = await Promise.all([this.#releases.ended, this.#announced]);
     // This process may end before the next owner asks.
-    const heir = this.holder.note && this.ownerOf(this.holder.note.key);
+    const heir = this.holder.note && this.ring.ownerOf(this.holder.note.key);
     if (heir !== undefined && !stop.isSilent(heir)) await ask(this.#host, this.#question(heir), stop.patienceMs);
     this.#announce(Stage.out);
     if (failure) throw failure;
@@ -197,7 +193,7 @@ export class HandOver {
   get #needsAnswers(): boolean {
     if (this.#stage !== Stage.owning) return false;
     if (this.#hasServed || this.holder.movesData || this.#host.members().length <= EAGER_MEMBERS) return true;
-    return this.#wanted !== undefined && this.ownerOf(this.#wanted) === this.#host.name;
+    return this.#wanted !== undefined && this.ring.ownerOf(this.#wanted) === this.#host.name;
   }
 
   get #belongs(): boolean {

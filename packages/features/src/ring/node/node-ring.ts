@@ -50,9 +50,10 @@ export interface RingHost extends HandOverHost {
 }
 
 export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
+  /** The same on all members. */
+  readonly id: string;
   readonly name: string | undefined;
   readonly #host: RingHost;
-  readonly #id: string;
   readonly #tags: Tags;
   #version = Number.NaN;
   #members = new Map<string, Member>();
@@ -63,7 +64,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
     this.name = name;
     this.#host = host;
     Object.defineProperty(this, hostKey, { value: host });
-    this.#id = id;
+    this.id = id;
     this.#tags = tags;
     this.refresh();
   }
@@ -104,8 +105,8 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
 
   #includes(member: Member): boolean {
     if (!isCandidate(member, this.#tags)) return false;
-    if (this.name === undefined) return !hasDrained(member.reservedTags, this.#id);
-    return markOf(member.reservedTags, this.#id)?.stage === Stage.owning;
+    if (this.name === undefined) return !hasDrained(member.reservedTags, this.id);
+    return markOf(member.reservedTags, this.id)?.stage === Stage.owning;
   }
 
   get label(): string {
@@ -129,11 +130,6 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
 
   owner(key: string): Member | undefined {
     return this.owners(key, 1)[0];
-  }
-
-  /** The same on all members. */
-  get id(): string {
-    return this.#id;
   }
 
   /** The names of the members at the last `refresh`, sorted. */
@@ -190,7 +186,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
   async drain(options?: RequestOptions): Promise<void> {
     const attempts = this.#attempts("ring.drain", options);
     const { node, name: own } = this.#host;
-    await this.#host.announce(this.#id, this.#id);
+    await this.#host.announce(this.id, this.id);
     this.refresh();
     const released = this.#host.handOvers.of(this)?.exit("exit");
     // A failure is thrown below, after the confirmations.
@@ -201,7 +197,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
     const confirm = async ({ name }: Member) => {
       const text = `member ${show(name)} has not confirmed the drain within timeoutMs`;
       while (mustConfirm(node.member(name))) {
-        if ((await attempts.ask(name, drainedHandler, this.#id)) === true) confirmed.add(name);
+        if ((await attempts.ask(name, drainedHandler, this.id)) === true) confirmed.add(name);
         else await attempts.wait(new NodeError("TIMED_OUT", text));
       }
     };
