@@ -66,6 +66,8 @@ class Comparison {
 
   #compare(old: ts.Type, now: ts.Type, isInput: boolean): string | undefined {
     const checker = this.#checker;
+    if (!isInput && !casesOf(old).some(isParameter) && casesOf(now).some(isParameter))
+      return this.#unions(old, now, isInput, casesOf(now).flatMap(defaultCases));
     if (old.isUnion() || now.isUnion()) return this.#unions(old, now, isInput);
     if (old.flags & TypeFlags.Instantiable && old.flags === now.flags) return undefined;
     if (!isObject(old) || !isObject(now)) {
@@ -79,8 +81,8 @@ class Comparison {
   }
 
   /** Every old case is still there. A result may have new cases, but only of a kind that it had. */
-  #unions(old: ts.Type, now: ts.Type, isInput: boolean): string | undefined {
-    const [olds, nows] = [casesOf(old), casesOf(now)];
+  #unions(old: ts.Type, now: ts.Type, isInput: boolean, nows = casesOf(now)): string | undefined {
+    const olds = casesOf(old);
     const kindOf = (type: ts.Type) => {
       if (type.flags & TypeFlags.Instantiable) return "generic";
       return isObject(type) ? "object" : this.#checker.getBaseTypeOfLiteralType(type);
@@ -165,6 +167,9 @@ class Comparison {
 
 const isObject = (type: ts.Type) => (type.flags & (TypeFlags.Object | TypeFlags.Intersection)) !== 0;
 const casesOf = (type: ts.Type) => (type.isUnion() ? type.types : [type]);
+const isParameter = (type: ts.Type) => (type.flags & TypeFlags.TypeParameter) !== 0;
+/** An older program gives no argument for a new type parameter, and gets its default. */
+const defaultCases = (type: ts.Type) => casesOf(type.getDefault() ?? type);
 
 function publicMembers(type: ts.Type): Map<string, ts.Symbol> {
   const isPrivate = ({ name, valueDeclaration: node }: ts.Symbol) =>

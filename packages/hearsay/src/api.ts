@@ -1,7 +1,7 @@
 /** The public types of a node, composed of the types of the frame and of each feature. `createNode` returns a `HearsayNode`. */
 
 import type { AggregateApi } from "@hearsay/features/aggregates/node/aggregate-api";
-import type { ChannelApi, ChannelNodeOptions } from "@hearsay/features/channels/node/channel-api";
+import type { ChannelApi, ChannelNodeOptions, TypedChannels } from "@hearsay/features/channels/node/channel-api";
 import type { CounterApi } from "@hearsay/features/counters/node/counter-api";
 import type { DetectorOptions, PhiApi } from "@hearsay/features/detectors/node/detector-api";
 import type { GatewayOptions } from "@hearsay/features/devices/node/device-api";
@@ -9,8 +9,8 @@ import type { FileApi, FileEvents, FileNodeOptions } from "@hearsay/features/fil
 import type { IdentityApi, IdentityOptions } from "@hearsay/features/identity/node/identity-api";
 import type { LevelsApi, LevelsEvents, LevelsNodeOptions } from "@hearsay/features/levels/node/levels-api";
 import type { ProcessEvents } from "@hearsay/features/processes/node/feature";
-import type { RequestApi } from "@hearsay/features/requests/node/request-api";
-import type { RingApi } from "@hearsay/features/ring/node/ring-api";
+import type { RequestApi, TypedRequests } from "@hearsay/features/requests/node/request-api";
+import type { RingApi, TypedRing } from "@hearsay/features/ring/node/ring-api";
 import type { RolloutApi, RolloutNodeOptions } from "@hearsay/features/rollouts/node/rollout-api";
 import type { KeysApi, KeysOptions, StateEvents } from "@hearsay/features/state/node/state-api";
 import type { BaseEventMap, BaseNode } from "@hearsay/node/api/api";
@@ -31,6 +31,21 @@ export interface HearsayNode
     ChannelApi,
     RequestApi,
     RingApi {}
+
+/**
+ * A node whose names and values the compiler checks: `const node: TypedNode<Channels, Handlers> = await createNode()`.
+ * Nothing is checked at run time. `unknown` in place of a map leaves its methods unchecked.
+ */
+export interface TypedNode<Channels = unknown, Handlers = unknown> extends HearsayNode {
+  /** As `HearsayNode.channel`. `Channels` maps each name to the type of its values. */
+  channel: unknown extends Channels ? ChannelApi["channel"] : TypedChannels<Channels>["channel"];
+  /** As `HearsayNode.handle`. `Handlers` maps each name to a function `(value) => reply`. */
+  handle: unknown extends Handlers ? RequestApi["handle"] : TypedRequests<Handlers>["handle"];
+  /** As `HearsayNode.request`, checked against `Handlers`. */
+  request: unknown extends Handlers ? RequestApi["request"] : TypedRequests<Handlers>["request"];
+  /** As `HearsayNode.ring`. */
+  ring(tags?: Readonly<Record<string, string>>): TypedRing<Handlers>;
+}
 
 /**
  * The functions that a node shares with Serf. All errors are `NodeError`s with a stable `code`. After an error nothing was

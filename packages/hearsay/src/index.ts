@@ -9,6 +9,7 @@ export type {
   ChannelSubscription,
   SavedPosition,
   SubscribeOptions,
+  TypedChannel,
 } from "@hearsay/features/channels/node/channel-api";
 export type { Counter } from "@hearsay/features/counters/node/counter-api";
 export type {
@@ -32,8 +33,9 @@ export type {
   RequestContext,
   RequestHandler,
   RequestOptions,
+  TypedHandler,
 } from "@hearsay/features/requests/node/request-api";
-export type { Ring, RingChange, RingEventMap, RingRelease } from "@hearsay/features/ring/node/ring-api";
+export type { Ring, RingChange, RingEventMap, RingRelease, TypedRing } from "@hearsay/features/ring/node/ring-api";
 export { createDevice } from "@hearsay/features/rollouts/node/create-device";
 export type {
   DeviceOptions,
@@ -86,6 +88,7 @@ export type {
 } from "@hearsay/node/api/api";
 export type * from "@hearsay/node/api/emitter-api";
 export { NodeError, type NodeErrorCode } from "@hearsay/node/api/errors";
+export type { Received, Sendable } from "@hearsay/node/api/json-types";
 export type * from "@hearsay/node/api/memberlist-api";
 export type * from "@hearsay/node/api/metric-api";
 export type { PoolOptions } from "@hearsay/node/api/options-api";

@@ -1,6 +1,7 @@
 /** The public API of channels. */
 
 import type { CallOptions } from "@hearsay/node/api/cancellation";
+import type { Received, Sendable } from "@hearsay/node/api/json-types";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import type { StateValue } from "../../state/node/state-api.ts";
 import type { ChannelSettings } from "../protocol/channels.ts";
@@ -57,7 +58,7 @@ export interface ChannelPublishOptions extends CallOptions {
 }
 
 /** The result of `Channel.subscribe`. Iterate it for the messages. */
-export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterator<ChannelMessage<T>> {
+export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterator<ChannelMessage<T>>, Disposable {
   /**
    * Resolves when all living members know of the subscription: it then receives every message that is published. Rejects with CHANNEL_FULL if
    * this node or its zone uses too many channels.
@@ -70,15 +71,15 @@ export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterat
 }
 
 /** A publish/subscribe (pub/sub) channel. Messages arrive once and in each sender's order; `missed` counts lost messages. */
-export interface Channel<T = StateValue> extends AsyncIterable<ChannelMessage<T>> {
+export interface Channel<T = StateValue, Published = T> extends AsyncIterable<ChannelMessage<T>> {
   /** The channel's name. */
   readonly name: string;
   /**
    * Publishes a message. Resolves when a subscriber on another member has it, or when there is none. In a burst the call waits
-   * until earlier messages have reached the slowest subscriber.
+   * until earlier messages have reached the slowest subscriber. The value is bytes or JSON; `toJSON` is called.
    * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE (over 4 MiB), CHANNEL_FULL, TIMED_OUT (after 30 s; it may still arrive), ABORTED, LEFT, CLOSED
    */
-  publish(value: T, options?: ChannelPublishOptions): Promise<void>;
+  publish(value: Published, options?: ChannelPublishOptions): Promise<void>;
   /**
    * Receives the messages of all members, this node included. `for await (… of channel)` does the same. A reader that is slower
    * than the messages costs no memory: `missed` counts the messages that it lost.
@@ -105,6 +106,32 @@ export interface ChannelApi {
    * for await (const { from, value } of messages) console.log(`${from} has changed ${value}`);
    */
   channel<T = StateValue>(name: string, options?: ChannelOptions): Channel<T>;
+}
+
+/** A node, as adapters use it: its subscriptions need not be disposable. */
+export interface NodeWithChannels {
+  channel<T = StateValue>(name: string, options?: ChannelOptions): PlainChannel<T>;
+}
+
+/** A channel of `NodeWithChannels`. */
+export interface PlainChannel<T> extends Omit<Channel<T>, "subscribe"> {
+  subscribe(options?: SubscribeOptions): PlainSubscription<T>;
+}
+
+/** A subscription without `Symbol.dispose`. */
+export type PlainSubscription<T> = AsyncIterableIterator<ChannelMessage<T>> &
+  Pick<ChannelSubscription, "ready" | "position" | "close">;
+
+/** A channel for values of the type `T`. Bytes are allowed only as the whole value. */
+export type TypedChannel<T> = Channel<
+  T extends Uint8Array ? Uint8Array : Received<T>,
+  T extends Uint8Array ? T : Exclude<Sendable<T, never>, void>
+>;
+
+/** `HearsayNode.channel` for a map from names to the types of values. */
+export interface TypedChannels<Types> {
+  channel<Name extends keyof Types & string>(name: Name): TypedChannel<Types[Name]>;
+  channel<Name extends keyof Types & string>(name: Name, options?: ChannelOptions): TypedChannel<Types[Name]>;
 }
 
 /** Options of `createNode` for channels. */

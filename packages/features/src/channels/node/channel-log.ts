@@ -447,6 +447,10 @@ class LogReader implements ChannelSubscription {
     return Promise.resolve({ done: true, value: undefined });
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   [Symbol.asyncIterator](): this {
     return this;
   }

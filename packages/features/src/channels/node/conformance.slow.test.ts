@@ -104,6 +104,23 @@ describe.each(variants)("$where", (variant) => {
     expect(() => a.channel("x").subscribe({ position: "x" as never })).toThrow(/position/);
   });
 
+  here("instances arrive as JSON, and `using` ends a subscription", async () => {
+    const [a, b] = await nodes.pool(["a", "b"]);
+    class Order {
+      at = new Date(0);
+      cancel = () => {};
+    }
+    const channel = a.channel<unknown>("x");
+    {
+      using subscription = b.channel("x").subscribe();
+      await subscription.ready;
+      await expect(channel.publish([new Set()])).rejects.toMatchObject({ code: "BAD_VALUE" });
+      await channel.publish(new Order());
+      expect((await read(subscription, 1))[0]!.value).toStrictEqual({ at: "1970-01-01T00:00:00.000Z" });
+    }
+    await expect.poll(() => channel.subscribers(), { timeout: 10_000 }).toEqual([]);
+  });
+
   here("without subscribers a message is published at once; loops end with the node or a signal", async () => {
     const [a, b] = await nodes.pool(["a", "b"]);
     await a.channel("x").publish("nobody listens");

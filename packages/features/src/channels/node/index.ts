@@ -134,7 +134,7 @@ export class ChannelsImplementation {
         throw optionError("minReceivers", minReceivers, "is no number of subscribers; want a whole number from 0");
       if (minReceivers > 0) this.#requireZone("minReceivers");
       if (name !== this.#burst.channel) this.#burst = { channel: name, count: 0, slab: noBytes, used: 0 };
-      const bytes = encodeValue(value, this.#settings.maxBytes, this.#allocate);
+      const bytes = encodeValue(value, this.#settings.maxBytes, this.#allocate, "convert");
       return this.#port.publish(name, bytes, minReceivers, signal);
     } catch (error) {
       return Promise.reject(error);

@@ -1,6 +1,7 @@
 /** The public types of requests. */
 
 import type { CallOptions } from "@hearsay/node/api/api";
+import type { Received, Sendable } from "@hearsay/node/api/json-types";
 
 /** Options of `HearsayNode.request`, `Ring.request` and `Ring.drain`. */
 export interface RequestOptions extends CallOptions {
@@ -49,4 +50,34 @@ export interface RequestApi {
    * const greeting = await node.request("web-2", "greet", "Ann", { timeoutMs: 2000 });
    */
   request<R = unknown>(member: string, name: string, value?: unknown, options?: RequestOptions): Promise<R>;
+}
+
+type ValueOf<F> = F extends (...args: infer Args) => unknown ? Args[0] : never;
+type ReplyOf<F> = F extends (...args: never[]) => infer Reply ? Awaited<Reply> : never;
+
+/** The handler for an entry `(value) => reply` of the map of a `TypedNode`. */
+export type TypedHandler<F, Reply = Sendable<ReplyOf<F>>> = (
+  value: Received<ValueOf<F>>,
+  context: RequestContext,
+) => Reply | PromiseLike<Reply>;
+
+/** `HearsayNode.handle` and `HearsayNode.request` for a map from names to functions. */
+export interface TypedRequests<Types> {
+  /** Not callable. This overload makes nodes with and without types assignable to each other. */
+  handle(name: never, handler: never, none: never): HandlerRegistration;
+  // Without `Reply`, the literal of `async () => "up"` would become a `string`.
+  handle<Name extends keyof Types & string, const Reply extends Sendable<ReplyOf<Types[Name]>>>(
+    name: Name,
+    handler: TypedHandler<Types[Name], Reply>,
+  ): HandlerRegistration;
+  request<Name extends keyof Types & string>(
+    target: string,
+    name: undefined extends ValueOf<Types[Name]> ? Name : never,
+  ): Promise<Received<ReplyOf<Types[Name]>>>;
+  request<Name extends keyof Types & string>(
+    target: string,
+    name: Name,
+    value: Sendable<ValueOf<Types[Name]>>,
+    options?: RequestOptions,
+  ): Promise<Received<ReplyOf<Types[Name]>>>;
 }

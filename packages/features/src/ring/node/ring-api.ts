@@ -2,7 +2,7 @@
 
 import type { Member } from "@hearsay/node/api/api";
 import type { TypedEmitter } from "@hearsay/node/api/emitter-api";
-import type { RequestOptions } from "../../requests/node/request-api.ts";
+import type { RequestOptions, TypedRequests } from "../../requests/node/request-api.ts";
 
 /** The argument of a ring's event `change`. */
 export interface RingChange {
@@ -53,6 +53,12 @@ export interface Ring extends TypedEmitter<RingEventMap> {
    * @throws NodeError TIMED_OUT, ABORTED, HANDLER_FAILED: the drain still spreads. TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
    */
   drain(options?: RequestOptions): Promise<void>;
+}
+
+/** A ring of a `TypedNode`. */
+export interface TypedRing<Handlers> extends Ring {
+  /** As `Ring.request`, checked against `Handlers`. */
+  request: unknown extends Handlers ? Ring["request"] : TypedRequests<Handlers>["request"];
 }
 
 export interface RingApi {

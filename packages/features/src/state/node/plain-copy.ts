@@ -9,18 +9,21 @@ import { NodeError } from "@hearsay/node/api/errors";
 /** Deepest nesting of arrays and objects. A deeper one is a mistake, or would exhaust the stack. */
 export const MAX_DEPTH = 200;
 
+/** The treatment of class instances and of values with `toJSON`. `convert`: as in `JSON.stringify`. */
+export type Instances = "refuse" | "convert";
+
 /**
  * @param mostBytes largest size as stored. Copying stops when the value certainly exceeds it, also for an object that contains
  * one part many times.
  * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE
  */
-export function plainCopy(value: unknown, mostBytes: number): unknown {
-  const copier = new Copier(mostBytes);
+export function plainCopy(value: unknown, mostBytes: number, instances: Instances): unknown {
+  const copier = new Copier(mostBytes, instances === "convert");
   try {
-    return copier.copy(value);
+    return copier.copy(copier.converted(value, ""));
   } catch (error) {
     if (error instanceof NodeError) throw error;
-    // An exception of a getter or a proxy.
+    // An exception of a getter, a proxy or `toJSON`.
     throw copier.refusal(`cannot be read: ${error instanceof Error ? error.message : String(error)}`, error);
   }
 }
@@ -31,6 +34,7 @@ export function tooLarge(mostBytes: number): NodeError {
 
 class Copier {
   readonly #mostBytes: number;
+  readonly #converts: boolean;
   /** Lower limit of the stored size: a byte for each part, and the length of the texts. */
   #bytes = 0;
   /** Path of the part that is being copied. */
@@ -38,8 +42,16 @@ class Copier {
   /** The arrays and objects that contain this part. */
   readonly #around: object[] = [];
 
-  constructor(mostBytes: number) {
+  constructor(mostBytes: number, converts: boolean) {
     this.#mostBytes = mostBytes;
+    this.#converts = converts;
+  }
+
+  /** The result of the value's `toJSON`, or the value. A `Buffer` stays, because it would arrive as a list of numbers. */
+  converted(value: unknown, key: string | number): unknown {
+    if ((typeof value !== "object" && typeof value !== "bigint") || !this.#converts) return value;
+    const toJson = (value as { toJSON?: unknown } | null)?.toJSON;
+    return typeof toJson === "function" && !ArrayBuffer.isView(value) ? toJson.call(value, String(key)) : value;
   }
 
   copy(value: unknown): unknown {
@@ -78,30 +90,32 @@ class Copier {
   /** By index, so that holes in the array are found: JSON would silently store them as null. */
   #copyList(list: readonly unknown[]): unknown[] {
     const copy: unknown[] = [];
-    for (let i = 0; i < list.length; i++) copy.push(this.#copyPart(i, list[i]));
+    const depth = this.#path.push(0) - 1;
+    for (let i = 0; i < list.length; i++) {
+      this.#path[depth] = i;
+      copy.push(this.copy(this.converted(list[i], i)));
+    }
+    this.#path.pop();
     return copy;
   }
 
   #copyObject(value: object): object {
-    if (!isPlain(value)) throw this.refusal(`is ${nameOf(value)}, no plain object`);
-    if (Object.getOwnPropertySymbols(value).length > 0) throw this.refusal("has a symbol for a key");
+    const isInstance = !isPlain(value);
+    // Built-in classes such as `Set`, `Map` and `Error` have another tag. JSON would lose their content.
+    if (isInstance && !(this.#converts && Object.prototype.toString.call(value) === "[object Object]"))
+      throw this.refusal(`is ${nameOf(value)}, no plain object`);
+    if (!isInstance && Object.getOwnPropertySymbols(value).length > 0) throw this.refusal("has a symbol for a key");
     // Without a prototype, `__proto__` is an ordinary key.
     const copy = Object.create(null) as Record<string, unknown>;
     for (const key of Object.keys(value)) {
       this.#count(key.length);
       this.#path.push(key);
-      const part = (value as Record<string, unknown>)[key];
+      const part = this.converted((value as Record<string, unknown>)[key], key);
+      const isMethod = typeof part === "function" && this.#converts && (isInstance || key === "toJSON");
       // JSON leaves out properties that are undefined, such as optional ones of an interface.
-      if (part !== undefined) copy[key] = this.copy(part);
+      if (part !== undefined && !isMethod) copy[key] = this.copy(part);
       this.#path.pop();
     }
-    return copy;
-  }
-
-  #copyPart(index: number, part: unknown): unknown {
-    this.#path.push(index);
-    const copy = this.copy(part);
-    this.#path.pop();
     return copy;
   }
 

@@ -43,15 +43,15 @@ export interface ScopeOptions {
 }
 
 /** A key with its value. */
-export interface StateEntry {
+export interface StateEntry<T = StateValue> {
   /** The key's name. */
   readonly key: string;
   /** A copy, which may be kept and changed. */
-  readonly value: StateValue;
+  readonly value: T;
 }
 
 /** A shared key with its value and its last write. */
-export interface SharedEntry extends StateEntry {
+export interface SharedEntry<T = StateValue> extends StateEntry<T> {
   /** Name of the member that wrote the value. */
   readonly writer: string;
   /** Time of the write, by the writer's clock. */
@@ -59,15 +59,15 @@ export interface SharedEntry extends StateEntry {
 }
 
 /** A change of a key in one member's map. A snapshot: the object does not change later. */
-export interface StateChange {
+export interface StateChange<T = StateValue> {
   /** Name of the member whose key it is. No other member writes it. */
   readonly member: string;
   /** The key that has changed. */
   readonly key: string;
   /** The old value. Undefined if the key did not exist. */
-  readonly before: StateValue | undefined;
+  readonly before: T | undefined;
   /** The new value. Undefined if the key was deleted or has expired, or if the member was forgotten. */
-  readonly after: StateValue | undefined;
+  readonly after: T | undefined;
   /** Whether this node wrote the key. */
   readonly isLocal: boolean;
   /** When this node received the change. */
@@ -75,7 +75,7 @@ export interface StateChange {
 }
 
 /** A change of a shared key. Writing the same value again is a change too. A snapshot: the object does not change later. */
-export interface SharedChange extends Omit<StateChange, "member"> {
+export interface SharedChange<T = StateValue> extends Omit<StateChange<T>, "member"> {
   /** Name of the member that wrote the key. */
   readonly writer: string;
 }
@@ -116,10 +116,12 @@ export interface WriteValue {
 /** One member's own keys, as far as they have arrived here. */
 export interface MemberState extends ReadValue {
   /**
-   * Keys and values in order of keys.
+   * Keys and values in order of keys. `T` is not checked at run time.
    * @param prefix only keys that begin with it; default: all
    */
-  entries(prefix?: string): StateEntry[];
+  entries<T = StateValue>(prefix?: string): StateEntry<T>[];
+  // The overloads with `<_>` keep untyped uses compiling (ARCHITECTURE.md, "Overloads").
+  entries<_>(prefix?: string): StateEntry[];
   /**
    * As `entries` at the time of the first read, but decodes each value only when it is read. For large maps.
    * @param after only keys that sort after it
@@ -148,10 +150,15 @@ export interface NodeState extends MemberState, WriteValue {
   /**
    * Changes of all members' keys from this call on, until `signal` aborts or the node closes. The buffer holds 1024 changes and
    * 4 MiB of values. Beyond that, the older changes of each key are merged into one, and `dropped` counts the skipped ones. With
-   * `isolate`, several changes of a key in quick succession can arrive as one.
+   * `isolate`, several changes of a key in quick succession can arrive as one. `T` is not checked at run time.
    * @param prefix only keys that begin with it; default: all
    */
-  watch(prefix?: string, options?: WatchOptions): AsyncIterable<Watched<StateChange>>;
+  watch<T = StateValue>(prefix?: string, options?: WatchOptions): AsyncIterable<Watched<StateChange<T>>>;
+  watch<_>(
+    prefix?: string,
+    options?: WatchOptions & { scope?: never },
+  ): AsyncIterable<Watched<StateChange | SharedChange>>;
+  watch<_>(prefix?: string, options?: WatchOptions): AsyncIterable<Watched<StateChange>>;
 }
 
 /**
@@ -172,8 +179,9 @@ export interface SharedState extends ReadValue, WriteValue {
   /** Writes a shared key, as `WriteValue.set`. */
   set(key: string, value: StateValue, options?: SetOptions & ScopeOptions): Promise<void>;
   /** As `MemberState.entries`. */
-  entries(prefix?: string, options?: ScopeOptions): SharedEntry[];
-  entries(prefix?: string): SharedEntry[];
+  entries<T = StateValue>(prefix?: string, options?: ScopeOptions): SharedEntry<T>[];
+  entries<_>(prefix?: string): StateEntry[];
+  entries<_>(prefix?: string): SharedEntry[];
   /** As `MemberState.scan`. */
   scan(prefix?: string, after?: string, options?: ScopeOptions): IterableIterator<SharedEntry>;
   /** Number of keys. */
@@ -181,7 +189,15 @@ export interface SharedState extends ReadValue, WriteValue {
   /** Deletes a key. Resolves to whether it existed. */
   delete(key: string, options?: CallOptions & ScopeOptions): Promise<boolean>;
   /** As `NodeState.watch`. */
-  watch(prefix?: string, options?: WatchOptions & ScopeOptions): AsyncIterable<Watched<SharedChange>>;
+  watch<T = StateValue>(
+    prefix?: string,
+    options?: WatchOptions & ScopeOptions,
+  ): AsyncIterable<Watched<SharedChange<T>>>;
+  watch<_>(
+    prefix?: string,
+    options?: WatchOptions & { scope?: never },
+  ): AsyncIterable<Watched<StateChange | SharedChange>>;
+  watch<_>(prefix?: string, options?: WatchOptions & ScopeOptions): AsyncIterable<Watched<SharedChange>>;
 }
 
 /** The functions of a node for keys. */

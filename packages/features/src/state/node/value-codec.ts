@@ -7,7 +7,7 @@
  */
 
 import { types } from "node:util";
-import { MAX_DEPTH, plainCopy, tooLarge } from "./plain-copy.ts";
+import { type Instances, MAX_DEPTH, plainCopy, tooLarge } from "./plain-copy.ts";
 import type { JsonValue, StateValue } from "./state-api.ts";
 
 const Kind = { bytes: 0, json: 1 } as const;
@@ -25,10 +25,11 @@ export function encodeValue(
   value: unknown,
   mostBytes = Number.POSITIVE_INFINITY,
   allocate = (length: number): Uint8Array => new Uint8Array(length),
+  instances: Instances = "refuse",
 ): Uint8Array {
   // Accepts a Uint8Array of any realm: some test runners have their own class.
   const isBytes = types.isUint8Array(value);
-  const content = isBytes ? value : encoder.encode(JSON.stringify(plainCopy(value, mostBytes)));
+  const content = isBytes ? value : encoder.encode(JSON.stringify(plainCopy(value, mostBytes, instances)));
   if (content.length >= mostBytes) throw tooLarge(mostBytes);
   const stored = allocate(1 + content.length);
   stored[0] = isBytes ? Kind.bytes : Kind.json;

@@ -1,0 +1,58 @@
+/** Generic wrappers and test doubles, as programs for 0.4.0 have them. Only compiled. */
+import {
+  type Channel,
+  type ChannelMessage,
+  type ChannelSubscription,
+  createNode,
+  type HearsayNode,
+  type NodeState,
+  type SharedState,
+  type StateChange,
+  type StateValue,
+} from "hearsay";
+
+export const start: typeof createNode = async (options) => {
+  const node = await createNode(options);
+  return node;
+};
+export const open = <T>(node: HearsayNode, name: string): Channel<T> => node.channel<T>(name);
+export const send = <T>(channel: Channel<T>, value: T) => channel.publish(value);
+export const serve = <T, R>(node: HearsayNode, name: string, run: (value: T) => R) => node.handle<T>(name, run);
+export const ask = <T, R>(node: HearsayNode, value: T): Promise<R> => node.ring().request("key", "name", value);
+export const inferred: Channel<number> extends Channel<infer T> ? T : never = 1;
+
+export async function* values<T>(channel: Channel<T>): AsyncIterable<T> {
+  for await (const { value } of channel.subscribe()) yield value;
+}
+
+function wrapped<T>(inner: ChannelSubscription<T>): ChannelSubscription<T> {
+  return {
+    ...inner,
+    close: () => inner.close(),
+    next: (): Promise<IteratorResult<ChannelMessage<T>>> => inner.next(),
+    [Symbol.asyncIterator]: () => inner,
+  };
+}
+
+export const channelDouble = <T>(inner: Channel<T>): Channel<T> => ({
+  ...inner,
+  publish: (value, options) => inner.publish(value, options),
+  subscribe: (options) => wrapped(inner.subscribe(options)),
+});
+
+export const stateDouble = (inner: NodeState, change: StateChange): NodeState => ({
+  ...inner,
+  entries: (prefix) => [{ key: prefix ?? "", value: 1 }],
+  async *watch(prefix) {
+    yield { ...change, key: prefix ?? "", dropped: 0 };
+  },
+});
+
+export function reads(shared: SharedState, state: NodeState, all: ReturnType<NodeState["entries"]>): StateValue[] {
+  const [{ value }] = state.entries();
+  const entries = [...all, ...["a"].flatMap(shared.entries), ...["a"].flatMap(state.entries)];
+  return [value, ...entries.map((entry) => entry.value)];
+}
+
+export const ofEither = (map: NodeState | SharedState) => [map.entries("a"), map.watch("a", { initial: true })];
+export const fromEither = (channel: Channel<number> | Channel<string>) => channel.subscribe();
