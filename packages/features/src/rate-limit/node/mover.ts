@@ -80,7 +80,8 @@ export class Mover {
       const count = owner === host.name ? noCount : this.#owned.read(key, now);
       if (owner === undefined || count === noCount) continue;
       if (!byOwner.has(owner)) byOwner.set(owner, []);
-      byOwner.get(owner)!.push([key, ...count]);
+      const ageMs = Math.max(0, Math.floor(now - this.#owned.risenAt(key, now)));
+      byOwner.get(owner)!.push([key, count[0], count[1], count[2] ?? 0, ageMs]);
     }
     for (const [owner, counts] of byOwner) if (this.#owners.takesCounts(owner)) void this.#send(owner, counts, run);
     return examined === SLICE;
@@ -98,9 +99,9 @@ export class Mover {
     for (const [key, ...sent] of counts) {
       const count = this.#owned.read(key, now);
       if (totalOf(count) > totalOf(sent)) continue;
-      this.#owned.delete(key);
       // An eviction would remove the highest counts, which have moved first.
-      if (!this.#seen.isFull) this.#seen.merge(key, count, now);
+      if (!this.#seen.isFull) this.#seen.merge(key, count, now, this.#owned.risenAt(key, now));
+      this.#owned.delete(key);
     }
   }
 }

@@ -118,7 +118,7 @@ export class RingCounts {
   }
 
   merge(counts: readonly KeyCount[], now: number): void {
-    for (const [key, ...count] of counts) this.owned.merge(key, count, now);
+    for (const [key, ...count] of counts) this.owned.merge(key, count, now, now - (count[3] ?? 0));
     if (counts.some(([key]) => this.owners.ownerOf(key) !== this.owners.host.name)) this.#mover.repeat();
     // A mover still sends. Without a change of owners, the counts are only those that a server has restored.
     if (counts.length > 0 && !this.owners.isSettled(now)) this.owners.unsettle();
@@ -148,6 +148,8 @@ export class RingCounts {
     else if (!isOwn && !(call.source === "forwarded" && owners.isOwner)) {
       if (this.#held.get(key)?.[0]?.afterHolders === "route") this.#release(key, now);
       const kind = call.source === "store" ? "hits" : "forwarded";
+      // The new owner counts from zero if this node answers its question late.
+      if (owned.has(key, now)) seen.merge(key, owned.read(key, now), now, owned.risenAt(key, now));
       call.seenTotal = totalOf(seen.read(key, now));
       this.#enqueue(this.#batches[kind], owner, call, (batch) => this.#send(owner, kind, batch));
     } else if (this.#isMiss(call, now)) this.#askHolders(call, "route");

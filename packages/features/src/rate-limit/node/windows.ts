@@ -26,7 +26,7 @@ export type Hit = readonly [
   penalty?: 0 | 1 | 2,
   blockMs?: number,
 ];
-/** Members of revision 3 send no `removed`. Only the reply to `read` has `ageMs`, the time since `risenAt`, and not from 0.4.0. */
+/** Members of revision 3 send no `removed`. A moved count and the reply to `read` may have `ageMs`, the time since `risenAt`. 0.4.0 ignores it. */
 export type Count = readonly [hits: number, remainingMs: number, removed?: number, ageMs?: number];
 
 export const noCount: Count = [0, 0, 0];
