@@ -44,14 +44,14 @@ async function startSite(pool: Pool) {
   onTestFinished(() => traffic[Symbol.dispose]());
   await traffic.start(blocked, CLIENTS, 100);
 
-  async function check(mayLose = 0): Promise<void> {
+  async function check(): Promise<void> {
     await traffic.finish();
     const failures = count(/member-failed/g);
     console.log({ ...traffic.counts, failures }, log("error"));
     const stops = DEPLOYS * WORKERS;
     expect(traffic.faults).toEqual([]);
-    expect(traffic.counts.notRecovered).toBeLessThanOrEqual(mayLose);
-    expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS - mayLose);
+    expect(traffic.counts.notRecovered).toBe(0);
+    expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
     expect([...new Set(ofPm2.match(/exited with code.*/g))]).toEqual(["exited with code [0] via signal [SIGINT]"]);
     expect(count(/^(\S+): member-leave (?!\1$)/gm)).toBeGreaterThanOrEqual(stops * WORKERS);
     expect(count(OWN_LEAVE)).toBe(stops);
@@ -83,17 +83,16 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
     await check();
   });
 
-  // docs/guides/socket-io.md: sessions that began before a server was declared failed do not recover, because they may lack its calls.
-  test("a member stays frozen, and is declared failed: the same, but a client can lose its session once", async () => {
+  test("a member stays frozen, and is declared failed: the same", async () => {
     await using pool = new Pool("failed");
     const { member, traffic, count, check, reload } = await startSite(pool);
     member.kill("SIGSTOP");
-    // A reload may replace the workers before their suspicion ends.
-    await waitFor(() => count(/member-failed/g) > 0);
+    // An outage before the verdict does not recover, as after a crash.
+    await waitFor(() => count(/member-failed/g) >= WORKERS);
     for (let deploy = 0; deploy < DEPLOYS; deploy++) {
       await reload();
       await traffic.untilConnected();
     }
-    await check(CLIENTS);
+    await check();
   });
 });

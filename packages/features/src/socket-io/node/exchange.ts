@@ -372,6 +372,9 @@ export class Exchange implements PeerEvents {
         break;
       case "progress":
         this.origins.onProgress(peer, control);
+        // No relay brings the calls of a server that this one has never met. With routing, only final positions are comparable.
+        if (!this.origins.all.has(control.id) && (!this.routes || control.hasClosed))
+          this.#host.sessions?.onDropped(control.id, control.seq, peer.link.localTime(control.at));
         break;
       case "unreached":
         tellProgress(this.peers.all.get(control.name), origin);

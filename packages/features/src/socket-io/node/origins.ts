@@ -78,9 +78,26 @@ export class Origin {
     return Math.min(this.provenAt ?? this.goneAt, this.lostAt + KEEP_MS);
   }
 
+  /** Whether another server has reported calls that this one may need. */
+  get lacksCalls(): boolean {
+    // If a routing server crashes with its link intact, the positions differ by the calls that were for other servers.
+    const isComparable = this.kept !== undefined || this.hasClosed || this.knownAt > this.lostAt + TRANSIT_MS;
+    return isComparable && this.knownSeq > this.seq;
+  }
+
+  /** Whether the origin is declared failed, and only its return can bring further calls. */
+  get isDormant(): boolean {
+    return this.goneAt !== undefined && !this.isFinal && !this.hasClosed && !this.lacksCalls;
+  }
+
   /** The clients and sessions have had all calls up to this one. */
   get appliedSeq(): number {
     return this.#seqsBefore.first ?? this.seq;
+  }
+
+  /** If so, none of the received calls concerns a session that began at this time. */
+  wasDormantAt(time: number): boolean {
+    return this.isDormant && Math.max(this.goneAt!, this.at, this.knownAt) < time;
   }
 
   addCall(run: () => void, bytes: number, seqBefore: number): void {
@@ -116,9 +133,13 @@ export class Origins {
     this.#onCrash = onCrash;
   }
 
-  /** A session that began before this time may lack calls that a silent server can still deliver. */
-  get doubtfulUntil(): number {
-    return Math.max(...Array.from(this.all.values(), (origin) => this.#doubtOf(origin)));
+  /**
+   * A session that began before this time may lack calls that a silent server can still deliver.
+   * @param awaitsReplay whether the session gets the replay of this dormant server, or ends without it
+   */
+  doubtfulUntil(awaitsReplay: (id: string) => boolean): number {
+    const origins = [...this.all.values()].filter(({ id, isDormant }) => !(isDormant && awaitsReplay(id)));
+    return Math.max(...origins.map((origin) => this.#doubtOf(origin)));
   }
 
   /** A client whose outage began before this time may lack the last calls of a server that is gone. */
@@ -200,10 +221,8 @@ export class Origins {
         this.#forgottenUntil = Math.max(this.#forgottenUntil, origin.detectedAt);
       }
       if (origin.lostAt > pause.start && origin.lostAt < pause.end + RELAY_MS) origin.lostAt = pause.start;
-      // If a routing server crashes with its link intact, the positions differ by the calls that were for other servers.
-      const isComparable = kept !== undefined || origin.hasClosed || origin.knownAt > origin.lostAt + TRANSIT_MS;
       const isOver = origin.isFinal || origin.hasClosed || isForgotten || now > origin.knownAt + KEEP_MS;
-      if (!isOver || !isComparable || origin.knownSeq <= origin.seq) continue;
+      if (!isOver || !origin.lacksCalls) continue;
       missed.push([origin.name, origin.knownSeq - origin.seq]);
       origin.seq = origin.knownSeq;
     }

@@ -141,7 +141,7 @@ export class SessionMoves {
       this.#heirs = peers.linked().filter((peer) => peer.hello?.recovers && !refusers.has(peer));
       const heir = await firstToAgree(this.#heirs, (peer) => peers.request(peer, { is: "sync" }, leftMs()));
       if (!heir) return;
-      const { doubtfulUntil } = origins;
+      const doubtfulUntil = origins.doubtfulUntil(() => true);
       const batch = [...stored].filter(({ since }) => since > doubtfulUntil);
       const pids = batch.slice(0, settles(heir) ? MAX_STORED : BATCH_SESSIONS).map(({ pid }) => pid);
       const patienceMs = Math.min(stop.patienceMs, stop.phases.handOver.leftMs / 2);
@@ -164,7 +164,7 @@ export class SessionMoves {
     }
     if (request.is === "release") {
       const arrivals = settles(peer) ? [] : request.pids.map((pid) => this.#incoming.get(pid));
-      return this.#releases.release(peer, request, arrivals);
+      return this.#releases.release(peer, request, arrivals, this.isClosing);
     }
     if (request.is === "settle") return this.#releases.settle(peer, request);
     if (request.is !== "adopt" || this.isClosing) return false;
@@ -337,10 +337,13 @@ export class SessionMoves {
     const installed = new Set<Session>();
     for (const moved of move.reader.read(release, peers.now())) {
       const { positions } = moved;
-      const isTooEarly = required.some(([id, seq]) => (positions.get(id) ?? seq) < seq);
+      const since = holder.link.localTime(moved.since);
+      const isTooEarly = required.some(
+        ([id, seq]) => (positions.get(id) ?? seq) < seq && !origins.all.get(id)?.wasDormantAt(since),
+      );
       if (isTooEarly || !positions.has(peers.hello.id) || this.#sessions.holds(moved.pid)) continue;
 
-      const session = new Session(moved.nsp, moved.sid, moved.pid, holder.link.localTime(moved.since));
+      const session = new Session(moved.nsp, moved.sid, moved.pid, since);
       // The holder may yet receive the last calls of a server that this one has found gone.
       const living = release.living ?? [...positions.keys()];
       if (living.some((id) => session.since <= (origins.all.get(id)?.detectedAt ?? Number.NaN))) continue;

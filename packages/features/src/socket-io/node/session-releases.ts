@@ -30,7 +30,12 @@ export class SessionReleases {
   }
 
   /** @param arrivals the moves that still bring requested sessions to this server */
-  async release(taker: Peer, request: ReleaseRequest, arrivals: unknown[]): Promise<Release | undefined> {
+  async release(
+    taker: Peer,
+    request: ReleaseRequest,
+    arrivals: unknown[],
+    isClosing: boolean,
+  ): Promise<Release | undefined> {
     const { peers, origins } = this.#exchange;
     const { subscription } = taker;
     const { until, deadline } = request;
@@ -49,7 +54,7 @@ export class SessionReleases {
     await Promise.all([peers.until(() => !until.some(isAwaited) && !hasLastCalls(), waitMs), peers.greeted(waitMs)]);
     // The taker no longer waits, and the client may be back on this server.
     if (peers.now() > end || subscription !== taker.subscription || hasLastCalls()) return undefined;
-    return this.#write(taker, request);
+    return this.#write(taker, request, isClosing);
   }
 
   settle(taker: Peer, { move, taken, refused }: Request & { is: "settle" }): true {
@@ -65,9 +70,9 @@ export class SessionReleases {
     this.#exchange.routes?.setSent(session.nsp, session.sid, sentIn !== undefined);
   }
 
-  #write(taker: Peer, { pids, move, table, offsets }: ReleaseRequest): Release {
+  #write(taker: Peer, { pids, move, table, offsets }: ReleaseRequest, isClosing: boolean): Release {
     // The program's handlers of "disconnect" make calls, so all connections end before the positions are read.
-    const claimed = pids.slice(0, BATCH_SESSIONS).map((pid, i) => this.#sessions.claim(pid, offsets?.[i]));
+    const claimed = pids.slice(0, BATCH_SESSIONS).map((pid, i) => this.#sessions.claim(pid, offsets?.[i], isClosing));
     const origins = [...this.#exchange.origins.all.values()];
     const common = new Map(origins.map(({ id, appliedSeq }) => [id, appliedSeq]));
     common.set(this.#exchange.peers.hello.id, this.#exchange.seq);

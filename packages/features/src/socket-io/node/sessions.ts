@@ -230,8 +230,9 @@ export class Sessions {
   /**
    * The stored session with this secret, if its client can recover. Ends the client's previous connection.
    * @param offset the client's last event, if known. The session keeps only the later events
+   * @param isHandOver whether the session moves because this server closes. The taker then puts it behind each failed server
    */
-  claim(pid: string, offset: string | undefined): Session | undefined {
+  claim(pid: string, offset: string | undefined, isHandOver = false): Session | undefined {
     const session = this.byPid.get(pid);
     if (!session || session.sentIn !== undefined) return undefined;
     const { socket, since, restoredAt } = session;
@@ -240,7 +241,7 @@ export class Sessions {
     socket?.conn.close(true);
     if (session.deferred) this.#dismissEntrant(session);
     if (!this.stored.has(session) || session.deferred || this.#isExpired(session)) return undefined;
-    if (since <= origins.doubtfulUntil) return undefined;
+    if (since <= origins.doubtfulUntil((id) => isHandOver || session.behind.has(id))) return undefined;
 
     const received = session.events.splice(0, session.events.findLastIndex((event) => event.offset === offset) + 1);
     if (received.length > 0) session.floor = offset;
