@@ -1,9 +1,11 @@
 /** One leave with one deadline, over all features that take part in it. */
 import { expressStore } from "hearsay/rate-limit";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { Handover } from "../../packages/features/src/levels/protocol/handover.ts";
 import { type Switchboard, switchboardMethod } from "../../packages/features/src/socket-io/node/feature.ts";
 import { range, startCluster } from "../../packages/features/src/socket-io/node/testing/cluster.ts";
+import { stopOf } from "../../packages/node/src/stop.ts";
 
 const never = () => new Promise<never>(() => {});
 
@@ -173,7 +175,7 @@ test.each(["in turn", "together"])("servers that all leave %s name no sessions",
 describe("with two zones", () => {
   async function startZones() {
     const warnings: string[] = [];
-    const warn = (_: object, text: string) => text.includes("left behind") && warnings.push(text);
+    const warn = (_: object, text: string) => /left behind|lost/.test(text) && warnings.push(text);
     const logger = { trace() {}, debug() {}, info() {}, error() {}, warn };
     const pool = await createTestPool({
       nodes: [..."aaaab"].map((zone) => ({ tags: { zone }, levels: { bridges: 2 }, logger })),
@@ -204,6 +206,31 @@ describe("with two zones", () => {
     await pool.until(leaver.leave({ timeoutMs: 800 }), 810);
     expect(warnings).toEqual([expect.stringMatching(/several zones, its latest replicated data/)]);
   });
+
+  test.each([0, 3, 4])(
+    "the data of all zones moves beside other transfers of node %i, and later writes follow",
+    async (at) => {
+      const { pool, warnings } = await startZones();
+      const [leaver, witness] = [pool.nodes[at]!, pool.nodes[1]!];
+      const begin = vi.spyOn(Handover.prototype, "begin");
+      onTestFinished(() => begin.mockRestore());
+      const write = (value: string) => {
+        for (const i of range(300)) void leaver.shared.set(`key-${i}`, value, { scope: "all" });
+      };
+      let endTransfer = () => {};
+      stopOf(leaver)!.add({ handOver: () => new Promise<void>((resolve) => (endTransfer = resolve)) });
+      write("first");
+      const left = leaver.leave();
+      await pool.advance("1s");
+      expect(begin).toHaveBeenCalled();
+      write("last");
+      endTransfer();
+      await pool.until(left);
+      await pool.advance("20s");
+      const values = range(300).map((i) => witness.shared.get(`key-${i}`, { scope: "all" }));
+      expect([new Set(values), warnings]).toEqual([new Set(["last"]), []]);
+    },
+  );
 
   test("a second call bounds the leave of a bridge", async () => {
     const { pool } = await startZones();

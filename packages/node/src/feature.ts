@@ -91,6 +91,8 @@ export interface Service {
   /** Called when the seeds were tried, just before `createNode` resolves. */
   start?(): void;
   reconfigure?(settings: NodeSettings): void;
+  /** Called if a leave waits for other transfers: starts to move data beside them. The program can still write. */
+  handOff?(): void;
   /** Called before the node announces its leave, and `leave` at the same time. The leave waits for both, so they keep `Serf.leaveLimit`. */
   handOver?(): Promise<void>;
   leave?(): Promise<void>;

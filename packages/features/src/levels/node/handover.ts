@@ -42,7 +42,7 @@ export async function handOver(levels: Levels, scope: WideScope, context: HandOv
   }
   const text =
     "left; shared keys and counters of several zones that only this node has may be lost, unless its state file has them: no other member confirmed that it holds them";
-  logger?.warn({}, text);
+  logger?.warn({ event: "not-handed-off" }, text);
 }
 
 /** Its timer keeps the process alive. */

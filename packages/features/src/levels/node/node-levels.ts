@@ -12,6 +12,7 @@ import { closedError, NodeError } from "@hearsay/node/api/errors";
 import type { KeyResult } from "@hearsay/node/api/serf-api";
 import type { Host, Service, WideScopes } from "@hearsay/node/feature";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
+import { LOSSES } from "@hearsay/node/log/leave-log";
 import { isWildcard } from "@hearsay/node/network/advertise";
 import { resolveTarget } from "@hearsay/node/network/resolve";
 import { isEncrypted } from "@hearsay/node/platform/shared-parts";
@@ -201,6 +202,12 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
   keepProcess(keeps: boolean): void {
     this.#keepsProcess = keeps;
     this.#pool?.keepProcess(keeps);
+  }
+
+  handOff(): void {
+    if (this.#host.commands.closed) return;
+    for (const scope of this.#scopes) this.machine.scope(scope)?.handover.begin(this.#now);
+    this.#onCalled();
   }
 
   /** Hands over the data of several zones that only this node may have, to members that stay. */
@@ -459,6 +466,9 @@ function aboutZones(logger: Logger): Logger {
   const log =
     (level: keyof Logger) =>
     ({ event, ...fields }: { readonly event?: unknown }, message: string) =>
-      logger[event !== undefined && level === "info" ? "debug" : level](fields, `levels: ${message}`);
+      logger[event !== undefined && level === "info" ? "debug" : level](
+        LOSSES.includes(event) ? { event, ...fields } : fields,
+        `levels: ${message}`,
+      );
   return { trace: log("trace"), debug: log("debug"), info: log("info"), warn: log("warn"), error: log("error") };
 }

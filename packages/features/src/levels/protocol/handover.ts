@@ -44,9 +44,9 @@ export class Handover implements Extension {
     this.#scope = scope;
   }
 
-  /** Begins to hand over the data of this node, if it has any, to a member that stays. */
+  /** Begins to hand over the data of this node, if it has any, to a member that stays. A further call includes the writes since. */
   begin(now: number): void {
-    if (!this.#handoff && this.#scope.list.data.some(({ holdsAnything }) => holdsAnything)) this.#handOff(now);
+    if (this.#scope.list.data.some(({ holdsAnything }) => holdsAnything)) this.#handOff(now);
   }
 
   /** What became of the data after `begin`. "lost": no other member could take them. */
