@@ -1,5 +1,6 @@
 /** What the compiler accepts and refuses with maps of types. Only compiled. */
 import {
+  type Channel,
   createNode,
   type HearsayNode,
   type JsonValue,
@@ -172,3 +173,10 @@ typeOf(node.state.entries()[0].value).is<StateValue>(true);
   await using others = plain[0].channel("a").subscribe();
   await Promise.all([orders.ready, others.ready]);
 }
+export async function once<T>(channel: Channel<T>) {
+  using messages = channel.subscribe({ self: false });
+  await messages.next();
+}
+for await (const { value } of [channelOf<1>(), channelOf<Date>()][0].subscribe()) typeOf(value).is<1 | string>(true);
+// @ts-expect-error no subscription
+export const double: Channel["subscribe"] = () => 1;

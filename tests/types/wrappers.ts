@@ -27,7 +27,8 @@ export async function* values<T>(channel: Channel<T>): AsyncIterable<T> {
 
 function wrapped<T>(inner: ChannelSubscription<T>): ChannelSubscription<T> {
   return {
-    ...inner,
+    ready: inner.ready,
+    position: inner.position,
     close: () => inner.close(),
     next: (): Promise<IteratorResult<ChannelMessage<T>>> => inner.next(),
     [Symbol.asyncIterator]: () => inner,
@@ -39,6 +40,29 @@ export const channelDouble = <T>(inner: Channel<T>): Channel<T> => ({
   publish: (value, options) => inner.publish(value, options),
   subscribe: (options) => wrapped(inner.subscribe(options)),
 });
+
+export const nodeDouble = (inner: HearsayNode): HearsayNode => ({
+  ...inner,
+  channel: <T>(name: string) => channelDouble(inner.channel<T>(name)),
+});
+
+export const renamed = <T>(node: HearsayNode, inner: Channel<T>): Channel<T> => ({
+  ...inner,
+  subscribe(options) {
+    return wrapped(node.channel<T>(this.name).subscribe(options));
+  },
+});
+
+export abstract class Inbox<T> implements Pick<Channel<T>, "subscribe"> {
+  abstract subscribe(): ChannelSubscription<T>;
+}
+
+export function spy(node: HearsayNode): ReturnType<Channel["subscribe"]> {
+  const channel = node.channel("a");
+  const subscribe = channel.subscribe.bind(channel);
+  channel.subscribe = (options) => wrapped(subscribe(options));
+  return wrapped(subscribe());
+}
 
 export const stateDouble = (inner: NodeState, change: StateChange): NodeState => ({
   ...inner,
@@ -55,4 +79,10 @@ export function reads(shared: SharedState, state: NodeState, all: ReturnType<Nod
 }
 
 export const ofEither = (map: NodeState | SharedState) => [map.entries("a"), map.watch("a", { initial: true })];
-export const fromEither = (channel: Channel<number> | Channel<string>) => channel.subscribe();
+
+export async function* fromEither<T>(channel: Channel<T> | Channel<string>): AsyncIterable<T | string> {
+  for await (const { value } of channel.subscribe({ self: false })) yield value;
+}
+
+export const opened = <T>(channels: Channel<T>[]): ChannelSubscription<T>[] => channels.map((one) => one.subscribe());
+export const readyOf = ({ subscribe }: Channel) => subscribe().ready;

@@ -58,7 +58,7 @@ export interface ChannelPublishOptions extends CallOptions {
 }
 
 /** The result of `Channel.subscribe`. Iterate it for the messages. */
-export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterator<ChannelMessage<T>>, Disposable {
+export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterator<ChannelMessage<T>> {
   /**
    * Resolves when all living members know of the subscription: it then receives every message that is published. Rejects with CHANNEL_FULL if
    * this node or its zone uses too many channels.
@@ -69,6 +69,9 @@ export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterat
   /** Ends the subscription, and its loops. */
   close(): void;
 }
+
+/** `NoInfer`, also for TypeScript before 5.4. */
+type NotInferred<T> = [T][T extends unknown ? 0 : never];
 
 /** A publish/subscribe (pub/sub) channel. Messages arrive once and in each sender's order; `missed` counts lost messages. */
 export interface Channel<T = StateValue, Published = T> extends AsyncIterable<ChannelMessage<T>> {
@@ -82,10 +85,16 @@ export interface Channel<T = StateValue, Published = T> extends AsyncIterable<Ch
   publish(value: Published, options?: ChannelPublishOptions): Promise<void>;
   /**
    * Receives the messages of all members, this node included. `for await (… of channel)` does the same. A reader that is slower
-   * than the messages costs no memory: `missed` counts the messages that it lost.
+   * than the messages costs no memory: `missed` counts the messages that it lost. The result works with `using`.
    * @throws NodeError BAD_OPTION, LEFT, CLOSED
    */
-  subscribe(options?: SubscribeOptions): ChannelSubscription<T>;
+  subscribe<Extra = Disposable>(options?: SubscribeOptions): ChannelSubscription<T> & NotInferred<Extra>;
+  // These overloads keep unions of channels, and a program's own subscriptions, compiling (ARCHITECTURE.md, "Overloads").
+  subscribe<Self>(
+    this: Self & Omit<Channel<unknown>, "subscribe">,
+    options?: SubscribeOptions,
+  ): Self extends AsyncIterable<ChannelMessage<infer Value>> ? ChannelSubscription<Value> : never;
+  subscribe<_>(options?: SubscribeOptions): ChannelSubscription<T>;
   /**
    * The sorted names of the living members that subscribe, this node included. Only in the scope `zone`.
    * @throws NodeError TIMED_OUT (a living member has not said for 30 s whether it subscribes), UNSUPPORTED, ABORTED, LEFT, CLOSED
@@ -107,20 +116,6 @@ export interface ChannelApi {
    */
   channel<T = StateValue>(name: string, options?: ChannelOptions): Channel<T>;
 }
-
-/** A node, as adapters use it: its subscriptions need not be disposable. */
-export interface NodeWithChannels {
-  channel<T = StateValue>(name: string, options?: ChannelOptions): PlainChannel<T>;
-}
-
-/** A channel of `NodeWithChannels`. */
-export interface PlainChannel<T> extends Omit<Channel<T>, "subscribe"> {
-  subscribe(options?: SubscribeOptions): PlainSubscription<T>;
-}
-
-/** A subscription without `Symbol.dispose`. */
-export type PlainSubscription<T> = AsyncIterableIterator<ChannelMessage<T>> &
-  Pick<ChannelSubscription, "ready" | "position" | "close">;
 
 /** A channel for values of the type `T`. Bytes are allowed only as the whole value. */
 export type TypedChannel<T> = Channel<

@@ -9,7 +9,7 @@ import type { BaseNode, Member } from "@hearsay/node/api/api";
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { NodeError } from "@hearsay/node/api/errors";
 import { awaitsJoin } from "@hearsay/node/join-wait";
-import type { NodeWithChannels } from "../../channels/node/channel-api.ts";
+import type { ChannelApi } from "../../channels/node/channel-api.ts";
 import type { RequestApi } from "../../requests/node/request-api.ts";
 import { decodeValue, encodeValue } from "../../requests/node/value-codec.ts";
 import { linkRevision } from "../protocol/frames.ts";
@@ -33,7 +33,7 @@ const MAX_BACKLOG_BYTES = 64 * MiB;
 /** Bytes that each waiting message adds to the backlog, for its promises. */
 const MESSAGE_OVERHEAD_BYTES = 1024;
 
-export type ServerNode = Pick<BaseNode, "name" | "health" | "member"> & NodeWithChannels & RequestApi;
+export type ServerNode = Pick<BaseNode, "name" | "health" | "member"> & ChannelApi & RequestApi;
 
 /** A range of question ids, with both ends included. */
 type IdRange = readonly [oldest: number, newest: number];
