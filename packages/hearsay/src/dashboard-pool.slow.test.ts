@@ -90,7 +90,12 @@ test("malformed and oversized answers do not reach the page, and malformed quest
     await pool.advance("5s");
     expect(await poll("member=n1")).toMatchObject({ self: "n0", findings: [{ outcome: "invalid" }] });
   }
-  answer = { ...(await poll()), results: [{ answer: { features: { channels: 1 } } }] };
+  const valid = await poll();
+  for (const members of [[], valid.members.slice(0, 1)]) {
+    answer = { ...valid, members };
+    expect(await poll("member=n1")).toMatchObject({ self: "n0" });
+  }
+  answer = { ...valid, results: [{ answer: { features: { channels: 1 } } }] };
   const { results } = await poll("member=n1&read=v1/activity&read=v1/state");
   expect(results).toEqual(Array(2).fill({ problem: "the member's answer is not valid" }));
   for (const question of [null, "other", { read: [1] }, { read: Array(9).fill("v1/self") }])

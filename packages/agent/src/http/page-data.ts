@@ -69,6 +69,7 @@ export class PageData {
 
   async #forward(member: string, poll: Poll): Promise<Page> {
     const page = v.parse(pageSchema, await this.#peers.ask(member, poll, FORWARD_MS), { abortEarly: true });
+    if (!page.members.some(({ name }) => name === member)) throw new Error("the member does not list itself");
     const results = poll.read.map((target, i) => {
       const result = page.results[i] ?? { answer: undefined };
       if ("problem" in result) return result;

@@ -12,7 +12,7 @@ export function EventList({ events }: { readonly events: readonly PoolEvent[] })
         const { text, look } = eventWords(event);
         return (
           <li key={event.number}>
-            <time dateTime={event.time.toISOString()}>{timeText(event.time)}</time>
+            <time dateTime={event.time.toJSON()}>{timeText(event.time)}</time>
             {look ? <Mark look={look} /> : <span class="mark" />}
             <span>
               {event.type.startsWith("member-") ? (

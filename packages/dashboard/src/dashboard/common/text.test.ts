@@ -31,4 +31,5 @@ test("times of other days have their date", () => {
   expect(timeText(new Date(2026, 2, 2, 9, 5, 7))).toBe("09:05:07");
   expect(timeText(new Date(2026, 2, 1, 13, 0, 0))).toBe("1 Mar 13:00:00");
   expect(timeText(new Date(2025, 2, 2, 13, 0, 0))).toBe("2 Mar 13:00:00");
+  expect(timeText(new Date("soon"))).toBe("unknown");
 });

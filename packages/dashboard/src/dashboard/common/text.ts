@@ -33,6 +33,7 @@ const day = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" })
 
 /** The time of day; for other days with the date. */
 export function timeText(time: Date): string {
+  if (Number.isNaN(time.getTime())) return "unknown";
   const isToday = time.toDateString() === new Date().toDateString();
   return isToday ? clock.format(time) : `${day.format(time)} ${clock.format(time)}`;
 }
