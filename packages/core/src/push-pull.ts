@@ -49,7 +49,7 @@ export class PushPuller {
   /** Whether the random delay after the start has passed. */
   #staggered = false;
   #exchangedAt = 0;
-  /** A busy node starts no early sync before this time: ms. One exchange runs at a time, and a pause of its length follows. */
+  /** A busy node starts no early sync before this time: ms. A pause as long as the exchange follows each one. */
   #freeAt = 0;
   /** The number of running exchanges, and the start of the latest: ms. */
   #running = 0;
@@ -225,8 +225,8 @@ export class PushPuller {
     // The time limit applies to connecting, and again to the reply.
     this.#freeAt = began + 2 * s.config.streamTimeoutMs;
     const done = (_error: string | undefined, result: MergeResult | undefined) => {
-      this.#running--;
-      this.#freeAt = s.now + (result ? Math.min(s.now - began, s.config.streamTimeoutMs) : 0);
+      if (--this.#running === 0)
+        this.#freeAt = s.now + (result ? Math.min(s.now - began, s.config.streamTimeoutMs) : 0);
       if (!result || result.refused !== undefined || (result.learned === 0 && !result.disagreed))
         this.#unproductiveSyncs++;
       else this.#unproductiveSyncs = 0;

@@ -209,3 +209,28 @@ it("a late process judges all members of a mass crash with one ping each, also i
   expect(checks).toEqual(names);
   expect(verdicts).toEqual(names.map((name) => [name, true]));
 });
+
+describe("after a mass crash", () => {
+  beforeEach(() => {
+    state.size = 1000;
+    state.lateness.noteWakeUp(300, 1000);
+    for (let i = 0; i < 40; i++) refusals.add({ ...report("a", "b"), name: `m${i}` }, 1000);
+  });
+
+  it("a short stall does not reduce the pings of the next case", () => {
+    run(30_000);
+    state.lateness.noteWakeUp(60, 30_000);
+    refusals.add(report("a", "b"), 30_000);
+    run(31_000);
+    expect(checks.filter((name) => name === "x")).toHaveLength(5);
+  });
+
+  it("a late process judges the crash of a member that has answered before", () => {
+    state.answeredAt = 1100;
+    run(30_000);
+    state.lateness.noteWakeUp(300, 30_000);
+    refusals.add({ ...report("a", "b"), name: "m0" }, 30_000);
+    run(31_000);
+    expect(verdicts).toEqual([["m0", true]]);
+  });
+});

@@ -286,6 +286,7 @@ export class Refusals {
     if (judge.answeredAt(name) > one.refusedAt) {
       judge.onAnswer?.(name, one.endpoint, now);
       one.isClosed = true;
+      one.endsAt = Math.min(one.endsAt, now + keptMs);
     } else if (one.observers.size >= this.#needed) {
       const report = this.reportAt(name, now)!;
       this.#cases.delete(name);
@@ -304,7 +305,8 @@ export class Refusals {
   }
 
   #isOverloaded(now: number): boolean {
-    return now < this.#crowdedUntil && this.#judge.lateness.ms(now) > 0;
+    const toleratedMs = this.#cases.size > maxRepeatedCases ? 0 : this.#judge.graceMs;
+    return now < this.#crowdedUntil && this.#judge.lateness.ms(now) > toleratedMs;
   }
 
   get #needed(): number {
