@@ -107,6 +107,8 @@ export class PushPuller {
     this.#heardAt = now + (this.#s.options.carrier?.isSwamped ? swampedIntervals * config.probeIntervalMs : 0);
     if (silentMs < silentIntervals * config.probeIntervalMs || config.probeIntervalMs <= 0) return;
     this.#returnedAt = now;
+    // A late node probes less often, which explains a short silence.
+    if (this.#s.lateness.ms(now) > 0 && !this.#isWorthExchange(silentMs)) return;
     const sender = members.all().find(({ endpoint }) => endpoint.address === address && endpoint.port === port);
     if (sender?.state === MemberState.alive) this.#preferredPeer = sender.endpoint;
     this.earlySyncNow();
@@ -125,12 +127,17 @@ export class PushPuller {
 
   /** This process has not read its packets for a probe interval or more. Peers may have declared it dead. */
   onLongStall(ms = Number.POSITIVE_INFINITY): void {
-    const { leaving, now, config, members } = this.#s;
+    const { leaving, now } = this.#s;
     if (leaving) return;
     this.#heardAt = Math.max(this.#heardAt, now);
-    // Exchanges of long lists cause stalls themselves, and the suspicions of a large pool outlast a short one.
-    const isShort = ms < suspicionMinMs(config.suspicionMult, members.length, config.probeIntervalMs) / 2;
-    if (!isShort || members.length <= maxCheapList) this.earlySyncSoon();
+    if (this.#isWorthExchange(ms)) this.earlySyncSoon();
+  }
+
+  /** Exchanges of long lists cause stalls themselves, and the suspicions of a large pool outlast a short absence. */
+  #isWorthExchange(absentMs: number): boolean {
+    const { config, members } = this.#s;
+    const isShort = absentMs < suspicionMinMs(config.suspicionMult, members.length, config.probeIntervalMs) / 2;
+    return !isShort || members.length <= maxCheapList;
   }
 
   /** A packet came from a node that is unknown or dead in this member list: exchanges states with it. */
