@@ -11,7 +11,7 @@ const continueFactor = 1.05;
 /** A list that is longer by this factor is worth a pull before the joins have ended. */
 const pullFactor = 2;
 /** In a pool that exceeds a small one by this factor, the news of all joins can swamp a process. */
-const costlyFactor = 3;
+const costlyFactor = 5;
 /** A joiner may wait this long in a crowd before its list grows: probe intervals. */
 const crowdIntervals = 60;
 /** The growth has ended after this time without a sign of it: probe intervals. In smaller pools, one for each member. */
@@ -67,11 +67,11 @@ export class JoinRush {
   isFrugal(peerCount = 0): boolean {
     const growth = this.#growth;
     if (!growth || !this.isOn) return false;
-    const { lateness, config, maxSmallPool } = this.#scope;
+    const { lateness, config } = this.#scope;
     // A long stall can be the first sign of a crowd that no list shows yet.
     growth.isCostly ||=
       lateness.longestSince(growth.beganAt - crowdIntervals * config.probeIntervalMs) > config.probeIntervalMs;
-    growth.isCostly ||= Math.max(this.#count, peerCount) > costlyFactor * maxSmallPool;
+    growth.isCostly ||= this.#isLong(Math.max(this.#count, peerCount));
     return growth.isCostly;
   }
 
@@ -134,9 +134,15 @@ export class JoinRush {
     this.#noteSign(growth);
     if (count <= this.#count) return false;
     if (isWhole) growth.wholeCount = Math.max(growth.wholeCount, count);
-    // A short list is cheap, and a process that has caught up can afford any pull.
-    if (!this.isFrugal(count) || this.#scope.lateness.ms(this.#scope.now) === 0) return true;
+    // A process that has caught up can afford any pull. Pulls of long lists would make it late again, so these need a longer calm.
+    const { lateness, config, now } = this.#scope;
+    const lateMs = this.#isLong(count) ? lateness.ms(now) : lateness.longestSince(now - config.probeIntervalMs);
+    if (lateMs === 0 || !this.isFrugal(count)) return true;
     return isWhole || count >= pullFactor * this.#count || unchangedMs > 2 * this.#msOf(calmIntervals);
+  }
+
+  #isLong(count: number): boolean {
+    return count > costlyFactor * this.#scope.maxSmallPool;
   }
 
   #noteSign(growth: Growth): void {
