@@ -27,7 +27,8 @@ export function leaveLog(target: Logger): LeaveLog {
     end() {
       const lines = held?.sort((a, b) => a.rank - b.rank) ?? [];
       held = undefined;
-      const fields = Object.assign({}, ...lines.map(({ fields }) => fields).reverse());
+      // The last `condition` wins, so that an alert on `messages-unsent` also fires beside other losses.
+      const fields = Object.assign({}, ...lines.map(({ fields }) => fields));
       if (lines.length > 0) target.warn(fields, lines.map(({ message }) => message).join(". "));
     },
   };
