@@ -3,7 +3,7 @@
  * Large pools on loopback, in four processes, with default options and a key. All members start at once, with one seed. At the end one
  * process is killed. Needs Linux, and Go for memberlist.
  *
- *   node bench/thousand.mjs [--n 1000] [--beside 200] [--settle 20] [--limit 600]
+ *   node bench/thousand.mjs [--n 1000] [--beside 100] [--settle 20] [--limit 600]
  *
  * `--beside` is the size of a pool of memberlist and of one of Hearsay, and `--n` the size of Hearsay alone; 0 skips either. `--settle` is the
  * pause after the start and after the kill, and `--limit` the time for forming a pool: seconds. Ends with 1 if a pool of Hearsay does not
@@ -20,7 +20,7 @@ import { hearsay, Process, until } from "./hosts/processes.mjs";
 const { values: flags } = parseArgs({
   options: {
     n: { type: "string", default: "1000" },
-    beside: { type: "string", default: "200" },
+    beside: { type: "string", default: "100" },
     settle: { type: "string", default: "20" },
     limit: { type: "string", default: "600" },
   },
