@@ -232,8 +232,9 @@ export class PushPuller {
     // The time limit applies to connecting, and again to the reply.
     this.#freeAt = began + 2 * s.config.streamTimeoutMs;
     const done = (_error: string | undefined, result: MergeResult | undefined) => {
-      if (--this.#running === 0)
-        this.#freeAt = s.now + (result ? Math.min(s.now - began, s.config.streamTimeoutMs) : 0);
+      this.#running--;
+      // An exchange with a silent peer may still run. It must not delay the next one.
+      this.#freeAt = s.now + (result ? Math.min(s.now - began, s.config.streamTimeoutMs) : 0);
       if (!result || result.refused !== undefined || (result.learned === 0 && !result.disagreed))
         this.#unproductiveSyncs++;
       else this.#unproductiveSyncs = 0;
