@@ -24,7 +24,9 @@ async function serve(options: NodeOptions, create = createNode, routing?: "rooms
   const io = new Server(http, { adapter: createAdapter(node, { routing }), cleanupEmptyChildNamespaces: true });
   io.of("/").adapter.on("error", (error) => errors.push(error));
   io.of(/^\/team-/);
-  cleanUps.push(() => io.close().then(() => node.close()));
+  cleanUps.push(() => io.close());
+  // Nodes close last. `close()` does not await a server's goodbye, and the next server would report a silent peer.
+  cleanUps.unshift(() => node.close());
   const isJoining = node.health().reasons.some(({ code }) => code === "joining");
   await Promise.all([once(http.listen(0, loopback), "listening"), isJoining || io.of("/").adapter.init()]);
   const url = `http://${loopback}:${(http.address() as AddressInfo).port}`;
