@@ -59,7 +59,8 @@ export abstract class Inbox<T> implements Pick<Channel<T>, "subscribe"> {
 
 export function spy(node: HearsayNode): ReturnType<Channel["subscribe"]> {
   const channel = node.channel("a");
-  const subscribe = channel.subscribe.bind(channel);
+  // Without `strict`, `bind` returns `any`, and overloads give no context from which to infer the type.
+  const subscribe: Channel["subscribe"] = channel.subscribe.bind(channel);
   channel.subscribe = (options) => wrapped(subscribe(options));
   return wrapped(subscribe());
 }
