@@ -48,7 +48,7 @@ test("clients are woken for the first event at once, then every 50 ms", async ()
   wait();
   add(100);
   expect([await wokenAfter(49), await wokenAfter(1)]).toEqual([1, 2]);
-  expect([vi.getTimerCount(), getEventListeners(signal, "abort")]).toEqual([0, []]);
+  expect([vi.getTimerCount(), getEventListeners(signal, "abort").length]).toEqual([0, 1]);
   wait();
   add(1);
   feed.close();
@@ -57,23 +57,22 @@ test("clients are woken for the first event at once, then every 50 ms", async ()
 
 test("a client that has gone no longer waits", async () => {
   const gone = new AbortController();
-  const changed = feedOf()
-    .feed.changed(gone.signal)
-    .then(() => "ended");
+  const { feed } = feedOf();
+  const changed = feed.changed(gone.signal).then(() => "ended");
   gone.abort();
   expect(await Promise.race([changed, new Promise(setImmediate)])).toBe("ended");
+  expect(getEventListeners(gone.signal, "abort")).toEqual([]);
 });
 
 test("of many clients, 16 are woken before other tasks have their turn", async () => {
   const { feed, add } = feedOf();
-  const { signal } = new AbortController();
   let woken = 0;
   const groups: number[] = [];
   const look = () => {
     if (woken > (groups.at(-1) ?? 0)) groups.push(woken);
     if (woken < 40) setImmediate(look);
   };
-  const all = Array.from({ length: 40 }, () => feed.changed(signal).then(() => woken++));
+  const all = Array.from({ length: 40 }, () => feed.changed(new AbortController().signal).then(() => woken++));
   look();
   add(1);
   await Promise.all(all);

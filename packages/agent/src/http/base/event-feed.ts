@@ -38,7 +38,8 @@ export class EventFeed {
   #events: FeedEvent[] = [];
   #length = 0;
   #next = 1;
-  readonly #waiting = new Set<() => void>();
+  /** For each client, the function that ends its latest wait. */
+  readonly #waiting = new Map<AbortSignal, () => void>();
   #lastWake = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
   readonly #stops: (() => void)[] = [];
@@ -92,7 +93,7 @@ export class EventFeed {
   async #wake(): Promise<void> {
     this.#lastWake = performance.now();
     const { latest } = this;
-    const waiting = [...this.#waiting];
+    const waiting = [...this.#waiting.values()];
     for (let i = 0; i < waiting.length; i += WAKE_GROUP) {
       for (const wake of waiting.slice(i, i + WAKE_GROUP)) wake();
       await nextTurn();
@@ -135,18 +136,19 @@ export class EventFeed {
     return first && this.#events[Math.max(0, number + 1 - first.number)];
   }
 
-  /** Resolves when there are new events, or when the signal aborts. */
+  /**
+   * Resolves when there are new events, or when the signal aborts.
+   * @param signal belongs to one client. It keeps one listener, because a listener for each wait costs much memory with many clients
+   */
   changed(signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const done = () => {
-        stopListening();
-        this.#waiting.delete(done);
-        resolve();
-      };
-      const stopListening = onAbort(signal, done);
-      this.#waiting.add(done);
-      if (signal.aborted) done();
-    });
+    if (signal.aborted) return Promise.resolve();
+    if (!this.#waiting.has(signal)) {
+      onAbort(signal, () => {
+        this.#waiting.get(signal)?.();
+        this.#waiting.delete(signal);
+      });
+    }
+    return new Promise((resolve) => this.#waiting.set(signal, resolve));
   }
 
   close(): void {
