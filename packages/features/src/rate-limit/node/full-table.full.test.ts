@@ -3,7 +3,10 @@ import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { metric, storeOf } from "./testing/stores.ts";
 
-test("with 500,000 keys a leave ends within a second, moves the highest counts, and counts the rest", async () => {
+test.each([
+  ["moves all counts", undefined],
+  ["with a deadline moves the highest counts, and counts the rest", 400],
+])("with 500,000 keys a leave ends within a second, and %s", async (_, timeoutMs) => {
   const pool = await createTestPool(2);
   onTestFinished(() => pool.close());
   const [leaver, heir] = [pool.nodes[0]!, pool.nodes[1]!];
@@ -14,10 +17,12 @@ test("with 500,000 keys a leave ends within a second, moves the highest counts, 
   for (let i = 0; i < 5; i++) await Promise.all(blocked.map(store.increment));
   const heirStore = storeOf(heir, 3_600_000);
   const began = pool.now();
-  await pool.until(leaver.leave());
+  await pool.until(leaver.leave(timeoutMs === undefined ? {} : { timeoutMs }));
   expect(pool.now() - began).toBeLessThan(1000);
   const [moved, leftBehind] = [metric(heir, "rate_limit_keys"), metric(heir, "rate_limit_keys_left_behind_total")];
-  expect([moved + leftBehind, leftBehind > 0]).toEqual([500_000, true]);
+  expect(leftBehind > 0).toBe(timeoutMs !== undefined);
+  // A batch that is unconfirmed at the deadline counts as left behind, although it arrives.
+  expect([500_000, 501_024]).toContain(moved + leftBehind);
   expect([metric(leaver, "rate_limit_keys_left_behind_total"), metric(leaver, "rate_limit_remembered_keys")]).toEqual([
     leftBehind,
     50_000,
