@@ -1,4 +1,5 @@
 /** What callers and callees keep of requests that have ended, and of rings that only a caller has named. */
+import { getEventListeners } from "node:events";
 import { NodeRequests } from "@hearsay/features/requests/node/node-requests";
 import type { HearsayNode, NodeError } from "hearsay";
 import { createTestPool } from "hearsay/testing";
@@ -49,10 +50,10 @@ test("a request leaves nothing behind, however it ends", async () => {
     "ABORTED",
   ]);
   await pool.advance("1s");
+  expect([signal, aborting.signal].flatMap((one) => getEventListeners(one, "abort"))).toEqual([]);
   for (const node of [caller, callee]) {
     expect(tablesOf(node.request)).toMatchObject({
       "NodeRequests.#calls": 0,
-      "NodeRequests.#bySignal": 0,
       "NodeRequests.#jobs": 0,
       "NodeRequests.#commands": 0,
     });
