@@ -61,7 +61,7 @@ export const parts = {
 const redisChannels = ["channels", "channels-ten", "channels-encrypted"];
 
 /** The block `headline`. Each entry gives the range over all rows of its parts whose first cell matches `rows`. `ours` and `other` name
- *  the columns of Hearsay and of the other program. */
+ *  the columns of Hearsay and of the other program, if there is one. `load` selects rows by their second cell. */
 export const headlines = [
   {
     title: "Crashed process, until all of 10 to 100 members know, ms",
@@ -76,6 +76,26 @@ export const headlines = [
     rows: /^(10|100) members$/,
     ours: "Hearsay",
     other: "Serf",
+  },
+  {
+    title: "1,000 members start at once on two cores, until all list all, s",
+    parts: ["thousand"],
+    rows: /^start: until/,
+    ours: "Hearsay, 1000",
+  },
+  {
+    title: "Tenfold overload of requests, channels or Socket.IO: served, % of capacity",
+    parts: ["overload"],
+    rows: /^(requests|channel|socket\.io)$/,
+    load: "10 ×",
+    ours: "served, % of capacity",
+  },
+  {
+    title: "Tenfold overload: event loop delay, p99, ms",
+    parts: ["overload"],
+    rows: /^(requests|channel|socket\.io)$/,
+    load: "10 ×",
+    ours: "turns, p99, ms",
   },
   {
     title: "CPU time at rest, one member per process, µs a second",

@@ -54,6 +54,7 @@ function headline() {
       pairs.map(({ own }) => own),
       0,
     );
+    if (entry.other === undefined) return [[entry.title, figures, ""]];
     const ratios = range(
       pairs.map(({ own, other }) => own / other),
       2,
@@ -66,14 +67,14 @@ function headline() {
 /** Hearsay's figure and the other program's, for each matching row of a part.
  *  @param {string} part
  *  @param {(typeof headlines)[number]} entry */
-function pairsOf(part, { rows, ours, other }) {
+function pairsOf(part, { rows, load, ours, other = ours }) {
   const lines = saved(part)?.tables[0];
   if (!lines) return [];
   const [heads = [], ...body] = lines.map(cellsOf);
   const figure = (/** @type {string[]} */ cells, /** @type {string} */ column) =>
     Number(cells[heads.findIndex((head) => head.toLowerCase() === column.toLowerCase())]);
   const pairs = body
-    .filter(([first = ""]) => rows.test(first))
+    .filter(([first = "", second]) => rows.test(first) && (load === undefined || second === load))
     .map((cells) => ({ own: figure(cells, ours), other: figure(cells, other) }));
   if (pairs.length > 0 && pairs.every((pair) => pair.own > 0 && pair.other > 0)) return pairs;
   throw new Error(`bench/results/${part}.json has no row ${rows} with "${ours}" and "${other}": see bench/parts.mjs`);
