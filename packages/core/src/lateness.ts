@@ -66,6 +66,11 @@ export class Lateness {
     return Math.max(0, ...this.#between(at, Number.POSITIVE_INFINITY));
   }
 
+  /** The longest stall of the last minute. A crowd of joiners causes long stalls before any member list shows it. */
+  longestMs(now: number): number {
+    return this.longestSince(now - keptMs);
+  }
+
   /** The present lateness: the longest recent stall, or the lag of reading. */
   ms(now: number): number {
     return Math.max(this.longestSince(now - windowMs), this.unreadMs(now));

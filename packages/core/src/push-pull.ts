@@ -33,8 +33,6 @@ const maxUnproductiveSyncs = 3;
 const silentIntervals = 2;
 /** Time after a silence in which this node counts as out of date, in probe intervals. */
 const returnIntervals = 3;
-/** A node counts as on time after this time without a long stall: ms. */
-const onTimeMs = 60_000;
 
 export class PushPuller {
   readonly #s: Shared;
@@ -173,7 +171,7 @@ export class PushPuller {
     const { now, config, lateness } = this.#s;
     // If this node is on time, a slow exchange waits in the queue of a busy peer. One more may overtake it.
     const isSlow = now - this.#beganAt > config.probeTimeoutMs;
-    const mayOvertake = isSlow && this.#running === 1 && lateness.longestSince(now - onTimeMs) < config.probeIntervalMs;
+    const mayOvertake = isSlow && this.#running === 1 && lateness.longestMs(now) < config.probeIntervalMs;
     if (now < this.#freeAt && !mayOvertake) return false;
     this.#exchange(peer, isPull);
     return true;

@@ -13,7 +13,7 @@ test("a busy seed refers a few joiners in an interval to each living member", ()
   ];
   const [serf, lateness] = [
     { swim: { members, endpoint: seed, aliveCount: 3 } },
-    { allowanceMs: () => 0, ms: () => 0, longestSince: () => 2000, hasUnread: false },
+    { allowanceMs: () => 0, ms: () => 0, longestMs: () => 2000, hasUnread: false },
   ];
   const scope = { name: "seed", now: 0, revision: 6, config: lanConfig, rootRng: new Rng(1), serf, lateness };
   const referrals = new Referrals(scope as unknown as ZoneScope);
@@ -25,7 +25,7 @@ test("a busy seed refers a few joiners in an interval to each living member", ()
   lateness.hasUnread = true;
   expect(ofTen()).toEqual([]);
   // The questions of sixty joiners wait for one turn.
-  lateness.longestSince = () => 250;
+  lateness.longestMs = () => 250;
   expect(ofTen()).toHaveLength(4);
   serf.swim.aliveCount *= 2;
   expect(ofTen()).toHaveLength(4);

@@ -19,8 +19,6 @@ const endpointLength = addressLength + 2;
 const referralLength = 1 + 2 * endpointLength;
 /** Referrals per living member and probe interval. With more, the first few members would become the queue. */
 const perMember = 4;
-/** For this time after a long stall, unread packets mean a crowd of joiners: ms. */
-const crowdMs = 60_000;
 
 function encodeEndpoint({ address, port }: Endpoint): number[] {
   return [...mappedBytes(addressBytes(address)!), port >> 8, port & 0xff];
@@ -57,7 +55,7 @@ export class Referrals {
     const { now, config, serf, name: self, lateness, isLargePool, rootRng } = this.#scope;
     if (this.#scope.revision < 6) return null;
     // With a crowd of joiners, each of the first few members would form a small pool, in which all members talk to all.
-    const isCrowd = lateness.hasUnread && lateness.longestSince(now - crowdMs) > config.probeIntervalMs;
+    const isCrowd = lateness.hasUnread && lateness.longestMs(now) > config.probeIntervalMs;
     if (!isLargePool && (lateness.ms(now) === 0 || isCrowd)) return null;
     if (now >= this.#renewAt || serf.swim.aliveCount >= 2 * this.#aliveCount) {
       const others = serf.swim.members().filter(({ name, state }) => name !== self && state === "alive");
