@@ -58,9 +58,9 @@ test("members that start together list each other within a second", async () => 
   expect(new Set(pool.nodes.map((node) => node.stats().alive))).toEqual(new Set([40]));
 });
 
-/** Forty members start together, and a quarter of them then has a turn of 15 s. */
+/** A crowd starts together, and a quarter of it then has a turn of 15 s. With this threshold, 40 members count as 320. */
 async function rush() {
-  const pool = new MemoryPool(1, undefined, true, 8);
+  const pool = new MemoryPool(1, undefined, true, 4);
   await pool.start(new Array(40).fill({}));
   for (const index of pool.nodes.keys()) {
     pool.crash(index);
@@ -94,3 +94,25 @@ test("busy members of a moderate pool list a scale-out within seconds", async ()
   await pool.advance("5s");
   expect(new Set(pool.nodes.map((node) => node.stats().alive))).toEqual(new Set([22]));
 });
+
+test.each([
+  [1, 300],
+  [1, 1500],
+  [20, 1500],
+])(
+  "a pool that grows from %i to 36 members, with stalls of %i ms, soon detects a lost machine",
+  async (from, stallMs) => {
+    await using pool = new MemoryPool(1, undefined, true, 8);
+    await pool.start(new Array(from).fill({}));
+    await pool.advance("30s");
+    await Promise.all(Array.from({ length: 36 - from }, () => pool.add()));
+    for (let stall = 0; stall < 3; stall++) {
+      for (const index of pool.nodes.keys()) pool.pause(index, stallMs);
+      await pool.advance(stallMs + 300);
+    }
+    pool.pause(35, 200_000);
+    const { name } = pool.nodes[35]!;
+    const isKnown = () => pool.nodes.slice(0, 35).every((node) => node.member(name)?.status === "failed");
+    await pool.until(isKnown, 16_000);
+  },
+);

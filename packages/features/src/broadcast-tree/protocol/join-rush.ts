@@ -10,10 +10,8 @@ const beginFactor = 1.5;
 const continueFactor = 1.05;
 /** A list that is longer by this factor is worth a pull before the joins have ended. */
 const pullFactor = 2;
-/** In a pool that exceeds a small one by this factor, the news of all joins can swamp a process. */
+/** A list is long if it exceeds the largest small pool by this factor. */
 const costlyFactor = 5;
-/** A joiner may wait this long in a crowd before its list grows: probe intervals. */
-const crowdIntervals = 60;
 /** The growth has ended after this time without a sign of it: probe intervals. In smaller pools, one for each member. */
 const calmIntervals = 20;
 /** Limit for the signs after the last growth, in the same unit. A peer may lie, and a pool that is always late must detect failures. */
@@ -67,11 +65,9 @@ export class JoinRush {
   isFrugal(peerCount = 0): boolean {
     const growth = this.#growth;
     if (!growth || !this.isOn) return false;
-    const { lateness, config } = this.#scope;
-    // A long stall can be the first sign of a crowd that no list shows yet.
-    growth.isCostly ||=
-      lateness.longestSince(growth.beganAt - crowdIntervals * config.probeIntervalMs) > config.probeIntervalMs;
-    growth.isCostly ||= this.#isLong(Math.max(this.#count, peerCount));
+    const { lateness, config, now } = this.#scope;
+    growth.isCostly ||= lateness.longestMs(now) > config.probeIntervalMs;
+    growth.isCostly ||= this.isLong(Math.max(this.#count, peerCount));
     return growth.isCostly;
   }
 
@@ -136,12 +132,13 @@ export class JoinRush {
     if (isWhole) growth.wholeCount = Math.max(growth.wholeCount, count);
     // A process that has caught up can afford any pull. Pulls of long lists would make it late again, so these need a longer calm.
     const { lateness, config, now } = this.#scope;
-    const lateMs = this.#isLong(count) ? lateness.ms(now) : lateness.longestSince(now - config.probeIntervalMs);
+    const lateMs = this.isLong(count) ? lateness.ms(now) : lateness.longestSince(now - config.probeIntervalMs);
     if (lateMs === 0 || !this.isFrugal(count)) return true;
     return isWhole || count >= pullFactor * this.#count || unchangedMs > 2 * this.#msOf(calmIntervals);
   }
 
-  #isLong(count: number): boolean {
+  /** Whether the news of a pool of this size can swamp a process. */
+  isLong(count = this.#count): boolean {
     return count > costlyFactor * this.#scope.maxSmallPool;
   }
 

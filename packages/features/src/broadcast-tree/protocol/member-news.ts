@@ -101,7 +101,10 @@ class MemberNews implements Extension, Carrier {
   }
 
   get isSwamped(): boolean {
-    return (this.#isAnnounced && this.#rush.isOn) || (this.#isActive && this.#digests.isInTurmoil);
+    if (!this.#isAnnounced) return false;
+    if (this.#rush.isLong()) return this.#rush.isOn || (this.#isActive && this.#digests.isInTurmoil);
+    // A shorter list leaves little work once it is whole.
+    return this.#rush.isOn && !(this.#scope.isLargePool && this.#digests.isWhole);
   }
 
   writeAck({ name }: Member, payload: Uint8Array | null): Uint8Array | null {
