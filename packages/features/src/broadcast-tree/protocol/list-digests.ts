@@ -20,8 +20,6 @@ const aheadFactor = 1.1;
  */
 const settledMismatches = 2;
 const changingMismatches = 15;
-/** Consecutive equal digests after which a list counts as whole, unless it is long. After a scale-out, no member calls its list whole. */
-const wholeMatches = 3;
 /** A change is recent for this time: probe intervals. Other zones get digests only after recent changes. */
 const recentIntervals = 15;
 /** Limit of the exponential backoff after exchanges that did not end the difference. */
@@ -36,7 +34,6 @@ export class ListDigests {
   #changedAt = Number.NEGATIVE_INFINITY;
   /** The first change after the latest pause in the changes. */
   #changingSince = Number.NEGATIVE_INFINITY;
-  #matches = 0;
   #mismatches = 0;
   #backoff = 1;
   /** A peer with a much longer list. This node pulls that list at `at`, unless the news has arrived by then. */
@@ -84,7 +81,6 @@ export class ListDigests {
     const isLongPause = now - this.#changedAt > 2 * recentIntervals * config.probeIntervalMs;
     if (!this.#hasRecentChange && (isLongPause || !this.#isLate || this.#rush.isOn)) this.#changingSince = now;
     this.#changedAt = now;
-    this.#matches = 0;
     this.#checksum = membersChecksum;
   }
 
@@ -134,11 +130,9 @@ export class ListDigests {
     if (checksum === serf.swim.membersChecksum) {
       this.#mismatches = 0;
       this.#backoff = 1;
-      const isAgreed = ++this.#matches >= wholeMatches && !this.#rush.isLong();
-      this.#rush.onEqualList(isAgreed || (flags & Flag.whole) !== 0, (flags & Flag.rush) !== 0);
+      this.#rush.onEqualList((flags & Flag.whole) !== 0, (flags & Flag.rush) !== 0);
       return;
     }
-    this.#matches = 0;
     if (this.#rush.isOn && !(this.isWhole && this.#rush.isNear(count))) {
       const isWanted = this.#rush.onOtherList(count, (flags & Flag.whole) !== 0, now - this.#changedAt);
       if (isWanted) serf.swim.syncWith(peer, true, now);
