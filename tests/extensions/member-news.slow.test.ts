@@ -116,3 +116,18 @@ test("one join merges two large pools within seconds", () => {
   pool.world.run(6500);
   expect(new Set(pool.nodes.map(({ machine }) => machine.serf.swim.aliveCount))).toEqual(new Set([120]));
 });
+
+test("a member passes on a single unknown member of a long list", () => {
+  const pool = new ExtendedPool({ seed: 1, extensions: () => ({ isWhole: true }) });
+  pool.addConverged(40);
+  const [seed, reader, joiner] = [pool.nodes[0]!, pool.nodes[1]!, pool.add()];
+  // Only the seed's list names the joiner.
+  pool.world.network.filter = (from) => from.index !== seed.index && from.index !== joiner.index;
+  const listers = () => pool.nodes.filter(({ machine }) => machine.serf.swim.aliveCount === 41).length;
+  pool.join(joiner, seed);
+  pool.world.run(50);
+  expect(listers()).toBe(2);
+  pool.join(reader, seed);
+  pool.world.run(300);
+  expect(listers()).toBe(41);
+});

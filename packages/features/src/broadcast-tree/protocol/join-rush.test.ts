@@ -30,7 +30,7 @@ function lateNode() {
     return spent;
   };
   change(0);
-  return { change, run, lateness };
+  return { change, run, lateness, rush };
 }
 
 test.each([5, 16, 25, 31])("a change every %i s leaves half of the time for verdicts", (everyS) => {
@@ -62,4 +62,20 @@ test("a rush ends although packets stay unread", () => {
   lateness.noteUnread(true, 0);
   expect(run(200).rush).toBeGreaterThan(190);
   expect(run(800).rush).toBe(0);
+});
+
+test("a partial list of a crowd is not agreed, even if a peer calls it whole", () => {
+  const { change, rush } = lateNode();
+  const afterEqualList = () => {
+    rush.onEqualList(true, true);
+    return rush.isAgreed;
+  };
+  for (const showCrowd of [() => rush.onOtherList(150, false, 0), () => change(10)]) {
+    expect([afterEqualList(), afterEqualList()]).toEqual([false, true]);
+    change(1);
+    rush.onOtherList(100, false, 0);
+    expect(rush.isAgreed).toBe(true);
+    showCrowd();
+    expect(rush.isAgreed).toBe(false);
+  }
 });

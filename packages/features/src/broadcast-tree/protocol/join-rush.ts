@@ -16,6 +16,8 @@ const costlyFactor = 5;
 const calmIntervals = 20;
 /** Limit for the signs after the last growth, in the same unit. A peer may lie, and a pool that is always late must detect failures. */
 const longestIntervals = 180;
+/** Equal digests that show an agreement. In a crowd, a single peer may have a copy of this node's partial list. */
+const agreedMatches = 2;
 /** Turns of the event loop for a probe and a pull. */
 const pullTurns = 8;
 /** Growth that takes longer begins no rush: probe intervals. */
@@ -34,6 +36,8 @@ interface Growth {
   joins: number;
   /** Length of the longest list that a peer has called whole. */
   wholeCount: number;
+  /** Equal digests since the latest growth, and since the latest list of a clearly different length. */
+  matches: number;
 }
 
 export class JoinRush {
@@ -69,6 +73,11 @@ export class JoinRush {
     growth.isCostly ||= lateness.longestMs(now) > config.probeIntervalMs;
     growth.isCostly ||= this.isLong(Math.max(this.#count, peerCount));
     return growth.isCostly;
+  }
+
+  /** Whether the peers have this node's list, apart from a few later changes. */
+  get isAgreed(): boolean {
+    return (this.#growth?.matches ?? 0) >= agreedMatches;
   }
 
   /** Whether this node is the seed and its list has settled, or has pulled such a list. */
@@ -107,6 +116,7 @@ export class JoinRush {
       count: this.#mark,
       grownAt: now,
       signAt: now,
+      matches: 0,
     };
   }
 
@@ -116,6 +126,7 @@ export class JoinRush {
 
   /** A peer has this node's list. If that is still the list of the join, and the peer is calm, only this node is new. */
   onEqualList(isWhole: boolean, isPeerInRush: boolean): void {
+    if (this.#latest) this.#latest.matches++;
     if (this.#latest && isWhole) this.#latest.wholeCount = this.#count;
     if (!isPeerInRush && this.#latest?.beganAt === this.#latest?.grownAt) this.#latest = undefined;
   }
@@ -128,6 +139,7 @@ export class JoinRush {
     const growth = this.#growth;
     if (!growth) return false;
     this.#noteSign(growth);
+    if (!this.isNear(count)) growth.matches = 0;
     if (count <= this.#count) return false;
     if (isWhole) growth.wholeCount = Math.max(growth.wholeCount, count);
     // A process that has caught up can afford any pull. Pulls of long lists would make it late again, so these need a longer calm.

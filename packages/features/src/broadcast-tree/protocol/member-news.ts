@@ -91,8 +91,8 @@ class MemberNews implements Extension, Carrier {
     if (unknown.length === living.length && this.#scope.isLargePool) return false;
     // A few late joiners have probably missed this node's links, too.
     const { swim } = this.#scope.serf;
-    const isFew = this.#rush.isNear(swim.aliveCount + unknown.length);
-    if (isFew && unknown.some(({ name }) => !swim.member(name))) return false;
+    const joiners = unknown.filter(({ name }) => !swim.member(name)).length;
+    if (joiners > 0 && this.#rush.isNear(swim.aliveCount + joiners)) return false;
     return [...new Set(unknown.map(({ meta }) => meta))].every((meta) => carriesNews(decodeTags(meta ?? emptyBytes)));
   }
 
@@ -103,8 +103,8 @@ class MemberNews implements Extension, Carrier {
   get isSwamped(): boolean {
     if (!this.#isAnnounced) return false;
     if (this.#rush.isLong()) return this.#rush.isOn || (this.#isActive && this.#digests.isInTurmoil);
-    // A shorter list leaves little work once it is whole.
-    return this.#rush.isOn && !(this.#scope.isLargePool && this.#digests.isWhole);
+    // A shorter list leaves little work once the members agree on it.
+    return this.#rush.isOn && !this.#rush.isAgreed;
   }
 
   writeAck({ name }: Member, payload: Uint8Array | null): Uint8Array | null {
