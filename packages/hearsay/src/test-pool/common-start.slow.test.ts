@@ -58,28 +58,30 @@ test("members that start together list each other within a second", async () => 
   expect(new Set(pool.nodes.map((node) => node.stats().alive))).toEqual(new Set([40]));
 });
 
-/** A crowd starts together, and a quarter of it then has a turn of 15 s. With this threshold, 40 members count as 320. */
-async function rush() {
-  const pool = new MemoryPool(1, undefined, true, 4);
+/** Collects the names of the members that any present node suspects. */
+function suspectsOf(pool: MemoryPool) {
+  const suspects = new Set<string>();
+  for (const node of pool.nodes) node.on("member-suspect", ({ name }) => suspects.add(name));
+  return suspects;
+}
+
+test.each([
+  { kind: "crowd", maxSmallPool: 4 },
+  { kind: "moderate pool", maxSmallPool: 8 },
+])("late joiners of a $kind suspect no slower member, and later detect a lost machine", async ({ maxSmallPool }) => {
+  await using pool = new MemoryPool(1, undefined, true, maxSmallPool);
   await pool.start(new Array(40).fill({}));
   for (const index of pool.nodes.keys()) {
     pool.crash(index);
     pool.setTurn(index, 300);
   }
   await Promise.all(pool.nodes.map((_, index) => pool.restart(index)));
-  const suspects: string[] = [];
-  for (const node of pool.nodes) node.on("member-suspect", ({ name }) => suspects.push(name));
+  const suspects = suspectsOf(pool);
   await pool.advance("4s");
   for (let index = 30; index < 40; index++) pool.pause(index, 15_000);
   await pool.advance("16s");
-  return { pool, suspects };
-}
-
-test("late members in a rush of joins suspect no slower member, and later detect a lost machine", async () => {
-  const { pool, suspects } = await rush();
-  await using _ = pool;
   await pool.until(() => pool.nodes.every((node) => node.stats().alive === 40), 30_000);
-  expect(suspects).toEqual([]);
+  expect([...suspects]).toEqual([]);
   pool.pause(39, 200_000);
   const { name } = pool.nodes[39]!;
   await pool.until(() => pool.nodes[0]!.member(name)?.status === "failed", 90_000);
@@ -96,23 +98,42 @@ test("busy members of a moderate pool list a scale-out within seconds", async ()
 });
 
 test.each([
-  [1, 300],
-  [1, 1500],
-  [20, 1500],
+  { from: 1, to: 36, stallMs: 300, maxSmallPool: 8 },
+  { from: 1, to: 36, stallMs: 1500, maxSmallPool: 8 },
+  { from: 20, to: 36, stallMs: 1500, maxSmallPool: 8 },
+  { from: 1, to: 24, stallMs: 300, maxSmallPool: 32 },
+  { from: 12, to: 24, stallMs: 1500, maxSmallPool: 32 },
 ])(
-  "a pool that grows from %i to 36 members, with stalls of %i ms, soon detects a lost machine",
-  async (from, stallMs) => {
-    await using pool = new MemoryPool(1, undefined, true, 8);
+  "a pool that grows from $from to $to members, with stalls of $stallMs ms, soon detects a lost machine",
+  async ({ from, to, stallMs, maxSmallPool }) => {
+    await using pool = new MemoryPool(1, undefined, true, maxSmallPool);
     await pool.start(new Array(from).fill({}));
     await pool.advance("30s");
-    await Promise.all(Array.from({ length: 36 - from }, () => pool.add()));
+    await Promise.all(Array.from({ length: to - from }, () => pool.add()));
+    const suspects = suspectsOf(pool);
     for (let stall = 0; stall < 3; stall++) {
       for (const index of pool.nodes.keys()) pool.pause(index, stallMs);
       await pool.advance(stallMs + 300);
     }
-    pool.pause(35, 200_000);
-    const { name } = pool.nodes[35]!;
-    const isKnown = () => pool.nodes.slice(0, 35).every((node) => node.member(name)?.status === "failed");
+    pool.pause(to - 1, 200_000);
+    const { name } = pool.nodes.at(-1)!;
+    const isKnown = () => pool.nodes.slice(0, -1).every((node) => node.member(name)?.status === "failed");
     await pool.until(isKnown, 16_000);
+    expect([...suspects]).toEqual([name]);
   },
 );
+
+test("late members of a moderate pool suspect no slower member during a deploy", async () => {
+  await using pool = new MemoryPool(1, undefined, true, 8);
+  await pool.start(new Array(36).fill({}));
+  await pool.advance("35s");
+  for (const index of pool.nodes.keys()) pool.setTurn(index, 500);
+  await pool.advance("5s");
+  const suspects = suspectsOf(pool);
+  await pool.add();
+  pool.setTurn(36, 500);
+  await pool.advance("2s");
+  for (let index = 27; index < 36; index++) pool.pause(index, 6000);
+  await pool.advance("10s");
+  expect([...suspects]).toEqual([]);
+});

@@ -64,18 +64,29 @@ test("a rush ends although packets stay unread", () => {
   expect(run(800).rush).toBe(0);
 });
 
-test("a partial list of a crowd is not agreed, even if a peer calls it whole", () => {
+test("after a slow join, a list may be partial until two digests confirm it", () => {
   const { change, rush } = lateNode();
+  expect(rush.mayBePartial).toBe(false);
+  rush.onSlowSeed();
   const afterEqualList = () => {
     rush.onEqualList(true, true);
-    return rush.isAgreed;
+    return rush.mayBePartial;
   };
-  for (const showCrowd of [() => rush.onOtherList(150, false, 0), () => change(10)]) {
-    expect([afterEqualList(), afterEqualList()]).toEqual([false, true]);
+  for (const raiseDoubt of [() => rush.onDigest(50), () => change(10)]) {
+    expect([afterEqualList(), afterEqualList()]).toEqual([true, false]);
     change(1);
-    rush.onOtherList(100, false, 0);
-    expect(rush.isAgreed).toBe(true);
-    showCrowd();
-    expect(rush.isAgreed).toBe(false);
+    rush.onDigest(100);
+    expect(rush.mayBePartial).toBe(false);
+    raiseDoubt();
+    expect(rush.mayBePartial).toBe(true);
   }
+});
+
+test.each([150, 2 ** 32 - 1])("a peer's list of %i outweighs equal digests, until the rush ends", (count) => {
+  const { rush, run } = lateNode();
+  rush.onDigest(count);
+  for (let i = 0; i < 5; i++) rush.onEqualList(true, true);
+  expect([rush.mayBePartial, rush.isCrowd]).toEqual([true, count > 160]);
+  run(30);
+  expect([rush.mayBePartial, rush.isCrowd]).toEqual([false, false]);
 });

@@ -1,7 +1,7 @@
 /**
  * A rush of joins: the pool grows by half or more, and the work for the new members makes this process late. Its peers have the same
- * work. A node then probes less often, and accuses no silent member. In a crowd it also forwards no joins (`isFrugal`):
- * the seed hears of every join, and its list spreads by pulls when the joins have ended.
+ * work. A node then probes less often, and accuses no silent member. A crowd is a pool whose news alone can overload a process.
+ * In a crowd, the node also forwards no joins (`isFrugal`): the seed hears of every join, and its list spreads by pulls afterwards.
  */
 import type { ZoneScope } from "@hearsay/mesh/extension";
 
@@ -10,14 +10,16 @@ const beginFactor = 1.5;
 const continueFactor = 1.05;
 /** A list that is longer by this factor is worth a pull before the joins have ended. */
 const pullFactor = 2;
-/** A list is long if it exceeds the largest small pool by this factor. */
-const costlyFactor = 5;
+/** A crowd exceeds the largest small pool by this factor. */
+const crowdFactor = 5;
 /** The growth has ended after this time without a sign of it: probe intervals. In smaller pools, one for each member. */
 const calmIntervals = 20;
 /** Limit for the signs after the last growth, in the same unit. A peer may lie, and a pool that is always late must detect failures. */
 const longestIntervals = 180;
-/** Equal digests that show an agreement. In a crowd, a single peer may have a copy of this node's partial list. */
-const agreedMatches = 2;
+/** Equal digests that confirm a list. In a crowd, a single peer may have a copy of this node's partial list. */
+const confirmingMatches = 2;
+/** A process has caught up once it has run on time for this multiple of its longest stall. */
+const recoveryFactor = 2;
 /** Turns of the event loop for a probe and a pull. */
 const pullTurns = 8;
 /** Growth that takes longer begins no rush: probe intervals. */
@@ -36,6 +38,10 @@ interface Growth {
   joins: number;
   /** Length of the longest list that a peer has called whole. */
   wholeCount: number;
+  /** Length of the longest list in any peer's digest. */
+  peerCount: number;
+  /** Whether the seed has kept this node's join waiting, perhaps because of a crowd. */
+  wasSeedSlow: boolean;
   /** Equal digests since the latest growth, and since the latest list of a clearly different length. */
   matches: number;
 }
@@ -62,22 +68,33 @@ export class JoinRush {
     return growth.wasLate;
   }
 
-  /**
-   * Whether this node limits its news and pulls. In a smaller pool that would save little, and delay the lists.
-   * @param peerCount length of a peer's list
-   */
-  isFrugal(peerCount = 0): boolean {
+  /** Whether this node limits its news and pulls. Without a crowd or a long stall, limits would save little and delay the lists. */
+  get isFrugal(): boolean {
     const growth = this.#growth;
     if (!growth || !this.isOn) return false;
     const { lateness, config, now } = this.#scope;
-    growth.isCostly ||= lateness.longestMs(now) > config.probeIntervalMs;
-    growth.isCostly ||= this.isLong(Math.max(this.#count, peerCount));
+    growth.isCostly ||= lateness.longestMs(now) > config.probeIntervalMs || this.isCrowd;
     return growth.isCostly;
   }
 
-  /** Whether the peers have this node's list, apart from a few later changes. */
-  get isAgreed(): boolean {
-    return (this.#growth?.matches ?? 0) >= agreedMatches;
+  /** Whether the pool is a crowd. During growth, this node's list may be partial, so the peers' lists count too. */
+  get isCrowd(): boolean {
+    return Math.max(this.#count, this.#growth?.peerCount ?? 0) > crowdFactor * this.#scope.maxSmallPool;
+  }
+
+  /** Whether this node's list may be a part of a crowd. */
+  get mayBePartial(): boolean {
+    const growth = this.#growth;
+    if (!growth) return false;
+    if (growth.peerCount > this.#count && !this.isNear(growth.peerCount)) return true;
+    return growth.wasSeedSlow && growth.matches < confirmingMatches;
+  }
+
+  /** Whether this process has not caught up after its stalls. */
+  get isBehind(): boolean {
+    const { lateness, config, now } = this.#scope;
+    const recentMs = Math.max(config.probeIntervalMs, recoveryFactor * lateness.ms(now));
+    return lateness.hasUnread || lateness.longestSince(now - recentMs) > 0;
   }
 
   /** Whether this node is the seed and its list has settled, or has pulled such a list. */
@@ -112,6 +129,8 @@ export class JoinRush {
       isCostly: false,
       joins: 0,
       wholeCount: 0,
+      peerCount: 0,
+      wasSeedSlow: false,
       ...growth,
       count: this.#mark,
       grownAt: now,
@@ -122,6 +141,18 @@ export class JoinRush {
 
   onJoin(): void {
     if (this.#latest) this.#latest.joins++;
+  }
+
+  onSlowSeed(): void {
+    if (this.#latest) this.#latest.wasSeedSlow = true;
+  }
+
+  /** Call for each digest, with the length of the peer's list. */
+  onDigest(count: number): void {
+    const growth = this.#latest;
+    if (!growth) return;
+    growth.peerCount = Math.max(growth.peerCount, count);
+    if (!this.isNear(count)) growth.matches = 0;
   }
 
   /** A peer has this node's list. If that is still the list of the join, and the peer is calm, only this node is new. */
@@ -139,19 +170,13 @@ export class JoinRush {
     const growth = this.#growth;
     if (!growth) return false;
     this.#noteSign(growth);
-    if (!this.isNear(count)) growth.matches = 0;
     if (count <= this.#count) return false;
     if (isWhole) growth.wholeCount = Math.max(growth.wholeCount, count);
-    // A process that has caught up can afford any pull. Pulls of long lists would make it late again, so these need a longer calm.
+    // A process that has caught up can afford any pull. A crowd's list would make the process late again, and needs a longer calm.
     const { lateness, config, now } = this.#scope;
-    const lateMs = this.isLong(count) ? lateness.ms(now) : lateness.longestSince(now - config.probeIntervalMs);
-    if (lateMs === 0 || !this.isFrugal(count)) return true;
+    const lateMs = this.isCrowd ? lateness.ms(now) : lateness.longestSince(now - config.probeIntervalMs);
+    if (lateMs === 0 || !this.isFrugal) return true;
     return isWhole || count >= pullFactor * this.#count || unchangedMs > 2 * this.#msOf(calmIntervals);
-  }
-
-  /** Whether the news of a pool of this size can swamp a process. */
-  isLong(count = this.#count): boolean {
-    return count > costlyFactor * this.#scope.maxSmallPool;
   }
 
   #noteSign(growth: Growth): void {

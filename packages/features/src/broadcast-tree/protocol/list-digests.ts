@@ -127,6 +127,7 @@ export class ListDigests {
 
   #compare({ name, endpoint: peer }: Member, count: number, checksum: number, flags: number): void {
     const { now, serf, zone } = this.#scope;
+    this.#rush.onDigest(count);
     if (checksum === serf.swim.membersChecksum) {
       this.#mismatches = 0;
       this.#backoff = 1;
@@ -136,7 +137,7 @@ export class ListDigests {
     if (this.#rush.isOn && !(this.isWhole && this.#rush.isNear(count))) {
       const isWanted = this.#rush.onOtherList(count, (flags & Flag.whole) !== 0, now - this.#changedAt);
       if (isWanted) serf.swim.syncWith(peer, true, now);
-      if (isWanted || this.#rush.isFrugal(count)) return;
+      if (isWanted || this.#rush.isFrugal) return;
     }
     // If this node's whole zone is behind, the next digest will be equal again.
     this.#mismatches += zone.has(name) ? 1 : settledMismatches;

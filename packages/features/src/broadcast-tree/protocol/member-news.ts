@@ -73,7 +73,7 @@ class MemberNews implements Extension, Carrier {
     if (name !== undefined) this.#batch.delete(name);
     if (name !== undefined && kind === "join") this.#rush.onJoin();
     if (kind === "dispute" || !this.#isActive) return false;
-    if (kind === "join" && this.#outsiders.count === 0 && this.#rush.isFrugal() && !this.#digests.isWhole) return true;
+    if (kind === "join" && this.#outsiders.count === 0 && this.#rush.isFrugal && !this.#digests.isWhole) return true;
     const { now, config } = this.#scope;
     const { delay, gap } = kind === "death" ? timing.death : timing.change;
     const at = Math.max(now + delay * config.gossipIntervalMs, this.#sentAt + gap * config.gossipIntervalMs);
@@ -102,9 +102,9 @@ class MemberNews implements Extension, Carrier {
 
   get isSwamped(): boolean {
     if (!this.#isAnnounced) return false;
-    if (this.#rush.isLong()) return this.#rush.isOn || (this.#isActive && this.#digests.isInTurmoil);
-    // A shorter list leaves little work once the members agree on it.
-    return this.#rush.isOn && !this.#rush.isAgreed;
+    if (!this.#rush.isOn && !(this.#isActive && this.#digests.isInTurmoil)) return false;
+    // In a crowd, a peer may still have a backlog long after this process has caught up.
+    return this.#rush.isCrowd || this.#rush.mayBePartial || this.#rush.isBehind;
   }
 
   writeAck({ name }: Member, payload: Uint8Array | null): Uint8Array | null {
@@ -116,7 +116,10 @@ class MemberNews implements Extension, Carrier {
     const rest = this.#digests.take(from, payload);
     const isDue = !isRelayed && this.#isActive && this.#isLinkable(from.name) && this.#scope.zone.has(from.name);
     // A peer that omits its digest does not list this node yet.
-    if (isDue && rest === payload) this.#rush.onOtherList(0, false, 0);
+    if (isDue && rest === payload) {
+      this.#rush.onDigest(0);
+      this.#rush.onOtherList(0, false, 0);
+    }
     return rest;
   }
 
@@ -132,8 +135,10 @@ class MemberNews implements Extension, Carrier {
 
   onSerfEvent(event: SerfEvent, now: number): undefined {
     const { type } = event;
-    if (type === "join-result" && event.error === undefined && now < this.#promptUntil)
-      this.#digests.pullAgain(event.to);
+    if (type === "join-result" && event.error === undefined) {
+      if (now < this.#promptUntil) this.#digests.pullAgain(event.to);
+      else this.#rush.onSlowSeed();
+    }
     if (type !== "member-join" && type !== "member-leave" && type !== "member-failed" && type !== "member-update")
       return;
     this.#rush.review();
