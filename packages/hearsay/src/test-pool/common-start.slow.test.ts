@@ -136,4 +136,23 @@ test("late members of a moderate pool suspect no slower member during a deploy",
   for (let index = 27; index < 36; index++) pool.pause(index, 6000);
   await pool.advance("10s");
   expect([...suspects]).toEqual([]);
+  pool.pause(35, 200_000);
+  await pool.until(() => pool.nodes[0]!.member(pool.nodes[35]!.name)?.status === "failed", 30_000);
+});
+
+test("a joiner that has caught up does not suspect the seed that kept it waiting", async () => {
+  await using pool = new MemoryPool(1, undefined, true);
+  await pool.start(new Array(16).fill({}));
+  for (const seed of [0, 1, 2]) pool.pause(seed, 600);
+  const joiner = await pool.add();
+  await pool.until(() => joiner.stats().alive === 17);
+  for (let stall = 0; stall < 2; stall++) {
+    pool.pause(16, 1500);
+    await pool.advance(1600);
+  }
+  const suspects = suspectsOf(pool);
+  // All others share the seed's load, so that only the joiner could accuse.
+  for (let index = 0; index < 16; index++) pool.pause(index, 20_000);
+  await pool.advance("12s");
+  expect([...suspects]).toEqual([]);
 });

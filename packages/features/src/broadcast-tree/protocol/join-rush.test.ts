@@ -30,7 +30,7 @@ function lateNode() {
     return spent;
   };
   change(0);
-  return { change, run, lateness, rush };
+  return { change, run, lateness, rush, scope };
 }
 
 test.each([5, 16, 25, 31])("a change every %i s leaves half of the time for verdicts", (everyS) => {
@@ -66,19 +66,19 @@ test("a rush ends although packets stay unread", () => {
 
 test("after a slow join, a list may be partial until two digests confirm it", () => {
   const { change, rush } = lateNode();
-  expect(rush.mayBePartial).toBe(false);
-  rush.onSlowSeed();
+  expect(rush.mayBePartial(false)).toBe(false);
+  rush.onLateJoin();
   const afterEqualList = () => {
     rush.onEqualList(true, true);
-    return rush.mayBePartial;
+    return rush.mayBePartial(false);
   };
   for (const raiseDoubt of [() => rush.onDigest(50), () => change(10)]) {
     expect([afterEqualList(), afterEqualList()]).toEqual([true, false]);
     change(1);
     rush.onDigest(100);
-    expect(rush.mayBePartial).toBe(false);
+    expect(rush.mayBePartial(false)).toBe(false);
     raiseDoubt();
-    expect(rush.mayBePartial).toBe(true);
+    expect(rush.mayBePartial(false)).toBe(true);
   }
 });
 
@@ -86,7 +86,40 @@ test.each([150, 2 ** 32 - 1])("a peer's list of %i outweighs equal digests, unti
   const { rush, run } = lateNode();
   rush.onDigest(count);
   for (let i = 0; i < 5; i++) rush.onEqualList(true, true);
-  expect([rush.mayBePartial, rush.isCrowd]).toEqual([true, count > 160]);
+  expect([rush.mayBePartial(false), rush.isCrowd]).toEqual([true, count > 160]);
   run(30);
-  expect([rush.mayBePartial, rush.isCrowd]).toEqual([false, false]);
+  expect([rush.mayBePartial(false), rush.isCrowd]).toEqual([false, false]);
+});
+
+test("a few crashes do not make a list partial", () => {
+  const { change, rush } = lateNode();
+  change(4);
+  rush.onDigest(104);
+  change(-7);
+  expect(rush.mayBePartial(false)).toBe(false);
+});
+
+test("a peer that keeps reporting a huge list prolongs a rush only up to its limit", () => {
+  const { rush, run } = lateNode();
+  let rushS = 0;
+  for (let i = 0; i < 300; i++) {
+    rush.onDigest(1e6);
+    rush.onOtherList(1e6, false, 0);
+    rushS += run(1).rush;
+  }
+  expect(rushS).toBeGreaterThan(100);
+  expect(rushS).toBeLessThan(125);
+});
+
+test.each([
+  [100, 0],
+  [300, 1000],
+  [1500, 3000],
+  [8000, 10_000],
+])("the recovery from a stall of %i ms takes %i ms", (stallMs, recoveryMs) => {
+  const { rush, lateness, scope } = lateNode();
+  lateness.noteWakeUp(stallMs, 0);
+  scope.now = 1;
+  while (rush.isRecovering && scope.now < 60_000) scope.now += 100;
+  expect(scope.now - 1).toBe(recoveryMs);
 });

@@ -18,8 +18,10 @@ const calmIntervals = 20;
 const longestIntervals = 180;
 /** Equal digests that confirm a list. In a crowd, a single peer may have a copy of this node's partial list. */
 const confirmingMatches = 2;
-/** A process has caught up once it has run on time for this multiple of its longest stall. */
+/** A process has caught up once it has run on time for this multiple of `Lateness.ms`. */
 const recoveryFactor = 2;
+/** Lateness that needs no recovery: gossip intervals. */
+const harmlessIntervals = 0.5;
 /** Turns of the event loop for a probe and a pull. */
 const pullTurns = 8;
 /** Growth that takes longer begins no rush: probe intervals. */
@@ -38,10 +40,10 @@ interface Growth {
   joins: number;
   /** Length of the longest list that a peer has called whole. */
   wholeCount: number;
-  /** Length of the longest list in any peer's digest. */
+  /** Length of the longest list in any peer's digest, less the members that have gone since. */
   peerCount: number;
-  /** Whether the seed has kept this node's join waiting, perhaps because of a crowd. */
-  wasSeedSlow: boolean;
+  /** Whether a join has ended long after this node's start, so that its seed may be overloaded. */
+  hasJoinedLate: boolean;
   /** Equal digests since the latest growth, and since the latest list of a clearly different length. */
   matches: number;
 }
@@ -82,17 +84,21 @@ export class JoinRush {
     return Math.max(this.#count, this.#growth?.peerCount ?? 0) > crowdFactor * this.#scope.maxSmallPool;
   }
 
-  /** Whether this node's list may be a part of a crowd. */
-  get mayBePartial(): boolean {
+  /**
+   * Whether this node's list may lack many members.
+   * @param hasDigests whether acks can confirm the list
+   */
+  mayBePartial(hasDigests: boolean): boolean {
     const growth = this.#growth;
     if (!growth) return false;
     if (growth.peerCount > this.#count && !this.isNear(growth.peerCount)) return true;
-    return growth.wasSeedSlow && growth.matches < confirmingMatches;
+    return (hasDigests || growth.hasJoinedLate) && growth.matches < confirmingMatches;
   }
 
   /** Whether this process has not caught up after its stalls. */
-  get isBehind(): boolean {
+  get isRecovering(): boolean {
     const { lateness, config, now } = this.#scope;
+    if (lateness.ms(now) <= harmlessIntervals * config.gossipIntervalMs) return false;
     const recentMs = Math.max(config.probeIntervalMs, recoveryFactor * lateness.ms(now));
     return lateness.hasUnread || lateness.longestSince(now - recentMs) > 0;
   }
@@ -114,6 +120,7 @@ export class JoinRush {
     const { now, config } = this.#scope;
     if (this.#count * continueFactor < (this.#latest?.count ?? 0)) this.#latest = undefined;
     const growth = this.#growth;
+    if (growth) growth.peerCount -= Math.max(0, this.#previousCount - this.#count);
     if (now - this.#markedAt > slowIntervals * config.probeIntervalMs) {
       this.#mark = this.#previousCount;
       this.#markedAt = now;
@@ -130,7 +137,7 @@ export class JoinRush {
       joins: 0,
       wholeCount: 0,
       peerCount: 0,
-      wasSeedSlow: false,
+      hasJoinedLate: false,
       ...growth,
       count: this.#mark,
       grownAt: now,
@@ -143,8 +150,8 @@ export class JoinRush {
     if (this.#latest) this.#latest.joins++;
   }
 
-  onSlowSeed(): void {
-    if (this.#latest) this.#latest.wasSeedSlow = true;
+  onLateJoin(): void {
+    if (this.#latest) this.#latest.hasJoinedLate = true;
   }
 
   /** Call for each digest, with the length of the peer's list. */

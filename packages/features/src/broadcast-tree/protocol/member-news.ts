@@ -104,7 +104,7 @@ class MemberNews implements Extension, Carrier {
     if (!this.#isAnnounced) return false;
     if (!this.#rush.isOn && !(this.#isActive && this.#digests.isInTurmoil)) return false;
     // In a crowd, a peer may still have a backlog long after this process has caught up.
-    return this.#rush.isCrowd || this.#rush.mayBePartial || this.#rush.isBehind;
+    return this.#rush.isCrowd || this.#rush.mayBePartial(this.#isActive) || this.#rush.isRecovering;
   }
 
   writeAck({ name }: Member, payload: Uint8Array | null): Uint8Array | null {
@@ -137,7 +137,7 @@ class MemberNews implements Extension, Carrier {
     const { type } = event;
     if (type === "join-result" && event.error === undefined) {
       if (now < this.#promptUntil) this.#digests.pullAgain(event.to);
-      else this.#rush.onSlowSeed();
+      else this.#rush.onLateJoin();
     }
     if (type !== "member-join" && type !== "member-leave" && type !== "member-failed" && type !== "member-update")
       return;
