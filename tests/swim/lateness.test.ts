@@ -86,3 +86,31 @@ test("a direct ack after long turns is reported, but not as a round-trip time", 
   solo.receive({ type: MessageType.ack, seqNo: solo.sentOf(MessageType.ping).at(-1)!.seqNo, payload: null });
   expect(solo.eventsOf("ping-complete")).toMatchObject([{ isLate: true }]);
 });
+
+test.each([
+  { overload: "before its deadline", swampedMs: 0, answers: true, state: "suspect" },
+  { overload: "after its deadline", swampedMs: 10_000, answers: true, state: "suspect" },
+  { overload: "before its deadline", swampedMs: 0, answers: false, state: "dead" },
+])("if an overload ends $overload, pings decide a suspicion: $state", ({ swampedMs, answers, state }) => {
+  const carrier = {
+    isBusy: true,
+    isSwamped: true,
+    offer: () => false,
+    covers: () => false,
+    writeAck: () => null,
+    readAck: () => null,
+  };
+  const solo = new Solo({}, { carrier });
+  solo.meet(2);
+  solo.receive(suspicion);
+  solo.stall(2000);
+  solo.advance(swampedMs);
+  carrier.isSwamped = false;
+  for (let step = 0; step < 150; step++) {
+    for (const { seqNo } of answers ? solo.sentOf(MessageType.ping) : [])
+      solo.receive({ type: MessageType.ack, seqNo, payload: null });
+    solo.forget();
+    solo.advance(100);
+  }
+  expect(stateOf(solo)).toBe(state);
+});

@@ -30,7 +30,7 @@ function lateNode() {
     return spent;
   };
   change(0);
-  return { change, run, lateness, rush, scope };
+  return { change, run, lateness, rush, digests, scope };
 }
 
 test.each([5, 16, 25, 31])("a change every %i s leaves half of the time for verdicts", (everyS) => {
@@ -122,4 +122,14 @@ test.each([
   scope.now = 1;
   while (rush.isRecovering && scope.now < 60_000) scope.now += 100;
   expect(scope.now - 1).toBe(recoveryMs);
+});
+
+test.each([300, 4000, 12_000])("changes at turns of %i ms are a turmoil", (turnMs) => {
+  const { change, lateness, digests, scope } = lateNode();
+  for (let turn = 0; turn < 2; turn++) {
+    scope.now += turnMs;
+    lateness.noteWakeUp(turnMs, scope.now);
+    change(0);
+  }
+  expect(digests.isInTurmoil).toBe(true);
 });

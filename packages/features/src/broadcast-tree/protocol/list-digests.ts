@@ -62,7 +62,9 @@ export class ListDigests {
   }
 
   get #isLate(): boolean {
-    return this.#scope.lateness.usualMs(this.#scope.now) > this.#scope.config.gossipIntervalMs;
+    const { lateness, config, now } = this.#scope;
+    // Turns of many seconds are too few to count as repeated stalls.
+    return lateness.usualMs(now) > config.gossipIntervalMs || lateness.ms(now) > config.probeIntervalMs;
   }
 
   get #hasRecentChange(): boolean {
