@@ -1,5 +1,5 @@
 /** A node that is always late withholds its verdicts only for a bounded time. */
-import { Lateness, lanConfig } from "@hearsay/core";
+import { Lateness, lanConfig, type Member } from "@hearsay/core";
 import type { ZoneScope } from "@hearsay/mesh/extension";
 import { expect, test } from "vitest";
 import { JoinRush } from "./join-rush.ts";
@@ -9,7 +9,8 @@ import { ListDigests } from "./list-digests.ts";
 function lateNode() {
   const swim = { aliveCount: 100, membersChecksum: 0 };
   const lateness = new Lateness();
-  const scope = { now: 0, config: lanConfig, isLargePool: true, maxSmallPool: 32, lateness, serf: { swim } };
+  const zone = { has: () => true };
+  const scope = { now: 0, config: lanConfig, isLargePool: true, maxSmallPool: 32, lateness, zone, serf: { swim } };
   const rush = new JoinRush(scope as unknown as ZoneScope);
   const digests = new ListDigests(scope as unknown as ZoneScope, rush);
   const change = (joins: number) => {
@@ -132,4 +133,20 @@ test.each([300, 4000, 12_000])("changes at turns of %i ms are a turmoil", (turnM
     change(0);
   }
   expect(digests.isInTurmoil).toBe(true);
+});
+
+test("in a pool with digests, a prompt joiner also waits for two equal ones", () => {
+  const { rush } = lateNode();
+  rush.onEqualList(true, true);
+  expect(rush.mayBePartial(true)).toBe(true);
+  rush.onEqualList(true, true);
+  expect(rush.mayBePartial(true)).toBe(false);
+});
+
+test("the digest in an ack shows a crowd to a node that is not late yet", () => {
+  const [node, peer] = [lateNode(), lateNode()];
+  peer.change(100);
+  expect(node.rush.isCrowd).toBe(false);
+  node.digests.take({ name: "peer" } as Member, peer.digests.prepend("node", null));
+  expect(node.rush.isCrowd).toBe(true);
 });
