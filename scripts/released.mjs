@@ -20,8 +20,10 @@ export const secondRelease = "860c2624dd37dfa859056dd55f59e426233a7e5d";
 export const thirdRelease = "58864f3954928d241ea0ede5642f98fd238f3e4e";
 /** The fourth release. */
 export const fourthRelease = "86f8fd08cafe7fb0492a3958805126590a9bf39c";
+/** The fifth release. */
+export const fifthRelease = "da2821abe0fc45df5c5c8a6ee62c77232010e4e4";
 /** All releases, oldest first. */
-export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease];
+export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease];
 
 /**
  * Returns the path of the built checkout, at once if it is cached. Throws SetupError.
