@@ -15,7 +15,7 @@ export const capabilityTag = "hs";
 export const drainTag = "hs-drain";
 
 /** The revision of the protocol that this code speaks. packages/core/README.md lists the abilities of each revision. */
-export const protocolRevision = 6;
+export const protocolRevision = 7;
 /** Longest accepted value of the tag: characters. */
 const maxLength = 64;
 
