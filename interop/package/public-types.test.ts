@@ -4,13 +4,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { fourthRelease, released, secondRelease, thirdRelease } from "../../scripts/released.mjs";
+import { fifthRelease, fourthRelease, released, secondRelease, thirdRelease } from "../../scripts/released.mjs";
 import { breaksBetween } from "./declarations.ts";
 
 test.each([
   ["0.2.0", secondRelease, ["index", "client", "sim", "testing"]],
   ["0.3.0", thirdRelease, ["index", "client", "sim", "testing", "rate-limit", "socket.io"]],
   ["0.4.0", fourthRelease, ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard"]],
+  [
+    "0.5.0",
+    fifthRelease,
+    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
+  ],
 ])("the entry points keep the types of %s", async (_version, commit, entries) => {
   const checkout = await released(commit);
   const files = entries.map((entry) => `dist/${entry}.d.cts`);

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { createNode } from "hearsay";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
+  fifthRelease,
   firstRelease,
   fourthRelease,
   released,
@@ -47,8 +48,9 @@ describe("members of all releases and of the current version", () => {
   let ofSecondRelease: Participant;
   let ofThirdRelease: Participant;
   let ofFourthRelease: Participant;
+  let ofFifthRelease: Participant;
   let today: Participant[];
-  const everyone = () => [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease, ...today];
+  const everyone = () => [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease, ofFifthRelease, ...today];
 
   beforeAll(async () => {
     const checkout = await released();
@@ -70,6 +72,7 @@ describe("members of all releases and of the current version", () => {
     ofFourthRelease = await agentParticipant(
       await pool.hearsay({ ...options, checkout: await released(fourthRelease) }),
     );
+    ofFifthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(fifthRelease) }));
     today = [
       await agentParticipant(await pool.hearsay(options)),
       await agentParticipant(await pool.hearsay(options)),
@@ -96,9 +99,9 @@ describe("members of all releases and of the current version", () => {
   });
 
   it("are told apart by the command in docs/production/upgrading.md", async () => {
-    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-5].*"]);
+    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-6].*"]);
     expect(text.match(/^\S+/gm)).toEqual(
-      [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease].map(({ name }) => name).sort(),
+      [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease, ofFifthRelease].map(({ name }) => name).sort(),
     );
   });
 
@@ -159,6 +162,7 @@ describe.each([
   ["0.1.0", firstRelease],
   ["0.3.0", thirdRelease],
   ["0.4.0", fourthRelease],
+  ["0.5.0", fifthRelease],
 ])("three agents of %s, upgraded one by one", (_version, commit) => {
   it("keep names, members, shared keys and counters", async () => {
     const checkout = await released(commit);
