@@ -151,6 +151,11 @@ export class Stop {
     this.#port.limitLeave(timeoutMs - reserveMs * AFTER_LAST_WRITES, timeoutMs);
   }
 
+  /** Ends the program's running work ahead of the leave. The phase stays open, and the leave calls its hooks again. */
+  async finish(): Promise<void> {
+    await Promise.allSettled(Array.from(this.#parts, (part) => part.finish?.(this.phases.finish)));
+  }
+
   /** If no part has to wait, the port's leave begins during this call. */
   async leave(): Promise<void> {
     for (const name of ["finish", "handOver"] as const) {
