@@ -52,7 +52,7 @@ describe.each([
       }
       expect(await durationOf(stop())).toBeLessThan(limitMs);
       await expectHandedOver();
-      expect(warnings).toEqual(silent ? [expect.stringMatching(/: \d+ keys of rate limits;/)] : []);
+      expect(warnings).toEqual([]);
     },
   );
 });
@@ -94,7 +94,7 @@ test.each([800, 3000])(
     expect(await durationOf(leaver.leave({ timeoutMs }))).toBeLessThan(timeoutMs + 5);
     await expectHandedOver();
     expect(witness.shared.get("key")).toBe("last");
-    expect(warnings).toEqual([expect.stringMatching(/: 1 running request handlers, \d+ keys of rate limits;/)]);
+    expect(warnings).toEqual([expect.stringMatching(/: 1 running request handlers;/)]);
   },
 );
 

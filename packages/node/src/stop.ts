@@ -4,14 +4,19 @@
  *     finish      the program's running work ends; it may still write
  *     handOver    the data moves to other members, all kinds side by side
  *     (the port)  calls fail with LEFT; the last writes move, and the pool learns of the leave
+ *
+ * One rule ends every transfer. With a deadline, it goes on until it is done, its receivers have failed, or the time is over.
+ * Without one, it goes on while its data arrives. `ExtendedSerf` applies the rule to the transfers of the protocol machines.
  */
 
 import type { NodePort } from "./node-port.ts";
 import { pause } from "./time/pause.ts";
 import { keyOfCopies } from "./version.ts";
 
-/** Longest wait for running work without `timeoutMs`, and for a transfer without progress: ms. */
+/** Longest wait without `timeoutMs` for running work, and for the first reply of a receiver: ms. */
 export const PATIENCE_MS = 500;
+/** Longest wait without `timeoutMs` for a receiver that answers, but confirms no data: ms. */
+export const STALLED_MS = 5000;
 /** Longest wait for a silent member: ms. Shorter, so that the member is known as silent when those waits end. */
 const SILENT_MS = 400;
 /** Running work leaves a quarter of `timeoutMs` to the later steps, or this time if that is more, but at most half: ms. */
@@ -60,16 +65,6 @@ export class Phase {
   waitWhile(isBusy: () => boolean): Promise<void> | undefined {
     const end = this.#time.now() + PATIENCE_MS;
     return this.poll(() => isBusy() && (Number.isFinite(this.#endsAt) || this.#time.now() < end));
-  }
-
-  /** Waits until a transfer has no items left, or their number has not fallen for `stalledMs`. */
-  transfer(itemsLeft: () => number, stalledMs = PATIENCE_MS): Promise<void> | undefined {
-    let [fewest, progressAt] = [Number.POSITIVE_INFINITY, 0];
-    return this.poll(() => {
-      const [items, now] = [itemsLeft(), this.#time.now()];
-      if (items < fewest) [fewest, progressAt] = [items, now];
-      return items > 0 && now < progressAt + stalledMs;
-    });
   }
 
   /** Waits while the condition holds, and the phase is not over. */
@@ -125,6 +120,24 @@ export class Stop {
   /** The time until the deadline. Infinity without `timeoutMs`. */
   get leftMs(): number {
     return this.#endsAt - this.#port.scheduler.time.now();
+  }
+
+  get hasDeadline(): boolean {
+    return Number.isFinite(this.#endsAt);
+  }
+
+  /**
+   * Begins a transfer. Returns a function to be polled, which says whether the transfer goes on.
+   * @param isStuck whether all receivers are silent
+   */
+  transfer(itemsLeft: () => number, isStuck = () => false): () => boolean {
+    let [fewest, progressAt] = [Number.POSITIVE_INFINITY, 0];
+    return () => {
+      const [items, now] = [itemsLeft(), this.#port.scheduler.time.now()];
+      if (items < fewest) [fewest, progressAt] = [items, now];
+      if (items === 0 || this.#ended.aborted) return false;
+      return this.hasDeadline ? now < this.#endsAt : !isStuck() && now < progressAt + STALLED_MS;
+    };
   }
 
   /** Whether the stop has waited long enough for this member. To be polled; also works before the leave. */

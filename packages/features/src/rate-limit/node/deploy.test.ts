@@ -172,7 +172,7 @@ test("refunds and resets that the owner never confirms resolve, and a metric cou
   expect(each("lost_corrections_total")[0]).toBe(2 * away);
 });
 
-test("a leave does not wait for a silent heir, and a metric counts the keys that stay behind", async () => {
+test("a leave does not wait for a silent heir, whose keys go to the next owner", async () => {
   const { pool, stores, hit, each } = await setUp(3);
   await hit(stores[0]!);
   const [own, , others] = each("keys") as [number, number, number];
@@ -182,5 +182,5 @@ test("a leave does not wait for a silent heir, and a metric counts the keys that
   const leftBehind = each("keys_left_behind_total")[0]!;
   const kept = each("keys")[2]!;
   await pool.until(left);
-  expect([leftBehind > 0, leftBehind + kept]).toEqual([true, own + others]);
+  expect([leftBehind, kept]).toEqual([0, own + others]);
 });

@@ -2,15 +2,19 @@
 
 import type { Phase } from "@hearsay/node/stop";
 import { pause } from "@hearsay/node/time/pause";
+import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
+import { Heirs } from "./heirs.ts";
 import type { KeyCount } from "./messages.ts";
 import type { Owners } from "./owners.ts";
 import { noCount, totalOf, type Windows } from "./windows.ts";
 
-/** Number of keys that are examined in one turn of the event loop. */
+/** Number of keys that are examined in one turn of the event loop. A pass begins with fewer, for an early reply on a slow link. */
 const SLICE = 1024;
+const FIRST_SLICE = 128;
 /** Pause between two slices, and before another pass over the table: ms. Shorter ones apply while this node owns no keys. */
 const ownerPauses = { slice: 5, pass: 1000 };
 const formerOwnerPauses = { slice: 1, pass: 100 };
+/** Time limit of a request outside a leave: ms. */
 export const MOVE_TIMEOUT_MS = 2000;
 
 export class Mover {
@@ -22,7 +26,8 @@ export class Mover {
   #isRunning = false;
   /** Whether the run needs another pass. */
   #isDue = false;
-  readonly #openRequests = new Set<{ readonly owner: string }>();
+  /** Set in a leave. */
+  #heirs: Heirs | undefined;
 
   /** @param seen receives the counts that have moved */
   constructor(owners: Owners, owned: Windows, seen: Windows) {
@@ -42,12 +47,19 @@ export class Mover {
     else void this.#start(this.#pauses.pass);
   }
 
-  /** Gives up all keys. Resolves when they have moved, or no further key moves. */
+  /** Gives up all keys. Resolves when they have moved, or the stop ends the transfer. */
   leave(phase: Phase): Promise<void> | undefined {
     const { stop } = this.#owners.host;
+    const heirs = new Heirs(this.#owners);
+    this.#heirs = heirs;
     this.#owners.leave();
-    const isMoving = () => this.#isRunning || [...this.#openRequests].some(({ owner }) => !stop.isSilent(owner));
-    return phase.transfer(() => (isMoving() ? this.#owned.size : 0));
+    this.restart();
+    const keysLeft = () => (this.#isRunning || heirs.areBusy ? this.#owned.size : 0);
+    const goesOn = stop.transfer(keysLeft, () => heirs.areSilent);
+    return phase.poll(() => {
+      if (heirs.bypassLate()) this.restart();
+      return goesOn();
+    });
   }
 
   get #pauses() {
@@ -63,20 +75,22 @@ export class Mover {
     if (!(await isCurrentAfter(delayMs))) return;
     this.#isDue = false;
     const keys = this.#owned.keysByHits();
-    while (this.#moveSlice(keys, run)) if (!(await isCurrentAfter(this.#pauses.slice))) return;
+    for (let size = FIRST_SLICE; this.#heirs?.isWindowFull || this.#moveSlice(keys, size, run); size = SLICE)
+      if (!(await isCurrentAfter(this.#pauses.slice))) return;
     this.#isRunning = false;
     if (this.#isDue) this.repeat();
   }
 
   /** Returns whether further keys may follow. */
-  #moveSlice(keys: Iterator<string>, run: number): boolean {
+  #moveSlice(keys: Iterator<string>, size: number, run: number): boolean {
     const { time, host } = this.#owners;
     const now = time.now();
     const byOwner = new Map<string, KeyCount[]>();
+    const heirs = this.#heirs?.candidates();
     let examined = 0;
-    for (let next: IteratorResult<string>; examined < SLICE && !(next = keys.next()).done; examined++) {
+    for (let next: IteratorResult<string>; examined < size && !(next = keys.next()).done; examined++) {
       const key = next.value;
-      const owner = this.#owners.ownerOf(key);
+      const owner = heirs ? heirs.rank(key, 1)[0] : this.#owners.ownerOf(key);
       const count = owner === host.name ? noCount : this.#owned.read(key, now);
       if (owner === undefined || count === noCount) continue;
       if (!byOwner.has(owner)) byOwner.set(owner, []);
@@ -84,14 +98,14 @@ export class Mover {
       byOwner.get(owner)!.push([key, count[0], count[1], count[2] ?? 0, ageMs]);
     }
     for (const [owner, counts] of byOwner) if (this.#owners.takesCounts(owner)) void this.#send(owner, counts, run);
-    return examined === SLICE;
+    return examined === size;
   }
 
   async #send(owner: string, counts: readonly KeyCount[], run: number): Promise<void> {
-    const request = { owner };
-    this.#openRequests.add(request);
-    const reply = await this.#owners.send(owner, ["merge", counts], MOVE_TIMEOUT_MS);
-    this.#openRequests.delete(request);
+    const heirs = this.#heirs;
+    heirs?.onSent(owner, counts.length);
+    const reply = await this.#owners.send(owner, ["merge", counts], heirs ? MAX_DELAY_MS : MOVE_TIMEOUT_MS);
+    heirs?.onEnded(owner, counts.length, typeof reply !== "string");
     if (typeof reply === "string") return this.repeat();
     // After a further change, this node may own the keys again.
     if (run !== this.#run && this.#owners.isOwner) return;

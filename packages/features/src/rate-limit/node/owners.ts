@@ -73,6 +73,10 @@ export class Owners {
     return this.#isOwner;
   }
 
+  get names(): readonly string[] {
+    return this.#owners.names;
+  }
+
   /** Rendezvous hashing gives a key the same owner as the whole ring does, if that member is an owner. */
   ownerOf(key: string): string | undefined {
     this.#ring.refresh();

@@ -9,6 +9,7 @@
  * A silent server delays a move by less than a second. The sessions are then behind that server, until it has replayed its calls.
  */
 
+import { STALLED_MS } from "@hearsay/node/stop";
 import type { Exchange } from "./exchange.ts";
 import { type Delivery, malformed, type Positions, type Report, type Request, readCall } from "./messages.ts";
 import { type Peer, SILENCE_MS } from "./peers.ts";
@@ -23,9 +24,6 @@ const PATIENCE_REVISION = 6;
 /** Longest wait for the server that has a session, in each step, while that server is silent and while its bytes arrive: ms. */
 const HOLDER_MS = 3000;
 const SLOW_HOLDER_MS = 20_000;
-/** A hand-over ends after this time without progress, and after this time in all: ms. */
-const STALLED_MS = 5000;
-const HAND_OVER_MS = 20_000;
 /** Most attempts to move a session, and to settle a move. */
 const ATTEMPTS = 3;
 /** Exponential backoff of the search for a session that is between two other servers: ms. */
@@ -119,27 +117,19 @@ export class SessionMoves {
 
   /** Hands the stored sessions to other servers. Those that still arrive follow, so that a silent holder delays no others. */
   async handOver(): Promise<void> {
-    const end = this.#exchange.peers.now() + HAND_OVER_MS;
     const arrivals = [...this.#incoming.values()];
-    if (arrivals.length > 0) await Promise.all([this.#offerStored(end), ...arrivals]);
-    await this.#offerStored(end);
+    if (arrivals.length > 0) await Promise.all([this.#offerStored(), ...arrivals]);
+    await this.#offerStored();
   }
 
-  async #offerStored(end: number): Promise<void> {
+  async #offerStored(): Promise<void> {
     const { peers, origins } = this.#exchange;
     const { stored } = this.#sessions;
     const { stop } = peers;
-    let [fewest, progressAt] = [Number.POSITIVE_INFINITY, peers.now()];
-    const leftMs = () => {
-      if (stored.size < fewest) [fewest, progressAt] = [stored.size, peers.now()];
-      return Math.min(end, progressAt + STALLED_MS) - peers.now();
-    };
+    const goesOn = stop.transfer(() => stored.size);
     const refusers = new Set<Peer>();
-    while (stored.size > 0 && leftMs() > 0) {
-      await peers.greeted(stop.patienceMs);
-      // The first server that answers is not frozen, and probably the least busy one.
-      this.#heirs = peers.linked().filter((peer) => peer.hello?.recovers && !refusers.has(peer));
-      const heir = await firstToAgree(this.#heirs, (peer) => peers.request(peer, { is: "sync" }, leftMs()));
+    while (goesOn()) {
+      const heir = await this.#findHeir(refusers, goesOn);
       if (!heir) return;
       const doubtfulUntil = origins.doubtfulUntil(() => true);
       const batch = [...stored].filter(({ since }) => since > doubtfulUntil);
@@ -147,14 +137,33 @@ export class SessionMoves {
       const patienceMs = Math.min(stop.patienceMs, stop.phases.handOver.leftMs / 2);
       const offer: Request = { is: "adopt", pids, ...(heir.revision >= PATIENCE_REVISION && { patienceMs }) };
       const isReplaced = () => stop.isSilent(heir.name) && !this.isStuck;
-      const reply = await stop.unless(isReplaced, peers.request(heir, offer, leftMs(), end - peers.now()));
+      const reply = await stop.unless(isReplaced, peers.request(heir, offer, STALLED_MS, stop.leftMs));
       if (reply !== undefined && batch.every((session) => stored.has(session))) refusers.add(heir);
       if (reply === false) this.#closing.add(heir);
       // A taker may yet refuse the sessions that it was sent.
       const silent = peers.linked().filter(({ name }) => stop.isSilent(name));
       const isSettled = ({ sentIn }: Session) => !sentIn || silent.some(({ hello }) => sentIn.startsWith(hello!.id));
-      await peers.until(() => [...stored].every(isSettled), Math.min(HOLDER_MS, leftMs()));
+      if (goesOn()) await peers.until(() => [...stored].every(isSettled), HOLDER_MS);
     }
+  }
+
+  /** The first server that answers is not frozen, and probably the least busy one. */
+  async #findHeir(refusers: ReadonlySet<Peer>, goesOn: () => boolean): Promise<Peer | undefined> {
+    const { peers } = this.#exchange;
+    const { stop } = peers;
+    const mayTake = (peer: Peer) => peer.hello?.recovers && !refusers.has(peer);
+    const isAnyAlive = () => [...peers.all.values()].some((peer) => peer.status === "alive" && mayTake(peer));
+    while (goesOn()) {
+      await peers.greeted(stop.patienceMs);
+      const asked = peers.linked().filter(mayTake);
+      this.#heirs = asked;
+      const hasNewLink = () => peers.linked().some((peer) => mayTake(peer) && !asked.includes(peer));
+      const first = firstToAgree(asked, (peer) => peers.request(peer, { is: "sync" }, STALLED_MS, stop.leftMs));
+      const heir = await stop.unless(() => hasNewLink() || !goesOn(), first);
+      if (heir || !(hasNewLink() || (stop.hasDeadline && isAnyAlive()))) return heir;
+      await peers.until(hasNewLink, stop.patienceMs);
+    }
+    return undefined;
   }
 
   async onRequest(peer: Peer, request: Request): Promise<unknown> {

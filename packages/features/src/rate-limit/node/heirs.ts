@@ -1,0 +1,92 @@
+/**
+ * The owners that take the counts of a leaving node. An owner that does not confirm its counts is bypassed: the next owner of each key
+ * takes them, and passes them on later. Copies merge by their maximum, so a count may reach both.
+ */
+
+import { Candidates } from "@hearsay/node/rendezvous";
+import { PATIENCE_MS } from "@hearsay/node/stop";
+import type { Owners } from "./owners.ts";
+
+/** Most keys that are on their way, so that a slow link is not flooded. */
+const WINDOW = 32_768;
+
+interface Heir {
+  openKeys: number;
+  /** Since when the owner owes a confirmation: monotonic ms. Infinity if it owes none. */
+  owedSince: number;
+  hasConfirmed: boolean;
+  isBypassed: boolean;
+}
+
+export class Heirs {
+  readonly #owners: Owners;
+  readonly #all = new Map<string, Heir>();
+
+  constructor(owners: Owners) {
+    this.#owners = owners;
+  }
+
+  candidates(): Candidates {
+    return new Candidates(this.#names);
+  }
+
+  get isWindowFull(): boolean {
+    return this.#openKeys >= WINDOW;
+  }
+
+  get areBusy(): boolean {
+    return this.#openKeys > 0;
+  }
+
+  /** With `isolate`, a member whose main thread is frozen answers pings, so a missing first reply counts as silence, too. */
+  get areSilent(): boolean {
+    const isFrozen = (name: string) => !this.#heir(name).hasConfirmed && this.#owedMs(name) >= PATIENCE_MS;
+    return this.#names.every((name) => this.#owners.host.stop.isSilent(name) || isFrozen(name));
+  }
+
+  onSent(name: string, keys: number): void {
+    const heir = this.#heir(name);
+    heir.openKeys += keys;
+    heir.owedSince = Math.min(heir.owedSince, this.#owners.time.now());
+  }
+
+  onEnded(name: string, keys: number, isConfirmed: boolean): void {
+    const heir = this.#heir(name);
+    heir.openKeys -= keys;
+    if (!isConfirmed) return;
+    heir.hasConfirmed = true;
+    heir.isBypassed &&= heir.openKeys > 0;
+    heir.owedSince = heir.openKeys > 0 ? this.#owners.time.now() : Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns whether further owners are bypassed. That needs an idle owner, because this node's own link may be the slow one. */
+  bypassLate(): boolean {
+    const { stop } = this.#owners.host;
+    const names = this.#names;
+    const late = names.filter((name) => stop.isSilent(name) || this.#owedMs(name) >= stop.patienceMs);
+    const isIdle = (name: string) => this.#owedMs(name) < 0 && !late.includes(name) && this.#owners.takesCounts(name);
+    if (!names.some(isIdle)) return false;
+    for (const name of late) this.#heir(name).isBypassed = true;
+    return late.length > 0;
+  }
+
+  get #names(): readonly string[] {
+    const { names } = this.#owners;
+    const preferred = names.filter((name) => !this.#heir(name).isBypassed);
+    return preferred.length > 0 ? preferred : names;
+  }
+
+  get #openKeys(): number {
+    return this.#names.reduce((sum, name) => sum + this.#heir(name).openKeys, 0);
+  }
+
+  #owedMs(name: string): number {
+    return this.#owners.time.now() - this.#heir(name).owedSince;
+  }
+
+  #heir(name: string): Heir {
+    if (!this.#all.has(name))
+      this.#all.set(name, { openKeys: 0, owedSince: Number.POSITIVE_INFINITY, hasConfirmed: false, isBypassed: false });
+    return this.#all.get(name)!;
+  }
+}
