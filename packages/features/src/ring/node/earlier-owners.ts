@@ -7,36 +7,35 @@ import { Candidates } from "@hearsay/node/rendezvous";
 import { markOf } from "../protocol/drain-tag.ts";
 import { type HandOverHost, type Holder, LIMIT_MS, type RingView } from "./hand-over-contract.ts";
 import type { Answer, Question, Standing } from "./hand-over-messages.ts";
-import { arbitersOf, holdersOf, inquire } from "./inquiries.ts";
+import { arbitersOf, holdersOf, Inquiry } from "./inquiries.ts";
+import { type Meeting, NOTICE_MS, type Outcome, Peer } from "./peer.ts";
 
-/** Longest time for which a peer delays keys that it has not owned. */
-const NOTICE_MS = 1000;
 /** Most peers that are asked at once. */
 const WIDTH = 64;
 /** Beyond this number of failed terms, the terms of reaped members are forgotten. */
 const MAX_FAILED = 256;
-const FOREVER = Number.POSITIVE_INFINITY;
 
-interface Peer {
-  readonly name: string;
-  /** Undefined for an arbiter. */
-  readonly term?: string;
-  /** When this node first saw the term: before it had settled, while it was settled, or after a pause. */
-  readonly met: "early" | "late" | "paused";
-  /** Until then, or until its answer, the peer delays all keys. */
-  delaysAllUntil: number;
-  /** Until then the peer cannot have declared this node failed and then listed it as alive again. */
-  confirmsUntil: number;
-  /** Whether the peer has ever had a state. */
-  hasAnswered?: true;
-  /** Until its first answer: the term with which this node has regarded the member as failed. */
-  failedAs?: string | undefined;
-  state?: "yielded" | "settled" | "out";
-}
+/**
+ * This node's own state. In all phases but the last, it awaits the answers of its peers.
+ * - `entering`: a term has begun with the node's entry into the ring.
+ * - `resuming`: the process has paused, and a peer may have taken over.
+ * - `recovering`: a term has begun after a take-over.
+ * - `settled`: all peers have yielded to this node.
+ */
+type Phase = "entering" | "resuming" | "recovering" | "settled";
+
+const meetings: Record<Phase, Meeting> = {
+  entering: "early",
+  resuming: "after-pause",
+  recovering: "early",
+  settled: "late",
+};
 
 interface Barriers {
-  readonly allUntil: number;
-  readonly confirmedUntil: number;
+  /** The latest limit of the `unheard` peers. */
+  readonly unheardUntil: number | undefined;
+  /** The earliest end of the provisional confirmations. */
+  readonly confirmedUntil: number | undefined;
   /** This node, and the peers that are out of the ring but still release. This node must rank first for a key. */
   readonly exiting: Candidates | undefined;
   /** Until this node has settled: the peers that are settled or have not yielded. A settled one must rank first for a key. */
@@ -45,22 +44,21 @@ interface Barriers {
 
 interface Asker {
   readonly holder: Holder;
-  /** Catches up with the member list and with a pause. Undefined: this node needs no answers. */
-  question(to: string): Question | undefined;
+  /** First catches up with the member list and with a pause. */
+  needsAnswers(): boolean;
+  question(to: string): Question;
   onStanding(from: string, standing: Standing): void;
   onProgress(): void;
 }
 
 export class EarlierOwners {
-  /** Whether all peers have yielded to this node. */
-  isSettled = false;
   holders: ReturnType<typeof holdersOf>;
   readonly #host: HandOverHost;
   readonly #ring: RingView;
   readonly #asker: Asker;
   readonly #peers = new Map<string, Peer>();
   #arbiters: Peer[] = [];
-  readonly #asked = new Set<Peer>();
+  readonly #inquiries = new Map<Peer, Inquiry>();
   /** The terms whose keys this node may have taken without a release, by member. */
   readonly #failed = new Map<string, string>();
   /** Until this node has settled: the peers on whose answers it serves keys, by name and term. */
@@ -69,7 +67,7 @@ export class EarlierOwners {
   #lostAs: string[] = [];
   /** Until then an unknown peer counts as a member of the other side of a partition. */
   #meetsUntil = 0;
-  #cause: "entry" | "pause" | "lost" = "entry";
+  #phase: Phase = "entering";
   #beganAt = 0;
   /** Derived from `#peers` when a key is checked. */
   #barriers: Barriers | undefined;
@@ -81,89 +79,107 @@ export class EarlierOwners {
     this.holders = holdersOf(host, ring.id);
   }
 
+  get isSettled(): boolean {
+    return this.#phase === "settled";
+  }
+
+  /** The named states, for checks of their invariants. */
+  get states() {
+    return { phase: this.#phase, peers: [...this.#peers.values()] };
+  }
+
   /** Whether a peer may have served this node's keys, and has not answered yet. */
   get isInDoubt(): boolean {
-    return this.isSettled ? this.#delaysAll() : this.#cause !== "entry";
+    return this.isSettled ? this.#delaysAll() : this.#phase !== "entering";
   }
 
   /** For how long a peer's confirmation has been missing; negative if none is. Only for a holder with `movesData`. */
   get unconfirmedMs(): number {
     const { confirmedUntil } = (this.#barriers ??= this.#findBarriers());
-    return confirmedUntil === FOREVER ? -1 : this.#now() - confirmedUntil;
+    return confirmedUntil === undefined ? -1 : this.#now() - confirmedUntil;
   }
 
   voidConfirmations(): void {
     this.#barriers = undefined;
-    for (const peer of this.#peers.values()) peer.confirmsUntil = Math.min(peer.confirmsUntil, this.#now());
+    for (const peer of this.#peers.values()) peer.voidConfirmation(this.#now());
+    for (const [peer, inquiry] of this.#inquiries) if (this.#mustConfirm(peer)) inquiry.wake();
   }
 
-  /** Forgets all answers, also those that are under way. */
-  begin(cause: "entry" | "pause" | "lost"): void {
-    this.#cause = cause;
+  /** Forgets all answers, including the answers that are under way. */
+  begin(phase: Exclude<Phase, "settled">): void {
+    this.#phase = phase;
     this.#beganAt = this.#now();
-    this.isSettled = false;
     this.#arbiters = [];
-    if (cause !== "pause") this.#sources.clear();
-    this.askAgain(cause === "pause" ? undefined : "early");
+    if (phase !== "resuming") this.#sources.clear();
+    this.askAgain(phase === "resuming" ? undefined : "early");
   }
 
   /** Delays all keys until each peer has given its verdict again. */
   askAgain(met?: "early"): void {
-    this.voidConfirmations();
-    const delaysAllUntil = this.#now() + NOTICE_MS;
-    for (const { state: _, ...peer } of this.#peers.values())
-      this.#peers.set(peer.name, { ...peer, met: met ?? peer.met, delaysAllUntil });
+    this.#barriers = undefined;
+    for (const peer of this.#peers.values()) this.#peers.set(peer.name, peer.renewed(this.#now(), met));
   }
 
   /** Ends a lost term. The peers that it has not counted in are lost, too, unless this node was only paused. */
   lose(ownTerm: string): void {
     this.#lostAs = [this.#host.name + ownTerm];
-    if (this.isSettled || this.#cause !== "pause") this.#meetsUntil = this.#now() + LIMIT_MS;
-    for (const { name, term, met, hasAnswered } of this.#peers.values())
-      if (this.isSettled && met === "late" && !hasAnswered) this.#failed.set(name, term!);
+    if (this.#phase !== "resuming") this.#meetsUntil = this.#now() + LIMIT_MS;
+    for (const { name, term, met } of this.#peers.values())
+      if (this.isSettled && met === "late") this.#failed.set(name, term!);
   }
 
   /** Follows the member list. Returns false if no peer is left that could report a take-over during this node's pause. */
   follow(): boolean {
     const { node, name: own } = this.#host;
-    const isUnconfirmed = this.isInDoubt && [...this.#peers.values()].some(({ state }) => !state);
-    const known = this.holders.terms;
-    const isMeeting = !this.isSettled && this.#now() < this.#meetsUntil;
+    const awaitsVerdict = this.#phase === "resuming" && [...this.#peers.values()].some(({ outcome }) => !outcome);
     this.holders = holdersOf(this.#host, this.#ring.id);
     this.#barriers = undefined;
-    for (const { name, term, state } of this.#peers.values()) {
-      if (this.holders.terms.get(name) === term) continue;
-      this.#peers.delete(name);
-      // After `forceLeave` a dead member has the status "left", or is not listed.
-      if ((node.member(name)?.state ?? "dead") === "dead") this.#failed.set(name, term!);
-      if (state !== "out") this.#asker.holder.note?.onMissed();
-    }
-    const met = this.isSettled ? "late" : this.#cause === "pause" ? "paused" : "early";
-    for (const [name, term] of this.holders.terms) {
-      if (name === own || this.#peers.has(name)) continue;
-      if (isMeeting && !known.has(name) && !this.#failed.has(name)) this.#failed.set(name, term);
-      const failedAs = this.#failed.get(name);
-      const since = failedAs ? this.#now() : this.isSettled ? Number.NEGATIVE_INFINITY : this.#beganAt;
-      const confirmsUntil = failedAs || !this.isSettled ? this.#now() : FOREVER;
-      this.#peers.set(name, { name, term, met, delaysAllUntil: since + NOTICE_MS, confirmsUntil, failedAs });
-    }
+    const known = new Set(this.#peers.keys());
+    for (const peer of this.#peers.values()) if (this.holders.terms.get(peer.name) !== peer.term) this.#remove(peer);
+    for (const [name, term] of this.holders.terms)
+      if (name !== own && !this.#peers.has(name)) this.#add(name, term, known.has(name));
     for (const [name, term] of this.#failed)
       if (node.member(name) ? this.#termOf(name) !== term : this.#failed.size > MAX_FAILED) this.#failed.delete(name);
-    return !(isUnconfirmed && this.#cause === "pause" && !this.isSettled && this.#peers.size === 0);
+    return !awaitsVerdict || this.#peers.size > 0;
+  }
+
+  #remove({ name, term, outcome }: Peer): void {
+    this.#peers.delete(name);
+    // After `forceLeave` a dead member has the status "left", or is not listed.
+    if ((this.#host.node.member(name)?.state ?? "dead") === "dead") this.#failed.set(name, term!);
+    if (outcome !== "out") this.#asker.holder.note?.onMissed();
+  }
+
+  #add(name: string, term: string, hadOtherTerm: boolean): void {
+    const now = this.#now();
+    const isOfOtherSide = !this.isSettled && now < this.#meetsUntil && !hadOtherTerm;
+    if (isOfOtherSide && !this.#failed.has(name)) this.#failed.set(name, term);
+    const peer = new Peer(name, term, meetings[this.#phase], this.#failed.get(name));
+    if (peer.failedAs) peer.doubt(now, now);
+    else if (!this.isSettled) peer.doubt(this.#beganAt, now);
+    this.#peers.set(name, peer);
   }
 
   /** Asks the peers whose answers are missing. */
   advance(): void {
+    for (const [peer, inquiry] of this.#inquiries) {
+      if (inquiry.answer && this.#isOpen(peer)) this.#accept(peer, inquiry.answer);
+      if (!this.#mustAsk(peer)) inquiry.wake();
+    }
     const peers = [...this.#peers.values()];
     let open = peers.filter((peer) => this.#isOpen(peer));
     if (!this.isSettled && open.length === 0) {
-      if (!peers.some(({ state }) => state === "settled")) open = this.#openArbiters();
-      this.isSettled = open.length === 0;
-      if (this.isSettled) this.#sources.clear();
-      this.#barriers = undefined;
+      if (!peers.some(({ outcome }) => outcome === "settled")) open = this.#openArbiters();
+      if (open.length === 0) this.#settle();
     }
     open.push(...peers.filter((peer) => this.#mustConfirm(peer)));
-    for (const peer of open) if (this.#asked.size < WIDTH && !this.#asked.has(peer)) void this.#ask(peer);
+    for (const peer of open) if (this.#inquiries.size < WIDTH && !this.#inquiries.has(peer)) void this.#ask(peer);
+  }
+
+  #settle(): void {
+    this.#phase = "settled";
+    this.#sources.clear();
+    this.#barriers = undefined;
   }
 
   get mayHoldAny(): boolean {
@@ -175,7 +191,7 @@ export class EarlierOwners {
     if (this.#delaysAll()) return true;
     const { exiting, below } = this.#barriers!;
     if (exiting && exiting.rank(key, 1)[0] !== this.#host.name) return true;
-    return below !== undefined && this.#peers.get(below.rank(key, 1)[0]!)?.state !== "settled";
+    return below !== undefined && this.#peers.get(below.rank(key, 1)[0]!)?.outcome !== "settled";
   }
 
   /** Whether this node waits for the release of a peer that it has never regarded as failed. */
@@ -185,14 +201,14 @@ export class EarlierOwners {
   }
 
   isUninformed(name: string): boolean {
-    return this.#failed.has(name) && !this.#peers.get(name)?.state;
+    return this.#failed.has(name) && !this.#peers.get(name)?.outcome;
   }
 
   verdictOn(name: string): Pick<Standing, "failed" | "late"> {
     const peer = this.#peers.get(name);
     const listed = [...this.#failed].filter(([member]) => member === name || this.#host.node.member(member));
     const failed = listed.map(([member, term]) => member + term).concat(this.#lostAs);
-    return { failed, late: peer?.met === "late" ? peer.term : undefined };
+    return { failed, late: peer?.met === "late" || peer?.met === "admitted" ? peer.term : undefined };
   }
 
   /** Whether the peer may have served keys that this node has held in this term. */
@@ -204,36 +220,49 @@ export class EarlierOwners {
     return late === ownTerm && peer?.term === term && peer.met !== "early" && this.#failed.get(name) !== term;
   }
 
-  onOut(name: string, term: string): void {
+  /** A question may be older than this node's pause, so only the final state `out` counts without an answer. */
+  onQuestion(name: string, { term, state }: Standing): void {
     const peer = this.#peers.get(name);
-    if (peer?.term === term) this.#conclude(peer, "out");
+    if (peer?.term !== term) return;
+    const inquiry = this.#inquiries.get(peer);
+    if (state === "out") this.#conclude(peer, "out");
+    else if (state !== inquiry?.answer?.standing?.state) inquiry?.wake();
   }
 
   #findBarriers(): Barriers {
     const peers = [...this.#peers.values()];
-    const exiting = peers.filter(({ name, state }) => state !== "out" && !this.#ring.has(name)).map(({ name }) => name);
-    const below = peers.filter(({ state }) => state === undefined || state === "settled").map(({ name }) => name);
+    const namesOf = (wanted: (peer: Peer) => boolean) => peers.filter(wanted).map(({ name }) => name);
+    const exiting = namesOf(({ name, outcome }) => outcome !== "out" && !this.#ring.has(name));
+    const below = namesOf(({ outcome }) => outcome === undefined || outcome === "settled");
+    const limits = peers.flatMap(({ progress }) => (progress.is === "unheard" ? progress.until : []));
+    const ends = peers.flatMap(({ confirmation }) => (confirmation.is === "provisional" ? confirmation.until : []));
     return {
-      allUntil: peers.reduce((latest, peer) => Math.max(latest, peer.delaysAllUntil), 0),
-      confirmedUntil: Math.min(...peers.map((peer) => peer.confirmsUntil)),
+      unheardUntil: limits.length > 0 ? Math.max(...limits) : undefined,
+      confirmedUntil: ends.length > 0 ? Math.min(...ends) : undefined,
       exiting: exiting.length > 0 ? new Candidates([this.#host.name, ...exiting]) : undefined,
       below: this.isSettled ? undefined : new Candidates(below),
     };
   }
 
   #delaysAll(): boolean {
-    const { allUntil } = (this.#barriers ??= this.#findBarriers());
-    return allUntil > 0 && this.#now() < allUntil;
+    const { unheardUntil } = (this.#barriers ??= this.#findBarriers());
+    return unheardUntil !== undefined && this.#now() < unheardUntil;
   }
 
+  #mustAsk(peer: Peer): boolean {
+    return this.#isOpen(peer) || this.#mustConfirm(peer);
+  }
+
+  /** Whether the peer lacks the outcome that this node needs. A peer that has exited the ring must be `out`. */
   #isOpen(peer: Peer): boolean {
-    if (peer.term === undefined) return !peer.state && !this.isSettled && this.#arbiters.includes(peer);
-    return this.#peers.get(peer.name) === peer && (this.#ring.has(peer.name) ? !peer.state : peer.state !== "out");
+    const { name, term, outcome } = peer;
+    if (term === undefined) return !outcome && !this.isSettled && this.#arbiters.includes(peer);
+    return this.#peers.get(name) === peer && (this.#ring.has(name) ? !outcome : outcome !== "out");
   }
 
   #mustConfirm(peer: Peer): boolean {
-    const isDue = peer.confirmsUntil < this.#now() + NOTICE_MS / 2;
-    return isDue && this.#asker.holder.movesData === true && this.#peers.get(peer.name) === peer;
+    if (!this.#asker.holder.movesData || this.#peers.get(peer.name) !== peer) return false;
+    return !peer.isConfirmedAt(this.#now() + NOTICE_MS / 2);
   }
 
   /** A settled node asks a newcomer only to exchange verdicts. */
@@ -244,60 +273,74 @@ export class EarlierOwners {
   /** Empty if a majority has answered. */
   #openArbiters(): Peer[] {
     this.#arbiters = arbitersOf(this.#host, this.#ring.id).map(
-      (name) =>
-        this.#arbiters.find((one) => one.name === name) ?? { name, met: "early", delaysAllUntil: 0, confirmsUntil: 0 },
+      (name) => this.#arbiters.find((one) => one.name === name) ?? new Peer(name, undefined, "early"),
     );
-    const open = this.#arbiters.filter(({ name, state }) => !state && name !== this.#host.name);
+    const open = this.#arbiters.filter(({ name, outcome }) => !outcome && name !== this.#host.name);
     return 2 * open.length < this.#arbiters.length ? [] : open;
   }
 
   async #ask(peer: Peer): Promise<void> {
-    const { name, term } = peer;
-    const question = () => {
-      const next = this.#asker.question(name);
-      return this.#isOpen(peer) || this.#mustConfirm(peer) ? next : undefined;
-    };
-    this.#asked.add(peer);
-    if (!(await inquire(this.#host, question, (answer) => this.#onAnswer(peer, answer)))) {
-      if (term !== undefined && this.#isAwaited(peer)) this.#failed.set(name, term);
-      // A partition causes suspicions. Without one the peer's program hangs, which can last for ever.
-      if (this.#host.members().every(({ state }) => state === "alive")) peer.confirmsUntil = FOREVER;
-      this.#conclude(peer, this.#ring.has(name) ? (peer.state ?? "yielded") : "out");
-    }
-    this.#asked.delete(peer);
+    const inquiry = new Inquiry(this.#host, {
+      isNeeded: () => this.#asker.needsAnswers() && this.#mustAsk(peer),
+      question: () => this.#asker.question(peer.name),
+      onAnswer: (answer) => this.#onAnswer(peer, answer),
+      awaitsGossip: ({ holders }) => holders.some(([name]) => this.#termOf(name) === undefined),
+    });
+    this.#inquiries.set(peer, inquiry);
+    if (!(await inquiry.run())) this.#giveUp(peer);
+    this.#inquiries.delete(peer);
     this.#asker.onProgress();
   }
 
-  #onAnswer(peer: Peer, { isSeen, incarnation = FOREVER, holders, standing }: Answer): void {
+  #giveUp(peer: Peer): void {
+    const { name, term } = peer;
+    if (term !== undefined && this.#isAwaited(peer)) this.#failed.set(name, term);
+    // A partition causes suspicions. Without one the peer's program hangs, which can last for ever.
+    if (this.#host.members().every(({ state }) => state === "alive")) peer.confirm("lasting", this.#now());
+    this.#conclude(peer, this.#ring.has(name) ? (peer.outcome ?? "yielded") : "out");
+  }
+
+  #onAnswer(peer: Peer, answer: Answer): void {
+    const { isSeen, incarnation, standing } = answer;
     if (standing) this.#asker.onStanding(peer.name, standing);
-    const isCurrent = incarnation >= this.#host.node.member(this.#host.name)!.incarnation;
-    peer.confirmsUntil = isCurrent ? FOREVER : this.#now() + NOTICE_MS;
-    this.#barriers = undefined;
+    const isBehind = incarnation !== undefined && incarnation < this.#host.node.member(this.#host.name)!.incarnation;
+    peer.confirm(isBehind ? "provisional" : "lasting", this.#now());
     if (standing && peer.failedAs) {
       // A restarted process knows nothing of that term.
       if (standing.term === peer.failedAs || standing.failed.includes(peer.name + peer.failedAs))
         this.#asker.holder.onReturn?.();
       peer.failedAs = undefined;
     }
-    if ((isSeen || this.isSettled) && peer.delaysAllUntil > 0) this.#conclude(peer, undefined);
+    if (isSeen || this.isSettled) peer.hear();
+    this.#accept(peer, answer);
+    this.#onChange();
+  }
+
+  /** Takes the outcome of an answer, if it has one. */
+  #accept(peer: Peer, { isSeen, holders, standing }: Answer): void {
     // The peer may have yielded keys to a member that gossip has not brought here yet.
     if (holders.some(([name, term]) => name !== this.#host.name && this.#termOf(name) !== term)) return;
     const { term, state } = standing ?? { term: peer.term, state: "out" };
-    if (peer.term === undefined) this.#conclude(peer, isSeen ? "out" : undefined);
-    else if (term === peer.term && (state === "out" || (isSeen && (state === "yielded" || state === "settled"))))
+    if (peer.term === undefined) {
+      if (isSeen) this.#conclude(peer, "out");
+    } else if (term === peer.term && (state === "out" || (isSeen && (state === "yielded" || state === "settled"))))
       this.#conclude(peer, state);
   }
 
-  #conclude(peer: Peer, state: Peer["state"]): void {
-    if (state) Object.assign(peer, { state, hasAnswered: true });
-    if (state === "settled" && this.#cause === "entry" && !this.isSettled)
-      this.#sources.set(peer.name + peer.term, peer.name);
-    peer.delaysAllUntil = 0;
+  #conclude(peer: Peer, outcome: Outcome): void {
+    // A peer's term ends with `out`, which a question can report before an older answer is accepted.
+    if (peer.outcome === outcome || peer.outcome === "out") return;
+    peer.conclude(outcome);
+    if (outcome === "settled" && this.#phase === "entering") this.#sources.set(peer.name + peer.term, peer.name);
+    this.#onChange();
+  }
+
+  #onChange(): void {
     this.#barriers = undefined;
     this.#asker.onProgress();
   }
 
-  /** Also of a member that has failed or left. */
+  /** A member's term, even if the member has failed or left. */
   #termOf(name: string): string | undefined {
     return (
       this.holders.terms.get(name) ?? markOf(this.#host.node.member(name)?.reservedTags ?? {}, this.#ring.id)?.term

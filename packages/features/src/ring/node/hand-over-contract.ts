@@ -42,7 +42,7 @@ export interface RingView extends Ring {
   ownerOf(key: string): string | undefined;
 }
 
-export interface HandOverHost extends Pick<ApiHost, "node" | "stop" | "port" | "awaitsJoin"> {
+export interface HandOverHost extends Pick<ApiHost, "node" | "settings" | "stop" | "port" | "awaitsJoin"> {
   readonly name: string;
   readonly requests: NodeRequests;
   /** Fires when the node has stopped. */

@@ -4,6 +4,8 @@ import { NodeError } from "@hearsay/node/api/errors";
 
 export const handOverHandler = "hearsay:hand-over";
 export const handOverRevision = 6;
+/** From this revision on, a member that has answered with a passing state sends a question when that state ends: the notice. */
+export const noticeRevision = 7;
 
 /**
  * - `unaware`: the sender's ring lacks the receiver.
@@ -14,6 +16,8 @@ export const handOverRevision = 6;
  */
 const states = ["unaware", "releasing", "yielded", "settled", "out"] as const;
 export type State = (typeof states)[number];
+
+export const isPassing = (state: State): boolean => state === "unaware" || state === "releasing";
 
 export interface Standing {
   readonly term: string;

@@ -4,8 +4,9 @@ import { onAbort } from "@hearsay/node/api/on-abort";
 import { markText, Stage } from "../protocol/drain-tag.ts";
 import { EarlierOwners } from "./earlier-owners.ts";
 import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";
-import type { Question, Standing, State } from "./hand-over-messages.ts";
+import { isPassing, type Question, type Standing, type State } from "./hand-over-messages.ts";
 import { ask } from "./inquiries.ts";
+import { NOTICE_MS } from "./peer.ts";
 import { Releases } from "./releases.ts";
 
 /** In a larger pool a member asks its peers only once it needs a key, because each question takes a connection. */
@@ -33,6 +34,8 @@ export class HandOver {
   readonly #earlier: EarlierOwners;
   /** The waiting work of each key, in the order of arrival. The request limits bound it. */
   readonly #waiting = new Map<string, Set<(isOwner: boolean) => void>>();
+  /** The members that await a notice, with the state in this node's last answer to them. */
+  readonly #told = new Map<string, State>();
   #stage: Stage = Stage.out;
   #term: string;
   #mark: string | undefined;
@@ -43,7 +46,8 @@ export class HandOver {
   #hasServed = false;
   /** The latest key that had to wait. */
   #wanted: string | undefined;
-  #isJoining = true;
+  /** Whether this node may know only a part of its pool. A node that has served alone does not wait again. */
+  #isJoining: boolean;
   #hasExited = false;
   #exit: Promise<void> | undefined;
 
@@ -56,13 +60,16 @@ export class HandOver {
     this.#releases = new Releases(host, ring, holder, () => supervisor.reviewSoon());
     this.#earlier = new EarlierOwners(host, ring, {
       holder,
-      question: (to) => {
+      needsAnswers: () => {
         this.#follow();
-        return this.#needsAnswers ? this.#question(to) : undefined;
+        return this.#needsAnswers;
       },
+      question: (to) => this.#question(to),
       onStanding: (from, standing) => this.#onStanding(from, standing),
       onProgress: () => supervisor.reviewSoon(),
     });
+    this.#isJoining = this.#awaitsPool;
+    this.#earlier.begin("entering");
     ring.refresh();
     this.#names = ring.names;
     this.#term = supervisor.newTerm();
@@ -140,7 +147,8 @@ export class HandOver {
     if (this.#host.ended.aborted || !budget.admits(this.review)) return;
     this.#follow();
     if (this.#stage === Stage.releasing && !this.#releases.isBusy && !this.#hasExited) this.#announce(Stage.out);
-    if (this.#needsAnswers && !this.#host.awaitsJoin()) this.#earlier.advance();
+    if (this.#needsAnswers && !this.#isJoining) this.#earlier.advance();
+    this.#sendNotices();
     for (const [key, queue] of this.#waiting)
       for (const end of queue) {
         const access = this.access(key);
@@ -150,14 +158,24 @@ export class HandOver {
       }
   };
 
+  #sendNotices(): void {
+    for (const [member, state] of this.#told) {
+      if (this.#stateFor(member) !== state) void ask(this.#host, this.#question(member), NOTICE_MS);
+      else if (!this.#host.node.member(member)) this.#told.delete(member);
+    }
+  }
+
   onPause(): void {
-    this.#earlier.begin("pause");
+    this.#earlier.begin("resuming");
   }
 
   onQuestion({ from, standing }: Question) {
     this.#onStanding(from, standing);
-    if (standing.state === "out") this.#earlier.onOut(from, standing.term);
-    return { standing: this.#standing(from), ...this.#earlier.holders };
+    this.#earlier.onQuestion(from, standing);
+    const own = this.#standing(from);
+    if (isPassing(own.state) && this.#host.node.member(from)) this.#told.set(from, own.state);
+    else this.#told.delete(from);
+    return { standing: own, ...this.#earlier.holders };
   }
 
   /**
@@ -196,21 +214,28 @@ export class HandOver {
     return this.#wanted !== undefined && this.ring.ownerOf(this.#wanted) === this.#host.name;
   }
 
+  get #awaitsPool(): boolean {
+    const { isSyncing, joinProblem } = this.#host.node;
+    return joinProblem === undefined ? isSyncing : this.#host.awaitsJoin();
+  }
+
+  /** A joining node stays out of a named ring, so that the old owners continue to serve. */
   get #belongs(): boolean {
-    return this.ring.name !== undefined || this.ring.has(this.#host.name);
+    return this.ring.name === undefined ? this.ring.has(this.#host.name) : !this.#isJoining;
   }
 
   #follow(): void {
     const { node, name } = this.#host;
     this.#supervisor.checkPause();
     this.ring.refresh();
-    if (node.membersVersion === this.#version) return;
+    const hasJoined = this.#isJoining && !this.#awaitsPool;
+    if (node.membersVersion === this.#version && !hasJoined) return;
     this.#version = node.membersVersion;
     const known = new Set([name, ...this.#names]);
     this.#names = this.ring.names;
     const entered = this.#names.filter((one) => !known.has(one));
-    if (this.#isJoining && !this.#earlier.isSettled) this.#earlier.begin("entry");
-    this.#isJoining = this.#host.awaitsJoin();
+    if (this.#isJoining) this.#earlier.begin("entering");
+    if (hasJoined) this.#isJoining = false;
     this.#followIncarnation();
     const isConfirmable = this.#earlier.follow();
     if (this.#stage !== Stage.owning) {
@@ -234,7 +259,7 @@ export class HandOver {
   #beginTerm(cause: "entry" | "lost"): void {
     if (cause === "lost") this.#earlier.lose(this.#term);
     this.#term = this.#supervisor.newTerm();
-    this.#earlier.begin(cause);
+    this.#earlier.begin(cause === "lost" ? "recovering" : "entering");
     if (cause === "lost") this.#releases.add(cause);
     this.#announce(Stage.owning);
   }
@@ -267,7 +292,10 @@ export class HandOver {
 
   #question(to: string): Question {
     const digest = this.#earlier.holders.digest();
-    return { ring: this.ring.id, from: this.#host.name, to, digest, standing: this.#standing(to) };
+    const standing = this.#standing(to);
+    // Any question with a new state serves as the notice.
+    if (standing.state !== this.#told.get(to)) this.#told.delete(to);
+    return { ring: this.ring.id, from: this.#host.name, to, digest, standing };
   }
 
   #standing(to: string): Standing {

@@ -13,9 +13,9 @@ import { holdersOf } from "./inquiries.ts";
 const CALM_MS = 250;
 const SOON_MS = 2;
 const SOON_MS_PER_MEMBER = 0.1;
-/** A later timer is a pause. In a process that is usually late, the second limit holds: ms. */
-const PAUSE_MS = 1000;
-const BUSY_PAUSE_MS = 2750;
+/** A stall is a pause if it can outlast a suspicion, within these bounds: ms. In a process that is usually late, the upper one holds. */
+const MIN_PAUSE_MS = 1000;
+const MAX_PAUSE_MS = 2750;
 
 export class HandOvers implements Supervisor {
   readonly #host: HandOverHost;
@@ -24,6 +24,7 @@ export class HandOvers implements Supervisor {
   readonly #open = new Map<string, HandOver>();
   /** Of the main thread. The machine's own measure may be in a worker, and learns of a pause only after the sockets were read. */
   readonly #lateness = new Lateness();
+  readonly #pauseMs: number;
   #timer: unknown;
   #dueAt = Number.POSITIVE_INFINITY;
   #soonMs = SOON_MS;
@@ -33,6 +34,8 @@ export class HandOvers implements Supervisor {
   constructor(host: HandOverHost, namedRing: (name: string) => RingView) {
     this.#host = host;
     this.#namedRing = namedRing;
+    const { suspicionMult, probeIntervalMs } = host.settings.config;
+    this.#pauseMs = Math.max(MIN_PAUSE_MS, suspicionMult * probeIntervalMs - CALM_MS);
     host.requests.handlers.set(handOverHandler, (value, context) => {
       const question = host.decode(() => checkQuestion(value));
       if (question.to === host.name) return this.#answer(question);
@@ -82,7 +85,7 @@ export class HandOvers implements Supervisor {
   checkPause(): void {
     const now = this.#host.node.scheduler.time.now();
     const lateMs = now - this.#dueAt;
-    if (lateMs <= BUSY_PAUSE_MS && !this.#lateness.isPause(this.#dueAt, now, PAUSE_MS)) return;
+    if (lateMs <= MAX_PAUSE_MS && !this.#lateness.isPause(this.#dueAt, now, this.#pauseMs)) return;
     this.#lateness.noteWakeUp(lateMs, now);
     this.#dueAt = now;
     for (const handOver of this.#open.values()) handOver.onPause();

@@ -2,16 +2,25 @@
 
 import crypto from "node:crypto";
 import { revisionOf } from "@hearsay/mesh/capabilities";
+import { onAbort } from "@hearsay/node/api/on-abort";
 import { Candidates } from "@hearsay/node/rendezvous";
 import { pause } from "@hearsay/node/time/pause";
 import { markOf, Stage } from "../protocol/drain-tag.ts";
 import { type HandOverHost, LIMIT_MS } from "./hand-over-contract.ts";
-import { type Answer, checkAnswer, handOverHandler, handOverRevision, type Question } from "./hand-over-messages.ts";
+import {
+  type Answer,
+  checkAnswer,
+  handOverHandler,
+  handOverRevision,
+  isPassing,
+  noticeRevision,
+  type Question,
+} from "./hand-over-messages.ts";
 
 /** First and longest time limit of a question: ms. */
 const FIRST_TIMEOUT_MS = 1000;
 const LONGEST_TIMEOUT_MS = 4000;
-/** The pause before the next question is a tenth of the wait so far, within these bounds: ms. */
+/** The pause before the next question: ms. It is the longest if news is expected, and otherwise a tenth of the elapsed wait. */
 const SHORTEST_PAUSE_MS = 20;
 const LONGEST_PAUSE_MS = 500;
 /** The limit for a member that answers, but whose member list differs. It allows for two push/pulls: ms. */
@@ -46,30 +55,71 @@ export function ask(host: HandOverHost, question: Question, timeoutMs: number, v
   return reply.then((value) => host.decode(() => checkAnswer(value))).catch(() => undefined);
 }
 
-/** Asks until `question` returns undefined. Resolves to false if the member is silent for `LIMIT_MS`, or disagrees for too long. */
-export async function inquire(
-  host: HandOverHost,
-  question: () => Question | undefined,
-  onAnswer: (answer: Answer) => void,
-): Promise<boolean> {
-  const { time } = host.node.scheduler;
-  const beganAt = time.now();
-  let endsAt = beganAt + LIMIT_MS;
-  let agreedAt = beganAt;
-  let failures = 0;
-  let relay: string | undefined;
-  for (let next = question(); next && !host.ended.aborted; next = question()) {
-    const { from, to } = next;
-    const timeoutMs = Math.min(FIRST_TIMEOUT_MS * (1 + (failures >> 1)), LONGEST_TIMEOUT_MS, endsAt - time.now());
-    if (timeoutMs < 1) return false;
-    const answer = await ask(host, next, timeoutMs, relay);
-    if (answer) onAnswer(answer);
-    else if (++failures % 2 === 0) relay = undefined;
-    else relay = arbitersOf(host, `${from} ${failures}`).find((name) => name !== from && name !== to);
-    if (answer?.standing?.state === "releasing") agreedAt = time.now();
-    if (answer) endsAt = Math.min(time.now() + LIMIT_MS, agreedAt + DISAGREEMENT_MS);
-    const pauseMs = Math.min(Math.max(SHORTEST_PAUSE_MS, (time.now() - beganAt) / 10), LONGEST_PAUSE_MS);
-    if (question()) await pause(time, Math.ceil(pauseMs), host.ended);
+interface Inquirer {
+  isNeeded(): boolean;
+  question(): Question;
+  onAnswer(answer: Answer): void;
+  /** Whether the answer lists a holder that this node does not know yet. */
+  awaitsGossip(answer: Answer): boolean;
+}
+
+/** The questions to one member. */
+export class Inquiry {
+  /** The answer to the last question that has ended. */
+  answer: Answer | undefined;
+  readonly #host: HandOverHost;
+  readonly #inquirer: Inquirer;
+  #sleep = new AbortController();
+
+  constructor(host: HandOverHost, inquirer: Inquirer) {
+    this.#host = host;
+    this.#inquirer = inquirer;
   }
-  return true;
+
+  /** Ends the pause after the present question. */
+  wake(): void {
+    // The default reason is an error with a stack trace.
+    this.#sleep.abort(null);
+  }
+
+  /** Asks while an answer is needed. Resolves to false if the member is silent for `LIMIT_MS`, or disagrees for too long. */
+  async run(): Promise<boolean> {
+    const { ended, node } = this.#host;
+    const { time } = node.scheduler;
+    const beganAt = time.now();
+    let endsAt = beganAt + LIMIT_MS;
+    let agreedAt = beganAt;
+    let failures = 0;
+    let relay: string | undefined;
+    while (!ended.aborted && this.#inquirer.isNeeded()) {
+      const timeoutMs = Math.min(FIRST_TIMEOUT_MS * (1 + (failures >> 1)), LONGEST_TIMEOUT_MS, endsAt - time.now());
+      if (timeoutMs < 1) return false;
+      const question = this.#inquirer.question();
+      const { from, to } = question;
+      this.#sleep = new AbortController();
+      const answer = await ask(this.#host, question, timeoutMs, relay);
+      this.answer = answer;
+      if (answer) this.#inquirer.onAnswer(answer);
+      else if (++failures % 2 === 0) relay = undefined;
+      else relay = arbitersOf(this.#host, `${from} ${failures}`).find((name) => name !== from && name !== to);
+      if (answer?.standing?.state === "releasing") agreedAt = time.now();
+      if (answer) endsAt = Math.min(time.now() + LIMIT_MS, agreedAt + DISAGREEMENT_MS);
+      if (ended.aborted || !this.#inquirer.isNeeded()) break;
+      const backoffMs = Math.min(Math.max(SHORTEST_PAUSE_MS, (time.now() - beganAt) / 10), LONGEST_PAUSE_MS);
+      const stopListening = onAbort(ended, () => this.wake());
+      await pause(time, this.#expectsNews(to, relay) ? LONGEST_PAUSE_MS : Math.ceil(backoffMs), this.#sleep.signal);
+      stopListening();
+    }
+    return true;
+  }
+
+  /** Whether this node learns of the next change without asking: by the member's notice, or by gossip. */
+  #expectsNews(member: string, relay: string | undefined): boolean {
+    if (!this.answer) return false;
+    const { isSeen, standing } = this.answer;
+    // No notice reports that the member has seen this node's mark or refutation.
+    if (!isSeen && standing?.state !== "unaware") return false;
+    if (!standing || !isPassing(standing.state)) return this.#inquirer.awaitsGossip(this.answer);
+    return relay === undefined && revisionOf(this.#host.node.member(member)?.reservedTags ?? {}) >= noticeRevision;
+  }
 }
