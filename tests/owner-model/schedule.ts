@@ -22,6 +22,9 @@ const NEWS_MS = 3000;
 type Run = Span<"run">;
 
 const hasFinished = ({ outcome, abortedAt }: Run) => outcome !== "open" && abortedAt === NEVER;
+/** Whether a run has ended in a crash or a take-over. */
+const isLost = ({ outcome, abortedAt, life }: Run) =>
+  abortedAt === NEVER ? outcome === "open" && life.hasCrashed : abortedAt < life.stoppedAt;
 
 export function* checkSchedule(timeline: Timeline): Iterable<Finding> {
   const first = timeline.lives.find(({ parts }) => parts.includes("jobs"));
@@ -29,6 +32,8 @@ export function* checkSchedule(timeline: Timeline): Iterable<Finding> {
   for (const [job, { everyMs }] of Object.entries(JOBS)) {
     const runs = timeline.all("run").filter((run) => run.job === job);
     let dueAt = first.from + everyMs;
+    /** The lost attempts since the last finished run. Collapsed ticks share them. */
+    let lost: Run[] = [];
     for (const [i, run] of runs.entries()) {
       const lateMs = run.wallNow - run.tick;
       if (run.tick % everyMs !== 0 || lateMs < 0) yield always("jobs: not a tick", run);
@@ -38,9 +43,13 @@ export function* checkSchedule(timeline: Timeline): Iterable<Finding> {
       for (const earlier of runs.slice(0, i)) yield* checkPair(timeline, earlier, run);
       if (isOverdue(timeline, { from: dueAt, to: run.from }))
         yield inTime("jobs: tick does not run", run, ...runs.slice(i - 1, i));
+      yield* checkAttempts(timeline, lost, run);
+      lost = hasFinished(run) ? [] : lost.concat(isLost(run) ? run : []);
       // Without the record of a finished tick, the job waits for its next one.
       const isRepeated = !hasFinished(run) && (!run.life.hasCrashed || runs.slice(0, i).some(hasFinished));
       dueAt = Math.max(i > 0 ? dueAt : 0, run.to, isRepeated ? 0 : run.from - lateMs + everyMs);
+      // The next owner gives up the tick that is then due.
+      if (isLost(run) && lost.length >= 2) dueAt = Math.max(dueAt, run.to + everyMs);
     }
     if (isOverdue(timeline, { from: dueAt, to: timeline.end }))
       yield inTime("jobs: tick does not run", ...runs.slice(-1));
@@ -51,6 +60,15 @@ export function* checkSchedule(timeline: Timeline): Iterable<Finding> {
 function mayBeReplaced(timeline: Timeline, { life }: Run, at: number, pastMs: number): boolean {
   const period = withPast(instant(at), pastMs);
   return timeline.isSplit(period) || timeline.isGivenUp(life, period);
+}
+
+/** The attempts are known to the next owner if a member has witnessed both. */
+function* checkAttempts(timeline: Timeline, lost: readonly Run[], run: Run): Iterable<Finding> {
+  const earlier = lost.filter(({ tick }) => tick === run.tick);
+  if (earlier.length < 2) return;
+  const period = withPast({ from: earlier[0]!.from, to: run.from }, NEWS_MS);
+  const hasWitness = timeline.staying(period).some((life) => timeline.pausesOf(life, period).length === 0);
+  if (hasWitness && !timeline.isSplit(period)) yield inTime("jobs: third attempt", run, ...earlier);
 }
 
 function* checkPair(timeline: Timeline, earlier: Run, run: Run): Iterable<Finding> {

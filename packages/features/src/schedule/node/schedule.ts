@@ -1,33 +1,37 @@
 /** Scheduled jobs. A job is the only key of a ring of the members that have registered it, and the key's owner runs the ticks. */
 
+import type { HealthReason } from "@hearsay/node/api/api";
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { NodeError, optionError, show } from "@hearsay/node/api/errors";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import { PATIENCE_MS } from "@hearsay/node/stop";
+import { Histogram } from "@hearsay/node/time/histogram";
 import { pause } from "@hearsay/node/time/pause";
 import { describeThrown } from "../../requests/node/request-errors.ts";
 import type { HandOver } from "../../ring/node/hand-over.ts";
 import { LIMIT_MS } from "../../ring/node/hand-over-contract.ts";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
-import type { RingApi } from "../../ring/node/ring-api.ts";
-import { stateFeature } from "../../state/node/feature.ts";
-import { jobPrefix } from "../../state/node/reserved-keys.ts";
-import { decodeValue, encodeValue } from "../../state/node/value-codec.ts";
+import type { RingApi, RingRelease } from "../../ring/node/ring-api.ts";
+import { jobTableOf } from "./feature.ts";
+import { JobStore } from "./job-store.ts";
+import { durationLimits } from "./metrics.ts";
 import type { ScheduledJob, ScheduleOptions, Tick } from "./schedule-api.ts";
+import { type Attempts, isFailing, isJobName, MAX_NAME_BYTES, type Status } from "./status.ts";
 import { latestTick, type NextTick, ticksOf } from "./ticks.ts";
 
-const MAX_NAME_BYTES = 200;
+const MAX_ATTEMPTS = 2;
 /** Longest time between two checks of the owner and of the wall clock, which may be set: ms. */
 const CHECK_MS = 1000;
 /** Interval at which a new node checks whether it has the shared keys: ms. */
 const SYNC_POLL_MS = 50;
 /** Time for the shared key to arrive, if the record has not come with the hand-over: ms. */
 const GOSSIP_MS = 1000;
-/** A record that lies further ahead comes from a wrong clock, and would stop the job until then: ms. */
-const MAX_AHEAD_MS = 3_600_000;
+/** A run is stuck when it has outlasted two further ticks and this time: ms. */
+const STUCK_MS = 60_000;
 
 /**
  * Runs each tick of a job on one of the members that have registered this name. A crash, a pause or a partition can repeat a tick.
+ * A tick is given up after two attempts that ended in a crash or a take-over.
  * @throws NodeError ALREADY_OPEN, BAD_KEY_NAME, BAD_OPTION, TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
  * @example
  * schedule(node, "report", { everyMs: 86_400_000 }, ({ time }) => console.log(`report of ${time.toISOString()}`));
@@ -39,7 +43,7 @@ export function schedule(
   run: (tick: Tick) => unknown,
 ): ScheduledJob {
   if (typeof node?.ring !== "function") throw optionError("node", node, "is no node; await createNode first");
-  if (typeof name !== "string" || name === "" || Buffer.byteLength(name) > MAX_NAME_BYTES)
+  if (!isJobName(name))
     throw new NodeError("BAD_KEY_NAME", `job ${show(name)}: want a name of 1 to ${MAX_NAME_BYTES} bytes`);
   if (typeof run !== "function") throw optionError("run", run, "is no function");
   const job = new Job(NodeRing.hostOf(node.ring({})), name, ticksOf(options), run);
@@ -48,47 +52,71 @@ export function schedule(
 }
 
 class Job {
+  readonly name: string;
+  readonly counts = { runs: 0, failures: 0 };
+  readonly durations = new Histogram(durationLimits);
   readonly #host: RingHost;
-  readonly #name: string;
   readonly #next: NextTick;
   readonly #run: (tick: Tick) => unknown;
   readonly #handOver: HandOver;
+  readonly #store: JobStore;
   readonly #registeredAt: number;
-  readonly #counts = { runs: 0, failures: 0 };
-  /** The latest record that this node has seen: no tick up to this time is due. */
-  #record: number | undefined;
-  #running: { readonly abort: AbortController; readonly ended: Promise<void> } | undefined;
+  /** `stuckAt` is in monotonic ms. */
+  #running: { abort: AbortController; ended: Promise<void>; attempts: Attempts; stuckAt: number } | undefined;
+  /** Ends the waits of one step. */
   #sleep = new AbortController();
-  /** Whether this node has had the job since its last release, so that no peer has a later record. */
+  /** Whether this node has had the job since its last release, so that no peer has a later record or status. */
   #isCurrent = false;
   /** Monotonic ms. */
   #notBefore = 0;
   #isClosed = false;
 
   constructor(host: RingHost, name: string, next: NextTick, run: (tick: Tick) => unknown) {
-    const { time } = host.node.scheduler;
     this.#host = host;
-    this.#name = name;
+    this.name = name;
     this.#next = next;
     this.#run = run;
-    this.#registeredAt = time.wallNow();
+    this.#registeredAt = this.#time.wallNow();
     // A wrong function throws to the caller. The second call detects one that ignores its argument, whose tick would never be due.
-    const first = next(this.#registeredAt);
-    if (Number.isFinite(first)) next(first);
+    next(next(this.#registeredAt));
     this.#handOver = host.handOvers.open(`job ${name}`, {
       patienceMs: { join: Number.POSITIVE_INFINITY, exit: LIMIT_MS, leave: PATIENCE_MS, lost: 0 },
-      release: ({ isReleased }) => isReleased(name) && this.#abort(),
+      release: ({ isReleased, reason }) => isReleased(name) && this.#abort(reason),
       note: {
         key: name,
-        read: () => this.#merge(),
-        take: (record) => this.#merge(record),
+        read: () => this.#recordForPeers(),
+        take: (record) => this.#store.record(record),
         onMissed: () => {
-          if (!this.#isCurrent) this.#notBefore = time.now() + GOSSIP_MS;
+          if (!this.#isCurrent) this.#notBefore = this.#time.now() + GOSSIP_MS;
         },
       },
     });
-    this.#handOver.ring.on("change", () => this.#sleep.abort());
+    const { ring } = this.#handOver;
+    this.#store = new JobStore(host, name, ring, (error) => this.#report("to record its last tick", error));
+    ring.on("change", ({ previousOwner }) => {
+      if (previousOwner(name)?.name !== ring.ownerOf(name)) this.#sleep.abort();
+    });
     void withoutContext(() => this.#loop());
+  }
+
+  get status(): Status {
+    return this.#store.status();
+  }
+
+  get isStuck(): boolean {
+    return this.#running !== undefined && this.#time.now() > this.#running.stuckAt;
+  }
+
+  /** Only the owner reports a failure, so that one job does not mark all members. */
+  reasons(): HealthReason[] {
+    const { name, status } = this;
+    if (this.isStuck) {
+      const message = `a run of the job ${show(name)} has outlasted two further ticks and a minute; restart this process, and give the run a time limit`;
+      return [{ code: "job-stuck", severity: "warning", message }];
+    }
+    if (!isFailing(status) || this.#handOver.ring.ownerOf(name) !== this.#host.name) return [];
+    const message = `the last run of the job ${show(name)} has failed: ${status.failure!.message}`;
+    return [{ code: "job-failed", severity: "warning", message }];
   }
 
   close(): Promise<void> {
@@ -96,85 +124,129 @@ class Job {
     return this.#handOver.close();
   }
 
-  #abort(): Promise<void> | undefined {
+  /** @param reason `moved`: an orderly stop, because a join waits for the run */
+  #abort(reason: RingRelease["reason"]): Promise<void> | undefined {
+    const running = this.#running;
     this.#isCurrent = false;
     this.#sleep.abort();
-    this.#running?.abort.abort(new NodeError("ABORTED", `the job ${show(this.#name)} passes to another member`));
-    return this.#running?.ended;
+    if (reason === "moved" && running && !running.abort.signal.aborted) this.#store.withdraw(running.attempts);
+    running?.abort.abort(new NodeError("ABORTED", `the job ${show(this.name)} passes to another member`));
+    return running?.ended;
   }
 
   async #loop(): Promise<void> {
-    const { node, ended } = this.#host;
-    const stopListening = onAbort(ended, () => this.#abort());
+    const { activities, ended } = this.#host;
+    const { registered } = jobTableOf(this.#host);
+    const stopListening = onAbort(ended, () => this.#abort("lost"));
     const activity = () => {
-      const owner = this.#handOver.ring.ownerOf(this.#name);
-      return { kind: "job", name: this.#name, owner, isRunning: this.#running !== undefined, ...this.#counts };
+      const owner = this.#handOver.ring.ownerOf(this.name);
+      return { kind: "job", name: this.name, owner, isRunning: this.#running !== undefined, ...this.counts };
     };
-    this.#host.activities.add(activity);
+    activities.add(activity);
+    registered.add(this);
     while (!this.#isClosed && !ended.aborted) {
       this.#sleep = new AbortController();
+      // Keeps a copy, because a member that starts alone overwrites the shared key.
+      this.#store.status();
       // A run that has outlasted its release rejects.
-      const stepped = this.#handOver.run(this.#name, () => this.#step(), this.#sleep);
+      const stepped = this.#handOver.run(this.name, () => this.#step(), this.#sleep);
       const waitMs = await Promise.resolve(stepped).catch(() => 1);
-      await pause(node.scheduler.time, typeof waitMs === "number" ? waitMs : CHECK_MS, this.#sleep.signal);
+      await pause(this.#time, typeof waitMs === "number" ? waitMs : CHECK_MS, this.#sleep.signal);
     }
     stopListening();
-    this.#host.activities.delete(activity);
+    activities.delete(activity);
+    registered.delete(this);
   }
 
-  /** Runs the latest due tick, if there is one. Resolves to the time until the next step: ms. */
+  /** Attempts the latest due tick, if there is one. Resolves to the time until the next step: ms. */
   async #step(): Promise<number> {
-    const { scheduler, isSyncing } = this.#host.node;
-    if (isSyncing || scheduler.time.now() < this.#notBefore) return SYNC_POLL_MS;
-    this.#isCurrent = true;
-    try {
-      const now = scheduler.time.wallNow();
-      // With this first record, a later owner catches up on the first tick, too.
-      if (this.#merge() === undefined) this.#save(Math.min(this.#registeredAt, now));
-      const first = this.#next(this.#record!);
-      if (first > now) return Math.min(first - now, CHECK_MS);
-      const abort = new AbortController();
-      this.#running = { abort, ended: this.#runTick(latestTick(this.#next, first, now), abort.signal) };
-      await this.#running.ended;
-      this.#running = undefined;
+    const [store, now, { signal }] = [this.#store, this.#time.wallNow(), this.#sleep];
+    if (this.#host.node.isSyncing || this.#time.now() < this.#notBefore) return SYNC_POLL_MS;
+    if (!this.#isCurrent) {
+      await store.fetchStatus(signal);
+      this.#isCurrent = !signal.aborted;
       return 1;
+    }
+    // With this first record, a later owner catches up on the first tick, too.
+    const record = store.record() ?? Math.min(this.#registeredAt, now);
+    try {
+      const saved = store.savedRecord;
+      if (saved === undefined || (saved < record && this.#next(saved) <= record)) store.saveRecord(record);
+      const first = this.#next(record);
+      if (first <= now) return await this.#attempt(first, latestTick(this.#next, first, now)).then(() => 1);
+      store.nextTick = first;
+      store.saveStatus();
+      return Math.min(first - now, CHECK_MS);
     } catch (error) {
-      this.#report("to compute its next tick", error);
+      this.#fail(record, "to compute its next tick", error);
       return LIMIT_MS;
     }
   }
 
-  async #runTick(tick: number, signal: AbortSignal): Promise<void> {
-    this.#counts.runs++;
+  /** Runs the ticks from `first` to `due` as one, or gives them up. */
+  async #attempt(first: number, due: number): Promise<void> {
+    const known = this.status.attempts;
+    const earlier = known && known.tick >= first ? known : { tick: due, begun: 0, withdrawn: 0 };
+    this.#store.nextTick = this.#next(due);
+    if (earlier.begun - earlier.withdrawn >= MAX_ATTEMPTS) {
+      this.#store.saveRecord(Math.max(due, earlier.tick));
+      return this.#fail(due, inTick(due), "given up after two attempts that ended in a crash or a take-over");
+    }
+    const attempts = { ...earlier, begun: earlier.begun + 1 };
+    await this.#store.saveAttempt(attempts, this.#sleep.signal);
+    // During the wait the job may have moved, and a later record or tick may have come.
+    const isHeld = this.#handOver.access(this.name) === "open" && !this.#sleep.signal.aborted;
+    if (!isHeld || this.#store.record()! >= due) return this.#store.withdraw(attempts);
+    const now = this.#time.wallNow();
+    const tick = latestTick(this.#next, due, now);
+    const stuckAt = this.#time.now() + Math.max(this.#next(this.#next(tick)) - now, STUCK_MS);
+    const abort = new AbortController();
+    this.#running = { abort, attempts, stuckAt, ended: this.#runTick(tick, attempts, abort.signal) };
+    await this.#running.ended;
+    this.#running = undefined;
+  }
+
+  async #runTick(tick: number, attempts: Attempts, signal: AbortSignal): Promise<void> {
+    const beganAt = this.#time.now();
+    this.counts.runs++;
     try {
       await this.#run({ time: new Date(tick), signal });
+      if (!signal.aborted) this.#store.saveStatus({ success: { tick, endedAt: this.#time.wallNow() } });
     } catch (error) {
-      if (!signal.aborted) this.#report(`in its tick of ${new Date(tick).toISOString()}`, error);
+      if (!signal.aborted) this.#fail(tick, inTick(tick), error);
     }
-    if (!signal.aborted) this.#save(tick);
+    this.durations.observe(this.#time.now() - beganAt);
+    // An earlier attempt has a later tick if its member had another clock or schedule.
+    if (!signal.aborted) this.#store.saveRecord(Math.max(tick, attempts.tick));
   }
 
-  /** Returns the latest of the known record, the shared key and the argument. */
-  #merge(other?: number): number | undefined {
-    const stored = this.#host.port(stateFeature)?.getShared(jobPrefix + this.#name);
-    const limit = this.#host.node.scheduler.time.wallNow() + MAX_AHEAD_MS;
-    const isPlausible = (one: unknown): one is number => Number.isSafeInteger(one) && Math.abs(Number(one)) <= limit;
-    const records = [this.#record, other, stored && decodeValue(stored.value)].filter(isPlausible);
-    this.#record = records.length > 0 ? Math.max(...records) : undefined;
-    return this.#record;
+  /** The present time if no tick is due, so that a peer with a changed schedule finds no missed tick in the past. */
+  #recordForPeers(): number | undefined {
+    const [record, now] = [this.#store.record(), this.#time.wallNow()];
+    if (record === undefined || record >= now || (this.status.attempts?.tick ?? record) > record) return record;
+    try {
+      return this.#next(record) === this.#next(now) ? now : record;
+    } catch {
+      // The owner reports the error.
+      return record;
+    }
   }
 
-  #save(record: number): void {
-    const state = this.#host.port(stateFeature)!;
-    const value = encodeValue(this.#merge(record) ?? record, state.maxValueBytes);
-    state.setShared(jobPrefix + this.#name, value, undefined, undefined).catch((error) => {
-      if (!this.#host.ended.aborted) this.#report("to record its last tick", error);
-    });
+  #fail(tick: number, where: string, error: unknown): void {
+    const message = (describeThrown(error)[0] ?? show(error)).replace(/\s+/g, " ");
+    this.#store.saveStatus({ failure: { tick, endedAt: this.#time.wallNow(), message } });
+    this.#report(where, error);
   }
 
   #report(where: string, error: unknown): void {
-    this.#counts.failures++;
-    const message = `the job ${show(this.#name)} has failed ${where}: ${describeThrown(error)[0]}`;
+    this.counts.failures++;
+    const message = `the job ${show(this.name)} has failed ${where}: ${describeThrown(error)[0]}`;
     this.#host.warn("job-failed", "HEARSAY_JOB_FAILED", message, error);
   }
+
+  get #time() {
+    return this.#host.node.scheduler.time;
+  }
 }
+
+const inTick = (tick: number) => `in its tick of ${new Date(tick).toISOString()}`;

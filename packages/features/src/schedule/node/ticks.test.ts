@@ -8,6 +8,17 @@ test("the latest of irregular ticks is found", () => {
   expect(latestTick(ticksOf({ everyMs: 10 }), 10, 1e12 + 5)).toBe(1e12);
 });
 
+test.each([1000, 300_000])("ticks every %i ms resume at the end of a repeated hour that yields past times", (ms) => {
+  const [HOUR, change] = [3_600_000, Date.parse("2026-11-01T06:00Z")];
+  const next = ticksOf({
+    next(after) {
+      const tick = (Math.floor(Number(after) / ms) + 1) * ms;
+      return new Date(tick < change + HOUR ? tick - HOUR : tick);
+    },
+  });
+  for (let after = change; after < change + HOUR; after += 59_999) expect(next(after)).toBe(change + HOUR);
+});
+
 test.each([
   undefined,
   {},
@@ -16,6 +27,8 @@ test.each([
   { next: "* * * * *" },
   { everyMs: 1, next() {} },
   { next: (at: Date) => at },
+  { next: (at: Date) => new Date(Number(at) - 1) },
+  { next: () => new Date(0) },
 ])("%j is refused", (options) => {
   expect(() => ticksOf(options as never)(5)).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));
 });

@@ -4,6 +4,10 @@ import { optionError } from "@hearsay/node/api/errors";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import type { ScheduleOptions } from "./schedule-api.ts";
 
+/** Time zones set their clocks back at a full quarter of an hour, by up to two hours. */
+const QUARTER_MS = 900_000;
+const REPEATED_QUARTERS = 8;
+
 /** The first tick after a time, or Infinity. */
 export type NextTick = (after: number) => number;
 
@@ -17,9 +21,17 @@ export function ticksOf(options: ScheduleOptions): NextTick {
     return (after) => (Math.floor(after / ms) + 1) * ms;
   }
   if (typeof next !== "function") throw optionError("next", next, "is no function");
+  const call = (after: number): unknown => next(new Date(after)) ?? Number.POSITIVE_INFINITY;
   return (after) => {
-    const tick: unknown = next(new Date(after)) ?? Number.POSITIVE_INFINITY;
+    if (after === Number.POSITIVE_INFINITY) return after;
+    const tick = call(after);
     if (Number(tick) > after) return Math.ceil(Number(tick));
+    // In the hour that repeats in autumn, Croner 9 and 10 return a time of its first pass. Its last ms gives the right tick.
+    for (let quarter = 1; Number(tick) < after && quarter <= REPEATED_QUARTERS; quarter++) {
+      const end = (Math.floor(after / QUARTER_MS) + quarter) * QUARTER_MS - 1;
+      const later = Number(call(end));
+      if (later > end) return Math.ceil(later);
+    }
     throw optionError("next", tick, "was returned; want a Date after the argument, or null");
   };
 }

@@ -1,0 +1,94 @@
+/** Scheduled jobs in a node. Every member keeps the status of the pool's jobs, also if its program has registered none. */
+
+import type { HealthReason } from "@hearsay/node/api/api";
+import { NodeError } from "@hearsay/node/api/errors";
+import type { ApiHost, Feature } from "@hearsay/node/feature";
+import { isCandidate } from "@hearsay/node/member-selector";
+import { readMetrics } from "@hearsay/node/metrics/metric-table";
+import { Candidates } from "@hearsay/node/rendezvous";
+import { keyOfCopies } from "@hearsay/node/version";
+import { presentStatuses } from "@hearsay/serf";
+import { requestsOf } from "../../requests/node/feature.ts";
+import { ringFeature } from "../../ring/node/feature.ts";
+import { markOf, Stage } from "../../ring/protocol/drain-tag.ts";
+import { stateFeature } from "../../state/node/feature.ts";
+import { jobPrefix } from "../../state/node/reserved-keys.ts";
+import { decodeValue } from "../../state/node/value-codec.ts";
+import { type JobNumbers, jobMetricSpecs } from "./metrics.ts";
+import { isFailing, isJobName, isStatus, merge, type Status, statusIn } from "./status.ts";
+
+/** The request is a job's name and status. The reply is the merged status. */
+export const statusHandler = "hearsay:job";
+export const statusRevision = 7;
+/** Before a job's name, in the shared key that holds its status, the id of its ring and its next tick. */
+export const statusPrefix = `${jobPrefix}\0status/`;
+/** Most statuses in memory (LRU). */
+const MAX_KEPT = 1024;
+
+const tableKey = keyOfCopies("job table");
+
+/** The node may belong to another copy of the library. */
+export const jobTableOf = ({ node }: Pick<ApiHost, "node">): JobTable => Reflect.get(node, tableKey);
+
+export class JobTable {
+  readonly registered = new Set<JobNumbers & { reasons(): HealthReason[] }>();
+  readonly #host: ApiHost;
+  readonly #statuses = new Map<string, Status>();
+
+  constructor(host: ApiHost) {
+    this.#host = host;
+  }
+
+  /** Merges the known status, the shared key and `news`, and keeps the result. */
+  status(name: string, news?: unknown): Status {
+    const now = this.#host.node.scheduler.time.wallNow();
+    const stored = this.#host.port(stateFeature)?.getShared(statusPrefix + name);
+    const copies = [this.#statuses.get(name), stored && decodeValue(stored.value), news];
+    const status = copies.map((copy) => statusIn(copy, now)).reduce(merge);
+    this.#statuses.delete(name);
+    this.#statuses.set(name, status);
+    if (this.#statuses.size > MAX_KEPT) this.#statuses.delete(this.#statuses.keys().next().value!);
+    return status;
+  }
+
+  /** The jobs that any member has registered. The keys of former jobs remain, but their rings are empty. */
+  activity(): object | undefined {
+    const { node, port } = this.#host;
+    const stored = [...(port(stateFeature)?.sharedEntries() ?? [])].filter(({ key }) => key.startsWith(statusPrefix));
+    if (stored.length === 0) return undefined;
+    const members = node.members(presentStatuses).filter((one) => isCandidate(one, {}));
+    return stored.flatMap(({ key, value, writer }) => {
+      const name = key.slice(statusPrefix.length);
+      const { ring, nextTick } = Object(decodeValue(value));
+      if (typeof ring !== "string") return [];
+      const holders = members.filter(({ reservedTags }) => markOf(reservedTags, ring)?.stage === Stage.owning);
+      const [owner] = new Candidates(holders.map((one) => one.name)).rank(name, 1);
+      if (owner === undefined) return [];
+      const { success, failure } = this.status(name);
+      const row = { name, owner, success, failure, isFailing: isFailing({ success, failure }) };
+      // An earlier owner may have had another schedule.
+      return writer === owner && Number.isSafeInteger(nextTick) ? { ...row, nextTick } : row;
+    });
+  }
+}
+
+export const scheduleFeature: Feature = {
+  name: "schedule",
+  api(host) {
+    const table = new JobTable(host);
+    Object.defineProperty(host.node, tableKey, { value: table });
+    requestsOf(host).uncounted.add(statusHandler);
+    requestsOf(host).handlers.set(statusHandler, async (request) => {
+      const { name, status } = Object(request);
+      if (isJobName(name) && isStatus(status)) return table.status(name, status);
+      await host.port(ringFeature)?.countMalformed();
+      throw new NodeError("BAD_VALUE", "the status of a job is malformed");
+    });
+    return {
+      members: {},
+      metrics: () => (table.registered.size > 0 ? readMetrics(jobMetricSpecs, [...table.registered]) : []),
+      reasons: () => [...table.registered].flatMap((job) => job.reasons()),
+      activity: () => table.activity(),
+    };
+  },
+};

@@ -1,0 +1,129 @@
+/** Keeps the record and the status of one job beyond this process: in shared keys, on witnesses, and in the state file. */
+
+import { revisionOf } from "@hearsay/mesh/capabilities";
+import { Candidates } from "@hearsay/node/rendezvous";
+import { pause } from "@hearsay/node/time/pause";
+import type { HandOverHost, RingView } from "../../ring/node/hand-over-contract.ts";
+import { stateFeature } from "../../state/node/feature.ts";
+import { jobPrefix } from "../../state/node/reserved-keys.ts";
+import { decodeValue, encodeValue } from "../../state/node/value-codec.ts";
+import { jobTableOf, statusHandler, statusPrefix, statusRevision } from "./feature.ts";
+import { type Attempts, isPlausible, type Status } from "./status.ts";
+
+/** The number of peers with which the owner exchanges the status. */
+const WITNESSES = 3;
+/** Longest wait for witnesses or for the state file: ms. */
+const WAIT_MS = 1000;
+
+export class JobStore {
+  /** Published with the status, for the dashboards. */
+  nextTick = Number.POSITIVE_INFINITY;
+  readonly #host: HandOverHost;
+  readonly #name: string;
+  readonly #ring: RingView;
+  readonly #onError: (error: unknown) => void;
+  /** The keys whose last write has failed. A series of failures is reported once. */
+  readonly #refused = new Set<string>();
+  #record: number | undefined;
+  #hasAttempted = false;
+
+  constructor(host: HandOverHost, name: string, ring: RingView, onError: (error: unknown) => void) {
+    this.#host = host;
+    this.#name = name;
+    this.#ring = ring;
+    this.#onError = onError;
+  }
+
+  /** The record in the shared key. */
+  get savedRecord(): number | undefined {
+    const stored = this.#state.getShared(jobPrefix + this.#name);
+    const record = stored && decodeValue(stored.value);
+    return isPlausible(record, this.#time.wallNow()) ? record : undefined;
+  }
+
+  /** A time up to which no tick is due: the latest of the known record, the shared key and the argument. */
+  record(news?: number): number | undefined {
+    const records = [this.#record, news, this.savedRecord].filter((one) => isPlausible(one, this.#time.wallNow()));
+    this.#record = records.length > 0 ? Math.max(...records) : undefined;
+    return this.#record;
+  }
+
+  saveRecord(record: number): void {
+    void this.#write(jobPrefix + this.#name, this.record(record) ?? record);
+  }
+
+  status(news?: unknown): Status {
+    return jobTableOf(this.#host).status(this.#name, news);
+  }
+
+  saveStatus(news?: Status): void {
+    const nextTick = Number.isFinite(this.nextTick) ? this.nextTick : undefined;
+    void this.#write(statusPrefix + this.#name, { ...this.status(news), ring: this.#ring.id, nextTick });
+  }
+
+  /** Resolves when a witness has the attempt; without witnesses, when the state file has it. */
+  async saveAttempt(attempts: Attempts, signal: AbortSignal): Promise<void> {
+    this.saveStatus({ attempts });
+    const replies = this.#exchange();
+    // A save rewrites the whole file. Beside witnesses, one save for each process bounds a job that ends them all.
+    const needsFile = replies.length === 0 || !this.#hasAttempted;
+    this.#hasAttempted = true;
+    // Rejects at once without a state file.
+    const saved = needsFile ? this.#state.saveState(undefined).catch(() => {}) : undefined;
+    await this.#waitFor(
+      Promise.any(replies).catch(() => saved),
+      signal,
+    );
+  }
+
+  /** Nothing waits for the witnesses: the request to the next owner precedes the last message of the hand-over. */
+  withdraw(attempts: Attempts): void {
+    this.saveStatus({ attempts: { ...attempts, withdrawn: attempts.withdrawn + 1 } });
+    void Promise.allSettled(this.#exchange());
+  }
+
+  /** Fetches the status that earlier owners have left with the witnesses. */
+  fetchStatus(signal: AbortSignal): Promise<void> {
+    return this.#waitFor(Promise.allSettled(this.#exchange()), signal);
+  }
+
+  /** The witnesses are the next owners of the job, and then other members. */
+  #exchange(): Promise<Status>[] {
+    const [host, name] = [this.#host, this.#name];
+    const able = host.members().filter(({ reservedTags }) => revisionOf(reservedTags) >= statusRevision);
+    const peers = able.map((one) => one.name).filter((peer) => peer !== host.name);
+    const groups = [peers.filter((peer) => this.#ring.has(peer)), peers.filter((peer) => !this.#ring.has(peer))];
+    const witnesses = groups.flatMap((group) => new Candidates(group).rank(name, WITNESSES)).slice(0, WITNESSES);
+    const request = { name, status: this.status() };
+    return witnesses.map(async (peer) =>
+      this.status(await host.requests.request(peer, statusHandler, request, { timeoutMs: WAIT_MS })),
+    );
+  }
+
+  async #waitFor(work: Promise<unknown>, signal: AbortSignal): Promise<void> {
+    const done = new AbortController();
+    void work.then(() => done.abort());
+    await pause(this.#time, WAIT_MS, AbortSignal.any([signal, done.signal]));
+  }
+
+  /** Does nothing if this node has written the same value last. */
+  async #write(key: string, content: unknown): Promise<void> {
+    try {
+      const [value, stored] = [encodeValue(content, this.#state.maxValueBytes), this.#state.getShared(key)];
+      if (stored?.writer === this.#host.name && Buffer.compare(stored.value, value) === 0) return;
+      await this.#state.setShared(key, value, undefined, undefined);
+      this.#refused.delete(key);
+    } catch (error) {
+      if (!this.#host.ended.aborted && !this.#refused.has(key)) this.#onError(error);
+      this.#refused.add(key);
+    }
+  }
+
+  get #state() {
+    return this.#host.port(stateFeature)!;
+  }
+
+  get #time() {
+    return this.#host.node.scheduler.time;
+  }
+}
