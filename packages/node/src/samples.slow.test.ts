@@ -244,14 +244,24 @@ test("guides/scheduled-jobs.md: a closed job frees its name", async () => {
   for (let i = 0; i < 2; i++) await run(sample("guides/scheduled-jobs.md", "everyMs"), names);
 });
 
-test("guides/recipes.md: a job that must run once", async () => {
-  const sent: number[] = [];
-  const leases = [[{ token: 7 }], []];
-  const database = { query: async () => ({ rows: leases.shift() }) };
-  const names = { node: { name: "web-1" }, database, sendInvoices: async (token: number) => sent.push(token) };
-  const program = sample("guides/recipes.md", "takeLease");
-  const { tryToRun } = await run<{ tryToRun(): Promise<void> }>(program, names, "tryToRun");
-  await tryToRun();
-  await tryToRun();
-  expect(sent).toEqual([7]);
+test("guides/recipes.md: a job that must run once finishes an interrupted tick, and no finished one", async () => {
+  const row = { token: 0, expires: -1, finished: -1 };
+  let now = 0;
+  async function query(text: string, [time, token]: [number, number]) {
+    if (text.startsWith("SELECT")) return { rows: row.finished >= time ? [{}] : [] };
+    if (token === row.token) Object.assign(row, { finished: time, expires: now });
+    if (token !== undefined || row.finished >= time || row.expires >= now) return { rows: [] };
+    row.expires = now + 300_000;
+    return { rows: [{ token: ++row.token }] };
+  }
+  const [first, later] = [new AbortController(), new AbortController()];
+  const sendInvoices = vi.fn(async () => first.abort());
+  const schedule = vi.fn();
+  const names = { node: {}, database: { query }, sendInvoices, schedule, setTimeout: (ms: number) => (now += ms) };
+  await run(sample("guides/recipes.md", "takeLease"), names);
+  const attempt = ({ signal }: AbortController) => schedule.mock.calls[0]![3]({ time: 7, signal });
+  await expect(attempt(first)).rejects.toThrow("aborted");
+  await attempt(later);
+  await attempt(later);
+  expect([sendInvoices.mock.calls.length, row]).toMatchObject([2, { token: 2, finished: 7 }]);
 });
