@@ -122,3 +122,10 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} counts rate limits locally"
+
+      - alert: HearsayJobFailing
+        expr: max by (job, name) (hearsay_job_failing) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The scheduled job {{ $labels.name }} has failed or is stuck"

@@ -62,6 +62,11 @@ const CASES: Record<string, readonly Input[]> = {
     ['hearsay_socket_io_missed_total{cause="not-kept"}', "0x25 3x4", "3x30"],
   ],
   HearsayRateLimitInexact: [["hearsay_rate_limit_fallbacks_total{}", "0+5x30", "0x26 50x3"]],
+  HearsayJobFailing: [
+    ['hearsay_job_failing{name="report"}', "1x27 stale", "0x26 1x3"],
+    // A deploy replaces the node.
+    ['hearsay_job_failing{name="report",node="b"}', "_x27 1x3", "0x30"],
+  ],
 };
 
 /** Adds a healthy target, unless the case describes its own. */

@@ -9,6 +9,7 @@ import { channelMetricSpecs } from "../../packages/features/src/channels/node/me
 import { rateLimitMetricSpecs } from "../../packages/features/src/rate-limit/node/node-counts.ts";
 import { requestMetricSpecs } from "../../packages/features/src/requests/node/feature.ts";
 import { rolloutMetricSpecs } from "../../packages/features/src/rollouts/node/metrics.ts";
+import { jobMetricSpecs } from "../../packages/features/src/schedule/node/metrics.ts";
 import { socketIoMetricSpecs } from "../../packages/features/src/socket-io/node/metrics.ts";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/index.ts";
 import type { MetricSpec } from "../../packages/node/src/metrics/metric-table.ts";
@@ -25,6 +26,7 @@ const specs: readonly MetricSpec<never>[] = [
   ...requestMetricSpecs,
   ...rateLimitMetricSpecs,
   ...cacheMetricSpecs,
+  ...jobMetricSpecs,
   ...agentMetricSpecs,
 ];
 

@@ -66,7 +66,10 @@ test("a poll reaches the member that it names, and otherwise says which member h
   const first = await poll(`member=n1&${paths.map((path) => `read=v1/${path}`).join("&")}`);
   expect(first).toMatchObject({ self: "n1", isContinued: false, results: paths.map(() => ({ answer: {} })) });
   const ring = [{ name: "users" }, { name: "report", owner: "n1" }];
-  expect(first.results[0]).toMatchObject({ answer: { features: { ring, requests: { handlers: [] } } } });
+  const jobs = [{ name: "report", success: { endedAt: expect.any(Number) }, nextTick: expect.any(Number) }];
+  expect(first.results[0]).toMatchObject({
+    answer: { features: { ring, schedule: jobs, requests: { handlers: [] } } },
+  });
   await pool.until(nodes[2]!.setTags({ role: "db" }));
   await pool.until(job.close());
   await pool.advance("5s");

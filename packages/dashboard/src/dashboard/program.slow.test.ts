@@ -16,7 +16,14 @@ function fakeProgram() {
     async fetch(target: string, request: RequestInit) {
       const count = ++program.polls;
       const recoveries = { recovered: 0, failed: 3 };
-      const features = { "socket-io": { published: 100 * count, delivered: 0, missed: {}, recoveries, links: [] } };
+      const failure = { endedAt: 1, message: "no database" };
+      const schedule = [
+        { name: "mail", owner: "web-20", isFailing: true, success: { endedAt: 0 }, failure, nextTick: 2 },
+      ];
+      const features = {
+        schedule,
+        "socket-io": { published: 100 * count, delivered: 0, missed: {}, recoveries, links: [] },
+      };
       agent.own.set("v1/activity", { ...activity, atMs: 5000 * count, reasons: [], features });
       const paths = new URLSearchParams(target.split("?")[1]).getAll("read");
       const results = await Promise.all(paths.map(async (path) => ({ answer: await read(path, request) })));
@@ -68,6 +75,7 @@ test("only a member that reports no warning is well", async () => {
         expect(browser.page.textContent).toMatch(text);
       }
       expect(browser.page.textContent).toMatch(/Published: [\d,]+ \(20\/s\).*Recoveries: 0 of 3\./);
+      expect(browser.page.textContent).toMatch(/mail failedweb-20(\d+ \w+ [\d:]{8})\1: no database\1/);
       await browser.visit("#activity/web-20");
       expect(browser.page.textContent).toContain("The work of web-20 is not known");
       expect(browser.page.textContent).not.toContain("Recoveries");

@@ -38,12 +38,24 @@ const owned = v.variant("kind", [
   v.object({ kind: v.literal("job"), ...job }),
 ]);
 
+/** The jobs of the whole pool. Times are ms since 1970. */
+const schedule = v.array(
+  v.object({
+    name,
+    owner: name,
+    isFailing: v.boolean(),
+    success: v.optional(v.object(numbers("endedAt"))),
+    failure: v.optional(v.object({ ...numbers("endedAt"), message: v.string() })),
+    nextTick: v.optional(v.number()),
+  }),
+);
+
 export const activitySchema = v.object({
   ...numbers("atMs", "latenessMs"),
   reasons: v.array(v.string()),
   connections: v.object(numbers("open", "lost", "sentBytes", "receivedBytes", "queuedBytes")),
   /** A feature may be missing until its first use. */
-  features: v.partial(v.object({ channels, requests, "socket-io": socketIo, ring: v.array(owned) })),
+  features: v.partial(v.object({ channels, requests, "socket-io": socketIo, ring: v.array(owned), schedule })),
 });
 
 export type Activity = v.InferOutput<typeof activitySchema>;

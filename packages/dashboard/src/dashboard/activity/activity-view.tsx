@@ -12,6 +12,7 @@ import { bytesText, countText, millisecondsText, perSecond, short } from "../com
 import { quantile } from "../flow/samples.ts";
 import { healthOf } from "./health.ts";
 import { HealthTable } from "./health-view.tsx";
+import { Jobs } from "./jobs-view.tsx";
 
 const NAME_LETTERS = 64;
 
@@ -69,6 +70,7 @@ function Work({ now, before }: { readonly now: Activity; readonly before: Activi
       <Requests features={features} rated={rated} />
       <SocketIo features={features} rated={rated} />
       <Owned features={features} rated={rated} />
+      <Jobs features={features} />
       <section class="table" aria-label="Connections">
         <h2>Connections</h2>
         <Pairs
@@ -208,17 +210,6 @@ function Owned({ features, rated }: Figures): JSX.Element {
           row.reads > 0 ? `${Math.floor((100 * row.hits) / row.reads)} %` : "",
           countText(row.evictions),
           `${bytesText(row.bytes)} of ${bytesText(row.maxBytes)}`,
-        ]}
-      />
-      <Table
-        title="Jobs"
-        head={["Job", "Owner", "#Runs here", "#Running", "#Failures"]}
-        rows={features.ring?.filter((row) => row.kind === "job") ?? []}
-        none="No scheduled job."
-        cells={(row) => [
-          short(row.name, NAME_LETTERS),
-          row.owner === undefined ? "none" : <MemberLink name={row.owner} />,
-          ...[row.runs, Number(row.isRunning), row.failures].map(countText),
         ]}
       />
     </>

@@ -15,7 +15,7 @@ export type ScheduleOptions =
 export interface Tick {
   /** When the tick was due. A repeated tick has the same time. */
   readonly time: Date;
-  /** Fires when the run is aborted. Its tick is then repeated. */
+  /** Fires when the run is aborted. Its tick is then repeated, unless both of its attempts are used. */
   readonly signal: AbortSignal;
 }
 
