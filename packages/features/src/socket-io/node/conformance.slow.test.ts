@@ -206,7 +206,7 @@ test("the samples of docs/guides/socket-io.md", async () => {
     "createAdapter",
     "optionsFromEnv",
     "run",
-    `return (async () => { ${samples[0]}${samples[2]} })()`,
+    `return (async () => { ${samples[0]}${samples[3]} })()`,
   );
   await run(
     io,
@@ -219,8 +219,14 @@ test("the samples of docs/guides/socket-io.md", async () => {
 
   a.socket.join("news");
   const worker = await createNode({ name: "worker", bind: `${loopback}:0`, seeds: [`${loopback}:${a.node.port}`] });
-  const work = new Function("node", "Server", "createAdapter", `return (async () => { ${samples[1]} })()`);
+  const work = new Function("node", "Server", "createAdapter", `return (async () => { ${samples[2]} })()`);
   await work(worker, Server, createAdapter);
   await expect.poll(() => a.heard).toEqual([["report", { id: 7 }]]);
-  expect(samples).toHaveLength(3);
+
+  const rendered: unknown[] = [];
+  a.io.on("connection", (socket) => socket.on("subscribe", (room, answer) => answer(`state of ${room}`)));
+  new Function("socket", "render", samples[1]!)(a.client, (state: unknown) => rendered.push(state));
+  a.client.disconnect().connect();
+  await expect.poll(() => rendered).toEqual(["state of news"]);
+  expect(samples).toHaveLength(4);
 });

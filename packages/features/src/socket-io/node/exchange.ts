@@ -256,6 +256,7 @@ export class Exchange implements PeerEvents {
 
   onUp(peer: Peer, before: Hello | undefined): void {
     if (before?.id !== peer.hello!.id) peer.unconfirmedSince = Number.NEGATIVE_INFINITY;
+    if (!this.origins.of(peer)) this.#host.sessions?.onFirstLink(peer.hello!.id, this.peers.startedAt);
     this.origins.onUp(peer, before);
     this.routes?.onUp(peer);
     const origin = this.origins.of(peer)!;
@@ -311,7 +312,11 @@ export class Exchange implements PeerEvents {
     const question = timeoutMs > 0 ? { deadline: at + timeoutMs, reply: this.#replyTo(origin, seq) } : undefined;
     const delivery = { call, at, source: { id: origin.id, seq, text }, isRepeated, question };
     const deliver = this.#guarded(origin, () => this.#host.deliver(delivery));
-    origin.addCall(deliver, text.length, seqBefore);
+    const run = () => {
+      deliver();
+      this.#host.sessions?.onApplied(delivery.source);
+    };
+    origin.addCall(run, text.length, seqBefore);
   }
 
   /** Wraps a step that calls the program's listeners. */
@@ -373,7 +378,7 @@ export class Exchange implements PeerEvents {
       case "progress":
         this.origins.onProgress(peer, control);
         // No relay brings the calls of a server that this one has never met. With routing, only final positions are comparable.
-        if (!this.origins.all.has(control.id) && (!this.routes || control.hasClosed))
+        if (!this.origins.all.has(control.id) && !control.isLiving && (!this.routes || control.hasClosed))
           this.#host.sessions?.onDropped(control.id, control.seq, peer.link.localTime(control.at));
         break;
       case "unreached":
@@ -474,8 +479,8 @@ export class Exchange implements PeerEvents {
   }
 
   /** Only the origin itself could replay the calls that this server had before a session arrived without them. */
-  #abandonBehind({ id, seq, at }: Origin): void {
-    this.#host.sessions?.onDropped(id, seq, at);
+  #abandonBehind({ id, appliedSeq, at }: Origin): void {
+    this.#host.sessions?.onDropped(id, appliedSeq, at);
   }
 
   #noteTold({ subscription: { told } }: Peer, now: number): void {

@@ -1,8 +1,10 @@
-/** Deploys beside a server that is declared failed, and may return. */
+/** Deploys beside a server that is silent or declared failed, and may return. */
+import { Rng } from "@hearsay/core";
 import { describe, expect, test } from "vitest";
-import { range, startCluster } from "./testing/cluster.ts";
+import { type Client, range, startCluster } from "./testing/cluster.ts";
 
 const FAILED = 3;
+const seeds = range(Number(process.env.SEEDS ?? (process.env.FULL === "true" ? 20 : 1)));
 
 describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
   /** Each of three servers has a client. The fourth server has made calls, and is now cut off. */
@@ -74,13 +76,109 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     for (const { heard } of clients) expect(heard).toEqual([1]);
   });
 
-  test("a hand-over does not save an outage from before the failure was declared", async () => {
-    const { pool, clients, replace, kept } = await start();
+  test.each([
+    ["stays silent", true],
+    ["proves its crash by a restart", false],
+  ])("an outage spans the verdict on a server that %s: recovered is %s", async (_, recovers) => {
+    const { cluster, pool, clients, replace, kept } = await start();
     clients[0]!.close();
     await pool.advance("30s");
+    clients[1]!.close();
+    if (!recovers) {
+      pool.crash(FAILED, { powerCut: true });
+      pool.heal();
+      await cluster.restart(FAILED);
+      await pool.advance("5s");
+    }
     await replace(0);
-    expect(kept()).toEqual([false, true, true]);
+    expect(kept()).toEqual([recovers, true, true]);
   });
+
+  test("a session gets the calls of a server that none of its holders has met", async () => {
+    const { cluster, pool, clients, say, replace } = await start();
+    await replace(0);
+    const late = await cluster.client(0, ["room"]);
+    late.socket.emit("said", "first");
+    say();
+    await pool.advance("30s");
+    await replace(1);
+    late.close();
+    await late.connect(1);
+    pool.heal();
+    await pool.advance("2m");
+    expect([late.recovered, late.heard, clients[2]!.heard]).toEqual([true, ["first", 3], [1, 2, 3]]);
+  });
+
+  const fates = ["is frozen", "is cut off", "is cut off and removed", "loses power", "loses power and reboots"];
+  test.each(fates.flatMap((fate) => seeds.map((seed) => ({ fate, seed }))))(
+    "a server $fate: deploys and outages at random times end no session, seed $seed",
+    async ({ fate, seed }) => {
+      const rng = new Rng(seed);
+      const pick = (count: number) => Math.floor(rng.float() * count);
+      const cluster = await startCluster({ size: 4, seed, routing, server: { connectionStateRecovery: {} } });
+      const { pool, servers } = cluster;
+      // The silent server itself misses the calls of the servers that stop meanwhile.
+      servers[FAILED]!.of("/")
+        .adapter.removeAllListeners("error")
+        .on("error", () => {});
+      const isCutOff = fate.startsWith("is cut off");
+      const clients: { client: Client; id: string; expected: string[] }[] = [];
+      async function addClient(at: number) {
+        const client = await cluster.client(at, ["room"]);
+        client.socket.emit("said", "first");
+        clients.push({ client, id: client.id, expected: ["first"] });
+      }
+      let calls = 0;
+      function say(from: number) {
+        const text = `${from}: ${calls++}`;
+        servers[from]!.to("room").emit("said", text);
+        for (const { expected } of clients) expected.push(text);
+      }
+      for (const i of range(6)) await addClient(i % 3);
+      say(FAILED);
+      await pool.advance(100 + pick(2000));
+      // The last calls reach only some servers. With routing, only their sender can supply them.
+      if (isCutOff || (!routing && fate !== "is frozen")) {
+        for (const _ of range(2)) {
+          pool.cut(FAILED, pick(3));
+          say(FAILED);
+          servers[FAILED]!.to("empty").volatile.emit("said");
+          await pool.advance(20);
+        }
+      }
+      if (isCutOff) pool.partition([FAILED]);
+      else if (fate === "is frozen") pool.pause(FAILED, "90s");
+      else pool.crash(FAILED, { powerCut: true });
+
+      await pool.advance(pick(8000));
+      for (const _ of range(7)) {
+        const at = pick(3);
+        const other = () => (at + 1 + pick(2)) % 3;
+        await addClient(pick(3));
+        clients[pick(clients.length)]!.client[pick(2) ? "cut" : "close"]();
+        say(at);
+        if (isCutOff) say(FAILED);
+        await pool.until(cluster.stop(at));
+        say(other());
+        for (const { client } of clients) if (!client.isOpen) client.begin(other());
+        await pool.until(() => clients.every(({ client }) => client.isConnected), "10s");
+        await cluster.restart(at);
+        await pool.advance(100 + pick(3000));
+        const judge = pool.nodes[other()]!;
+        if (fate.endsWith("removed") && judge.member("s3")?.status === "failed")
+          await pool.until(judge.forceLeave("s3"));
+      }
+      await pool.advance("30s");
+      pool.heal();
+      if (fate.endsWith("reboots")) await cluster.restart(FAILED);
+      await pool.advance(fate === "loses power" ? "11m" : "2m");
+      const bySender = (texts: unknown[]) => (texts as string[]).toSorted((a, b) => a.charCodeAt(0) - b.charCodeAt(0));
+      for (const { client, id, expected } of clients)
+        expect([client.isConnected, client.id, bySender(client.heard)]).toEqual([true, id, bySender(expected)]);
+      // A closing server reports a member that it has never reached.
+      expect(cluster.errors.filter(({ message }) => !message.includes("s3 has not confirmed"))).toEqual([]);
+    },
+  );
 
   test("moved sessions end if the server returns without their calls", async () => {
     const { pool, replace, kept } = await start();

@@ -208,7 +208,7 @@ export class Hub implements ExchangeHost, StopPart {
     const attempt = Symbol();
     this.#attempts.set(pid, attempt);
     if (!sessions.holds(pid) && !moves.isClosing && (await this.#mayMove())) await moves.fetch(pid, offset);
-    // A lost link prevents the recovery, but may be back soon.
+    // A link that was just lost may prove to be a crash, which prevents the recovery.
     await this.exchange.peers.greeted(SILENCE_MS);
     // Any result would use up the client's secret. The server is about to end the connection, and the client then tries another one.
     if (moves.isClosing && this.now() < this.#leftAt + ALONE_AFTER_MS) return new Promise(() => {});
@@ -232,7 +232,6 @@ export class Hub implements ExchangeHost, StopPart {
 
   onMembers(members: readonly Member[]): void {
     this.#oldServers.onMembers(members);
-    this.exchange.origins.onMembers(members);
   }
 
   onNodeEnd(): void {
@@ -324,11 +323,7 @@ export class Hub implements ExchangeHost, StopPart {
 
   #apply(delivery: Delivery, namespace: Namespace | undefined): void {
     this.#moves?.record(delivery);
-    try {
-      const event = this.sessions?.apply(delivery);
-      namespace?.carryOut(delivery, event);
-    } finally {
-      if (delivery.source) this.sessions?.onApplied(delivery.source);
-    }
+    const event = this.sessions?.apply(delivery);
+    namespace?.carryOut(delivery, event);
   }
 }

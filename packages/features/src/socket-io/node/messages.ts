@@ -109,7 +109,7 @@ export type Control =
   | { is: "unwatch" }
   | { is: "goodbye" }
   /** The sender has the calls of the server `id` up to `seq`, which was made at `at`. The receiver answers with its own progress. */
-  | { is: "progress"; id: string; seq: number; at: number; hasClosed: boolean; isAnswer: boolean }
+  | { is: "progress"; id: string; seq: number; at: number; hasClosed: boolean; isAnswer: boolean; isLiving?: boolean }
   /** The member `name` does not answer the sender, so the receiver passes the sender's calls on. */
   | { is: "unreached"; name: string }
   | { is: "relay"; id: string; at: number; call: string };

@@ -4,7 +4,6 @@
  */
 
 import { Fifo } from "@hearsay/core";
-import type { Member } from "@hearsay/node/api/api";
 import { Backlog, type BacklogItem } from "@hearsay/node/time/backlog";
 import { CallLog, KEEP_MS } from "./call-log.ts";
 import { type Control, type Hello, MiB } from "./messages.ts";
@@ -49,13 +48,15 @@ export class Origin {
   /** When the last link to the origin was lost, and when its member failed, left or restarted. */
   lostAt = 0;
   goneAt: number | undefined;
-  /** When this server got proof that the origin has ended: its host refused connections, or its member runs without it. */
-  provenAt: number | undefined;
+  /** The first `goneAt` since that link. A later restart or removal of a failed member is no new loss. */
+  firstGoneAt = 0;
+  /** Whether the origin's end is proven: its host refuses connections, or its member has left or runs without it. */
+  hasEnded = false;
   /** The origin has confirmed that this server has its calls up to this time. */
   contactAt = 0;
-  /** Whether the origin cannot return, as a failed one may. */
+  /** Whether the member is no longer listed, or runs without the origin. */
   isFinal = false;
-  /** Whether the origin has closed in an orderly way, or its member has left. A server that is gone otherwise counts as crashed. */
+  /** Whether the origin has closed in an orderly way, or its member has left. Any other end counts as a crash. */
   hasClosed = false;
   hasLeft = false;
 
@@ -70,12 +71,10 @@ export class Origin {
     return this.#seqsBefore.length > 0;
   }
 
-  /** When this server found the origin gone, with last calls that may be lost. */
+  /** When this server found the origin gone, if the origin has ended with last calls that may be lost. */
   get detectedAt(): number {
-    const isOrderly = this.hasClosed ? this.knownSeq <= this.seq : this.hasLeft;
-    if (isOrderly || this.goneAt === undefined) return NEVER;
-    // The reaping of a failed member, a day later, is no new loss.
-    return Math.min(this.provenAt ?? this.goneAt, this.lostAt + KEEP_MS);
+    const mayHaveLost = this.hasClosed ? this.knownSeq > this.seq : this.hasEnded && !this.hasLeft;
+    return mayHaveLost && this.goneAt !== undefined ? this.firstGoneAt : NEVER;
   }
 
   /** Whether another server has reported calls that this one may need. */
@@ -85,9 +84,8 @@ export class Origin {
     return isComparable && this.knownSeq > this.seq;
   }
 
-  /** Whether the origin is declared failed, and only its return can bring further calls. */
-  get isDormant(): boolean {
-    return this.goneAt !== undefined && !this.isFinal && !this.hasClosed && !this.lacksCalls;
+  get cannotReturn(): boolean {
+    return this.isFinal && this.hasEnded;
   }
 
   /** The clients and sessions have had all calls up to this one. */
@@ -95,9 +93,9 @@ export class Origin {
     return this.#seqsBefore.first ?? this.seq;
   }
 
-  /** If so, none of the received calls concerns a session that began at this time. */
-  wasDormantAt(time: number): boolean {
-    return this.isDormant && Math.max(this.goneAt!, this.at, this.knownAt) < time;
+  /** If so, none of the known calls concerns a session that began at this time. */
+  isQuietSince(time: number): boolean {
+    return Math.max(this.at, this.knownAt) < time;
   }
 
   addCall(run: () => void, bytes: number, seqBefore: number): void {
@@ -133,16 +131,7 @@ export class Origins {
     this.#onCrash = onCrash;
   }
 
-  /**
-   * A session that began before this time may lack calls that a silent server can still deliver.
-   * @param awaitsReplay whether the session gets the replay of this dormant server, or ends without it
-   */
-  doubtfulUntil(awaitsReplay: (id: string) => boolean): number {
-    const origins = [...this.all.values()].filter(({ id, isDormant }) => !(isDormant && awaitsReplay(id)));
-    return Math.max(...origins.map((origin) => this.#doubtOf(origin)));
-  }
-
-  /** A client whose outage began before this time may lack the last calls of a server that is gone. */
+  /** A client whose outage began before this time may lack the last calls of a server that has ended. */
   get lastDetectedAt(): number {
     return Math.max(this.#forgottenUntil, ...Array.from(this.all.values(), ({ detectedAt }) => detectedAt));
   }
@@ -157,31 +146,27 @@ export class Origins {
     const origin = this.all.get(hello.id) ?? new Origin(peer.name, hello, this.#backlogOf(peer.name));
     peer.backlog = origin.backlog;
     origin.goneAt = undefined;
-    origin.provenAt = undefined;
+    origin.hasEnded = false;
     origin.isFinal = false;
     this.all.set(hello.id, origin);
     for (const other of this.all.values()) if (other.goneAt !== undefined) tellProgress(peer, other);
     if (before && before.id !== hello.id) this.onGone(this.all.get(before.id), peer, true);
   }
 
-  onGone(origin: Origin | undefined, { downSince, hasLeft }: Peer, isFinal: boolean): void {
+  onGone(origin: Origin | undefined, { downSince, hasLeft, hasCrashed }: Peer, isFinal: boolean): void {
     if (!origin || origin.isFinal) return;
-    if (origin.goneAt === undefined) {
-      origin.lostAt = downSince;
-      origin.hasLeft = hasLeft;
-      if (!origin.hasClosed && !hasLeft) this.#onCrash(origin);
-    }
     // A failed member that is only removed from the list may still run.
     const isRemoved = origin.goneAt !== undefined && !this.#peers.all.has(origin.name);
-    if (isFinal && !isRemoved) origin.provenAt ??= this.#peers.now();
+    origin.hasEnded ||= hasCrashed || (isFinal && !isRemoved);
+    if (origin.goneAt === undefined) {
+      origin.lostAt = downSince;
+      origin.firstGoneAt = this.#peers.now();
+      origin.hasLeft = hasLeft;
+      if (origin.hasEnded && !origin.hasClosed && !hasLeft) this.#onCrash(origin);
+    }
     origin.isFinal = isFinal;
     origin.goneAt = this.#peers.now();
     for (const peer of this.#peers.linked()) tellProgress(peer, origin);
-  }
-
-  onMembers(members: readonly Member[]): void {
-    const crashed = new Set(members.filter(({ cause }) => cause === "connection refused").map(({ name }) => name));
-    for (const origin of this.all.values()) if (crashed.has(origin.name)) origin.provenAt ??= this.#peers.now();
   }
 
   onProgress(peer: Peer, { id, seq, at, hasClosed, isAnswer }: Control & { is: "progress" }): void {
@@ -242,19 +227,13 @@ export class Origins {
     const origin = this.of(peer);
     if (origin && hasReplied && peer.holdBack?.hasGap === false) origin.contactAt = now;
   }
-
-  #doubtOf({ name, goneAt, provenAt, detectedAt, hasClosed, seq, knownSeq }: Origin): number {
-    if (goneAt !== undefined) {
-      // Other servers may yet pass on the last calls of a closed server. A silent server keeps its calls for `KEEP_MS`.
-      const mayDeliver = hasClosed || (provenAt === undefined && this.#peers.now() < detectedAt + KEEP_MS);
-      return mayDeliver ? detectedAt : NEVER;
-    }
-    const peer = this.#peers.all.get(name);
-    return peer && !peer.link.isUp && !(hasClosed && knownSeq <= seq) ? peer.downSince : NEVER;
-  }
 }
 
 /** Begins or answers a comparison, in which the server that is ahead passes its calls on. */
-export function tellProgress(peer: Peer | undefined, { id, seq, at, hasClosed }: Origin, isAnswer = false): void {
-  peer?.tell({ is: "progress", id, seq, at, hasClosed, isAnswer });
+export function tellProgress(
+  peer: Peer | undefined,
+  { id, seq, at, hasClosed, goneAt }: Origin,
+  isAnswer = false,
+): void {
+  peer?.tell({ is: "progress", id, seq, at, hasClosed, isAnswer, isLiving: goneAt === undefined });
 }

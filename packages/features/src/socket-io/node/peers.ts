@@ -87,6 +87,8 @@ export class Peer implements LinkListener {
   status: "alive" | "absent" | "failed" = "alive";
   /** Whether the member has left while its link was up. */
   hasLeft = false;
+  /** Whether the member has failed, and its host refuses connections. */
+  hasCrashed = false;
   subscription = new Subscription();
   /** The member's revision of the protocol. */
   revision = linkRevision;
@@ -348,11 +350,12 @@ export class Peers implements FrameListener, LinkHost {
     this.#membersVersion = node.membersVersion;
     const members = node.members(["alive", "leaving", "failed"]).filter(({ name }) => name !== this.#host.ownName);
     const missing = new Map(this.all);
-    for (const { name, status, reservedTags } of members) {
+    for (const { name, status, cause, reservedTags } of members) {
       if (status === "left" || revisionOf(reservedTags) < linkRevision) continue;
       missing.delete(name);
       const peer = this.#peer(name);
       peer.revision = revisionOf(reservedTags);
+      peer.hasCrashed = cause === "connection refused";
       if (status === "failed") this.drop(peer, "failed");
       else if (peer.status === "failed") Object.assign(peer, { status: "alive", downSince: this.now(), greetAt: 0 });
     }

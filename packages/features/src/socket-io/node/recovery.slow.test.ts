@@ -173,17 +173,19 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect(client).toMatchObject({ recovered: true, heard: range(3) });
   });
 
-  test.each(["restarts", "stays down"])(
+  test.each(["restarts", "stays down", "stays silent"])(
     "without routing, a session ends if it lacks calls whose sender %s",
     async (fate) => {
       const { cluster, pool, client, say } = await start({ routing: undefined });
       pool.partition([0]);
       say(2, 0);
-      await pool.advance(100);
+      // Server 1 no longer keeps the first call, and so cannot pass it on.
+      for (const _ of range(2)) say(2, "x".repeat(2 << 20), "empty");
+      await pool.advance(500);
       pool.partition([2]);
       client.cut();
       expect(await client.connect(1)).toMatchObject({ recovered: true, heard: [] });
-      cluster.crash(2);
+      pool.crash(2, { powerCut: fate === "stays silent" });
       pool.heal();
       if (fate === "restarts") await cluster.restart(2);
       await pool.advance("30s");

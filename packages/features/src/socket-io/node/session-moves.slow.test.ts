@@ -208,7 +208,7 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     },
   );
 
-  test("a silent server is in doubt for as long as it keeps its calls", async () => {
+  test("a lost machine denies no recovery, before or after the time for which calls are kept", async () => {
     const { pool, clients } = await start(2, { routing });
     pool.crash(2, { powerCut: true });
     for (const [i, wait] of (["9m", "2m"] as const).entries()) {
@@ -216,6 +216,6 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
       clients[i]!.close();
       await clients[i]!.connect(1);
     }
-    expect(clients.map(({ recovered }) => recovered)).toEqual([false, true]);
+    expect(clients.map(({ recovered, isConnected }) => recovered && isConnected)).toEqual([true, true]);
   });
 });

@@ -123,7 +123,7 @@ export class SessionMoves {
   }
 
   async #offerStored(): Promise<void> {
-    const { peers, origins } = this.#exchange;
+    const { peers } = this.#exchange;
     const { stored } = this.#sessions;
     const { stop } = peers;
     const goesOn = stop.transfer(() => stored.size);
@@ -131,8 +131,7 @@ export class SessionMoves {
     while (goesOn()) {
       const heir = await this.#findHeir(refusers, goesOn);
       if (!heir) return;
-      const doubtfulUntil = origins.doubtfulUntil(() => true);
-      const batch = [...stored].filter(({ since }) => since > doubtfulUntil);
+      const batch = [...stored];
       const pids = batch.slice(0, settles(heir) ? MAX_STORED : BATCH_SESSIONS).map(({ pid }) => pid);
       const patienceMs = Math.min(stop.patienceMs, stop.phases.handOver.leftMs / 2);
       const offer: Request = { is: "adopt", pids, ...(heir.revision >= PATIENCE_REVISION && { patienceMs }) };
@@ -173,7 +172,7 @@ export class SessionMoves {
     }
     if (request.is === "release") {
       const arrivals = settles(peer) ? [] : request.pids.map((pid) => this.#incoming.get(pid));
-      return this.#releases.release(peer, request, arrivals, this.isClosing);
+      return this.#releases.release(peer, request, arrivals);
     }
     if (request.is === "settle") return this.#releases.settle(peer, request);
     if (request.is !== "adopt" || this.isClosing) return false;
@@ -348,7 +347,7 @@ export class SessionMoves {
       const { positions } = moved;
       const since = holder.link.localTime(moved.since);
       const isTooEarly = required.some(
-        ([id, seq]) => (positions.get(id) ?? seq) < seq && !origins.all.get(id)?.wasDormantAt(since),
+        ([id, seq]) => (positions.get(id) ?? seq) < seq && !origins.all.get(id)?.isQuietSince(since),
       );
       if (isTooEarly || !positions.has(peers.hello.id) || this.#sessions.holds(moved.pid)) continue;
 
@@ -356,7 +355,7 @@ export class SessionMoves {
       // The holder may yet receive the last calls of a server that this one has found gone.
       const living = release.living ?? [...positions.keys()];
       if (living.some((id) => session.since <= (origins.all.get(id)?.detectedAt ?? Number.NaN))) continue;
-      const mayReturn = (id: string) => !origins.all.get(id)?.isFinal && !release.ended.includes(id);
+      const mayReturn = (id: string) => !origins.all.get(id)?.cannotReturn && !release.ended.includes(id);
       const isCovered = (id: string) =>
         id === peers.hello.id || (positions.get(id) ?? 0) >= (marks.get(id) ?? Number.NaN);
       const ids = [...positions.keys(), ...origins.all.keys()];

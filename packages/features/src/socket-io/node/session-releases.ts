@@ -2,6 +2,7 @@
 
 import type { Exchange } from "./exchange.ts";
 import { MiB, type Positions, type Report, type Request } from "./messages.ts";
+import { type Origin, tellProgress } from "./origins.ts";
 import { type Peer, SILENCE_MS, type Subscription } from "./peers.ts";
 import { type Release, SESSION_BYTES, SessionWriter } from "./session-codec.ts";
 import type { Session, Sessions } from "./sessions.ts";
@@ -13,6 +14,8 @@ const BATCH_BYTES = MiB / 4;
 /** The size after a full batch that took less than `FAST_MS`. */
 const FAST_BATCH_BYTES = MiB;
 const FAST_MS = 600;
+/** The first revision of the protocol with `isLiving` in `progress`. */
+const LIVING_REVISION = 7;
 
 type ReleaseRequest = Request & { is: "release" };
 
@@ -30,12 +33,7 @@ export class SessionReleases {
   }
 
   /** @param arrivals the moves that still bring requested sessions to this server */
-  async release(
-    taker: Peer,
-    request: ReleaseRequest,
-    arrivals: unknown[],
-    isClosing: boolean,
-  ): Promise<Release | undefined> {
+  async release(taker: Peer, request: ReleaseRequest, arrivals: unknown[]): Promise<Release | undefined> {
     const { peers, origins } = this.#exchange;
     const { subscription } = taker;
     const { until, deadline } = request;
@@ -51,10 +49,14 @@ export class SessionReleases {
     // No server can replay the calls of a server that is gone.
     const hasLastCalls = () =>
       [...origins.all.values()].some(({ goneAt, hasBacklog }) => goneAt !== undefined && hasBacklog);
-    await Promise.all([peers.until(() => !until.some(isAwaited) && !hasLastCalls(), waitMs), peers.greeted(waitMs)]);
+    await Promise.all([
+      peers.until(() => !until.some(isAwaited) && !hasLastCalls(), waitMs),
+      peers.greeted(waitMs),
+      this.#compareSilent(new Map(until), waitMs),
+    ]);
     // The taker no longer waits, and the client may be back on this server.
     if (peers.now() > end || subscription !== taker.subscription || hasLastCalls()) return undefined;
-    return this.#write(taker, request, isClosing);
+    return this.#write(taker, request);
   }
 
   settle(taker: Peer, { move, taken, refused }: Request & { is: "settle" }): true {
@@ -65,14 +67,29 @@ export class SessionReleases {
     return true;
   }
 
+  /** Fetches the calls that a silent server has sent to other servers only. No relay reaches a taker that has never met that server. */
+  async #compareSilent(answered: ReadonlyMap<string, number>, waitMs: number): Promise<void> {
+    const { peers, origins } = this.#exchange;
+    const silent = [...origins.all.values()].filter(
+      ({ id, kept, goneAt, hasBacklog }) => kept && goneAt === undefined && !hasBacklog && !answered.has(id),
+    );
+    if (silent.length === 0) return;
+    const helpers = peers
+      .linked()
+      .filter(({ hello, revision }) => answered.has(hello!.id) && revision >= LIVING_REVISION);
+    for (const peer of helpers) for (const origin of silent) tellProgress(peer, origin);
+    await Promise.all(helpers.map((peer) => peers.request(peer, { is: "sync" }, waitMs)));
+    await peers.until(() => !silent.some(({ hasBacklog }) => hasBacklog), waitMs);
+  }
+
   #setSent(session: Session, sentIn: string | undefined): void {
     session.sentIn = sentIn;
     this.#exchange.routes?.setSent(session.nsp, session.sid, sentIn !== undefined);
   }
 
-  #write(taker: Peer, { pids, move, table, offsets }: ReleaseRequest, isClosing: boolean): Release {
+  #write(taker: Peer, { pids, move, table, offsets }: ReleaseRequest): Release {
     // The program's handlers of "disconnect" make calls, so all connections end before the positions are read.
-    const claimed = pids.slice(0, BATCH_SESSIONS).map((pid, i) => this.#sessions.claim(pid, offsets?.[i], isClosing));
+    const claimed = pids.slice(0, BATCH_SESSIONS).map((pid, i) => this.#sessions.claim(pid, offsets?.[i]));
     const origins = [...this.#exchange.origins.all.values()];
     const common = new Map(origins.map(({ id, appliedSeq }) => [id, appliedSeq]));
     common.set(this.#exchange.peers.hello.id, this.#exchange.seq);
@@ -82,13 +99,16 @@ export class SessionReleases {
     const now = this.#exchange.peers.now();
     const maxBytes = previous && now < previous.filledAt + FAST_MS ? FAST_BATCH_BYTES : BATCH_BYTES;
 
-    const ended = origins.filter(({ isFinal }) => isFinal).map(({ id }) => id);
+    const ended = origins.filter(({ cannotReturn }) => cannotReturn).map(({ id }) => id);
+    // The taker may never learn of a loss that this server knows of.
+    const lossy = origins.filter(({ goneAt, lacksCalls }) => goneAt !== undefined && lacksCalls);
     const release: Release = { sessions: [], events: [], ended };
     const first = writer.eventCount;
     let [handled, bytes] = [0, 0];
     while (handled < claimed.length && bytes <= (isOld ? SESSION_BYTES : maxBytes)) {
       const session = claimed[handled++];
-      if (!session || !this.#sessions.stored.has(session)) continue;
+      if (!session || !this.#sessions.stored.has(session) || lossy.some((origin) => lacksCallsOf(session, origin)))
+        continue;
       try {
         const positions = [...new Map([...(isOld ? common : []), ...ownPositions(session, common)])];
         bytes += writer.write(release, session, this.#sessions.roomsOf(session), positions);
@@ -102,6 +122,10 @@ export class SessionReleases {
     const living = origins.filter(({ goneAt }) => goneAt === undefined).map(({ id }) => id);
     return isOld ? release : { ...release, first, positions: [...common], living, handled };
   }
+}
+
+function lacksCallsOf({ since, positions }: Session, { id, knownSeq, knownAt }: Origin): boolean {
+  return since <= knownAt && (positions.get(id) ?? 0) < knownSeq;
 }
 
 function keyOf(taker: Peer, move: number): string {

@@ -220,7 +220,7 @@ export class Sessions {
     this.#join(session, [session.sid, ...rooms]);
     this.byPid.set(session.pid, session);
     this.stored.add(session);
-    for (const id of session.behind) this.#behind.set(id, (this.#behind.get(id) ?? new Set()).add(session));
+    for (const id of session.behind) this.#putBehind(session, id);
     for (const oldest of this.stored) {
       if (this.stored.size <= MAX_STORED) break;
       this.remove(oldest);
@@ -230,9 +230,8 @@ export class Sessions {
   /**
    * The stored session with this secret, if its client can recover. Ends the client's previous connection.
    * @param offset the client's last event, if known. The session keeps only the later events
-   * @param isHandOver whether the session moves because this server closes. The taker then puts it behind each failed server
    */
-  claim(pid: string, offset: string | undefined, isHandOver = false): Session | undefined {
+  claim(pid: string, offset: string | undefined): Session | undefined {
     const session = this.byPid.get(pid);
     if (!session || session.sentIn !== undefined) return undefined;
     const { socket, since, restoredAt } = session;
@@ -241,7 +240,6 @@ export class Sessions {
     socket?.conn.close(true);
     if (session.deferred) this.#dismissEntrant(session);
     if (!this.stored.has(session) || session.deferred || this.#isExpired(session)) return undefined;
-    if (since <= origins.doubtfulUntil((id) => isHandOver || session.behind.has(id))) return undefined;
 
     const received = session.events.splice(0, session.events.findLastIndex((event) => event.offset === offset) + 1);
     if (received.length > 0) session.floor = offset;
@@ -279,6 +277,11 @@ export class Sessions {
     return this.#behind.get(id) ?? [];
   }
 
+  /** A session from before this server's start also needs the earlier calls of the server `id`, which its former holders may not have met. */
+  onFirstLink(id: string, startedAt: number): void {
+    for (const session of this.byPid.values()) if (session.since < startedAt) this.#putBehind(session, id);
+  }
+
   /** Notes the progress of a replay, which may be interrupted. */
   onApplied({ id, seq }: NonNullable<Delivery["source"]>): void {
     for (const { positions } of this.behind(id)) positions.set(id, Math.max(seq, positions.get(id) ?? 0));
@@ -300,7 +303,8 @@ export class Sessions {
   onCrash({ id, at, contactAt, lostAt }: Origin): void {
     const aliveAt = Math.max(at, contactAt, lostAt - UNNOTICED_MS);
     for (const session of this.byPid.values()) {
-      if (session.since < lostAt && (session.restoredAt > aliveAt || session.behind.has(id))) this.#abandon(session);
+      const lacksReplay = session.behind.has(id) && session.positions.has(id);
+      if (session.since < lostAt && (session.restoredAt > aliveAt || lacksReplay)) this.#abandon(session);
     }
   }
 
@@ -319,6 +323,11 @@ export class Sessions {
     for (const [id, sessions] of this.#behind) if (sessions.size === 0) this.#behind.delete(id);
     this.#dropEvents(now - this.#host.maxAwayMs - this.#host.pingMs());
     if (this.#unsweptBytes > 0) this.#sweep();
+  }
+
+  #putBehind(session: Session, id: string): void {
+    session.behind.add(id);
+    this.#behind.set(id, (this.#behind.get(id) ?? new Set()).add(session));
   }
 
   #isExpired({ storedAt }: Session): boolean {

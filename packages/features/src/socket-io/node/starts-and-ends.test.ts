@@ -26,7 +26,7 @@ test.each<[string, number, ClusterOptions["routing"], (cluster: Cluster) => unkn
     const { cluster, pool, servers, client } = await start({ routing });
     client.close();
     servers[2]!.to("room").emit("said", "lost");
-    pool.crash(2, { powerCut: true });
+    pool.crash(2);
     await wait(cluster);
     await client.connect(to);
     // Until the crash is noticed, the server counts as slow, and its calls as late.
