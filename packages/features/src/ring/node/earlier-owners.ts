@@ -67,6 +67,8 @@ export class EarlierOwners {
   #lostAs: string[] = [];
   /** Until then an unknown peer counts as a member of the other side of a partition. */
   #meetsUntil = 0;
+  /** The holders that a departed peer has listed, and this node lacked. With signed claims, a frozen holder cannot become a member. */
+  #rumoured: { readonly holders: Answer["holders"]; readonly until: number } | undefined;
   #phase: Phase = "entering";
   #beganAt = 0;
   /** Derived from `#peers` when a key is checked. */
@@ -83,7 +85,6 @@ export class EarlierOwners {
     return this.#phase === "settled";
   }
 
-  /** The named states, for checks of their invariants. */
   get states() {
     return { phase: this.#phase, peers: [...this.#peers.values()] };
   }
@@ -143,7 +144,10 @@ export class EarlierOwners {
     return !awaitsVerdict || this.#peers.size > 0;
   }
 
-  #remove({ name, term, outcome }: Peer): void {
+  #remove(peer: Peer): void {
+    const { name, term, outcome } = peer;
+    const holders = this.#inquiries.get(peer)?.answer?.holders ?? [];
+    if (this.#lacksAny(holders)) this.#rumoured = { holders, until: this.#now() + LIMIT_MS };
     this.#peers.delete(name);
     // After `forceLeave` a dead member has the status "left", or is not listed.
     if ((this.#host.node.member(name)?.state ?? "dead") === "dead") this.#failed.set(name, term!);
@@ -169,14 +173,24 @@ export class EarlierOwners {
     const peers = [...this.#peers.values()];
     let open = peers.filter((peer) => this.#isOpen(peer));
     if (!this.isSettled && open.length === 0) {
-      if (!peers.some(({ outcome }) => outcome === "settled")) open = this.#openArbiters();
-      if (open.length === 0) this.#settle();
+      const hasWitness = peers.some(({ outcome }) => outcome === "settled");
+      if (!hasWitness) open = this.#openArbiters();
+      if (hasWitness || (open.length === 0 && !this.#awaitsRumoured())) this.#settle();
     }
     open.push(...peers.filter((peer) => this.#mustConfirm(peer)));
     for (const peer of open) if (this.#inquiries.size < WIDTH && !this.#inquiries.has(peer)) void this.#ask(peer);
   }
 
+  #awaitsRumoured(): boolean {
+    return this.#rumoured !== undefined && this.#now() < this.#rumoured.until && this.#lacksAny(this.#rumoured.holders);
+  }
+
+  #lacksAny(holders: Answer["holders"]): boolean {
+    return holders.some(([name]) => this.#termOf(name) === undefined);
+  }
+
   #settle(): void {
+    this.#rumoured = undefined;
     this.#phase = "settled";
     this.#sources.clear();
     this.#barriers = undefined;
@@ -284,7 +298,7 @@ export class EarlierOwners {
       isNeeded: () => this.#asker.needsAnswers() && this.#mustAsk(peer),
       question: () => this.#asker.question(peer.name),
       onAnswer: (answer) => this.#onAnswer(peer, answer),
-      awaitsGossip: ({ holders }) => holders.some(([name]) => this.#termOf(name) === undefined),
+      awaitsGossip: ({ holders }) => this.#lacksAny(holders),
     });
     this.#inquiries.set(peer, inquiry);
     if (!(await inquiry.run())) this.#giveUp(peer);

@@ -11,6 +11,16 @@ import { Releases } from "./releases.ts";
 
 /** In a larger pool a member asks its peers only once it needs a key, because each question takes a connection. */
 const EAGER_MEMBERS = 32;
+/** Longest time for which the keys of a named ring wait for a newcomer's join: ms. Members that start together need a second. */
+const JOINING_MS = 2000;
+
+/**
+ * Whether this node knows its pool.
+ * - `joining`: the node is in the ring, but asks no peer, and so takes no key.
+ * - `overdue`: the node also stays out of a named ring, so that the old owners serve again.
+ * - `joined`: the node has synchronised, or its seeds are silent. This state is final.
+ */
+type Entry = "joining" | "overdue" | "joined";
 
 /** The result of `HandOver.run` for work that has not run. */
 export const notOwner = Symbol.for("hearsay.notOwner");
@@ -46,8 +56,10 @@ export class HandOver {
   #hasServed = false;
   /** The latest key that had to wait. */
   #wanted: string | undefined;
-  /** Whether this node may know only a part of its pool. A node that has served alone does not wait again. */
-  #isJoining: boolean;
+  /** Monotonic ms. A stall postpones this time, because the end of the join may be unread. */
+  #overdueAt: number;
+  #checkedAt: number;
+  #entry: Entry = "joining";
   #hasExited = false;
   #exit: Promise<void> | undefined;
 
@@ -68,8 +80,8 @@ export class HandOver {
       onStanding: (from, standing) => this.#onStanding(from, standing),
       onProgress: () => supervisor.reviewSoon(),
     });
-    this.#isJoining = this.#awaitsPool;
-    this.#earlier.begin("entering");
+    this.#checkedAt = host.node.scheduler.time.now();
+    this.#overdueAt = this.#checkedAt + JOINING_MS;
     ring.refresh();
     this.#names = ring.names;
     this.#term = supervisor.newTerm();
@@ -81,6 +93,11 @@ export class HandOver {
   get holdsShare(): boolean {
     this.#follow();
     return this.#stage === Stage.owning && !this.#releases.isBusy && !this.#earlier.mayHoldAny;
+  }
+
+  /** The named states, for checks of their invariants. */
+  get states() {
+    return { entry: this.#entry, hasServed: this.#hasServed, ...this.#earlier.states };
   }
 
   /** Changes when this node has lost its keys. */
@@ -147,7 +164,7 @@ export class HandOver {
     if (this.#host.ended.aborted || !budget.admits(this.review)) return;
     this.#follow();
     if (this.#stage === Stage.releasing && !this.#releases.isBusy && !this.#hasExited) this.#announce(Stage.out);
-    if (this.#needsAnswers && !this.#isJoining) this.#earlier.advance();
+    if (this.#needsAnswers && this.#entry === "joined") this.#earlier.advance();
     this.#sendNotices();
     for (const [key, queue] of this.#waiting)
       for (const end of queue) {
@@ -214,28 +231,32 @@ export class HandOver {
     return this.#wanted !== undefined && this.ring.ownerOf(this.#wanted) === this.#host.name;
   }
 
-  get #awaitsPool(): boolean {
-    const { isSyncing, joinProblem } = this.#host.node;
-    return joinProblem === undefined ? isSyncing : this.#host.awaitsJoin();
+  #nextEntry(): Entry {
+    const { isSyncing, joinProblem, scheduler } = this.#host.node;
+    const isJoining = joinProblem === undefined ? isSyncing : this.#host.awaitsJoin();
+    if (!isJoining) return "joined";
+    const now = scheduler.time.now();
+    if (now - this.#checkedAt > NOTICE_MS) this.#overdueAt += now - this.#checkedAt;
+    this.#checkedAt = now;
+    return now < this.#overdueAt ? "joining" : "overdue";
   }
 
-  /** A joining node stays out of a named ring, so that the old owners continue to serve. */
   get #belongs(): boolean {
-    return this.ring.name === undefined ? this.ring.has(this.#host.name) : !this.#isJoining;
+    return this.ring.name === undefined ? this.ring.has(this.#host.name) : this.#entry !== "overdue";
   }
 
   #follow(): void {
     const { node, name } = this.#host;
     this.#supervisor.checkPause();
     this.ring.refresh();
-    const hasJoined = this.#isJoining && !this.#awaitsPool;
-    if (node.membersVersion === this.#version && !hasJoined) return;
+    const entry = this.#entry;
+    if (entry !== "joined") this.#entry = this.#nextEntry();
+    if (node.membersVersion === this.#version && entry === this.#entry) return;
     this.#version = node.membersVersion;
     const known = new Set([name, ...this.#names]);
     this.#names = this.ring.names;
     const entered = this.#names.filter((one) => !known.has(one));
-    if (this.#isJoining) this.#earlier.begin("entering");
-    if (hasJoined) this.#isJoining = false;
+    if (entry !== "joined" && !this.#earlier.isInDoubt) this.#earlier.begin("entering");
     this.#followIncarnation();
     const isConfirmable = this.#earlier.follow();
     if (this.#stage !== Stage.owning) {

@@ -1,0 +1,128 @@
+/** A newcomer takes keys only once it knows its pool, and its start costs the other members nothing. */
+import { type HearsayNode, metricsText } from "hearsay";
+import { schedule } from "hearsay/app";
+import { createCache } from "hearsay/cache";
+import { expect, test, vi } from "vitest";
+import { NodeRing } from "./node-ring.ts";
+import { documents, ids, poolWith } from "./testing/documents.ts";
+
+const open = (node: HearsayNode) => createCache(node, { name: "users", maxBytes: 1 << 22 });
+const isSyncing = (node: HearsayNode) => node.health().reasons.some(({ code }) => code === "syncing");
+
+async function warmPool(nodes: number, seed = 1) {
+  const { pool } = await poolWith("release-failed", nodes, seed);
+  const cache = pool.nodes.map(open)[0]!;
+  await pool.advance("2s");
+  await pool.until(Promise.all(ids.map((id) => cache.set(id, "x".repeat(2000)))));
+  async function missing(reader = cache) {
+    const values = await pool.until(Promise.all(ids.map((id) => reader.get(id))));
+    return ids.filter((_, i) => values[i] === undefined);
+  }
+  return { pool, cache, missing };
+}
+
+test.each([1, 2, 3])("newcomers beside busy members form no pool of their own: seed %i", async (seed) => {
+  const { pool, missing } = await warmPool(2, seed);
+  const reasons: string[] = [];
+  function serve(node: HearsayNode) {
+    open(node);
+    node.ring({}).onRelease(({ reason }) => reasons.push(reason));
+  }
+  pool.nodes.forEach(serve);
+  for (const index of [0, 1]) pool.setTurn(index, 150);
+  await pool.advance("3s");
+  await Promise.all([1, 2].map(() => pool.add().then(serve)));
+  await pool.advance("6s");
+  for (const index of [0, 1]) pool.setTurn(index, 0);
+  await pool.advance("2s");
+  expect([await missing(), reasons.includes("lost")]).toEqual([[], false]);
+});
+
+test.each([undefined, "enforce"] as const)("a newcomer waits for a suspect (signed: %s)", async (signedClaims) => {
+  const more = signedClaims ? { signedClaims, identityFile: "/identity.json" } : {};
+  const { pool, servers, add, edit, editAll } = await documents({ nodes: 2, saveMs: 1, more });
+  const [replaced, frozen] = servers.map(({ node }) => node);
+  await editAll();
+  await pool.until(pool.nodes[2]!.leave());
+  await pool.advance("2s");
+  const held = servers[1]!.open;
+  pool.pause(1, "5s");
+  await pool.until(() => replaced!.member(frozen!.name)!.state === "suspect");
+  const { node, ring } = await add();
+  await pool.until(node.ready());
+  expect(node.member(frozen!.name)?.state).toBe(signedClaims ? undefined : "suspect");
+  const hasTwoOwners = (id: string) => edit(id, 1, ring).then(() => held.has(id) && servers[2]!.open.has(id));
+  expect(await pool.until(Promise.all([replaced!.leave(), ...ids.map(hasTwoOwners)]))).not.toContain(true);
+});
+
+test("during a long synchronisation the old owners serve caches and jobs, and the newcomer runs no handler", async () => {
+  const { pool, cache } = await warmPool(2);
+  const first = pool.nodes[0]!;
+  const ran = new Set<string>();
+  let early = 0;
+  function serve(node: HearsayNode) {
+    open(node);
+    node.ring({}).onRelease(() => {});
+    node.handle("use", () => (early += Number(isSyncing(node))));
+    for (const name of "abcdef") schedule(node, name, { everyMs: 500 }, () => ran.add(name));
+  }
+  pool.nodes.forEach(serve);
+  await pool.advance("3s");
+  const newcomer = await pool.add();
+  // Only the end of the synchronisation is delayed, so that the newcomer answers as usual.
+  const slow = vi.spyOn(NodeRing.hostOf(newcomer.ring()).node, "isSyncing", "get").mockReturnValue(true);
+  serve(newcomer);
+  await pool.advance("4s");
+  ran.clear();
+  const requests = Promise.all(ids.map((id) => first.ring({}).request(id, "use")));
+  await pool.until(Promise.all(ids.map((id) => cache.set(id, 1))), "1s");
+  await pool.until(() => ran.size === 6, "2s");
+  slow.mockRestore();
+  await pool.until(requests);
+  await pool.advance("2s");
+  await pool.until(Promise.all([first.leave(), pool.nodes[1]!.leave()]));
+  expect([early, await pool.until(open(newcomer).get(ids[0]!))]).toEqual([0, 1]);
+});
+
+test.each([0, 1300, 2500])("a newcomer that blocks for %i ms receives the entries of the last member", async (ms) => {
+  const { pool, missing } = await warmPool(1);
+  const newcomer = await pool.add();
+  const cache = open(newcomer);
+  if (ms > 0) {
+    pool.setLink(1, { bytesPerSecond: 200_000 });
+    await pool.advance(20);
+    pool.pause(1, ms);
+    await pool.advance("5s");
+  }
+  await pool.until(newcomer.ready());
+  await pool.until(pool.nodes[0]!.leave());
+  expect(await missing(cache)).toEqual([]);
+});
+
+test("a short stall is no loss, even if the last peer crashes during it", async () => {
+  const { pool, servers, editAll } = await documents({ nodes: 2 });
+  await editAll();
+  pool.pause(0, 2000);
+  pool.crash(1);
+  await pool.advance("15s");
+  expect(servers[0]!.reasons).not.toContain("lost");
+});
+
+test.each([2100, 2350])("the end of a release of %i ms is known at once, without polling", async (saveMs) => {
+  const { pool, servers, add, editAll } = await documents({ nodes: 1, saveMs });
+  const old = servers[0]!;
+  const handled = () =>
+    [...metricsText(old.node.metrics()).matchAll(/^hearsay_requests_handled_total\S* (\d+)/gm)].reduce(
+      (sum, [, count]) => sum + Number(count),
+      0,
+    );
+  await editAll();
+  old.reasons.length = 0;
+  await add();
+  await pool.until(() => old.reasons.length > 0);
+  const [beganAt, before] = [pool.now(), handled()];
+  await pool.advance("2s");
+  expect(handled() - before).toBeLessThan(12);
+  await editAll();
+  expect(pool.now() - beganAt).toBeLessThan(saveMs + 100);
+});
