@@ -5,6 +5,8 @@ import type { Ending, History, NodeSpec, Step, Use } from "./history.ts";
 
 /** The seeds above this number have these histories. */
 export const OWNER_SEEDS = 2_000_000;
+/** The seeds above this number add newcomers to a pool whose members are slow or paused. */
+export const NEWCOMER_SEEDS = 3_000_000;
 
 /** The rows of the manual's tables. The seed selects one, and each can meet deploys. */
 const ROWS = ["deploy", "crash", "pause", "cut", "partition", "mixed"] as const;
@@ -36,6 +38,22 @@ export function drawOwnerHistory(seed: number): History {
   }
   const owners = { parts, saveMs: dice.pick([0, 50, 500, 500, 2000]) };
   return { seed, ...(dice.chance(5) && { signedClaims: "enforce" }), owners, nodes, devices: [], steps: script.steps };
+}
+
+export function drawNewcomerHistory(seed: number): History {
+  const dice = new Dice(seed);
+  const nodes: NodeSpec[] = [
+    { name: "n0" },
+    { name: "n1" },
+    { name: "g0", isGuest: true },
+    { name: "g1", isGuest: true },
+  ];
+  const script = new Script(dice, nodes, PARTS);
+  script.traffic(3000);
+  if (seed % 2 === 1) script.scaleUpBesideSlowMembers();
+  else script.deployDuringPause();
+  script.traffic(4000);
+  return { seed, owners: { parts: PARTS, saveMs: dice.pick([0, 50]) }, nodes, devices: [], steps: script.steps };
 }
 
 /** Each method of a situation adds its start, the steps of `meanwhile`, and its end. */
@@ -75,6 +93,28 @@ class Script {
       this.#start(this.#guests.splice(0, this.#dice.pick([1, 2])));
       meanwhile();
     }
+  }
+
+  scaleUpBesideSlowMembers(): void {
+    const slow = [...this.#running];
+    for (const on of slow) this.steps.push({ do: "turn", on, ms: this.#dice.pick([100, 150, 300]) });
+    this.traffic(1000);
+    this.#start(this.#guests.splice(0));
+    this.traffic(6000);
+    for (const on of slow) this.steps.push({ do: "turn", on, ms: 0 });
+  }
+
+  /** The paused member is suspected, but not declared failed. */
+  deployDuringPause(): void {
+    const [replaced, paused] = this.#running.splice(0) as [string, string];
+    this.steps.push(
+      { do: "pause", on: paused, ms: this.#dice.pick([4000, 4500]) },
+      wait(this.#dice.pick([2000, 2500])),
+    );
+    this.#start(this.#guests.splice(0, this.#dice.pick([1, 2])));
+    this.steps.push(wait(100), { do: "stop", on: replaced, by: "leave" });
+    this.traffic(3000);
+    this.#running.push(paused);
   }
 
   crash(meanwhile: () => void): void {

@@ -5,11 +5,13 @@ import { AFTERMATH_MS, NEVER, Timeline } from "../../owner-model/timeline.ts";
 import { findingsOf } from "../../owner-model/verdict.ts";
 import type { Checker, Context, Process, Violation } from "../checker.ts";
 import type { Call, Step, Use } from "../history.ts";
+import { brokenInvariants, type HandOverStates, handOversOf } from "./hand-over-states.ts";
 
 export class OwnerChecker implements Checker {
   readonly patienceMs = 120_000;
   readonly #run: Context;
   readonly #programs = new Map<Process, OwnerProgram>();
+  readonly #handOvers = new Map<Process, () => HandOverStates[]>();
   readonly #events: OwnerEvent[] = [];
   /** A later step with the same `setting` ends a disturbance. */
   readonly #disturbances: (Disturbance & { to: number; readonly setting: string })[] = [];
@@ -31,6 +33,7 @@ export class OwnerChecker implements Checker {
       wallNow: () => pool.now() + process.machine.clockOffsetMs,
     });
     this.#programs.set(process, program);
+    this.#handOvers.set(process, handOversOf(process.api));
     process.api.on("member-join", () => this.#readAtReunion());
   }
 
@@ -62,7 +65,12 @@ export class OwnerChecker implements Checker {
   }
 
   check(): void {
-    for (const process of this.#run.nodes) this.#programs.get(process)!.recordMembers();
+    for (const process of this.#run.nodes) {
+      this.#programs.get(process)!.recordMembers();
+      for (const states of this.#handOvers.get(process)!())
+        for (const text of brokenInvariants(states))
+          this.#run.report("hand-over: broken invariant", `${process.name}: ${text}`);
+    }
   }
 
   onHealed(): void {
