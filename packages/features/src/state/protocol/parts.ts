@@ -205,7 +205,13 @@ export class StateParts {
   }
 
   /** @param asked the stream that this node opened, if the message is the answer on it */
-  answerOnStream(peer: Endpoint, bytes: Uint8Array, now: number, asked?: OpenStream): Uint8Array | undefined {
+  answerOnStream(
+    peer: Endpoint,
+    bytes: Uint8Array,
+    now: number,
+    asked?: OpenStream,
+    maxBytes = this.config.maxStreamBytes,
+  ): Uint8Array | undefined {
     const message = this.receiver.receive(bytes, this.wallAt(now), now);
     const { maxStreamBytes } = this.config;
     const mostWrites = this.receiver.maxItems / 2;
@@ -218,8 +224,7 @@ export class StateParts {
     const takesProofs = this.peers.takesProofs(peer);
     const isOlder = this.peers.isOlder(peer);
     const wallMs = this.wallAt(now);
-    return this.exchange.answer(message, maxStreamBytes, mostWrites, wallMs, now, undefined, takesProofs, isOlder)
-      .bytes;
+    return this.exchange.answer(message, maxBytes, mostWrites, wallMs, now, undefined, takesProofs, isOlder).bytes;
   }
 
   /** Compares the maps with an owner itself: members of earlier versions pass on its map without the proof. */

@@ -59,6 +59,12 @@ export class StreamRequests {
     this.#reunionUntil = now + reunionRounds * this.#config.syncIntervalMs;
   }
 
+  /** From now on, an open stream to another peer delays no further stream. */
+  keepOnly({ address, port }: Endpoint): void {
+    const open = this.#open;
+    if (open && (open.to.address !== address || open.to.port !== port)) this.#open = { ...open, until: 0 };
+  }
+
   /** Requests a stream to a peer if the updates that did not fit into the answer justify one. */
   consider(to: Endpoint, overflowed: OverflowedDeltas, now: number): void {
     const { streamThresholdBytes, streamTimeoutMs } = this.#config;
