@@ -10,8 +10,10 @@ import { type Entry, sizeOf } from "./table.ts";
 
 /** Longest transfer. Writes wait for it, so it is well below their time limit. */
 const MOVE_MS = 5000;
-/** Time limit of one batch. Batches double in size while they take less than a quarter of it. */
-const BATCH_MS = 1500;
+/** The part of that time for which a move waits to begin, unless the deadline of a leave allows more. */
+const START_MS = 0.3 * MOVE_MS;
+/** Batches grow while they take less than this, so that the end of the time cuts off few entries. */
+const QUICK_MS = START_MS / 4;
 const FIRST_BATCH_BYTES = 4096;
 /** Wait for a member that has not learned of the change yet. */
 const RETRY_MS = 20;
@@ -22,6 +24,11 @@ function movedOf({ key, content, expiresAt, usedAt }: Entry, now: number): Moved
 }
 
 export class Move {
+  readonly isOfLeave: boolean;
+  /** In a leave: the number of entries that have neither arrived nor expired. */
+  remaining: number;
+  /** For the leave's warning. */
+  advice = "";
   readonly #host: RingHost;
   readonly #time: TimeSource;
   readonly #handOver: HandOver;
@@ -29,8 +36,11 @@ export class Move {
   readonly #signal: AbortSignal;
   readonly #term: string;
   readonly #beganAt: number;
+  readonly #deliveries: { readonly owner: string; isOpen: boolean }[] = [];
+  /** Set when members may serve the keys of a silent owner as soon as it fails. Its entries can then be stale for any other owner. */
+  #areOwnersFinal = false;
 
-  constructor(host: RingHost, handOver: HandOver, send: Send, signal: AbortSignal) {
+  constructor(host: RingHost, handOver: HandOver, send: Send, signal: AbortSignal, entries: number) {
     this.#host = host;
     this.#time = host.node.scheduler.time;
     this.#handOver = handOver;
@@ -38,21 +48,44 @@ export class Move {
     this.#signal = signal;
     this.#term = handOver.term;
     this.#beganAt = this.#time.now();
+    this.isOfLeave = this.#isLeaving;
+    this.remaining = entries;
+  }
+
+  get hasLostReceiver(): boolean {
+    return this.#deliveries.some(({ owner }) => this.#host.node.member(owner)?.status === "failed");
+  }
+
+  /** While a leave waits only for silent owners, the other members serve their keys. */
+  isDoneWith(member: string): boolean {
+    const open = this.#deliveries.filter(({ isOpen }) => isOpen).map(({ owner }) => owner);
+    if (!this.isOfLeave || open.length === 0 || open.includes(member)) return false;
+    this.#areOwnersFinal ||= open.every((owner) => this.#host.stop.isSilent(owner));
+    return this.#areOwnersFinal;
   }
 
   /** @param entries the most recently used first */
   async deliver(entries: readonly Entry[]): Promise<void> {
-    while (entries.length > 0 && this.#isTooEarly && this.#isWithin(BATCH_MS))
+    while (entries.length > 0 && this.#isTooEarly && this.#leftOf(this.#startMs) > 0)
       await pause(this.#time, RETRY_MS, this.#signal);
     const shares = new Map<string, Entry[]>();
     const now = this.#time.now();
     await inSlices(this.#host, entries, (entry) => {
       const owner = this.#handOver.ring.ownerOf(entry.key);
+      if (entry.expiresAt <= now) this.remaining--;
       if (owner === undefined || owner === this.#host.name || entry.expiresAt <= now) return;
       if (!shares.has(owner)) shares.set(owner, []);
       shares.get(owner)!.push(entry);
     });
-    await Promise.all(Array.from(shares, ([owner, share]) => this.#deliverTo(owner, share.reverse())));
+    if (this.#areOwnersFinal) return;
+    const deliverShare = async ([owner, share]: [string, Entry[]]) => {
+      const delivery = { owner, isOpen: true };
+      this.#deliveries.push(delivery);
+      await this.#deliverTo(owner, share.reverse());
+      delivery.isOpen = false;
+    };
+    await Promise.all(Array.from(shares, deliverShare));
+    if (this.#time.now() >= this.#beganAt + MOVE_MS) this.advice = ` (a cache moves for at most ${MOVE_MS / 1000} s)`;
   }
 
   /** @param stack the most recently used last */
@@ -61,25 +94,30 @@ export class Move {
     /** A lower bound of the owner's clock minus this node's, so that the time in transit extends no `ttl`. */
     let offset: number | undefined;
     let maxBytes = FIRST_BATCH_BYTES;
-    while (stack.length > 0 && this.#areCurrent && this.#isWithin(MOVE_MS)) {
+    while (stack.length > 0 && this.#areCurrent && this.#leftOf(MOVE_MS) > 0) {
       if (this.#handOver.ring.ownerOf(stack.at(-1)!.key) !== owner) return this.deliver(stack.reverse());
       const batch = offset === undefined ? [] : takeBatch(stack, maxBytes);
       const now = this.#time.now();
       try {
         const entries = batch.map((entry) => movedOf(entry, now));
-        const sent = this.#send(owner, ["move", entries, now + (offset ?? 0)], BATCH_MS);
-        const reply = await stop.unless(() => this.#isLeaving && stop.isSilent(owner), sent);
+        const timeoutMs = Math.min(
+          offset === undefined && this.#isLeaving ? this.#startMs : MOVE_MS,
+          Math.max(1, this.#leftOf(MOVE_MS)),
+        );
+        const sent = this.#send(owner, ["move", entries, now + (offset ?? 0)], timeoutMs);
+        const reply = await stop.unless(() => this.#isLeaving && !stop.hasDeadline && stop.isSilent(owner), sent);
         if (!reply) return;
         const [clock, results] = reply;
         const early = batch.filter((_, i) => results[i]?.[0] === "again");
+        this.remaining -= results.filter((result) => result[0] === "hit").length;
         offset = Math.max(offset ?? Number.NEGATIVE_INFINITY, clock - this.#time.now());
         if (early.length === 0) {
-          if (this.#time.now() - now < BATCH_MS / 4) maxBytes = Math.min(2 * maxBytes, BATCH_BYTES);
+          if (this.#time.now() - now < QUICK_MS) maxBytes = Math.min(2 * maxBytes, 4 * BATCH_BYTES);
           continue;
         }
         stack.push(...early.reverse());
       } catch (error) {
-        if (!isDeparture(error)) return;
+        if (!isDeparture(error) && !stop.hasDeadline) return;
         stack.push(...batch.reverse());
         offset = undefined;
       }
@@ -100,8 +138,12 @@ export class Move {
     return !this.#handOver.isInDoubt && this.#handOver.term === this.#term;
   }
 
-  #isWithin(ms: number): boolean {
-    return !this.#signal.aborted && this.#time.now() < this.#beganAt + ms;
+  get #startMs(): number {
+    return this.#host.stop.hasDeadline ? MOVE_MS : START_MS;
+  }
+
+  #leftOf(ms: number): number {
+    return this.#signal.aborted ? 0 : this.#beganAt + ms - this.#time.now();
   }
 }
 

@@ -27,6 +27,7 @@ export class Shard {
   readonly send: Send;
   readonly #host: RingHost;
   #hasAdopted = false;
+  #move: Move | undefined;
 
   /** @throws NodeError TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED */
   constructor(host: RingHost, name: string, maxBytes: number) {
@@ -37,7 +38,9 @@ export class Shard {
       movesData: true,
       onReturn: () => this.table.clear(),
       release: (release) => this.#release(release),
+      isDoneWith: (member) => this.#move?.isDoneWith(member) ?? false,
     });
+    host.stop.add({ leftBehind: () => this.#leftBehind(name) });
     this.handOver.ring.on("change", () => this.table.fence());
     const handler = `hearsay:cache:${this.handOver.ring.id}`;
     this.send = async (to, message, timeoutMs) => {
@@ -93,8 +96,7 @@ export class Shard {
     const { handOver } = this;
     const results = entries.map((entry): Result => {
       const [key] = entry;
-      if (!handOver.expects(from, key))
-        return [handOver.access(key) === "open" || handOver.isInDoubt ? "miss" : "again"];
+      if (!handOver.expects(from, key)) return [handOver.refuses(key) ? "miss" : "again"];
       this.table.adopt(entry, Math.min(sentAt, now));
       this.#hasAdopted = true;
       return ["hit"];
@@ -121,15 +123,27 @@ export class Shard {
   async #release({ isReleased, reason, signal }: RingRelease): Promise<void> {
     const clear = () => this.table.clear();
     if (reason === "lost" || signal.aborted) return clear();
-    const move = new Move(this.#host, this.handOver, this.send, signal);
+    const entries = this.table.list();
+    const move = new Move(this.#host, this.handOver, this.send, signal, entries.length);
+    this.#move = move;
     const released: Entry[] = [];
     // No released entry may outlast the release, because its key can return.
     signal.addEventListener("abort", clear);
-    await inSlices(this.#host, this.table.list(), ({ key }) => {
+    await inSlices(this.#host, entries, ({ key }) => {
       const entry = isReleased(key) && this.table.delete(key);
       if (entry) released.push(entry);
     });
     signal.removeEventListener("abort", clear);
     await move.deliver(released);
+  }
+
+  /** The last owner of a cache has no receiver, and has made no mistake. */
+  #leftBehind(name: string): string | undefined {
+    const move = this.#move?.isOfLeave ? this.#move : undefined;
+    const count = move?.remaining ?? this.table.list().length;
+    const isLast = this.handOver.ring.names.every((owner) => owner === this.#host.name) && !move?.hasLostReceiver;
+    return count > 0 && !isLast
+      ? `${count} entries of the cache ${JSON.stringify(name)}${move?.advice ?? ""}`
+      : undefined;
   }
 }

@@ -94,6 +94,12 @@ export class EarlierOwners {
     return this.isSettled ? this.#delaysAll() : this.#phase !== "entering";
   }
 
+  /** After a pause, a take-over voids received state together with this node's own. After a take-over, no release would void it. */
+  get takesState(): "now" | "soon" | "no" {
+    if (this.#phase === "recovering") return "no";
+    return this.isSettled && this.#delaysAll() ? "soon" : "now";
+  }
+
   /** For how long a peer's confirmation has been missing; negative if none is. Only for a holder with `movesData`. */
   get unconfirmedMs(): number {
     const { confirmedUntil } = (this.#barriers ??= this.#findBarriers());
@@ -132,7 +138,8 @@ export class EarlierOwners {
   /** Follows the member list. Returns false if no peer is left that could report a take-over during this node's pause. */
   follow(): boolean {
     const { node, name: own } = this.#host;
-    const awaitsVerdict = this.#phase === "resuming" && [...this.#peers.values()].some(({ outcome }) => !outcome);
+    const awaitsVerdict =
+      this.#phase === "resuming" && [...this.#peers.values()].some(({ progress }) => progress.is === "unheard");
     this.holders = holdersOf(this.#host, this.#ring.id);
     this.#barriers = undefined;
     const known = new Set(this.#peers.keys());

@@ -14,6 +14,8 @@ export type Cause = "join" | "exit" | "leave" | "lost";
 
 export interface Holder {
   release(release: RingRelease): unknown;
+  /** Whether the running release has ended for this member, which then need not wait for the others. Must stay true. */
+  isDoneWith?(member: string): boolean;
   /** A failed process is back. Members of its side that do not return may have served this node's keys. */
   onReturn?(): void;
   /** How long a release waits for running work: ms. Default `LIMIT_MS`. If set, work that overruns is no failure. */

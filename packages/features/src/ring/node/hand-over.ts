@@ -136,7 +136,12 @@ export class HandOver {
 
   /** Whether the key is on its way to this node, and the member's state of it can be trusted. */
   expects(from: string, key: string): boolean {
-    return this.access(key) === "waiting" && !this.#earlier.isInDoubt && this.#earlier.awaits(from);
+    return this.access(key) === "waiting" && this.#earlier.takesState === "now" && this.#earlier.awaits(from);
+  }
+
+  /** Whether a later attempt to bring the state of this key would be in vain. */
+  refuses(key: string): boolean {
+    return this.access(key) === "open" || this.#earlier.takesState === "no";
   }
 
   /** Runs work when this node holds the key. A release waits for the work. `signal` is read only if the work has to wait. */

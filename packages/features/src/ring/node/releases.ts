@@ -52,7 +52,8 @@ export class Releases {
   }
 
   owes(member: string): boolean {
-    return [this.#next, this.#called].some((batch) => batch && (!batch.rivals || batch.gainers.has(member)));
+    const called = this.#holder.isDoneWith?.(member) ? undefined : this.#called;
+    return [this.#next, called].some((batch) => batch && (!batch.rivals || batch.gainers.has(member)));
   }
 
   /** Counts a promise as running work. It rejects if its key was released before its end, because its changes were not saved. */
@@ -110,7 +111,9 @@ export class Releases {
       try {
         const isInTime = await this.#call(this.#called);
         if (!isInTime && ended.aborted) return closedError();
-        if (!isInTime) fail("TIMED_OUT", "the listener has not ended in time");
+        // The leave has its own warning for data that has not moved.
+        const isCut = this.#holder.movesData && stop.phases.handOver.signal.aborted;
+        if (!isInTime && !isCut) fail("TIMED_OUT", "the listener has not ended in time");
       } catch (error) {
         fail("HANDLER_FAILED", `the listener threw: ${describeThrown(error)[0]}`, error);
       }
