@@ -47,6 +47,7 @@ import type { ExtensionEvent, ExtensionFactory, SerfHooks, ZoneScope } from "./e
 import { Extensions } from "./extensions.ts";
 import { FirstSync } from "./first-sync.ts";
 import { Handoff } from "./handoff.ts";
+import { LeaveTransfers } from "./leave-transfers.ts";
 import { PacketDetour } from "./packet-detour.ts";
 import { Referrals } from "./referrals.ts";
 import type { MeshEvent, MeshOptions } from "./types.ts";
@@ -67,6 +68,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   /** Undefined if this member does not learn its zone. */
   #zoneFinder: ZoneFinder | undefined;
   #hasLeft = false;
+  #transfers: LeaveTransfers | undefined;
   /** Whether `pollTransmit` has not run since the last drain. */
   #isDrained = false;
 
@@ -178,15 +180,24 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   leave(now: number): void {
     const scope = this.#scope;
     this.run(now, () => {
-      const mayLeave = () => scope.extensions.every((extension) => extension.mayLeave?.(scope.now) ?? true);
-      this.serf.leave(now, () => (scope.handoff?.isOver(scope.now) ?? true) && mayLeave());
+      const transfers = ExtendedSerf.transfersOf(this);
+      this.serf.leave(now, () => transfers.mayLeave(scope.now));
+      transfers.begin(now);
       this.#handOff(now);
     });
   }
 
-  /** Starts to hand the replicated data over. `leave` starts anew, for the writes since. To be called within `run`. */
+  /** Starts to hand the data over. `leave` starts anew, for the writes since. To be called within `run`. */
   static handOff<E>(machine: ExtendedSerf<E>, now: number): void {
     machine.#handOff(now);
+    const transfers = ExtendedSerf.transfersOf(machine);
+    // The transfers before `leave` may use up the time.
+    if (transfers.hasDeadline) transfers.begin(now);
+  }
+
+  static transfersOf<E>(machine: ExtendedSerf<E>): LeaveTransfers {
+    machine.#transfers ??= new LeaveTransfers(machine.#scope);
+    return machine.#transfers;
   }
 
   #handOff(now: number): void {
@@ -383,9 +394,10 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   drain(): void {
     const scope = this.#scope;
     this.#readSerf();
+    const progressAt = this.#transfers?.review(scope.now);
     if (this.serf.leavePhase === "intent") {
       // The leave continues if the handover is complete, or if the receiving member has gone.
-      this.serf.reviewLeave(scope.now, scope.handoff?.progressAt(scope.now));
+      this.serf.reviewLeave(scope.now, progressAt);
       this.#readSerf();
     }
     scope.list.review(scope.now);

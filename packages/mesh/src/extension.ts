@@ -131,8 +131,8 @@ export interface Extension {
   processIdOf?(name: string): number | undefined;
   /** The identity key of a member was replaced or revoked, so its earlier proofs are void. */
   onKeyWithdrawn?(name: string): void;
-  /** Asked repeatedly in a leave, once the intent is spread and the replicated data is handed over. The leave waits while it is false. */
-  mayLeave?(now: number): boolean;
+  /** Begins to move the data that only this node has. Each further call in a leave adds the data since the previous one. */
+  handOver?(now: number): Transfer;
   /** The message for the held streams before a planned stop. */
   stopNotice?(incarnation: number): Uint8Array;
   /** Makes the instance for several zones. Undefined: the feature has none in this scope. */
@@ -144,6 +144,16 @@ export interface Extension {
   setBridge?(isBridge: boolean, now: number): void;
   /** This member of the zone is a bridge. */
   onOwnBridge?(name: string, now: number): void;
+}
+
+/** Data on its way from a leaving node. `leave-transfers.ts` decides how long the leave waits for it. */
+export interface Transfer {
+  /** When a receiver last confirmed data: ms. */
+  readonly progressAt: number;
+  /** For the leave's warning. Example: "3 messages". */
+  readonly leftBehind: string | undefined;
+  /** Called after each input. "over": it is done, or no member can take the data. "stuck": all receivers are silent. */
+  review(now: number): "moving" | "stuck" | "over";
 }
 
 /** Replicated data, which a node fetches when it joins (`first-sync.ts`) and hands over when it leaves (`handoff.ts`). */
@@ -260,6 +270,8 @@ export interface ZoneScope extends Scope {
   readonly attestor: Attestor | undefined;
   /** Set while this node hands over its data: see `Handoff.avoid`. */
   readonly handoff: { avoid(name: string): void } | undefined;
+  /** The living peers that have said that they leave. With enforced claims their status does not show that. */
+  readonly leavers: Set<string>;
   /** Traffic of all extensions by packet, envelopes included. */
   readonly traffic: Record<"packetsSent" | "bytesSent" | "packetsReceived" | "bytesReceived", number>;
   readonly extensions: readonly Extension[];

@@ -1,12 +1,12 @@
 /**
  * Hands over the replicated data of a leaving node. It chooses a capable member that stays, and repeats its requests until that
- * member has everything. If the member does not answer in time, or leaves too, another one is chosen.
+ * member has everything. If the member does not answer in time, takes no data, or leaves too, another one is chosen.
  */
 
 import type { Lateness } from "@hearsay/core";
 import type { CapablePeer } from "./capable-peers.ts";
 import type { HeldData } from "./extension.ts";
-import { busyAllowanceMs, TransferProgress } from "./transfer-progress.ts";
+import { busyAllowanceMs, stalledMs, TransferProgress } from "./transfer-progress.ts";
 
 /** Interval between two requests: ms. */
 const askEveryMs = 50;
@@ -31,6 +31,7 @@ export class Handoff {
   #retryMs = firstRetryMs;
   #unanswered = 0;
   #startedAt = 0;
+  #chosenAt = 0;
   /** Number of members tried. */
   #tried = 0;
 
@@ -77,10 +78,11 @@ export class Handoff {
     this.#review(now);
     if (now < this.nextDeadline()) return;
     const changeAt = Math.max(this.#changeAt, this.#progress.latestAt(now) + this.#retryMs);
+    const stalledAt = Math.max(this.#chosenAt, this.progressAt(now)) + stalledMs * this.#tried;
     if (now >= changeAt + this.#lateness.allowanceMs(now) && this.#unanswered >= leastUnanswered) {
       this.#retryMs *= 2;
       this.#choose(now);
-    }
+    } else if (now >= stalledAt && this.#candidates().length > 1) this.#choose(now);
     this.#ask(now);
   }
 
@@ -114,6 +116,7 @@ export class Handoff {
     this.#peer = candidates[this.#tried % candidates.length];
     if (this.#peer === undefined) return;
     this.#tried++;
+    this.#chosenAt = now;
     this.#changeAt = now + this.#retryMs;
     this.#unanswered = 0;
     for (const data of this.#data) data.handOff(this.#peer, now);

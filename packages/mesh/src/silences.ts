@@ -9,6 +9,8 @@ import type { Lateness } from "@hearsay/core";
 
 /** A backlog of packets can last for ever, so it extends a wait by at most this time. */
 const maxUnreadMs = 1000;
+/** In a stop, a peer that owes an answer for this time is silent. */
+export const stopPatienceMs = 400;
 
 export class Silences {
   /** The peers for which the stop of this node no longer waits, until they make progress. See `roll-call.ts`. */
@@ -40,6 +42,11 @@ export class Silences {
   silentMs(name: string, now: number): number {
     const since = this.#since.get(name);
     return since === undefined ? 0 : this.waitedMs(since, now);
+  }
+
+  /** Whether the stop of this node has waited long enough for the peer. */
+  isSilent(name: string, now: number): boolean {
+    return this.givenUp.has(name) || this.silentMs(name, now) >= stopPatienceMs;
   }
 
   /** The length of a wait, without the part that this node's own lateness explains. */

@@ -2,6 +2,8 @@
 import type { Lateness } from "@hearsay/core";
 import type { HeldData } from "./extension.ts";
 
+/** A transfer whose receiver answers, but confirms no data for this time, has stalled: ms. */
+export const stalledMs = 5000;
 /** Round trips between two signs of progress: a stream connects, asks and reads, and may be repeated. */
 const roundTrips = 4;
 

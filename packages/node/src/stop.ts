@@ -6,9 +6,11 @@
  *     (the port)  calls fail with LEFT; the last writes move, and the pool learns of the leave
  *
  * One rule ends every transfer. With a deadline, it goes on until it is done, its receivers have failed, or the time is over.
- * Without one, it goes on while its data arrives. `ExtendedSerf` applies the rule to the transfers of the protocol machines.
+ * Without one, it goes on while its data arrives. `leave-transfers.ts` of the mesh applies the rule to the protocol machines.
  */
 
+import { stopPatienceMs } from "@hearsay/mesh/silences";
+import { stalledMs } from "@hearsay/mesh/transfer-progress";
 import type { NodePort } from "./node-port.ts";
 import { pause } from "./time/pause.ts";
 import { keyOfCopies } from "./version.ts";
@@ -16,9 +18,7 @@ import { keyOfCopies } from "./version.ts";
 /** Longest wait without `timeoutMs` for running work, and for the first reply of a receiver: ms. */
 export const PATIENCE_MS = 500;
 /** Longest wait without `timeoutMs` for a receiver that answers, but confirms no data: ms. */
-export const STALLED_MS = 5000;
-/** Longest wait for a silent member: ms. Shorter, so that the member is known as silent when those waits end. */
-const SILENT_MS = 400;
+export const STALLED_MS: number = stalledMs;
 /** Running work leaves a quarter of `timeoutMs` to the later steps, or this time if that is more, but at most half: ms. */
 const RESERVE_MS = 700;
 /** The shares of that reserve that remain when the hand-overs end, and when the node announces that it has left. */
@@ -51,6 +51,8 @@ export class Phase {
   readonly signal: AbortSignal = this.#over.signal;
   readonly #time: NodePort["scheduler"]["time"];
   #endsAt = Number.POSITIVE_INFINITY;
+  /** Whether the deadline has ended the phase. */
+  wasCut = false;
 
   constructor({ scheduler }: NodePort) {
     this.#time = scheduler.time;
@@ -79,7 +81,10 @@ export class Phase {
 
   limit(ms: number): void {
     this.#endsAt = Math.min(this.#endsAt, this.#time.now() + ms);
-    void pause(this.#time, Math.floor(ms), this.signal).then(() => this.end());
+    void pause(this.#time, Math.floor(ms), this.signal).then(() => {
+      this.wasCut ||= !this.signal.aborted;
+      this.end();
+    });
   }
 
   end(): void {
@@ -90,7 +95,7 @@ export class Phase {
 export class Stop {
   readonly phases: { readonly finish: Phase; readonly handOver: Phase };
   /** A member that owes an answer for this time is silent: ms. */
-  patienceMs = SILENT_MS;
+  patienceMs = stopPatienceMs;
   readonly #port: NodePort;
   readonly #ended: AbortSignal;
   readonly #parts = new Set<StopPart>();
@@ -180,13 +185,17 @@ export class Stop {
       }
       phase.end();
     }
-    await this.#port.leave([...this.#parts].flatMap((part) => part.leftBehind?.() ?? []));
+    const leftBehind = [...this.#parts].flatMap((part) => part.leftBehind?.() ?? []);
+    const left = this.#port.leave(leftBehind, this.phases.finish.wasCut || this.phases.handOver.wasCut);
+    // The pings distinguish a slow receiver of the last transfers from a silent one.
+    await this.unless(() => this.#callRoll() ?? false, left);
+    await left;
   }
 
   #callRoll(): undefined {
     const now = this.#port.scheduler.time.now();
     if (now < this.#rollCalledAt + ROLL_CALL_MS) return;
-    if (now > this.#rollCalledAt + SILENT_MS) this.#silent = [];
+    if (now > this.#rollCalledAt + stopPatienceMs) this.#silent = [];
     this.#rollCalledAt = now;
     this.#port.callRoll(this.patienceMs).then(
       (silent) => (this.#silent = silent),

@@ -1,9 +1,25 @@
-/** Wraps a node's logger, and joins the warnings about the losses of a leave into one line. */
+/** The one warning about the losses of a leave: its advice, and a logger that joins its parts into one line. */
 
+import type { ZoneScope } from "@hearsay/mesh/extension";
 import type { Logger } from "../api/api.ts";
 
 /** The `event` or `condition` of these warnings, in the order of their texts. */
 export const LOSSES: readonly unknown[] = ["left-behind", "not-handed-off", "events-unsent", "messages-unsent"];
+
+/** Most members that the advice names. */
+const MAX_NAMES = 3;
+
+/** @param wasCut whether the deadline has ended a phase before Serf's leave */
+export function leaveAdvice({ serf, silences, now }: ZoneScope, wasCut: boolean): string {
+  const silent = [...silences.names()].filter((name) => silences.isSilent(name, now)).slice(0, MAX_NAMES);
+  const check =
+    silent.length > 0
+      ? `find out why ${silent.map((name) => JSON.stringify(name)).join(", ")} did not answer`
+      : "keep the other members running and reachable during a deploy";
+  const { announceAt } = serf.leaveLimit;
+  if (!Number.isFinite(announceAt)) return `${check}, or pass timeoutMs to leave(), which then waits longer`;
+  return wasCut || now >= announceAt ? `the time was over: raise timeoutMs of leave() or run(), or ${check}` : check;
+}
 
 export interface LeaveLog extends Logger {
   begin(): void;

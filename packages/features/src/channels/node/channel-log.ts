@@ -363,7 +363,9 @@ class LogReader implements ChannelSubscription {
     const isSaved = last !== undefined && last.ordinal === undefined;
     // A saved position can be after the lost messages.
     if (from === this.ignored || (isSaved && isKnown({ generation, seq }, last))) return;
-    this.#reportAhead(from, isSaved && isSame ? Math.min(missed, seq - last.seq) : missed, "not-kept");
+    // The backlog and the node's subscription can report the same loss.
+    const unreported = isSaved && isSame ? seq - last.seq - (this.#reported?.get(from) ?? 0) : missed;
+    this.#reportAhead(from, Math.min(missed, unreported), "not-kept");
   }
 
   /** Reports lost messages before the reader comes to the gap. */

@@ -1,13 +1,13 @@
 /** Subscriptions that move between members, losses on quiet channels, and the cost of quiet channels when a member ends. */
 import type { HearsayNode, SubscribeOptions } from "hearsay";
-import { createTestPool } from "hearsay/testing";
+import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { Channel } from "../protocol/channel.ts";
 import { Transport } from "../protocol/peers/transport.ts";
 import type { ChannelNodeOptions } from "./channel-api.ts";
 
-async function setUp(size: number, channels: ChannelNodeOptions["channels"] = {}) {
-  const pool = await createTestPool({ nodes: Array.from({ length: size }, () => ({ channels })) });
+async function setUp(size: number, channels: ChannelNodeOptions["channels"] = {}, options: TestNodeOptions = {}) {
+  const pool = await createTestPool({ nodes: Array.from({ length: size }, () => ({ channels, ...options })) });
   onTestFinished(() => pool.close());
   const node = (i: number) => pool.nodes[i]!;
   /** Each message has several records. */
@@ -264,3 +264,46 @@ test.each(
     expect(other).toMatchObject({ seen: [4], told: [] });
   },
 );
+
+describe.each(["the deadline", "their age", "the share"])("messages that are lost for %s", (cause) => {
+  const cases = [[], [1]].flatMap((read) => [1, 2].map((leaves) => ({ read, leaves })));
+  test.each(cases)("count as missed on every member: read $read, after $leaves leaves", async ({ read, leaves }) => {
+    const settings = { maxAgeMs: 60_000, ...(cause === "the share" && { maxTotalBytes: 200_000 }) };
+    const { pool, node, publish, follow, positionAfter } = await setUp(4, settings);
+    await publish(0, 99);
+    await pool.advance("5s");
+    const saved = await positionAfter(...read);
+    await publish(0, ...range(2, 31));
+    await pool.advance("2s");
+    const later = await positionAfter();
+    if (cause === "the deadline") pool.setLink(0, { bytesPerSecond: 30_000 });
+    await pool.until(node(0).leave({ timeoutMs: 1000 }));
+    pool.partition([0]);
+    await pool.advance(cause === "their age" ? "80s" : "15s");
+    if (leaves === 2) await pool.until(node(3).leave());
+    const members = range(1, 4 - leaves);
+    const visitors = [follow(1, later), follow(1)];
+    await pool.advance("1s");
+    const clients = members.map((i) => follow(i, saved));
+    await pool.advance("10s");
+    const received = clients[0]!.seen.filter((id) => id > 0);
+    expect(received.length).toBeLessThan(30);
+    const outcomes = clients.map(({ seen, told }) => [seen.filter((id) => id > 0), told]);
+    expect(outcomes).toEqual(members.map(() => [received, [30 - received.length]]));
+    for (const visitor of visitors) expect(visitor).toMatchObject({ seen: [], told: [] });
+  });
+});
+
+test.each([0, 1, 2, 100])("with enforced claims, messages outlast a subscriber that leaves %i ms later", async (ms) => {
+  const { pool, node, publish, follow, positionAfter } = await setUp(3, {}, { signedClaims: "enforce" });
+  follow(1);
+  await pool.advance("20s");
+  const saved = await positionAfter(1);
+  await publish(0, 2, 3);
+  const left = node(0).leave();
+  await pool.advance(ms);
+  await pool.until(Promise.all([left, node(1).leave()]));
+  const client = follow(2, saved);
+  await pool.advance("10s");
+  expect(client).toMatchObject({ seen: [2, 3], told: [] });
+});

@@ -5,14 +5,14 @@ import type { Channel } from "./channel.ts";
 import { divide } from "./common/packets.ts";
 import type { SenderLog } from "./common/sender-log.ts";
 import type { ChannelPeers, ChannelPosition, ChannelSettings } from "./common/types.ts";
-import { callOverhead, emptyReply, type Keep, type Recall, type Reply } from "./peers/call-messages.ts";
+import { callOverhead, emptyReply, type Keep, markRevision, type Recall, type Reply } from "./peers/call-messages.ts";
 import type { Calls } from "./peers/calls.ts";
 import type { Directory } from "./peers/directory.ts";
 import type { Transport } from "./peers/transport.ts";
 import { Archive, archiveShare } from "./resume/archive.ts";
 import { Backlog, type BacklogEntry } from "./resume/backlog.ts";
-import { Handover, newestOf } from "./resume/handover.ts";
-import { keepsOf, nextPiece } from "./resume/pieces.ts";
+import { Handover } from "./resume/handover.ts";
+import { type KeepCall, keepsOf, nextPiece, type Span } from "./resume/pieces.ts";
 
 /** Size of a reply in a frame: bytes. */
 const replyBytes = 16 * 1024;
@@ -32,13 +32,14 @@ interface ResumptionHost {
   readonly silences: Silences;
   /** See `ChannelNotice`. */
   onHolder(channel: string): void;
+  onArchived(channel: string, log: SenderLog, now: number): void;
   takesCalls(name: string): boolean;
   now(): number;
 }
 
 export class Resumption {
   readonly archive: Archive;
-  /** Set from the last step of a leave. */
+  /** Set in a leave. */
   handover: Handover | undefined;
   readonly #host: ResumptionHost;
   /** Members that have failed, or were silent when a backlog asked them. */
@@ -50,19 +51,46 @@ export class Resumption {
     this.archive = new Archive(host.settings, host.settings.maxTotalBytes * archiveShare);
   }
 
+  /** Begins the handover, or adds the latest messages to it. */
   handOver(now: number): Handover {
-    if (this.handover) return this.handover;
-    const { peers, settings, channels, transport, calls, silences, takesCalls } = this.#host;
+    this.#giveUpAwaited(() => true, now);
+    const spans = [...this.#host.channels.values()].flatMap((channel) => channel.soleCopies(this.#stays));
+    for (const [channel, logs] of this.archive.logs)
+      for (const log of logs) if (log.isInherited) spans.push({ channel, log, after: 0, upTo: log.last });
+    this.handover ??= this.#newHandover();
+    this.handover.add(spans, now);
+    return this.handover;
+  }
+
+  #newHandover(): Handover {
+    const { peers, settings, transport, calls, silences, takesCalls } = this.#host;
     const byConnection = (a: string, b: string) => Number(transport.isOpen(b)) - Number(transport.isOpen(a));
     // In a rolling deploy, the member that has joined last stays longest.
     const candidates = () => peers.living().filter(takesCalls).filter(this.#stays).reverse().sort(byConnection);
-    const spans = [...channels.values()].flatMap((channel) => channel.soleCopies(this.#stays));
-    for (const [channel, logs] of this.archive.logs)
-      for (const log of logs) if (log.isInherited) spans.push({ channel, log, after: 0, upTo: log.last });
-    // The rest of the heir's archive is for the positions of omitted messages, and for other members.
-    const share = settings.maxTotalBytes * archiveShare * (3 / 4);
-    this.handover = new Handover(calls, silences, transport.packetBytes, newestOf(spans, share), candidates, now);
-    return this.handover;
+    return new Handover({
+      calls,
+      silences,
+      candidates,
+      // The rest of the heir's archive is for the positions of omitted messages, and for other members.
+      share: settings.maxTotalBytes * archiveShare * (3 / 4),
+      stays: this.#stays,
+      isLast: () => candidates().length === 0 && this.#absent.size === 0,
+      keepsFor: (heir, span) => this.#keepsFor(heir, span, true),
+    });
+  }
+
+  #keepsFor(to: string, span: Span, isHeir: boolean): KeepCall[] {
+    const { peers, transport } = this.#host;
+    return keepsOf(span, isHeir, transport.packetBytes, (peers.revisionOf?.(to) ?? 0) >= markRevision);
+  }
+
+  /** Ends the wait for the records of some leaving members. */
+  #giveUpAwaited(isMeant: (from: string) => boolean, now: number): void {
+    for (const [channel, logs] of [...this.archive.logs])
+      for (const log of logs.filter(({ awaited }) => awaited && isMeant(awaited.from))) {
+        const rest = this.archive.giveUp(channel, log, now);
+        if (rest) this.#host.onArchived(channel, rest, now);
+      }
   }
 
   /** A sender that has left relied on its subscribers' copies, so the last subscriber becomes its heir. */
@@ -71,7 +99,8 @@ export class Resumption {
     const hasEnded = ({ sender }: SenderLog) => sender !== peers.name && !this.#absent.has(sender);
     for (const span of (directory && channels.get(name)?.soleCopies(this.#stays)) ?? [])
       if (hasEnded(span.log) && span.upTo > span.after && span.upTo >= span.log.first)
-        for (const make of keepsOf(span, true, Number.POSITIVE_INFINITY)) this.onKeep(peers.name, make(now), now, now);
+        for (const { make } of keepsOf(span, true, Number.POSITIVE_INFINITY, true))
+          this.onKeep(peers.name, make(now), now, now);
   }
 
   /** Has backlogs repeated if the member was absent, before its next message is delivered. */
@@ -87,12 +116,12 @@ export class Resumption {
   /** Returns the log of the piece; undefined if it is refused. @param sentAt when the call was sent, by this node's clock */
   onKeep(from: string, keep: Keep, sentAt: number, now: number): SenderLog | undefined {
     const { channel, isHeir, start } = keep;
-    const log = isHeir && this.handover ? undefined : this.archive.add(keep, sentAt, now);
+    const log = isHeir && this.handover ? undefined : this.archive.add(from, keep, sentAt, now);
     if (!log || !isHeir) return log;
     const { directory } = this.#host;
     directory!.begin(now);
     for (const name of log.isComplete ? directory!.subscribers(channel) : [])
-      if (name !== from) this.#passOn(name, channel, log, start.index, now);
+      if (name !== from) this.#passOn(name, channel, log, start.index > log.start.index ? start.index : 0, now);
     return log;
   }
 
@@ -106,6 +135,7 @@ export class Resumption {
   onPeerGone(peer: string, forGood: boolean, now: number): void {
     if (forGood || this.#host.peers.hasLeft?.(peer)) this.#absent.delete(peer);
     else this.#absent.add(peer);
+    this.#giveUpAwaited((from) => from === peer, now);
     for (const [channel, logs] of this.archive.logs)
       if (logs.some(({ isComplete }) => !isComplete))
         for (const name of this.#host.directory!.subscribers(channel)) this.onSubscriber(name, channel, now);
@@ -113,11 +143,11 @@ export class Resumption {
 
   /** A subscription that began after the log gets only its position, and so learns of the heir. */
   #passOn(to: string, channel: string, log: SenderLog, after: number, now: number): void {
-    const { directory, transport, calls, takesCalls } = this.#host;
+    const { directory, calls, takesCalls } = this.#host;
     const since = directory!.since(channel, to);
     if (since === undefined || !takesCalls(to)) return;
-    const span = { channel, log, after: log.latestAt < since ? log.last : after, upTo: log.last };
-    for (const make of keepsOf(span, false, transport.packetBytes)) calls.add(to, { make }, now);
+    const span = { channel, log, after: log.endsBefore(since) ? log.last : after, upTo: log.last };
+    for (const { make } of this.#keepsFor(to, span, false)) calls.add(to, { make }, now);
   }
 
   onRecall(from: string, { channel, after, ageMs }: Recall, sentAt: number): Reply {

@@ -2,17 +2,18 @@
 
 import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { Logger } from "@hearsay/node/api/api";
+import { STALLED_MS } from "@hearsay/node/stop";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { Levels } from "../protocol/levels.ts";
 
-/** Longest time that a leaving node hands over its data without progress, or relays events, and time between two checks: ms. */
-export const LEAVE_STEP_MS = 5000;
+/** Time between two checks: ms. */
 export const CHECK_MS = 50;
 
 interface HandOverContext {
   readonly time: TimeSource;
   readonly logger: Logger | undefined;
   readonly commands: { readonly closed: boolean };
+  hasDeadline(): boolean;
   /** Whether the deadline of the leave allows no further check. */
   isLate(): boolean;
   /** Called after each call of `Levels`, which can change its deadline. */
@@ -30,7 +31,9 @@ export async function handOver(levels: Levels, scope: WideScope, context: HandOv
     onCalled();
     const outcome = handover()?.outcome(time.now()) ?? "done";
     progressAt = Math.max(progressAt, handover()?.progressAt(time.now()) ?? progressAt);
-    const isOver = outcome !== "running" || time.now() >= progressAt + LEAVE_STEP_MS || context.isLate();
+    const usesDeadline = context.hasDeadline() && handover()?.hasPeer;
+    const isStalled = !usesDeadline && time.now() >= progressAt + STALLED_MS;
+    const isOver = outcome !== "running" || isStalled || context.isLate();
     if (isOver) {
       levels.refuseData();
       handover()?.end();

@@ -17,6 +17,7 @@ import { isWildcard } from "@hearsay/node/network/advertise";
 import { resolveTarget } from "@hearsay/node/network/resolve";
 import { isEncrypted } from "@hearsay/node/platform/shared-parts";
 import type { OtherZones } from "@hearsay/node/serf-calls";
+import { STALLED_MS } from "@hearsay/node/stop";
 import type { TimerHandle } from "@hearsay/node/time/scheduler";
 import type { EventToSend } from "@hearsay/node/waiting-events";
 import type { KeyOperation, QueryRequest, QueryTicket, SerfMember } from "@hearsay/serf";
@@ -25,7 +26,7 @@ import { Identity } from "../../identity/protocol/extension.ts";
 import type { TrustSettings } from "../../identity/protocol/trust.ts";
 import { Levels } from "../protocol/levels.ts";
 import type { LevelsEvent, PoolEvent, UpperRequest } from "../protocol/types.ts";
-import { CHECK_MS, handOver, LEAVE_STEP_MS, nextCheck } from "./handover.ts";
+import { CHECK_MS, handOver, nextCheck } from "./handover.ts";
 import type { ZoneOverview } from "./levels-api.ts";
 import type { LevelsMeasures } from "./levels-tables.ts";
 import { type LevelsNodeSettings, UpperPool } from "./upper-pool.ts";
@@ -218,6 +219,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
       logger: this.logger,
       commands,
       onCalled: () => this.#onCalled(),
+      hasDeadline: () => Number.isFinite(this.#host.machine.serf.leaveLimit.announceAt),
       isLate: () => this.#isLate,
       onTimeout: () => {
         this.leftBehind = "replicated data of several zones";
@@ -238,7 +240,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
   /** Waits until this bridge has relayed the events of its zone, but not for long. */
   async #sendAll(): Promise<void> {
     const { machine } = this.#host;
-    const until = this.#now + LEAVE_STEP_MS;
+    const until = this.#now + STALLED_MS;
     const isWaiting = () => this.machine.hasUnsentEvents || machine.hasUnsentUserEvents;
     while (this.#isOpen && !this.#lifetime.signal.aborted && isWaiting() && this.#now < until && !this.#isLate)
       await nextCheck(this.#host.platform.scheduler.time);

@@ -106,6 +106,11 @@ export class Handover implements Extension {
     if (now >= this.nextDeadline()) this.#handoff!.handleTimeout(now);
   }
 
+  /** See `Handoff.hasPeer`. */
+  get hasPeer(): boolean {
+    return this.#handoff?.hasPeer ?? false;
+  }
+
   nextDeadline(): number {
     return this.#handoff?.nextDeadline() ?? Number.POSITIVE_INFINITY;
   }

@@ -52,6 +52,7 @@ export class ConfirmedLeave {
       return;
     }
     this.#scope.handoff?.avoid(name);
+    this.#scope.leavers.add(name);
     const status = serf.member(name)?.status;
     if (status === "left") this.#scope.send(endpoint, encode({ kind: Kind.left }));
     // With enforced claims a member needs no intent, and is never in the status leaving.

@@ -44,6 +44,10 @@ export class Heirs {
     return this.#names.every((name) => this.#owners.host.stop.isSilent(name) || isFrozen(name));
   }
 
+  get hasAnyFailed(): boolean {
+    return [...this.#all.keys()].some((name) => this.#owners.host.node.member(name)?.status === "failed");
+  }
+
   onSent(name: string, keys: number): void {
     const heir = this.#heir(name);
     heir.openKeys += keys;

@@ -62,6 +62,11 @@ export class Mover {
     });
   }
 
+  /** Whether an owner has failed during the leave. */
+  get hasLostHeir(): boolean {
+    return this.#heirs?.hasAnyFailed ?? false;
+  }
+
   get #pauses() {
     return this.#owners.isOwner ? ownerPauses : formerOwnerPauses;
   }

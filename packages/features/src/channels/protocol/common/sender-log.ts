@@ -349,7 +349,8 @@ export class SenderLog {
       while (!last.isEnd) last = this.record(++end)!;
       if (end > limit || (isWithin && now - last.at <= retention.maxAgeMs)) return;
       this.droppedAt = last.at;
-      this.#mark(last);
+      this.marks ??= [];
+      addMark(this.marks, { index: this.#first - 1, seq: last.seq - 1, at: last.at, until: last.at });
       for (; this.#first <= end; this.#first++) {
         this.#uncount(this.record(this.#first)!);
         this.#records[this.#first - this.#base] = undefined;
@@ -359,23 +360,6 @@ export class SenderLog {
       this.#records = this.#records.slice(this.#first - this.#base);
       this.#base = this.#first;
     }
-  }
-
-  /** Notes the time of the oldest message before it is dropped. */
-  #mark({ seq, at }: Stored): void {
-    this.marks ??= [];
-    const { marks } = this;
-    const latest = marks[marks.length - 1];
-    if (latest && at - latest.at < markMs) {
-      latest.until = at;
-      return;
-    }
-    marks.push({ index: this.#first - 1, seq: seq - 1, at, until: at });
-    if (marks.length <= maxMarks) return;
-    // The new mark stays, or each further message would need a mark and a merge.
-    const spans = marks.slice(1, -1).map(({ until }, i) => until - marks[i]!.at);
-    const i = spans.indexOf(Math.min(...spans));
-    marks[i]!.until = marks.splice(i + 1, 1)[0]!.until;
   }
 
   #advance(): void {
@@ -407,6 +391,21 @@ export class SenderLog {
     this.#size--;
     this.#bytes -= bytes.length;
   }
+}
+
+/** Appends a mark, or merges it into the latest one. */
+export function addMark(marks: Mark[], mark: Mark, limit = maxMarks): void {
+  const latest = marks[marks.length - 1];
+  if (latest && mark.until - latest.at < markMs) {
+    latest.until = mark.until;
+    return;
+  }
+  marks.push(mark);
+  if (marks.length <= limit) return;
+  // The new mark stays, or each further message would need a mark and a merge.
+  const spans = marks.slice(1, -1).map(({ until }, i) => until - marks[i]!.at);
+  const i = spans.indexOf(Math.min(...spans));
+  marks[i]!.until = marks.splice(i + 1, 1)[0]!.until;
 }
 
 /** Parts that follow each other in one buffer are not copied. */

@@ -4,7 +4,7 @@
  *
  *     compare   sender, digests                                        reply: the channels whose checksums differ
  *     recall    cursor, channel, age in ms                             reply: the next piece, or the names of senders
- *     keep      start, end, channel, isHeir, piece                     reply: whether the piece was refused
+ *     keep      start, end, channel, isHeir, piece, marks if any       reply: whether the piece was refused
  *     reply     isRefused, names, piece
  */
 import { channelMessageType } from "@hearsay/core";
@@ -21,6 +21,9 @@ import {
 
 /** The first revision of the protocol with calls. */
 export const callRevision = 5;
+/** The first revision with marks in `keep`, and their greatest number. */
+export const markRevision = 7;
+export const maxSentMarks = 16;
 
 type LogPlace = Holding["start"];
 
@@ -61,6 +64,13 @@ export interface Keep {
   readonly start: LogPlace;
   readonly end: LogPlace;
   readonly piece: Piece;
+  /** The dates of messages that the receiver may never get, before and after `start`. A subscription counts its share by them. */
+  readonly marks?: readonly SentMark[];
+}
+
+/** The place before some messages, and the age of the last of them. */
+interface SentMark extends LogPlace {
+  readonly ageMs: number;
 }
 
 export interface Reply {
@@ -106,6 +116,10 @@ export function encodeCallMessage(message: CallMessage): Uint8Array {
   }
   const piece = "piece" in message ? message.piece : undefined;
   if (piece) writeRecords(cursor(piece).uint(piece.missed), piece.records);
+  if (message.type === "keep" && message.marks) {
+    writer.array(message.marks.length);
+    for (const mark of message.marks) place(mark).uint(mark.ageMs);
+  }
   return writer.finish();
 }
 
@@ -133,6 +147,7 @@ export function decodeCallMessage(bytes: Uint8Array, mostGeneration = maxGenerat
       channel: reader.text(),
       isHeir: reader.bool(),
       piece: piece(),
+      ...(reader.remaining > 0 && { marks: list(() => ({ ...place(), ageMs: number() })) }),
     };
   else {
     const [isRefused, names] = [reader.bool(), list(() => reader.text())];
@@ -146,7 +161,8 @@ function isValid(message: CallMessage): boolean {
   const { sender, index, records } = message.piece;
   if (sender === "" || !records.every(Boolean)) return false;
   if (message.type === "reply") return true;
-  const { channel, start, end } = message;
+  const { channel, start, end, marks = [] } = message;
+  if (marks.length > maxSentMarks || marks.some((mark) => mark.index >= end.index || mark.seq > end.seq)) return false;
   const isNamed = channel !== "" && utf8Length(channel) <= maxChannelNameBytes;
   return isNamed && start.index <= index && index + records.length <= end.index;
 }

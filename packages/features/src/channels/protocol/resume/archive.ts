@@ -1,21 +1,38 @@
 /** The logs that leaving members have handed over. They belong to no subscription, and keep the dates of their records. */
-import { type Retention, SenderLog } from "../common/sender-log.ts";
+import { type Mark, type Retention, SenderLog } from "../common/sender-log.ts";
 import { recordBytes } from "../common/senders.ts";
 import type { Keep } from "../peers/call-messages.ts";
+import type { Position } from "../peers/messages.ts";
 
 /** The archive's share of `maxTotalBytes`. */
 export const archiveShare = 1 / 4;
 /** A log takes memory even if it is empty: bytes. */
 export const logBytes = 512;
+const markBytes = 64;
 /** Most logs of one channel. */
 const maxLogs = 1024;
 
 export class ArchivedLog extends SenderLog {
   /** Whether this node passes the log on to subscribers, and hands it over. Otherwise it is a subscriber's copy. */
   isInherited = false;
+  /** Until all records have arrived: the leaving member that sends them, and their marks. */
+  awaited: { readonly from: string; readonly marks: readonly Mark[] } | undefined;
 
   get weight(): number {
-    return logBytes + this.sender.length + this.bytes + this.size * recordBytes;
+    const marks = (this.marks?.length ?? 0) + (this.awaited?.marks.length ?? 0);
+    return logBytes + this.sender.length + this.bytes + this.size * recordBytes + marks * markBytes;
+  }
+
+  /** The marks cover all messages from the first mark on. */
+  override isWitness(time: number, position: Position): boolean {
+    const first = this.marks?.[0];
+    return (first !== undefined && (first.index === 0 || first.until < time)) || super.isWitness(time, position);
+  }
+
+  dateOmitted(marks: Mark[]): void {
+    if (this.marks || marks.length === 0) return;
+    this.marks = marks;
+    this.droppedAt = marks.at(-1)!.until;
   }
 
   /** When the last record was published, or else when the log arrived: ms. */
@@ -39,11 +56,13 @@ export class Archive {
   }
 
   /** Returns the log of the piece; undefined if there is no space. @param datedAt when the records had their ages */
-  add({ channel, isHeir, start, end, piece }: Keep, datedAt: number, now: number): ArchivedLog | undefined {
+  add(from: string, keep: Keep, datedAt: number, now: number): ArchivedLog | undefined {
+    const { channel, isHeir, start, end, piece } = keep;
     const { sender, generation, index, records } = piece;
     const logs = this.logs.get(channel) ?? [];
     const continues = (log: SenderLog) => log.start.index <= start.index && start.index <= log.last;
-    const known = logs.find((log) => log.sender === sender && log.generation === generation && continues(log));
+    const ofProcess = logs.filter((log) => log.sender === sender && log.generation === generation);
+    const known = ofProcess.find((log) => log.start.index === start.index) ?? ofProcess.find(continues);
     if (!known && logs.length >= maxLogs) return undefined;
     const log = known ?? new ArchivedLog(sender, generation, now, start);
     if (known) this.bytes -= log.weight;
@@ -53,10 +72,32 @@ export class Archive {
     // A log drops only messages that were read.
     log.rewind({ index: log.last, seq: log.record(log.last)?.seq ?? log.readSeq });
     log.isInherited ||= isHeir;
+    const marks = keep.marks?.map(({ ageMs, ...place }) => ({ ...place, at: datedAt - ageMs, until: datedAt - ageMs }));
+    log.dateOmitted(marks?.filter((mark) => mark.index < log.start.index) ?? []);
+    if (log.isComplete) log.awaited = undefined;
+    else if (isHeir) log.awaited = { from, marks: marks ?? log.awaited?.marks ?? [] };
     this.bytes += log.weight;
     if (this.bytes > this.#limit) this.shrink(this.#limit * (7 / 8), now);
     this.nextDeadline = Math.min(this.nextDeadline, now + this.#retention.maxAgeMs / 4);
     return log;
+  }
+
+  /** The awaited records of a log will not arrive. Returns an empty log that follows them, so that they count as missed. */
+  giveUp(channel: string, log: ArchivedLog, now: number): ArchivedLog | undefined {
+    const { sender, generation, known: end } = log;
+    const held = log.positionAt(Number.POSITIVE_INFINITY);
+    const { from, marks: all } = log.awaited!;
+    const marks = all
+      .filter((_, i) => (all[i + 1] ?? end).index > held.last)
+      .map(({ index, seq, until }) => ({
+        index: Math.max(index, held.last),
+        seq: Math.max(seq, held.seq),
+        ageMs: now - until,
+      }));
+    const piece = { sender, generation, missed: 0, records: [], ...end };
+    if (this.logs.get(channel)?.includes(log)) this.bytes -= all.length * markBytes;
+    log.awaited = undefined;
+    return this.add(from, { type: "keep", channel, isHeir: true, start: end, end, piece, marks }, now, now);
   }
 
   /** Drops the oldest logs. Their positions go last, because they show a subscriber its loss. */

@@ -1,81 +1,129 @@
-/** A leaving member transfers the messages that no other member has to one member that stays, its heir. */
-import type { Silences } from "@hearsay/mesh/silences";
-import { recordBytes } from "../common/senders.ts";
+/**
+ * A leaving member transfers the messages that no other member has to a member that stays, its heir. The positions of all logs go first,
+ * so that the messages which do not arrive count as missed. If the heir refuses or is silent, a further heir gets everything, too.
+ */
+import type { Transfer } from "@hearsay/mesh/extension";
+import { type Silences, stopPatienceMs } from "@hearsay/mesh/silences";
+import type { SenderLog } from "../common/sender-log.ts";
 import type { Reply } from "../peers/call-messages.ts";
 import type { Calls } from "../peers/calls.ts";
 import { logBytes } from "./archive.ts";
-import { keepsOf, type Span } from "./pieces.ts";
+import { type KeepCall, messagesOf, type Span } from "./pieces.ts";
 
-/** An heir that is silent for this time is replaced, if another member is left: ms. */
-const silentMs = 500;
-/** Longest time for which a leave waits: ms. */
-const limitMs = 2000;
+interface HandoverHost {
+  readonly calls: Calls;
+  readonly silences: Silences;
+  /** Most bytes that an heir takes. */
+  readonly share: number;
+  /** The members that stay, the best heir first. */
+  candidates(): readonly string[];
+  stays(name: string): boolean;
+  /** Whether no other member stays or may return. */
+  isLast(): boolean;
+  keepsFor(heir: string, span: Span): KeepCall[];
+}
 
-export class Handover {
-  readonly #calls: Calls;
-  readonly #silences: Silences;
-  readonly #until: number;
-  readonly #packetBytes: number;
-  readonly #candidates: () => readonly string[];
-  readonly #tried = new Set<string>();
-  readonly #spans: readonly Span[];
-  #heir: { readonly name: string; readonly patienceMs: number | undefined; open: number } | undefined;
+interface Heir {
+  readonly name: string;
+  openCalls: number;
+  confirmedMessages: number;
+  /** Whether the heir has refused a call, or has ended before its reply. */
+  hasFailed: boolean;
+}
 
-  constructor(
-    calls: Calls,
-    silences: Silences,
-    packetBytes: number,
-    spans: readonly Span[],
-    candidates: () => readonly string[],
-    now: number,
-  ) {
-    this.#calls = calls;
-    this.#silences = silences;
-    this.#until = now + limitMs;
-    this.#packetBytes = packetBytes;
-    this.#spans = spans;
-    this.#candidates = candidates;
-    this.#choose(now);
+export class Handover implements Transfer {
+  progressAt = Number.NEGATIVE_INFINITY;
+  readonly #host: HandoverHost;
+  readonly #heirs: Heir[] = [];
+  readonly #spans = new Map<SenderLog, Span[]>();
+  /** Number of messages in the spans, and number of messages that have not fitted into the share. */
+  #messages = 0;
+  #omitted = 0;
+
+  constructor(host: HandoverHost) {
+    this.#host = host;
   }
 
-  /** Whether the leave may continue. It does not wait for a last candidate that is silent, but the calls go on. */
-  isOver(now: number): boolean {
-    const heir = this.#heir;
-    if (!heir?.open || now >= this.#until) return true;
-    return heir.patienceMs === undefined && this.#silences.silentMs(heir.name, now) >= silentMs;
+  /** Adds the records of these spans that are not part of the transfer yet. */
+  add(spans: readonly Span[], now: number): void {
+    const fresh = spans.flatMap((span) => this.#freshPartOf(span) ?? []);
+    const chosen = newestOf(fresh, this.#host.share);
+    this.#messages += countOf(chosen);
+    this.#omitted += countOf(fresh) - countOf(chosen);
+    for (const span of chosen) this.#spans.set(span.log, [...(this.#spans.get(span.log) ?? []), span]);
+    for (const heir of this.#heirs) if (!heir.hasFailed) this.#send(heir, chosen, now);
+    this.review(now);
   }
 
-  /** The spans that the heir has confirmed. */
-  get confirmed(): readonly Span[] {
-    return this.#heir?.open === 0 ? this.#spans : [];
+  review(now: number): "moving" | "stuck" | "over" {
+    if (this.#spans.size === 0 || this.#isDone) return "over";
+    const { silences, candidates, stays } = this.#host;
+    const busy = this.#heirs.filter(({ name, openCalls }) => openCalls > 0 && stays(name));
+    // A further heir costs only traffic, so it is chosen before the stop gives the first one up.
+    const isPrompt = (name: string) => silences.silentMs(name, now) < stopPatienceMs / 2;
+    if (busy.some(({ name, hasFailed }) => !hasFailed && isPrompt(name))) return "moving";
+    const untried = candidates().filter((name) => !this.#heirs.some((heir) => heir.name === name));
+    // A node that is cut off must not queue its messages for every member.
+    const name = untried.find(isPrompt) ?? (busy.length === 0 ? untried[0] : undefined);
+    if (name !== undefined) {
+      const heir = { name, openCalls: 0, confirmedMessages: 0, hasFailed: false };
+      this.#heirs.push(heir);
+      this.#send(heir, [...this.#spans.values()].flat(), now);
+    }
+    if (name !== undefined || busy.some((heir) => !silences.isSilent(heir.name, now))) return "moving";
+    return busy.length > 0 ? "stuck" : "over";
   }
 
-  #choose(now: number): void {
-    const [name, next] = this.#candidates()
-      .filter((candidate) => !this.#tried.has(candidate))
-      .sort((a, b) => this.#silences.silentMs(a, now) - this.#silences.silentMs(b, now));
-    this.#heir = name === undefined ? undefined : { name, patienceMs: next ? silentMs : undefined, open: 0 };
-    for (const span of this.#spans) this.#send(span, now);
+  /** For each log: its last records, as far as an heir has confirmed them. */
+  get confirmedTails(): Span[] {
+    return Array.from(this.#isDone ? this.#spans : [], ([log, spans]) => {
+      const after = spans.reduceRight(
+        (from, span) => (span.upTo >= from ? Math.min(from, span.after) : from),
+        log.last,
+      );
+      return { ...spans[0]!, after, upTo: log.last };
+    });
   }
 
-  #send(span: Span, now: number): void {
-    const heir = this.#heir;
-    if (!heir) return;
-    const done = (reply: Reply | undefined, at: number) => {
-      heir.open--;
-      if (heir !== this.#heir || reply?.isRefused === false) return;
-      this.#tried.add(heir.name);
-      this.#choose(at);
-    };
-    for (const make of keepsOf(span, true, this.#packetBytes)) {
-      heir.open++;
-      this.#calls.add(heir.name, { make, done, patienceMs: heir.patienceMs }, now);
+  get leftBehind(): string | undefined {
+    const confirmed = Math.max(0, ...this.#heirs.map(({ confirmedMessages }) => confirmedMessages));
+    const count = this.#omitted + (this.#isDone ? 0 : this.#messages - confirmed);
+    if (count === 0 || this.#host.isLast()) return undefined;
+    const advice = this.#omitted > 0 ? ` (raise channels.maxTotalBytes to keep ${this.#omitted} of them)` : "";
+    return `${count} retained messages of channels${advice}`;
+  }
+
+  get #isDone(): boolean {
+    return this.#heirs.some(({ openCalls, hasFailed }) => openCalls === 0 && !hasFailed);
+  }
+
+  #freshPartOf(span: Span): Span | undefined {
+    let { after } = span;
+    for (const { omittedAfter = 0, upTo } of this.#spans.get(span.log) ?? [])
+      if (omittedAfter <= after) after = Math.max(after, upTo);
+    return after < span.upTo ? { ...span, after } : undefined;
+  }
+
+  #send(heir: Heir, spans: readonly Span[], now: number): void {
+    const { calls, keepsFor, share } = this.#host;
+    // Positions take memory, too.
+    const keeps = spans.slice(0, share / logBytes).map((span) => keepsFor(heir.name, span));
+    const positions = keeps.map((ofSpan) => ofSpan.shift()!);
+    for (const { make, messages } of [...positions, ...keeps.flat()]) {
+      const done = (reply: Reply | undefined, at: number) => {
+        heir.openCalls--;
+        if (!reply || reply.isRefused) heir.hasFailed = true;
+        else heir.confirmedMessages += messages;
+        if (reply) this.progressAt = at;
+      };
+      heir.openCalls++;
+      calls.add(heir.name, { make, done, patienceMs: Number.POSITIVE_INFINITY }, now);
     }
   }
 }
 
-/** Shortens spans to the newest messages that fit into a share, and puts the newest span first. An emptied span shows its loss. */
-export function newestOf(spans: readonly Span[], share: number): Span[] {
+/** Shortens spans to the newest messages that fit into a share, and puts the newest span first. An empty span shows its loss. */
+function newestOf(spans: readonly Span[], share: number): Span[] {
   const messages = spans.flatMap(messagesOf).sort((a, b) => b.at - a.at || b.after - a.after);
   const starts = new Map<Span, number>();
   let space = share;
@@ -84,18 +132,10 @@ export function newestOf(spans: readonly Span[], share: number): Span[] {
     space -= bytes + (starts.has(span) ? 0 : logBytes);
     starts.set(span, space >= 0 ? Math.min(start, after) : start);
   }
-  return Array.from(starts, ([span, after]) => ({ ...span, after })).slice(0, share / logBytes);
+  for (const span of spans) if (span.log.isEmpty && span.log.marks) starts.set(span, span.upTo);
+  return Array.from(starts, ([span, after]) => ({ ...span, after, omittedAfter: span.after }));
 }
 
-function messagesOf(span: Span) {
-  const messages = [];
-  let after = Math.max(span.after, span.log.first - 1);
-  for (let index = after + 1, bytes = 0; index <= span.upTo; index++) {
-    const record = span.log.record(index)!;
-    bytes += record.bytes.length + recordBytes;
-    if (!record.isEnd) continue;
-    messages.push({ span, after, bytes, at: record.at });
-    [after, bytes] = [index, 0];
-  }
-  return messages;
+function countOf(spans: readonly Span[]): number {
+  return spans.reduce((sum, span) => sum + messagesOf(span).length, 0);
 }

@@ -1,8 +1,9 @@
 /** Cuts logs into the pieces that calls carry. */
 import { utf8Length } from "@hearsay/wire";
 import { ageOf } from "../common/packets.ts";
-import type { LogPlace, SenderLog } from "../common/sender-log.ts";
-import { type Cursor, callOverhead, type Keep, type Piece } from "../peers/call-messages.ts";
+import { addMark, type LogPlace, type Mark, type SenderLog } from "../common/sender-log.ts";
+import { recordBytes } from "../common/senders.ts";
+import { type Cursor, callOverhead, type Keep, maxSentMarks, type Piece } from "../peers/call-messages.ts";
 import { ageBytes, isSameProcess, recordOverhead } from "../peers/messages.ts";
 
 /** The records of a log after one index, up to another. */
@@ -11,7 +12,19 @@ export interface Span {
   readonly log: SenderLog;
   readonly after: number;
   readonly upTo: number;
+  /** The records from this index to `after` are omitted, and count as missed. Default: `after`. */
+  readonly omittedAfter?: number;
 }
+
+/** One call of a transfer. */
+export interface KeepCall {
+  /** Number of messages that end in it. */
+  readonly messages: number;
+  make(now: number): Keep;
+}
+
+/** A span of up to this size travels with its position, which it hardly delays: bytes. */
+const smallBytes = 256;
 
 /** The place of a record, from the one before `first` to `last`. */
 function placeOf(log: SenderLog, index: number): LogPlace {
@@ -33,20 +46,56 @@ function pieceOf({ channel, log, after, upTo }: Span, bytes: number) {
   return { sender, generation, missed: 0, records, ...placeOf(log, after) };
 }
 
-/** Makes the calls that transfer a span. An empty span has one call, for its position. */
-export function* keepsOf(span: Span, isHeir: boolean, bytes: number): Iterable<(now: number) => Keep> {
-  const { channel, log } = span;
+/** Dates the messages of a log between two indexes, the dropped ones included. */
+function marksOf(log: SenderLog, after: number, upTo: number): Mark[] {
+  const marks: Mark[] = [];
+  const add = (mark: Mark) => addMark(marks, mark, maxSentMarks / 2);
+  for (const mark of log.marks ?? []) if (after <= mark.index && mark.index < upTo) add({ ...mark });
+  for (const { after: index, at } of messagesOf({ channel: "", log, after, upTo }))
+    add({ ...placeOf(log, index), at, until: at });
+  return marks;
+}
+
+/** The messages of a span that the log holds, each with the index before it, its weight and its date. */
+export function messagesOf(span: Span) {
+  const messages = [];
+  let after = Math.max(span.after, span.log.first - 1);
+  for (let index = after + 1, bytes = 0; index <= span.upTo; index++) {
+    const record = span.log.record(index)!;
+    bytes += record.bytes.length + recordBytes;
+    if (!record.isEnd) continue;
+    messages.push({ span, after, bytes, at: record.at });
+    [after, bytes] = [index, 0];
+  }
+  return messages;
+}
+
+/** Makes the calls that transfer a span. The first one has its position and its marks, and is short. */
+export function keepsOf(span: Span, isHeir: boolean, bytes: number, takesMarks: boolean): KeepCall[] {
+  const { channel, log, omittedAfter = span.after } = span;
   let after = Math.max(span.after, log.first - 1);
   const upTo = Math.max(after, span.upTo);
   const [start, end] = [placeOf(log, after), upTo === log.last ? log.known : placeOf(log, upTo)];
-  do {
+  const callOf = (piece: ReturnType<typeof pieceOf>, dated: readonly Mark[] = []): KeepCall => ({
+    messages: piece.records.filter(({ isEnd }) => isEnd).length,
+    make(now) {
+      const records = piece.records.map(({ seq, isEnd, bytes, at }) => ({ seq, isEnd, bytes, ageMs: ageOf(at, now) }));
+      const marks = dated.map(({ index, seq, until }) => ({ index, seq, ageMs: Math.floor(ageOf(until, now)) }));
+      const keep: Keep = { type: "keep", channel, isHeir, start, end, piece: { ...piece, records } };
+      return takesMarks && marks.length > 0 ? { ...keep, marks } : keep;
+    },
+  });
+  const size = log.bytesAfter(after) - log.bytesAfter(upTo) + (upTo - after) * (recordOverhead + ageBytes);
+  const first = pieceOf({ channel, log, after, upTo: size <= smallBytes ? upTo : after }, bytes);
+  const omitted = marksOf(log, omittedAfter, after);
+  after += first.records.length;
+  const calls = [callOf(first, [...omitted, ...marksOf(log, after, upTo)])];
+  while (after < upTo) {
     const piece = pieceOf({ channel, log, after, upTo }, bytes);
     after += piece.records.length;
-    yield (now) => {
-      const records = piece.records.map(({ seq, isEnd, bytes, at }) => ({ seq, isEnd, bytes, ageMs: ageOf(at, now) }));
-      return { type: "keep", channel, isHeir, start, end, piece: { ...piece, records } };
-    };
-  } while (after < upTo);
+    calls.push(callOf(piece));
+  }
+  return calls;
 }
 
 /**

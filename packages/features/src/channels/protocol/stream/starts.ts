@@ -396,7 +396,10 @@ export class Starts {
       const certainty = archived.isWitness(since, start) ? "exact" : "estimated";
       sender.propose(generation, { index: start.last, seq: start.seq }, certainty, now);
       sender.includeAfter(generation);
-    }
+      // A mark may cover older messages, too, which another heir may hold.
+      if (start.last < archived.first - 1) sender.excludeUntil(since);
+    } else if (log.certainty === "open" && archived.marks && archived.isWitness(since, start))
+      sender.propose(generation, { index: start.last, seq: start.seq }, "open", now);
     const decided = sender.find(generation);
     return decided?.certainty === "open" ? undefined : decided;
   }

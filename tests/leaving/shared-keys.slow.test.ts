@@ -1,0 +1,38 @@
+/** Shared keys that only the leaving member has, on a slow link and beside a member that has no space for them. */
+import { createHash } from "node:crypto";
+import { createTestPool, type TestNodeOptions } from "hearsay/testing";
+import { expect, onTestFinished, test } from "vitest";
+
+/** Member 0 has just written the keys. Their values cannot be compressed. */
+async function start(nodes: TestNodeOptions[], count: number, outputLength: number) {
+  const pool = await createTestPool({ nodes });
+  onTestFinished(() => pool.close());
+  for (let i = 0; i < count; i++)
+    void pool.nodes[0]!.shared.set(`key-${i}`, createHash("shake128", { outputLength }).update(`${i}`).digest());
+  return pool;
+}
+
+test.each([
+  [2, 300, 6000],
+  [3, 300, 6000],
+  [2, 1500, 600],
+])("among %i members, %i keys of %i bytes move for as long as they need", async (size, count, bytes) => {
+  const pool = await start(Array(size).fill({}), count, bytes);
+  pool.setLink(0, { bytesPerSecond: 150_000 });
+  await pool.until(pool.nodes[0]!.leave());
+  await pool.advance("10s");
+  expect(pool.nodes[1]!.shared.entries().length).toBe(count);
+});
+
+test.each([1, 2])("the keys pass member %i, which refuses most of them", async (full) => {
+  const nodes = [0, 1, 2].map((i) => (i === full ? { state: { maxSharedKeys: 4 } } : {}));
+  const pool = await start(nodes, 40, 10);
+  await pool.until(pool.nodes[0]!.leave({ timeoutMs: 25_000 }), "15s");
+  expect(pool.nodes[3 - full]!.shared.entries().length).toBe(40);
+});
+
+test("members that enforce claims and all leave do not wait for each other until the deadline", async () => {
+  const pool = await start(Array(3).fill({ signedClaims: "enforce" }), 10, 10);
+  await pool.advance("20s");
+  await pool.until(Promise.all(pool.nodes.map((node) => node.leave({ timeoutMs: 25_000 }))), "10s");
+});
