@@ -153,11 +153,11 @@ export class Origins {
     if (before && before.id !== hello.id) this.onGone(this.all.get(before.id), peer, true);
   }
 
-  onGone(origin: Origin | undefined, { downSince, hasLeft, hasCrashed }: Peer, isFinal: boolean): void {
+  onGone(origin: Origin | undefined, { downSince, hasLeft, refusesConnections }: Peer, isFinal: boolean): void {
     if (!origin || origin.isFinal) return;
     // A failed member that is only removed from the list may still run.
     const isRemoved = origin.goneAt !== undefined && !this.#peers.all.has(origin.name);
-    origin.hasEnded ||= hasCrashed || (isFinal && !isRemoved);
+    origin.hasEnded ||= refusesConnections || (isFinal && !isRemoved);
     if (origin.goneAt === undefined) {
       origin.lostAt = downSince;
       origin.firstGoneAt = this.#peers.now();

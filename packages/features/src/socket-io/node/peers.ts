@@ -88,7 +88,7 @@ export class Peer implements LinkListener {
   /** Whether the member has left while its link was up. */
   hasLeft = false;
   /** Whether the member has failed, and its host refuses connections. */
-  hasCrashed = false;
+  refusesConnections = false;
   subscription = new Subscription();
   /** The member's revision of the protocol. */
   revision = linkRevision;
@@ -355,7 +355,7 @@ export class Peers implements FrameListener, LinkHost {
       missing.delete(name);
       const peer = this.#peer(name);
       peer.revision = revisionOf(reservedTags);
-      peer.hasCrashed = cause === "connection refused";
+      peer.refusesConnections = cause === "connection refused";
       if (status === "failed") this.drop(peer, "failed");
       else if (peer.status === "failed") Object.assign(peer, { status: "alive", downSince: this.now(), greetAt: 0 });
     }
