@@ -94,6 +94,8 @@ export class Phase {
 
 export class Stop {
   readonly phases: { readonly finish: Phase; readonly handOver: Phase };
+  /** True between `finish` and the leave. The node then serves its own requests, for the program's last hooks. */
+  awaitsLeave = false;
   /** A member that owes an answer for this time is silent: ms. */
   patienceMs = stopPatienceMs;
   readonly #port: NodePort;
@@ -172,10 +174,12 @@ export class Stop {
   /** Ends the program's running work ahead of the leave. The phase stays open, and the leave calls its hooks again. */
   async finish(): Promise<void> {
     await Promise.allSettled(Array.from(this.#parts, (part) => part.finish?.(this.phases.finish)));
+    this.awaitsLeave = true;
   }
 
   /** If no part has to wait, the port's leave begins during this call. */
   async leave(): Promise<void> {
+    this.awaitsLeave = false;
     for (const name of ["finish", "handOver"] as const) {
       const phase = this.phases[name];
       const waits = [...this.#parts].flatMap((part) => part[name]?.(phase) ?? []);

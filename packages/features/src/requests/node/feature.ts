@@ -45,6 +45,7 @@ export const requestsFeature: Feature<RequestService | undefined, RequestPort | 
     const requests = new NodeRequests(host.node, port);
     byHost.set(host, requests);
     const node = host.settings.name;
+    requests.isStillServed = (caller) => caller === node && host.stop.awaitsLeave;
     return {
       members: {
         handle: (name, handler) =>

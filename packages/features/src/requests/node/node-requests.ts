@@ -106,6 +106,8 @@ export class NodeRequests {
   readonly uncounted = new Set<string>();
   /** The name under which the current call of a handler is timed. A handler that delegates the request sets the other handler's name. */
   timedName = "";
+  /** Whether the program's handlers serve this caller after `finish`. */
+  isStillServed = (_caller: string) => false;
   readonly #calls = new Map<number, Call>();
   readonly #jobs = new Map<string, Run>();
   readonly #counts = { replies: 0, handled: 0, errors: {} as Record<string, number> };
@@ -274,7 +276,7 @@ export class NodeRequests {
       if (notice[0] === "end") this.#settle(notice);
       else if (notice[0] === "run") {
         const run = this.#accept(notice);
-        if (this.#isOfFeature(run)) urgent.push(run);
+        if (this.#isOfFeature(run) || this.isStillServed(run.job.from)) urgent.push(run);
         else if (this.#leaveCalledAt !== undefined) this.#refuse(run, "leaving");
         else this.#queue.add(run);
       } else Job.stop(this.#jobs.get(notice[1]), new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
