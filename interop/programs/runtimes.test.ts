@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { mayEnd, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
+import { checkHttp2, checkRaisedSignal } from "./run-program.ts";
 
 const run = promisify(execFile);
 const work = mkdtempSync(join(tmpdir(), "hearsay-runtimes-"));
@@ -20,8 +21,15 @@ const runtimes = [
     from: `@oven/bun-linux-${process.arch.replace("arm64", "aarch64")}`,
     version: "1.5.0",
     line: ["bin/bun"],
+    evaluate: "-e",
   },
-  { name: "Deno", from: `@deno/linux-${process.arch}-glibc`, version: "2.9.6", line: ["deno", "run", "-A"] },
+  {
+    name: "Deno",
+    from: `@deno/linux-${process.arch}-glibc`,
+    version: "2.9.6",
+    line: ["deno", "run", "-A"],
+    evaluate: "eval",
+  },
 ];
 /** No update check, no crash report, and no files outside the temporary folder. */
 const quiet = [
@@ -67,7 +75,7 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(work, { recursive: true, force: true }));
 
-describe.each(runtimes)("$name", ({ from, line: [binary, ...words] }) => {
+describe.each(runtimes)("$name", ({ from, evaluate, line: [binary, ...words] }) => {
   /** Starts a script. Resolves `ended` to its exit code. */
   function start(pool: Pool, ...args: readonly string[]) {
     const child = pool.run([...quiet, join(work, "node_modules", from, binary!), ...words, ...args]);
@@ -75,6 +83,11 @@ describe.each(runtimes)("$name", ({ from, line: [binary, ...words] }) => {
     for (const stream of [child.stdout!, child.stderr!]) stream.on("data", (text) => (started.output += text));
     return started;
   }
+
+  const runtime = [...quiet, join(work, "node_modules", from, binary!), evaluate];
+  test("run lets open requests finish, also beside a library that raises the signal", () =>
+    checkRaisedSignal({ runtime }));
+  test("run lets open HTTP/2 requests finish", () => checkHttp2({ runtime, kind: "node:http2" }));
 
   test.concurrent("runs the library, also in a worker thread, and ends without an error", async ({ expect }) => {
     await using pool = new Pool("runtime");

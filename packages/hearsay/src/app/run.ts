@@ -15,7 +15,7 @@ import { defaultTimeoutMs, stopRequested } from "./supervisor.ts";
 
 /** Options of `run`. */
 export interface RunOptions {
-  /** The servers to close at the stop: of `node:http`, Fastify or Socket.IO. A Socket.IO server includes its HTTP server. */
+  /** The servers to close at the stop: of `node:http`, `node:http2`, Fastify or Socket.IO. A Socket.IO server includes its HTTP server. */
   readonly servers?: readonly { listen: unknown; close(): unknown }[];
   /** Time for which the unready process keeps serving, so that a load balancer can remove it: ms. Part of `timeoutMs`. Default 0. */
   readonly delayMs?: number;
@@ -32,11 +32,14 @@ export interface RunOptions {
 
 /** The duration of a leave with little data, beside a silent member: ms. */
 const LEAVE_MS = 750;
+/** Longest wait of the message `ready` for the servers to listen, and the interval of its checks: ms. */
+const LISTEN_MS = 1000;
+const POLL_MS = 10;
 
 let isRunning = false;
 
 /**
- * Resolves when the node and its adapters are ready, and tells PM2. On SIGINT, SIGTERM or `disconnect`, it
+ * Resolves when the node and its adapters are ready, and tells PM2. On SIGINT, SIGTERM, `disconnect` or PM2's `shutdown`, it
  * [stops the process](../../../../docs/guides/start-and-shutdown.md#the-stop) gracefully. Do not use it in a framework that handles signals itself.
  * @throws NodeError BAD_OPTION, ALREADY_OPEN (a second call), ADDRESS_IN_USE, BIND_FAILED, LEFT, CLOSED
  * @example
@@ -47,7 +50,7 @@ export async function run(node: { ready(): Promise<void> }, options?: RunOptions
   const given = callOptions("run", options, ["servers", "delayMs", "timeoutMs", "probes", "cleanup"]);
   const plan = planStop(given);
   if (isRunning) throw new NodeError("ALREADY_OPEN", "run() was called twice; pass all servers to one call");
-  const servers = new Servers(given.servers ?? []);
+  const servers = new Servers(given.servers ?? [], (error) => fail("closing a server", error));
   isRunning = true;
 
   let stopping: Promise<never> | undefined;
@@ -64,8 +67,15 @@ export async function run(node: { ready(): Promise<void> }, options?: RunOptions
     await stopping;
     setProgramReason(node, undefined);
   }
+  // The program may listen only after this call.
+  void reportReady(servers, () => stopping !== undefined);
+}
+
+async function reportReady(servers: Servers, isStopping: () => boolean): Promise<void> {
+  const deadline = performance.now() + LISTEN_MS;
+  while (!servers.areListening && performance.now() < deadline) await sleep(POLL_MS);
   // The callback takes the error of a closed connection.
-  process.send?.("ready", () => {});
+  if (!isStopping()) process.send?.("ready", () => {});
 }
 
 /** The latest end of each step, in ms after the signal. A step that ends early leaves its time to the next ones. */
@@ -91,16 +101,26 @@ async function stop(node: BaseNode, servers: Servers, plan: ReturnType<typeof pl
   };
 
   setProgramReason(node, { code: "leaving", severity: "not-ready", message: "the program is stopping" });
-  servers.endKeepAlive();
+  servers.beginStop();
   await sleep(plan.delayMs);
   const cut = await servers.drain(startedAt + plan.requestsMs);
   if (cut > 0) warnOnce("HEARSAY_STOP", `${cut} open requests are cut after ${plan.requestsMs} ms; raise timeoutMs`);
-  const closing = step("closing a server", () => servers.close((error) => fail("closing a server", error)));
-  await Promise.race([closing, sleep(until(plan.requestsMs))]);
+  await servers.close().catch((error) => fail("closing a server", error));
+  // Fastify's `onClose` hooks close the database, so the program's work ends first. The hooks count as part of that work.
+  const early = servers.hasCloseHooks ? stopOf(node) : undefined;
+  early?.limit(until(plan.leaveMs));
+  const closing = step("closing a server", async () => {
+    await early?.finish();
+    await servers.runCloseHooks();
+  });
+  await Promise.race([closing, sleep(early?.phases.finish.leftMs ?? until(plan.requestsMs))]);
+  // Late hooks can use the node while its data moves.
+  early?.add({ handOver: () => closing });
   // With one timer, a process that was paused past both deadlines would exit before it has announced its leave.
   const leaveLimit = sleep(until(plan.leaveMs)).then(() => sleep(plan.timeoutMs - plan.leaveMs));
   await step("the leave", () => node.leave({ timeoutMs: until(plan.leaveMs) }), leaveLimit);
   await Promise.all([closing, step("cleanup", () => plan.cleanup?.())]);
+  await servers.linger(startedAt + plan.requestsMs);
   // Node.js prints warnings in a later tick.
   await nextTurn();
   process.exit();

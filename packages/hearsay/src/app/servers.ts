@@ -1,133 +1,134 @@
-/** The servers of an application, with their open requests. Closes them without cutting a request. */
+/** The servers of an application. Closes them without cutting a request. */
 
-import { subscribe } from "node:diagnostics_channel";
-import type { Server as HttpServer, ServerResponse } from "node:http";
-import { type AddressInfo, Server as NetServer } from "node:net";
-import type { Duplex } from "node:stream";
+import { Server as HttpServer } from "node:http";
+import { Server as NetServer } from "node:net";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { optionError } from "@hearsay/node/api/errors";
+import { Drain } from "./drain.ts";
+import { type Fastify, FastifyClose } from "./fastify.ts";
 
 /** A server without a listening socket still expects requests on its connections: for this share of its time, within these ms. */
 const GRACE = { share: 0.02, leastMs: 100, mostMs: 2000 };
-/** The length of the accept queue in Node.js, which accepts one connection in each turn of the event loop. */
-const BACKLOG = 511;
 const POLL_MS = 10;
-
-interface Fastify {
-  readonly server: HttpServer;
-  close(): Promise<unknown>;
-}
 
 interface SocketServer {
   readonly httpServer?: HttpServer;
-  /** Undefined in a server that only emits. */
+  /** Undefined in a server that only emits, or is not attached yet. */
   readonly engine?: object;
+  attach(...args: unknown[]): unknown;
   path(): string;
   close(): unknown;
 }
 
 export class Servers {
-  readonly #http = new Set<HttpServer>();
-  readonly #fastify: Fastify[] = [];
+  readonly #drains = new Map<HttpServer, Drain>();
+  readonly #fastify: FastifyClose[] = [];
+  /** Other frameworks with a property `server`, such as restify. */
+  readonly #frameworks: { close(): unknown }[] = [];
   readonly #socketServers: SocketServer[] = [];
-  readonly #open = new Set<ServerResponse>();
-  /** Plain WebSockets. Socket.IO ends its own WebSockets after their sessions have moved. */
-  readonly #upgraded = new Set<Duplex>();
-  #keepsAlive = true;
+  readonly #onError: (error: unknown) => void;
 
   /** @throws NodeError BAD_OPTION */
-  constructor(servers: unknown) {
-    const wanted = "want servers of node:http, Fastify or Socket.IO; with Express, the result of app.listen()";
+  constructor(servers: unknown, onError: (error: unknown) => void) {
+    this.#onError = onError;
+    const wanted =
+      "want servers of node:http, node:http2, Fastify or Socket.IO; with Express, the result of app.listen()";
     if (!Array.isArray(servers)) throw optionError("servers", servers, `is no list; ${wanted}`);
     for (const [i, server] of servers.entries()) {
-      if (server?.sockets?.adapter) this.#socketServers.push(server);
-      else if (server?.server instanceof NetServer) this.#fastify.push(server);
-      else if (!server?.closeAllConnections) throw optionError(`servers[${i}]`, server, `is no server; ${wanted}`);
-      const http: HttpServer = server.httpServer ?? server.server ?? server;
-      if (http instanceof NetServer) this.#http.add(http);
+      if (servers.indexOf(server) < i) continue;
+      if (server?.sockets?.adapter) this.#addSocketServer(server);
+      else if (isServer(server?.server)) this.#addFramework(server);
+      else if (server?.closeAllConnections || server?.updateSettings) this.#add(server);
+      else throw optionError(`servers[${i}]`, server, `is no server; ${wanted}`);
     }
-    for (const server of this.#http) this.#watchUpgrades(server);
-    subscribe("http.server.request.start", (message) => {
-      const { server, response } = message as { server: HttpServer; response: ServerResponse };
-      this.#onRequest(server, response);
-    });
   }
 
-  /** From now on each response ends its connection, so that a client sends no request just as the server closes. */
-  endKeepAlive(): void {
-    this.#keepsAlive = false;
-    for (const response of this.#open) response.shouldKeepAlive = false;
+  get areListening(): boolean {
+    return this.#socketServers.every(({ engine }) => engine) && [...this.#drains.keys()].every((one) => one.listening);
   }
 
-  /** Refuses new connections, and waits for the open requests. Returns the number of those that are open at the deadline. */
+  get hasCloseHooks(): boolean {
+    return this.#fastify.length > 0;
+  }
+
+  /** The servers keep serving. */
+  beginStop(): void {
+    for (const app of this.#fastify) app.begin();
+    for (const drain of this.#drains.values()) drain.endKeepAlive();
+  }
+
+  /** Refuses new connections, and waits for `preClose` and the open requests. Returns the number of open requests at the deadline. */
   async drain(deadline: number): Promise<number> {
-    if (this.#http.size === 0) return 0;
-    await Promise.all(Array.from(this.#http, (server) => stopListening(server, deadline)));
+    const drains = [...this.#drains.values()];
+    if (drains.length === 0) return 0;
+    await Promise.all(drains.map((drain) => drain.stopListening(deadline)));
     const leftMs = Math.max(0, deadline - performance.now());
     await sleep(Math.min(Math.max(GRACE.leastMs, GRACE.share * leftMs), GRACE.mostMs, leftMs));
     // A process that was paused meanwhile has not read these requests yet.
     await nextTurn();
+    for (const app of this.#fastify) app.runPreClose();
     for (;;) {
-      const count = [...this.#open].filter((response) => !this.#isEndless(response)).length;
-      if (count === 0 || performance.now() >= deadline) return count;
+      for (const drain of drains) drain.goAway();
+      // Fastify answers further requests with 503.
+      for (const server of this.#fastify.flatMap(({ servers }) => servers)) this.#drains.get(server)?.closeIdle();
+      const count = drains.reduce((sum, { openRequests }) => sum + openRequests, 0);
+      const isDone = count === 0 && !this.#fastify.some(({ isInPreClose }) => isInPreClose);
+      if (isDone || performance.now() >= deadline) return count;
       await sleep(POLL_MS);
     }
   }
 
-  /** Ends all connections, and resolves after Fastify's hooks. The leave awaits the sessions of Socket.IO. */
-  async close(onError: (error: unknown) => void): Promise<void> {
-    const close = async (server: Fastify | SocketServer) => server.close();
-    for (const server of this.#socketServers) if (server.engine) close(server).catch(onError);
-    // An HTTP/2 server lacks the method. Fastify closes its sessions.
-    for (const server of this.#http) server.closeAllConnections?.();
-    for (const socket of this.#upgraded) socket.destroy();
+  /** Ends all connections. The leave awaits the sessions of Socket.IO. */
+  async close(): Promise<void> {
+    const close = async (server: SocketServer) => server.close();
+    for (const server of this.#socketServers) if (server.engine) close(server).catch(this.#onError);
+    const hadWebSockets = Array.from(this.#drains.values(), (drain) => drain.closeAll()).includes(true);
     // The program's listeners of `close` may use the node.
-    if (this.#upgraded.size > 0) await sleep(POLL_MS);
-    await Promise.all(this.#fastify.map((server) => close(server).catch(onError)));
+    if (hadWebSockets) await sleep(POLL_MS);
   }
 
-  #watchUpgrades(server: HttpServer): void {
-    // The first listener would stop Node.js from serving such requests as ordinary ones.
-    if (server.listenerCount("upgrade") === 0) return;
-    server.prependListener("upgrade", ({ url }, socket) => {
-      if (!this.#isOfSocketServer(url)) this.#upgraded.add(socket.once("close", () => this.#upgraded.delete(socket)));
-    });
+  /** Runs Fastify's `onClose` hooks, and the `close` of other frameworks. */
+  async runCloseHooks(): Promise<void> {
+    const hooks = [
+      ...this.#fastify.map((app) => app.runOnClose()),
+      ...this.#frameworks.map(async (app) => app.close()),
+    ];
+    await Promise.all(hooks.map((ended) => ended.catch(this.#onError)));
   }
 
-  #onRequest(server: HttpServer, response: ServerResponse): void {
-    if (!this.#http.has(server)) {
-      // For `localhost`, Fastify has a second server on the same port.
-      const port = response.req.socket.localPort;
-      if (!this.#fastify.some((app) => (app.server.address() as AddressInfo | null)?.port === port)) return;
-      this.#http.add(server);
-    }
-    if (!this.#keepsAlive) response.shouldKeepAlive = false;
-    // A pipelined response has no socket yet. It emits no `close` if the connection ends before its turn.
-    response.once("socket", () => this.#open.add(response)).once("close", () => this.#open.delete(response));
+  /** Waits until the HTTP/2 clients have read their last responses, and closed their connections. */
+  async linger(deadline: number): Promise<void> {
+    const drains = [...this.#drains.values()];
+    while (drains.some(({ isSending }) => isSending) && performance.now() < deadline) await sleep(POLL_MS);
   }
 
-  /** Event streams and long polls do not end by themselves, and their clients reconnect. */
-  #isEndless(response: ServerResponse & { readonly _header?: string | null }): boolean {
-    const { method, url } = response.req;
-    if (method !== "GET") return false;
-    // `getHeader` lacks the headers of `writeHead`.
-    if (/^content-type: text\/event-stream/im.test(response._header ?? "")) return true;
-    return this.#isOfSocketServer(url);
+  #add(server: unknown): void {
+    if (!isServer(server) || this.#drains.has(server)) return;
+    const isOfSocketServer = (url: string) =>
+      url.includes("EIO=") && this.#socketServers.some((one) => url.startsWith(one.path()));
+    this.#drains.set(server, new Drain(server, isOfSocketServer));
   }
 
-  #isOfSocketServer(url = ""): boolean {
-    return url.includes("EIO=") && this.#socketServers.some((server) => url.startsWith(server.path()));
+  #addFramework(app: Fastify): void {
+    this.#add(app.server);
+    if ("onClose" in app) this.#fastify.push(new FastifyClose(app, (server) => this.#add(server)));
+    else this.#frameworks.push(app);
+  }
+
+  #addSocketServer(server: SocketServer): void {
+    this.#socketServers.push(server);
+    this.#add(server.httpServer);
+    // No event reports a later `attach`, which `listen` calls, too.
+    const attach = server.attach.bind(server);
+    server.attach = (...args) => {
+      const result = attach(...args);
+      this.#add(server.httpServer);
+      return result;
+    };
   }
 }
 
-/** The kernel resets the connections in the accept queue of a closing socket, so this waits for a turn without a new one. */
-async function stopListening(server: HttpServer, deadline: number): Promise<void> {
-  let hasAccepted = true;
-  server.on("connection", () => (hasAccepted = true));
-  for (let turn = 0; hasAccepted && turn <= BACKLOG && performance.now() < deadline; turn++) {
-    hasAccepted = false;
-    await nextTurn();
-  }
-  // The `close` of node:http would also end idle connections, on which a request may be under way.
-  if (server.listening) NetServer.prototype.close.call(server);
+/** In Bun, an HTTP server is no server of node:net. */
+function isServer(server: unknown): server is HttpServer {
+  return server instanceof NetServer || server instanceof HttpServer;
 }

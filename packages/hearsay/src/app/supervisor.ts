@@ -15,17 +15,12 @@ export function defaultTimeoutMs({ pm_id, kill_timeout, PM2_KILL_TIMEOUT }: Node
   return 0.9 * (pm_id === undefined ? DOCKER_KILL_MS : Number(kill_timeout) || Number(PM2_KILL_TIMEOUT) || PM2_KILL_MS);
 }
 
-/** Resolves at the first request to stop. A second signal ends the process. */
+/** Resolves at the first request to stop. */
 export function stopRequested(): Promise<void> {
   return new Promise((resolve) => {
-    let signalledAt: number | undefined;
-    for (const signal of ["SIGINT", "SIGTERM"] as const) {
-      process.on(signal, () => {
-        signalledAt ??= performance.now();
-        if (performance.now() - signalledAt > REPEAT_MS) process.exit(128 + constants.signals[signal]);
-        resolve();
-      });
-    }
+    onSignal(resolve);
+    // Only under PM2: the first listener takes the messages that Node.js has queued for the program.
+    if (process.env.pm_id !== undefined) process.on("message", (message) => message === "shutdown" && resolve());
     const { worker } = cluster;
     process.prependListener("disconnect", () => {
       // Otherwise node:cluster ends a worker at once when its primary has ended.
@@ -35,4 +30,32 @@ export function stopRequested(): Promise<void> {
     // After `worker.disconnect()` the event waits for all connections to end, and a WebSocket never does.
     if (worker) setInterval(() => worker.exitedAfterDisconnect && resolve(), DISCONNECT_POLL_MS).unref();
   });
+}
+
+/**
+ * Reports the first signal. A second signal ends the process. If the first one had another listener, one repeat is ignored: Apollo
+ * Server and terminus raise the signal again after their own shutdown.
+ */
+function onSignal(report: () => void): void {
+  let signalledAt: number | undefined;
+  let expectsRepeat = false;
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    // Deno does not prepend listeners of signals, so a listener of `once` may have run and gone already.
+    let hasLostListener = false;
+    process.on("removeListener", (event) => {
+      if (event !== signal) return;
+      hasLostListener = true;
+      process.nextTick(() => (hasLostListener = false));
+    });
+    process.prependListener(signal, () => {
+      if (signalledAt === undefined) {
+        signalledAt = performance.now();
+        expectsRepeat = hasLostListener || process.listenerCount(signal) > 1;
+        report();
+      } else if (performance.now() - signalledAt > REPEAT_MS) {
+        if (!expectsRepeat) process.exit(128 + constants.signals[signal]);
+        expectsRepeat = false;
+      }
+    });
+  }
 }
