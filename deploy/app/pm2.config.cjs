@@ -10,9 +10,10 @@ module.exports = {
       // An old worker stops only when its successor is ready, which can take over PM2's default of 3 s.
       wait_ready: true,
       listen_timeout: 60_000,
+      // Open requests get 6 s of this time. PM2's default would leave them 0.48 s.
+      kill_timeout: 10_000,
       merge_logs: true,
-      // The default kill_timeout leaves a request 480 ms, and its count can wait twice for a frozen member.
-      env: { NODE_ENV: "production", COUNT_TIMEOUT_MS: "150" },
+      env: { NODE_ENV: "production" },
     },
   ],
 };

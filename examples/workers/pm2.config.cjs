@@ -8,6 +8,7 @@ module.exports = {
       exec_mode: "cluster",
       instances: 4,
       wait_ready: true,
+      kill_timeout: 10_000,
       merge_logs: true,
     },
   ],

@@ -53,7 +53,7 @@ function podVariables(podIp: string): Variables {
 }
 
 function flyVariables(): Variables {
-  const pairs = [...page.matchAll(/^([A-Z]+) = "(.*)"$/gm)].map(([, name, value]) => [name, value]);
+  const pairs = [...page.matchAll(/^([A-Z_]+) = "(.*)"$/gm)].map(([, name, value]) => [name, value]);
   return { ...Object.fromEntries(pairs), HEARSAY_ENCRYPT_KEY: key };
 }
 
