@@ -57,7 +57,7 @@ describe.skipIf(!hasFrameworks)("frameworks", () => {
     expect(await runJest(await nestExample(), node)).toMatch(/^Tests: +2 passed, 2 total$/m);
   });
 
-  test("three processes of the NestJS example share the gateway and the limit, and one leaves", async () => {
+  test("three processes of the NestJS example share the gateway and the limit, and one saves and leaves", async () => {
     const folder = await nestExample();
     await run(folder, node, join(root, "node_modules/typescript/bin/tsc"));
     // A busy machine must not cause local counts.
@@ -87,11 +87,15 @@ describe.skipIf(!hasFrameworks)("frameworks", () => {
     expect(answers).toEqual([200, 200, 200, 200, 200, 429]);
 
     const [leaving, ...others] = servers;
+    let saved = "";
+    leaving!.process.stdout!.on("data", (text) => (saved += text));
+    for (let page = 0; page < 60; page++) await fetch(`${leaving!.url}/views/page-${page}`, { method: "POST" });
     const texts: string[] = [];
     clients[1]!.on("said", (text) => texts.push(text));
     expect(await postAcrossSignal(leaving!, "/slow", "SIGTERM")).toBe("alive");
     await expect.poll(() => leaving!.process.signalCode).toBe("SIGTERM");
     await expect.poll(() => texts).toContain("last");
+    await expect.poll(() => saved).toMatch(/^database: page-\d+ \+= 1$/m);
     for (const server of others)
       await expect.poll(() => server.statuses("/members")).toEqual(["alive", "alive", "left"]);
   });

@@ -4,11 +4,14 @@ import type { HearsayNode } from "hearsay";
 import { nestStorage } from "hearsay/rate-limit";
 import { AppController } from "./app.controller";
 import { ChatGateway } from "./chat.gateway";
+import { DatabaseModule } from "./database.module";
 import { HEARSAY, HearsayModule } from "./hearsay.module";
+import { ViewsController } from "./views.controller";
 
 @Module({
   imports: [
     HearsayModule,
+    DatabaseModule,
     ThrottlerModule.forRootAsync({
       inject: [HEARSAY],
       useFactory: (node: HearsayNode) => ({
@@ -17,7 +20,7 @@ import { HEARSAY, HearsayModule } from "./hearsay.module";
       }),
     }),
   ],
-  controllers: [AppController],
+  controllers: [AppController, ViewsController],
   providers: [ChatGateway],
 })
 export class AppModule {}
