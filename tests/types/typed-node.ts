@@ -12,7 +12,7 @@ import {
   type TypedNode,
 } from "hearsay";
 import { run, schedule } from "hearsay/app";
-import { createCache } from "hearsay/cache";
+import { createCache, createTypedCache } from "hearsay/cache";
 import { createDashboard } from "hearsay/dashboard";
 import { expressStore, fastifyStore, nestStorage } from "hearsay/rate-limit";
 import { createAdapter } from "hearsay/socket.io";
@@ -158,6 +158,13 @@ typed<unknown, Handlers>(node).channel<number>("any").publish(1);
 createAdapter(node);
 run(node);
 createCache(node, { name: "a", maxBytes: 1 });
+const cached = createTypedCache<Order>(node, { name: "orders", maxBytes: 1 });
+typeOf(await cached.get("1")).is<ReceivedOrder | undefined>(true);
+typeOf(await cached.fetch("1", async () => ({ id: 1, at: new Date() }))).is<ReceivedOrder>(true);
+typeOf(await cached.fetch("1", (): Order | undefined => undefined)).is<ReceivedOrder | undefined>(true);
+typeOf(await createCache<Order>(node, { name: "orders", maxBytes: 1 }).get("1")).is<Order | undefined>(true);
+// @ts-expect-error a Set returns as {}
+createTypedCache<Set<string>>(node, { name: "tags", maxBytes: 1 }).set("1", new Set(["a"]));
 createDashboard(node, { guarded: true });
 schedule(node, "a", { everyMs: 1 }, () => {});
 for (const store of [expressStore, fastifyStore, nestStorage]) store(node);

@@ -1,10 +1,12 @@
 /** The public types of the cache. */
 
+import type { Received, Sendable } from "@hearsay/node/api/json-types";
+
 /** Options of `createCache`. */
 export interface CacheOptions {
   /** Members that use the same name share one cache. 1 to 128 characters. */
   readonly name: string;
-  /** Most bytes of the entries that this member owns. Higher values evict less, at the cost of heap memory. */
+  /** Most bytes of the entries that this member owns. Higher values evict less, at the cost of heap memory. With 0 it owns no keys. */
   readonly maxBytes: number;
 }
 
@@ -31,7 +33,8 @@ export interface Cache<V = unknown> {
   /** A copy of the value. Undefined for a miss, also if the key's owner is silent. */
   get(key: string): Promise<V | undefined>;
   /**
-   * Stores a copy of the value at the key's owner. `undefined` deletes the key.
+   * Stores a copy of the value at the key's owner. `undefined` deletes the key. So does a call that had to wait, if the key may have
+   * changed meanwhile.
    * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE. TIMED_OUT: the write may have happened
    */
   set(key: string, value: V, options?: CacheSetOptions): Promise<void>;
@@ -50,4 +53,18 @@ export interface Cache<V = unknown> {
    * @throws NodeError ABORTED, BAD_VALUE, and the error of `load`
    */
   fetch<T extends V | undefined = V>(key: string, load: CacheLoad<T>, options?: CacheFetchOptions): Promise<T>;
+}
+
+/** A `Cache` with exact types: a `Date` returns as a string, and a value with a `Set` or a `Map` does not compile. */
+export interface TypedCache<V> extends Pick<Cache, "delete" | "clear"> {
+  /** As `Cache.get`. */
+  get(key: string): Promise<Received<V> | undefined>;
+  /** As `Cache.set`. */
+  set(key: string, value: Sendable<V>, options?: CacheSetOptions): Promise<void>;
+  /** As `Cache.fetch`. */
+  fetch<const T extends Sendable<V> | undefined>(
+    key: string,
+    load: CacheLoad<T>,
+    options?: CacheFetchOptions,
+  ): Promise<Received<V> | Extract<T, undefined>>;
 }

@@ -1,6 +1,6 @@
 /** The calls of the cache in a calm test pool. */
-import { createCache } from "hearsay/cache";
-import { expect, test } from "vitest";
+import { createCache, keyvStore } from "hearsay/cache";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { codeOf, keys, keysOf, metric, setUp, slowLoad } from "./testing/caches.ts";
 
 test("all members see each write, until its ttl ends", async () => {
@@ -103,4 +103,21 @@ test("wrong arguments and calls on a closed node are refused", async () => {
   expect(await pool.until(pending)).toBe("CLOSED");
   const late = [cache.get("k"), cache.set("k", 1), cache.clear(), cache.fetch("k", () => 1)];
   expect(await all(late.map(codeOf))).toEqual(late.map(() => "CLOSED"));
+});
+
+test("a ttl can be a text for Keyv, and refused arguments and collections warn once", async () => {
+  const { pool, caches, all, read } = await setUp({ nodes: 1 });
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const store = keyvStore(caches[0]);
+  await all([store.set("k", 1, "1000"), caches[0].set("plain", { empty: {}, at: new Date() })]);
+  expect([await read(0, ["k"]), warn.mock.calls]).toEqual([[1], []]);
+  await pool.advance(1000);
+  expect(await read(0, ["k"])).toEqual([undefined]);
+  expect(await all(["1m", "2m"].map((ttl) => codeOf(store.set("k", 1, ttl))))).toEqual(["BAD_OPTION", "BAD_OPTION"]);
+  await all([caches[0].set("a", [{ roles: new Set([1]) }]), caches[0].fetch("b", () => new Map())]);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringContaining('ttl: "1m"'),
+    expect.stringContaining("a Set or a Map"),
+  ]);
 });

@@ -5,7 +5,7 @@ import { type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table
 import { checkNames } from "@hearsay/node/options/option-checks";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
 import type { RingApi } from "../../ring/node/ring-api.ts";
-import type { Cache, CacheOptions } from "./cache-api.ts";
+import type { Cache, CacheOptions, TypedCache } from "./cache-api.ts";
 import { NodeCache } from "./node-cache.ts";
 
 const MAX_NAME_LENGTH = 128;
@@ -32,7 +32,8 @@ export const cacheMetricSpecs: readonly MetricSpec<Caches>[] = [
 ];
 
 /**
- * Makes the node one of the owners of the cache with this name. A second call with the name returns the same cache.
+ * Opens the cache with this name. Unless `maxBytes` is 0, the node becomes one of its owners.
+ * A second call with the name returns the same cache.
  * @throws NodeError BAD_OPTION, TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
  * @example
  * const users = createCache(node, { name: "users", maxBytes: 64 * 1024 * 1024 });
@@ -45,8 +46,8 @@ export function createCache<V = unknown>(node: RingApi, options: CacheOptions): 
   const { name, maxBytes } = options;
   if (typeof name !== "string" || name === "" || name.length > MAX_NAME_LENGTH)
     throw optionError("name", name, `is no name; want 1 to ${MAX_NAME_LENGTH} characters`);
-  if (!Number.isSafeInteger(maxBytes) || maxBytes < 1)
-    throw optionError("maxBytes", maxBytes, "is no positive whole number");
+  if (!Number.isSafeInteger(maxBytes) || maxBytes < 0)
+    throw optionError("maxBytes", maxBytes, "is no size; want a whole number of bytes, or 0 to own no keys");
   // The caches are kept at the node, so that two copies of the library share them.
   const host: RingHost & { caches?: Caches } = NodeRing.hostOf(node.ring());
   host.requests.requireOpen();
@@ -57,4 +58,12 @@ export function createCache<V = unknown>(node: RingApi, options: CacheOptions): 
   if (!host.caches?.has(name)) host.activities.add(() => ({ kind: "cache", name, maxBytes, ...cache.numbers() }));
   host.caches = (host.caches ?? new Map()).set(name, cache);
   return cache as Cache as Cache<V>;
+}
+
+/**
+ * `createCache` with the types in which values return.
+ * @throws NodeError BAD_OPTION, TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
+ */
+export function createTypedCache<V>(node: RingApi, options: CacheOptions): TypedCache<V> {
+  return createCache(node, options) as TypedCache<V>;
 }

@@ -74,6 +74,9 @@ test("a crash loses only the member's entries, and writes wait for the next owne
   pool.crash(2);
   expect(await read(0, [kept, lost])).toEqual([1, undefined]);
   await write(0, 2, [lost]);
+  // The next owner cannot know whether the crashed one has confirmed a later write.
+  expect(await read(0, [lost])).toEqual([undefined]);
+  await write(0, 2, [lost]);
   await restart(2);
   await pool.advance("3s");
   expect(await read(2, [kept, lost])).toEqual([1, 2]);
@@ -90,6 +93,39 @@ test("a silent owner causes quick misses and one load for each member, and keeps
   expect(await all([1, 2, 3].map(() => caches[0].fetch(key, async () => ++loads)))).toEqual([1, 1, 1]);
   await pool.advance("3s");
   expect(await read(0)).toEqual([1]);
+});
+
+test.each(["is silent", "has granted a new lease"])(
+  "fetch joins no load from before a delete if the owner %s",
+  async (state) => {
+    const { pool, caches, all, keyAt } = await setUp();
+    const [{ load, ends }, key] = [slowLoad(), keyAt(2)];
+    if (state === "is silent") pool.cut(0, 2);
+    const first = caches[0].fetch(key, load);
+    await pool.until(() => ends.length === 1);
+    await pool.until(caches[1].delete(key));
+    const later = state === "is silent" ? [] : [caches[1].fetch(key, load)];
+    for (let i = 0; i < 5; i++) {
+      await pool.advance(50);
+      later.push(caches[0].fetch(key, load));
+    }
+    ends[0]!("old");
+    await pool.advance(200);
+    for (const end of ends) end("new");
+    expect([await pool.until(first), await all(later), ends.length]).toEqual(["old", later.map(() => "new"), 2]);
+  },
+);
+
+test.each(["throw", "return undefined", "are overtaken"])("fetch waits for at most two loads that %s", async (fate) => {
+  const { pool, caches } = await setUp({ nodes: 6 });
+  const load = async () => {
+    await pool.advance("1s");
+    if (fate === "throw") throw new Error("down");
+    return fate === "are overtaken" ? caches[0].delete("k") : undefined;
+  };
+  const beganAt = pool.now();
+  await pool.until(Promise.allSettled(caches.map((one) => one.fetch("k", load))));
+  expect(pool.now() - beganAt).toBeLessThan(3500);
 });
 
 test("between a cut pair, writes reject and never arrive later", async () => {

@@ -1,8 +1,11 @@
 /** A storage adapter for Keyv. It is typed by its shape, so that the package does not need Keyv. */
 
-import { optionError } from "@hearsay/node/api/errors";
+import { type NodeError, optionError, show } from "@hearsay/node/api/errors";
+import { warnOnce } from "@hearsay/node/log/process-warning";
 import type { Cache } from "./cache-api.ts";
 import type { NodeCache } from "./node-cache.ts";
+
+const argumentCodes = ["BAD_OPTION", "BAD_VALUE", "VALUE_TOO_LARGE"];
 
 /** The option `store` of one instance of Keyv 5 or 6. */
 export interface KeyvStore {
@@ -10,14 +13,14 @@ export interface KeyvStore {
   namespace?: string | undefined;
   /** Empty. Keyv 5 requires it. */
   readonly opts: object;
-  /** Does nothing: the store reports errors by rejecting. */
+  /** Called by Keyv. The store emits nothing, and reports errors by rejecting. */
   on(): KeyvStore;
   /** As `Cache.get`. */
   get<V>(key: string): Promise<V | undefined>;
-  /** As `Cache.set`. A `ttl` of 0 is no expiry. */
-  set(key: string, value: unknown, ttl?: number): Promise<void>;
-  /** Sets all entries concurrently. */
-  setMany(entries: readonly { key: string; value: unknown; ttl?: number }[]): Promise<void>;
+  /** As `Cache.set`. A `ttl` of 0 is no expiry. Rejects after 0.4 s if the owner has not answered the latest read of the key either. */
+  set(key: string, value: unknown, ttl?: number | string): Promise<void>;
+  /** Sets all entries concurrently. Keyv 5 gets `true` for each entry. */
+  setMany(entries: readonly { key: string; value: unknown; ttl?: number | string }[]): Promise<void>;
   /** Whether `get` finds a value. */
   has(key: string): Promise<boolean>;
   /** `has` for each key. */
@@ -26,7 +29,7 @@ export interface KeyvStore {
   getMany<V>(keys: readonly string[]): Promise<(V | undefined)[]>;
   /** As `Cache.delete`. */
   delete(key: string): Promise<boolean>;
-  /** Whether all keys had a value. */
+  /** Whether all keys had a value. Keyv 6 gets the result of each key. */
   deleteMany(keys: readonly string[]): Promise<boolean>;
   /** Drops the keys of the namespace. Without a namespace, drops all keys. */
   clear(): Promise<void>;
@@ -42,24 +45,47 @@ export function keyvStore(cache: Cache): KeyvStore {
   const own = cache as NodeCache;
   if (typeof own?.clearPrefix !== "function") throw optionError("cache", cache, "is no result of createCache");
   const prefixed = (key: string) => (store.namespace ? `${store.namespace}::${key}` : key);
+  const warned = new Set<string>();
+  /** Keyv hides a rejection, so a wrong argument would leave the cache empty without a message. */
+  const warnAndThrow = (error: NodeError): never => {
+    const kind = error.option ?? error.code;
+    if (argumentCodes.includes(error.code) && !warned.has(kind)) {
+      warned.add(kind);
+      warnOnce("HEARSAY_NOT_CACHED", `the cache ${show(own.name)} has refused a call of Keyv: ${error.message}`);
+    }
+    throw error;
+  };
+  /** The version of the Keyv that has taken this store. Each passes on the result of one bulk call, and specifies a list for it. */
+  let keyv: 5 | 6 | undefined;
+  let wasInspected = false;
   // Keyv 6 leaves namespaces to a store only if the store has all of these methods.
   const store: KeyvStore = {
     namespace: undefined,
     opts: {},
-    on: () => store,
-    get: <V>(key: string) => cache.get(prefixed(key)) as Promise<V | undefined>,
-    async set(key, value, ttl) {
-      if (ttl && ttl < 1) await store.delete(key);
-      else await cache.set(prefixed(key), value, ttl ? { ttl } : undefined);
+    on(event?: string) {
+      if (event === "error") keyv = wasInspected ? 6 : 5;
+      return store;
     },
-    setMany: async (entries) =>
-      void (await Promise.all(entries.map(({ key, value, ttl }) => store.set(key, value, ttl)))),
+    get: <V>(key: string) => cache.get(prefixed(key)).catch(warnAndThrow) as Promise<V | undefined>,
+    async set(key, value, given) {
+      const ttl = typeof given === "string" && !Number.isNaN(Number(given)) ? Number(given) : given;
+      if (ttl && Number(ttl) < 1) await store.delete(key);
+      else await own.setAfterRead(prefixed(key), value, ttl || undefined).catch(warnAndThrow);
+    },
+    async setMany(entries) {
+      await Promise.all(entries.map(({ key, value, ttl }) => store.set(key, value, ttl)));
+      return keyv === 5 ? (entries.map(() => true) as never) : undefined;
+    },
     has: async (key) => (await store.get(key)) !== undefined,
     hasMany: (keys) => Promise.all(keys.map(store.has)),
     getMany: <V>(keys: readonly string[]) => Promise.all(keys.map(store.get<V>)),
-    delete: (key) => cache.delete(prefixed(key)),
-    deleteMany: async (keys) => (await Promise.all(keys.map(store.delete))).every(Boolean),
+    delete: (key) => cache.delete(prefixed(key)).catch(warnAndThrow),
+    async deleteMany(keys) {
+      const results = await Promise.all(keys.map(store.delete));
+      return keyv === 6 ? (results as never) : results.every(Boolean);
+    },
     clear: () => own.clearPrefix(prefixed("")),
   };
-  return store;
+  // Only Keyv 6 reads this property, before it calls `on`.
+  return Object.defineProperty(store, "capabilities", { get: () => void (wasInspected = true) });
 }

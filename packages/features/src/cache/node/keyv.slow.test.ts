@@ -6,6 +6,7 @@ import { createNode } from "hearsay";
 import { createCache, keyvStore } from "hearsay/cache";
 import { Keyv, type KeyvStoreAdapter } from "keyv";
 import * as vitest from "vitest";
+import { keysOf, setUp } from "./testing/caches.ts";
 
 const { afterAll, describe, expect, test, vi } = vitest;
 const a = await createNode({ name: "a", bind: "127.0.0.1:0" });
@@ -43,4 +44,20 @@ test("Keyv 5 hides a rejected write, unless it has throwOnErrors", async () => {
   vi.spyOn(store, "delete").mockRejectedValue(new Error("no owner"));
   expect(await new Keyv({ store }).delete("k")).toBe(false);
   await expect(new Keyv({ store, throwOnErrors: true }).delete("k")).rejects.toThrow("no owner");
+});
+
+test("bulk calls have Keyv's results through Keyv, and their own without it", async () => {
+  const entries = [..."xy"].map((key) => ({ key, value: 1 }));
+  const [keyv, store] = [new Keyv({ store: storeAt(a) }), storeAt(a)];
+  expect([await keyv.setMany(entries), await keyv.deleteMany(["x", "y"])]).toEqual([[true, true], true]);
+  expect([await store.setMany!(entries), await store.deleteMany!(["x", "z"])]).toEqual([undefined, false]);
+});
+
+test("wrap answers within 1.5 s of virtual time while an owner is frozen", async () => {
+  const { pool, caches } = await setUp();
+  const manager = createManager({ stores: [new Keyv({ store: keyvStore(caches[0]) })] });
+  pool.pause(2, "30s");
+  expect(await pool.until(Promise.all(keysOf(30).map((key) => manager.wrap(key, () => key))), 1500)).toEqual(
+    keysOf(30),
+  );
 });

@@ -21,8 +21,6 @@ interface Waiting {
 }
 
 export class Lane {
-  /** The version of the owner's table in its latest reply. */
-  version = 0;
   readonly #time: TimeSource;
   readonly #send: Send;
   readonly #owner: string;
@@ -40,7 +38,7 @@ export class Lane {
 
   /** Never rejects. */
   ask(operation: Operation, deadline: number): Result | Promise<Result> {
-    if (this.#isSilent) return ["silent"];
+    if (this.#isSilent) return { outcome: "silent" };
     return new Promise((resolve) => {
       if (this.#queue.push({ operation, deadline, resolve }) === 1) this.#time.afterInput(this.#flush);
     });
@@ -56,7 +54,7 @@ export class Lane {
       let count = 0;
       for (let bytes = 0; count < Math.min(this.#queue.length, BATCH_ITEMS) && bytes < BATCH_BYTES; count++) {
         const { operation } = this.#queue[count]!;
-        bytes += operation[1].length + (operation[4]?.length ?? 0);
+        bytes += operation.key.length + (operation.value?.length ?? 0);
       }
       void this.#request(this.#queue.splice(0, count));
     }
@@ -67,13 +65,12 @@ export class Lane {
     this.#open++;
     try {
       const operations = batch.map((one) => one.operation);
-      const [version, results] = await this.#send(this.#owner, ["run", operations], Math.max(1, timeoutMs));
-      this.version = version;
+      const [, results] = await this.#send(this.#owner, ["run", operations], Math.max(1, timeoutMs));
       for (const [i, result] of results.entries()) batch[i]?.resolve(result);
       if (results.length < batch.length) this.#queue.unshift(...batch.slice(results.length));
     } catch (error) {
       this.#queue.unshift(...batch);
-      this.abandon([isDeparture(error) ? "again" : "silent"]);
+      this.abandon({ outcome: isDeparture(error) ? "again" : "silent" });
       if (this.#isQuick && (error as NodeError).code === "TIMED_OUT") void this.#probe();
     }
     this.#open--;

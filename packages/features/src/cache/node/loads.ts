@@ -6,21 +6,23 @@ import { pause, within } from "@hearsay/node/time/pause";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { CacheLoad } from "./cache-api.ts";
 import { READ_MS } from "./lane.ts";
-import { MAX_VALUE_BYTES, type Operation } from "./messages.ts";
-import { type Router, WRITE_MS } from "./router.ts";
+import { MAX_VALUE_BYTES, type Operation, WRITE_MS } from "./messages.ts";
+import type { Router } from "./router.ts";
 import { LEASE_MS } from "./table.ts";
-import { textOf } from "./values.ts";
 
 /** Longest wait for a hand-over. It exceeds the wait of `get`, because a load without a lease is not stored. */
 const CLAIM_MS = 2000;
 /** Time after which other callers no longer wait for a load. */
 const MAX_LOAD_MS = 60_000;
+/** Most loads of other callers that a call waits for in vain. */
+const MAX_WAITS = 2;
 
 export interface Fetch {
   readonly key: string;
   readonly load: CacheLoad<unknown>;
   readonly ttl: number;
   readonly signal: AbortSignal | undefined;
+  encode(value: unknown): string | undefined;
   /** Called once, with the outcome of the first lookup. */
   count(isHit: boolean): void;
 }
@@ -48,18 +50,33 @@ export class Loads {
   /** Resolves to the encoded value. */
   async fetch(call: Fetch): Promise<string | undefined> {
     const begunBefore = this.#begun;
+    /** The loads that this call has waited for, by their leases if they have one. */
+    const awaited = new Set<number | Running | undefined>();
     for (let attempt = 0; ; attempt++) {
       throwIfAborted(call.signal, "fetch");
-      const [outcome, lease, cached] = await this.#router.read(["claim", call.key], CLAIM_MS);
+      const {
+        outcome,
+        token: lease,
+        value: cached,
+      } = await this.#router.read({ verb: "claim", key: call.key }, CLAIM_MS);
       if (attempt === 0) call.count(cached !== undefined);
       if (cached !== undefined) return cached;
       if (outcome === "granted") return this.#begin(call, lease);
       const running = this.#running.get(call.key);
+      const isLeased = outcome === "loading" && (awaited.has(lease) || awaited.size < MAX_WAITS);
       // A load that began before this call may precede a write, unless the owner still has its lease.
-      if (running && (outcome === "loading" ? running.lease === lease : running.number > begunBefore)) {
+      const isFresh = running && (isLeased ? running.lease === lease : running.number > begunBefore);
+      if (isFresh) {
+        awaited.add(running.lease ?? running);
         const loaded = await running.shared;
         if (loaded) return loaded.value;
-      } else if (outcome !== "loading") return this.#begin(call, undefined);
+      } else if (isLeased) awaited.add(lease);
+      else if (running && awaited.size < MAX_WAITS) {
+        // The calls that arrive during this load share the next one.
+        awaited.add(running.lease ?? running);
+        await running.shared.catch(() => {});
+        continue;
+      } else return this.#begin(call, undefined);
       await this.#router.backOff(attempt);
     }
   }
@@ -86,32 +103,37 @@ export class Loads {
     }
   }
 
-  async #load({ key, load, ttl }: Fetch, lease: number | undefined, signal: AbortSignal): Promise<string | undefined> {
+  async #load(
+    { key, load, ttl, encode }: Fetch,
+    lease: number | undefined,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
     let kept: string | undefined;
     try {
       throwIfAborted(signal, "fetch");
-      const value = textOf(await abortable(Promise.resolve(load(key, { signal })), signal, "fetch"));
+      const value = encode(await abortable(Promise.resolve(load(key, { signal })), signal, "fetch"));
       if (value !== undefined && value.length <= MAX_VALUE_BYTES) kept = value;
       return value;
     } catch (error) {
       this.#host.requests.requireOpen();
       throw error;
     } finally {
-      if (lease !== undefined) await this.#tell(["fill", key, lease, ttl, kept]);
+      if (lease !== undefined) await this.#tell({ verb: "fill", key, token: lease, ttl, value: kept });
     }
   }
 
   async #renew(key: string, lease: number | undefined, done: AbortSignal): Promise<undefined> {
     for (let ms = 0; ms < MAX_LOAD_MS && !done.aborted; ms += LEASE_MS / 3) {
       await pause(this.#host.node.scheduler.time, LEASE_MS / 3, done);
-      if (lease !== undefined && !done.aborted) void this.#tell(["renew", key, lease]);
+      if (lease !== undefined && !done.aborted) void this.#tell({ verb: "renew", key, token: lease });
     }
   }
 
   /** Waits only briefly for the owner, and ignores a failure: the lease then expires. */
   #tell(operation: Operation): Promise<unknown> {
     const { time } = this.#host.node.scheduler;
-    const written = this.#router.write(operation, time.now() + WRITE_MS).catch(() => false);
+    const write = { operation, beganAt: time.now() };
+    const written = this.#router.write(write, write.beganAt + WRITE_MS).catch(() => false);
     return within(time, READ_MS, written, () => false);
   }
 }

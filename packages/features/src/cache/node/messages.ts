@@ -13,6 +13,8 @@ export const MAX_VALUE_BYTES = 2 * 1024 * 1024;
 /** A batch ends with the item that reaches one of these limits. */
 export const BATCH_ITEMS = 512;
 export const BATCH_BYTES = 256 * 1024;
+/** Time after which a write rejects: ms. */
+export const WRITE_MS = 10_000;
 /** The `ttl` of an entry that does not expire, because JSON has no infinite numbers. */
 export const FOREVER = Number.MAX_SAFE_INTEGER;
 
@@ -23,29 +25,29 @@ const IN_REPLY = 2;
 
 const verbs = ["get", "claim", "set", "delete", "renew", "fill"] as const;
 
-/**
- * `claim` is a `get` that takes the lease on a miss. `fill` ends a lease, with or without a value.
- * `token`: for `set` a version of the owner's table, for `renew` and `fill` the lease.
- */
-export type Operation = readonly [
-  verb: (typeof verbs)[number],
-  key: string,
-  token?: number,
-  ttl?: number,
-  value?: string | undefined,
-];
+export interface Operation {
+  /** `claim` is a `get` that takes the lease on a miss. `fill` ends a lease, with or without a value. */
+  readonly verb: (typeof verbs)[number];
+  readonly key: string;
+  /** For `set` a version of the owner's table, for `renew` and `fill` the lease. */
+  readonly token?: number;
+  readonly ttl?: number;
+  readonly value?: string | undefined;
+}
 
 const outcomes = ["hit", "miss", "again", "silent", "conflict", "granted", "loading"] as const;
 
-/**
- * A write's `hit` says that the key had a value. `again`: the callee does not hold the key now. `silent`: no reply came.
- * `token`: for `conflict` the table's version, for `granted` and `loading` the lease.
- */
-export type Result = readonly [outcome: (typeof outcomes)[number], token?: number, value?: string | undefined];
+export interface Result {
+  /** A write's `hit` says that the key had a value. `again`: the callee does not hold the key now. `silent`: no reply came. */
+  readonly outcome: (typeof outcomes)[number];
+  /** For a `set` the table's version, for `granted` and `loading` the lease. */
+  readonly token?: number;
+  readonly value?: string | undefined;
+}
 
 /**
- * `results` may cover only the first rows; the others have not run. `figure`: for `run` the table's version, or 0 during a hand-over. For
- * `move` the callee's clock.
+ * `results` may cover only the first rows; the others have not run. `figure`: for `run` and `clear` the table's version, or 0 during a
+ * hand-over. For `move` the callee's clock.
  */
 export type Results = readonly [figure: number, results: readonly Result[]];
 
@@ -65,10 +67,21 @@ export type Send = (to: string, message: Message, timeoutMs: number) => Promise<
 export const isDeparture = (error: unknown): boolean =>
   ["MEMBER_GONE", "UNKNOWN_MEMBER", "NO_HANDLER"].includes((error as NodeError).code);
 
-export function pack([label, rows, ...rest]: Message | Results): Buffer {
-  const valueAt = typeof label === "string" ? IN_REQUEST : IN_REPLY;
+type Row = readonly unknown[];
+
+const operationRow = ({ verb, key, token = 0, ttl = 0, value }: Operation): Row =>
+  token === 0 && value === undefined ? [verb, key] : [verb, key, token, ttl, value];
+const resultRow = ({ outcome, token = 0, value }: Result): Row =>
+  token === 0 && value === undefined ? [outcome] : [outcome, token, value];
+
+export const packMessage = (message: Message): Buffer =>
+  pack(message[0] === "run" ? ["run", message[1].map(operationRow)] : message, IN_REQUEST);
+
+export const packResults = ([figure, results]: Results): Buffer => pack([figure, results.map(resultRow)], IN_REPLY);
+
+function pack([label, rows, ...rest]: readonly [unknown, readonly Row[], ...unknown[]], valueAt: number): Buffer {
   const values: string[] = [];
-  const bare = rows.map((row: readonly unknown[]) => {
+  const bare = rows.map((row) => {
     const value = row[valueAt];
     if (typeof value !== "string") return row;
     values.push(value);
@@ -107,17 +120,24 @@ function unpack(view: unknown, valueAt: number): [unknown, unknown[][], ...unkno
 
 const isNumber = Number.isFinite;
 const isKey = (key: unknown) => typeof key === "string" && key.length <= MAX_KEY_LENGTH;
-const isOperation = ([verb, key, token = 0, ttl = 0]: unknown[]) =>
-  verbs.includes(verb as never) && isKey(key) && isNumber(token) && isNumber(ttl);
-const isResult = ([outcome, token = 0]: unknown[]) => outcomes.includes(outcome as never) && isNumber(token);
 const isMoved = ([key, ttl, idleMs, lease]: unknown[]) => isKey(key) && [ttl, idleMs, lease].every(isNumber);
+
+function readOperation([verb, key, token = 0, ttl = 0, value]: Row): Operation {
+  check(verbs.includes(verb as never) && isKey(key) && isNumber(token) && isNumber(ttl));
+  return { verb, key, token, ttl, value } as Operation;
+}
+
+function readResult([outcome, token = 0, value]: Row): Result {
+  check(outcomes.includes(outcome as never) && isNumber(token));
+  return { outcome, token, value } as Result;
+}
 
 /** @throws NodeError BAD_VALUE */
 export function readMessage(bytes: unknown): Message {
   const message = unpack(bytes, IN_REQUEST);
   const [kind, rows, first, second] = message;
-  if (kind === "run") check(rows.every(isOperation));
-  else if (kind === "move") check(rows.every(isMoved) && isNumber(first));
+  if (kind === "run") return [kind, rows.map(readOperation)];
+  if (kind === "move") check(rows.every(isMoved) && isNumber(first));
   else check(kind === "clear" && isKey(first) && isKey(second));
   return message as unknown as Message;
 }
@@ -125,6 +145,6 @@ export function readMessage(bytes: unknown): Message {
 /** @throws NodeError BAD_VALUE */
 export function readResults(bytes: unknown, [, asked]: Message): Results {
   const [figure, rows] = unpack(bytes, IN_REPLY);
-  check(isNumber(figure) && rows.every(isResult) && (rows.length > 0 || asked.length === 0));
-  return [figure, rows] as unknown as Results;
+  check(isNumber(figure) && (rows.length > 0 || asked.length === 0));
+  return [figure as number, rows.map(readResult)];
 }

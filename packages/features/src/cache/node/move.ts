@@ -108,8 +108,8 @@ export class Move {
         const reply = await stop.unless(() => this.#isLeaving && !stop.hasDeadline && stop.isSilent(owner), sent);
         if (!reply) return;
         const [clock, results] = reply;
-        const early = batch.filter((_, i) => results[i]?.[0] === "again");
-        this.remaining -= results.filter((result) => result[0] === "hit").length;
+        const early = batch.filter((_, i) => results[i]?.outcome === "again");
+        this.remaining -= results.filter(({ outcome }) => outcome === "hit").length;
         offset = Math.max(offset ?? Number.NEGATIVE_INFINITY, clock - this.#time.now());
         if (early.length === 0) {
           if (this.#time.now() - now < QUICK_MS) maxBytes = Math.min(2 * maxBytes, 4 * BATCH_BYTES);

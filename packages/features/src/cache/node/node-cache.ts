@@ -1,22 +1,27 @@
-/** The public calls of a cache: checks their arguments, encodes values, and orders the writes of each key. */
+/** The public calls of a cache: checks their arguments, and encodes values. */
 
-import { abortable, NodeError, optionError } from "@hearsay/node/api/errors";
+import { abortable, NodeError, optionError, show } from "@hearsay/node/api/errors";
+import { warnOnce } from "@hearsay/node/log/process-warning";
 import { checkOwnedKey } from "@hearsay/node/options/call-checks";
 import { callOptions } from "@hearsay/node/options/call-options";
+import { LRUCache } from "lru-cache";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { Cache, CacheFetchOptions, CacheLoad, CacheSetOptions } from "./cache-api.ts";
 import { READ_MS } from "./lane.ts";
 import { Loads } from "./loads.ts";
 import { FOREVER, MAX_KEY_LENGTH, MAX_VALUE_BYTES, type Operation } from "./messages.ts";
-import { Router, WRITE_MS } from "./router.ts";
+import { Owners } from "./owners.ts";
+import { Router } from "./router.ts";
 import { Shard } from "./shard.ts";
-import { textOf, valueIn } from "./values.ts";
+import { sizeOf } from "./table.ts";
+import { hasCollection, textOf, valueIn } from "./values.ts";
+import { Writes } from "./writes.ts";
 
-interface Write {
-  /** Set while the write waits for the previous one. A later write of the key replaces the operation, and shares the result. */
-  waiting: Operation | undefined;
-  readonly result: Promise<boolean>;
-}
+/** Longest wait of `setAfterRead` for an owner that has not answered the read: ms. */
+const BRIEF_MS = 400;
+/** For how long, and for how many bytes of keys, unanswered reads are remembered. */
+const UNANSWERED_MS = 60_000;
+const UNANSWERED_BYTES = 4 * 1024 * 1024;
 
 function checkKey(key: string): string {
   if (checkOwnedKey(key).length <= MAX_KEY_LENGTH) return key;
@@ -29,44 +34,60 @@ function checkTtl(ttl: unknown = FOREVER): number {
 }
 
 export class NodeCache implements Cache {
+  readonly name: string;
   readonly maxBytes: number;
   readonly #host: RingHost;
-  readonly #shard: Shard;
+  readonly #shard: Shard | undefined;
   readonly #router: Router;
   readonly #loads: Loads;
   readonly #counts = { hits: 0, misses: 0 };
-  /** The latest unfinished write of each key. */
-  readonly #writes = new Map<string, Write>();
+  readonly #writes: Writes;
+  /** The keys whose latest read got no answer, with its monotonic time. */
+  readonly #unanswered = new LRUCache<string, number>({
+    maxSize: UNANSWERED_BYTES,
+    sizeCalculation: (content, key) => sizeOf({ key, content }),
+  });
 
   constructor(host: RingHost, name: string, maxBytes: number) {
+    const owners = new Owners(host, name);
+    this.name = name;
     this.maxBytes = maxBytes;
     this.#host = host;
-    this.#shard = new Shard(host, name, maxBytes);
-    this.#router = new Router(host, this.#shard);
+    this.#shard = maxBytes > 0 ? new Shard(host, owners, name, maxBytes) : undefined;
+    this.#router = new Router(host, owners, this.#shard);
+    this.#writes = new Writes(host, this.#router);
     this.#loads = new Loads(host, this.#router);
   }
 
   numbers() {
-    const { evictions, bytes } = this.#shard.table;
+    const { evictions = 0, bytes = 0 } = this.#shard?.table ?? {};
     return { ...this.#counts, evictions, bytes };
   }
 
   async get(key: string): Promise<unknown> {
-    const [, , value] = await this.#router.read(["get", checkKey(key)], READ_MS);
+    const { outcome, value } = await this.#router.read({ verb: "get", key: checkKey(key) }, READ_MS);
+    if (outcome === "silent") this.#unanswered.set(key, this.#host.node.scheduler.time.now());
+    else this.#unanswered.delete(key);
     this.#count(value !== undefined);
     return valueIn(value);
   }
 
   async set(key: string, value: unknown, options?: CacheSetOptions): Promise<void> {
     const { ttl } = callOptions("cache.set", options, ["ttl"]);
-    const text = textOf(value);
-    if (text && text.length > MAX_VALUE_BYTES)
-      throw new NodeError("VALUE_TOO_LARGE", `the value has ${text.length} bytes; want at most 2 MiB`);
-    await this.#write(["set", checkKey(key), 0, checkTtl(ttl), text]);
+    await this.#writes.add(this.#setOf(key, value, ttl));
+  }
+
+  /** The `set` of Keyv, whose callers await it after each miss. It waits only briefly if the miss came from a silent owner. */
+  async setAfterRead(key: string, value: unknown, ttl: unknown): Promise<void> {
+    const set = this.#setOf(key, value, ttl);
+    const readAt = this.#unanswered.peek(key);
+    const isBrief = readAt !== undefined && this.#host.node.scheduler.time.now() < readAt + UNANSWERED_MS;
+    await (isBrief ? this.#writes.addBriefly(set, BRIEF_MS) : this.#writes.add(set));
+    this.#unanswered.delete(key);
   }
 
   async delete(key: string): Promise<boolean> {
-    return this.#write(["delete", checkKey(key)]);
+    return (await this.#writes.add({ verb: "delete", key: checkKey(key) })).hadValue;
   }
 
   clear(): Promise<void> {
@@ -75,38 +96,32 @@ export class NodeCache implements Cache {
 
   /** For the namespaces of Keyv. */
   clearPrefix(prefix: string): Promise<void> {
-    return this.#router.clear(prefix);
+    return this.#writes.clear(prefix);
   }
 
   async fetch<T>(key: string, load: CacheLoad<T>, options?: CacheFetchOptions): Promise<T> {
     const { ttl, signal } = callOptions("cache.fetch", options, ["ttl", "signal"]);
     if (typeof load !== "function") throw optionError("load", load, "is no function");
-    const call = { key: checkKey(key), load, ttl: checkTtl(ttl), signal, count: this.#count };
+    const call = { key: checkKey(key), load, ttl: checkTtl(ttl), signal, encode: this.#encode, count: this.#count };
     return valueIn(await abortable(this.#loads.fetch(call), signal, "fetch")) as T;
   }
 
   readonly #count = (isHit: boolean): void => void this.#counts[isHit ? "hits" : "misses"]++;
 
-  /** One write of a key is under way at a time, because retries would reorder several. */
-  #write(operation: Operation): Promise<boolean> {
-    const key = operation[1];
-    const previous = this.#writes.get(key);
-    if (previous?.waiting) {
-      previous.waiting = operation;
-      return previous.result;
-    }
-    const deadline = this.#host.node.scheduler.time.now() + WRITE_MS;
-    const follow = () => {
-      const latest = write.waiting!;
-      write.waiting = undefined;
-      return this.#router.write(latest, deadline);
-    };
-    const write: Write = previous
-      ? { waiting: operation, result: previous.result.then(follow, follow) }
-      : { waiting: undefined, result: this.#router.write(operation, deadline) };
-    const forget = () => this.#writes.get(key) === write && this.#writes.delete(key);
-    this.#writes.set(key, write);
-    write.result.then(forget, forget);
-    return write.result;
+  readonly #encode = (value: unknown): string | undefined => {
+    const text = textOf(value);
+    if (typeof value === "object" && text?.includes("{}") && hasCollection(value))
+      warnOnce(
+        "HEARSAY_NOT_CACHED",
+        `a value for the cache ${show(this.name)} has a Set or a Map, which returns as {}; use an array or a plain object`,
+      );
+    return text;
+  };
+
+  #setOf(key: string, value: unknown, ttl: unknown): Operation {
+    const text = this.#encode(value);
+    if (text && text.length > MAX_VALUE_BYTES)
+      throw new NodeError("VALUE_TOO_LARGE", `the value has ${text.length} bytes; want at most 2 MiB`);
+    return { verb: "set", key: checkKey(key), token: 0, ttl: checkTtl(ttl), value: text };
   }
 }

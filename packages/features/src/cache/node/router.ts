@@ -6,77 +6,120 @@ import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import { Lane, READ_MS } from "./lane.ts";
-import type { Operation, Result } from "./messages.ts";
+import { type Operation, type Result, WRITE_MS } from "./messages.ts";
+import type { Owners } from "./owners.ts";
+import { PROMPT_MS, SetFence } from "./set-fence.ts";
 import type { Shard } from "./shard.ts";
 
-/** Time after which a write rejects. */
-export const WRITE_MS = 10_000;
 /** The bounds of the exponential backoff. */
 const FIRST_WAIT_MS = 5;
 const LONGEST_WAIT_MS = 100;
-/** A `set` that other writes have overtaken this often deletes the key instead, which needs no version. */
-const MAX_CONFLICTS = 12;
+/** Time in which members that create a cache together learn of each other. */
+const START_MS = 2000;
 /** Up to this size, the first attempt of a write shares a request with the reads. */
 const QUICK_BYTES = 16 * 1024;
 
 const noBacklog = () => {};
 
+export interface Write {
+  readonly operation: Operation;
+  readonly beganAt: number;
+}
+
+export interface Written {
+  /** The write that the owner has confirmed. */
+  readonly write: Write;
+  readonly hadValue: boolean;
+  /** The version with which a `set` was stored, or 0. */
+  readonly version: number;
+}
+
+/** The neighbours of a write among this node's writes of its key. */
+interface Neighbours {
+  readonly previous?: Written | undefined;
+  /** A later write, which replaces one that has to wait. */
+  next?(): Write | undefined;
+}
+
 export class Router {
   readonly #host: RingHost;
   readonly #time: TimeSource;
-  readonly #shard: Shard;
+  readonly #owners: Owners;
+  /** Undefined: this node owns no keys. */
+  readonly #shard: Shard | undefined;
+  readonly #startEndsAt: number;
   readonly #quick = new Map<string, Lane>();
   readonly #patient = new Map<string, Lane>();
 
-  constructor(host: RingHost, shard: Shard) {
+  constructor(host: RingHost, owners: Owners, shard: Shard | undefined) {
     this.#host = host;
     this.#time = host.node.scheduler.time;
     this.#shard = shard;
-    shard.handOver.ring.on("change", ({ removed }) => {
+    this.#owners = owners;
+    this.#startEndsAt = this.#time.now() + START_MS;
+    owners.ring.on("change", ({ removed }) => {
       for (const lanes of [this.#quick, this.#patient]) for (const name of removed) lanes.delete(name);
     });
     // A stopped node of a test pool gets no further turn.
     onAbort(host.ended, () => {
-      for (const lane of [...this.#quick.values(), ...this.#patient.values()]) lane.abandon(["again"]);
+      for (const lane of [...this.#quick.values(), ...this.#patient.values()]) lane.abandon({ outcome: "again" });
     });
   }
 
-  /** @param waitMs the longest wait for a hand-over */
+  /** @param waitMs the longest wait for a hand-over. After it the outcome is `silent` */
   async read(operation: Operation, waitMs: number): Promise<Result> {
     let now = this.#time.now();
     const deadline = now + waitMs;
     this.#host.requests.requireOpen();
-    for (let attempt = 0; now < deadline && !this.#host.awaitsJoin(); now = this.#time.now()) {
-      const lane = this.#laneOf(this.#quick, operation[1], now);
-      const result = lane ? await lane.ask(operation, deadline) : this.#shard.run(operation, now);
-      if (result[0] !== "again") return result;
+    for (let attempt = 0; now < deadline; now = this.#time.now()) {
+      if (this.#host.awaitsJoin()) return { outcome: "miss" };
+      const owner = this.#ownerOf(operation.key);
+      if (owner === undefined) break;
+      const lane = this.#laneOf(this.#quick, owner, now);
+      const result = lane ? await lane.ask(operation, deadline) : this.#shard!.run(operation, now);
+      if (result.outcome !== "again") return result;
       await this.backOff(attempt++, deadline);
     }
-    return ["miss"];
+    return { outcome: "silent" };
   }
 
-  /**
-   * Resolves to whether the key had a value.
-   * @throws NodeError TIMED_OUT, LEFT, CLOSED
-   */
-  async write(operation: Operation, deadline: number): Promise<boolean> {
-    const [verb, key, , ttl, value] = operation;
-    let conflicts = 0;
-    let version: number | undefined;
-    this.#host.requests.requireOpen();
-    for (let attempt = 0, now: number; (now = this.#time.now()) < deadline; ) {
-      const isQuick = attempt === 0 && deadline - now >= READ_MS && (value?.length ?? 0) <= QUICK_BYTES;
-      const lane = this.#laneOf(isQuick ? this.#quick : this.#patient, key, now);
-      version ??= (lane ?? this.#shard.table).version;
-      let sent = operation;
-      if (verb === "set") sent = conflicts < MAX_CONFLICTS ? [verb, key, version, ttl!, value] : ["delete", key];
-      const [outcome, token] = lane ? await lane.ask(sent, deadline) : this.#shard.run(sent, now);
-      if (outcome === "hit" || outcome === "miss") return outcome === "hit";
-      version = token;
-      if (outcome === "conflict") conflicts++;
-      else await this.backOff(attempt++, deadline);
+  /** @throws NodeError TIMED_OUT, LEFT, CLOSED */
+  async write(write: Write, deadline: number, { previous, next }: Neighbours = {}): Promise<Written> {
+    const { node, name, requests } = this.#host;
+    const { membersVersion } = node;
+    const { key } = write.operation;
+    let attempt = 0;
+    let wasSilent = false;
+    let now = this.#time.now();
+    const hasWaited = () => attempt > 0 || now - write.beganAt > PROMPT_MS;
+    const fence = new SetFence(hasWaited() ? (previous?.version ?? 0) : undefined);
+    requests.requireOpen();
+    for (; now < deadline; now = this.#time.now()) {
+      if (hasWaited()) write = next?.() ?? write;
+      const { operation, beganAt } = write;
+      const owner = this.#ownerOf(key);
+      if (owner === undefined) {
+        if (this.#hasNoEntries) return { write, hadValue: false, version: 0 };
+        await this.backOff(attempt++, deadline);
+        continue;
+      }
+      const isQuick = attempt === 0 && deadline - now >= READ_MS && (operation.value?.length ?? 0) <= QUICK_BYTES;
+      const lane = this.#laneOf(isQuick ? this.#quick : this.#patient, owner, now);
+      const known = owner === name ? this.#shard!.table.version(now) : this.#owners.versionOf(owner);
+      const sent = operation.verb === "set" ? fence.attempt(operation, attempt === 0 ? known : 0) : operation;
+      const { outcome, token = 0 } = lane ? await lane.ask(sent, deadline) : this.#shard!.run(sent, now);
+      if (outcome === "hit" || outcome === "miss") return { write, hadValue: outcome === "hit", version: token };
+      now = this.#time.now();
+      wasSilent ||= outcome === "silent";
+      if (outcome !== "conflict") await this.backOff(attempt++, deadline);
+      // The silent owner may have restarted, and forgotten its last writes.
+      else if (wasSilent && node.membersVersion !== membersVersion) fence.giveUp();
+      else if (this.#owners.hasClock(owner)) fence.onConflict(owner, token, hasWaited() ? now - beganAt : 0);
+      // An owner of 0.5.0 cannot tell when the key has changed.
+      else if (wasSilent || (attempt > 0 && beganAt > this.#startEndsAt)) fence.giveUp();
+      else fence.onConflict(owner, token, 0);
     }
-    throw this.#timedOut(this.#shard.handOver.ring.ownerOf(key));
+    throw this.timedOut(key, WRITE_MS);
   }
 
   /**
@@ -89,17 +132,18 @@ export class Router {
     let waiting = new Set<string>();
     this.#host.requests.requireOpen();
     for (let attempt = 0; this.#time.now() < deadline; await this.backOff(attempt++, deadline)) {
-      if (view !== this.#shard.view) [view, waiting] = [this.#shard.view, new Set(this.#shard.handOver.ring.names)];
+      if (view !== this.#owners.view) [view, waiting] = [this.#owners.view, new Set(this.#owners.ring.names)];
+      if (waiting.size === 0 && this.#hasNoEntries) return;
       if (waiting.size === 0 || this.#host.awaitsJoin()) continue;
       const timeoutMs = Math.max(1, deadline - this.#time.now());
       const ask = async (name: string) => {
-        const [, [result]] = await this.#shard.send(name, ["clear", [], prefix, view], timeoutMs);
-        if (result?.[0] === "hit") waiting.delete(name);
+        const [, [result]] = await this.#owners.send(name, ["clear", [], prefix, view], timeoutMs);
+        if (result?.outcome === "hit") waiting.delete(name);
       };
       await Promise.allSettled(Array.from(waiting, ask));
       if (waiting.size === 0) return;
     }
-    throw this.#timedOut([...waiting][0]);
+    throw this.#unconfirmed([...waiting][0], WRITE_MS);
   }
 
   /** @throws NodeError LEFT, CLOSED */
@@ -109,17 +153,29 @@ export class Router {
     this.#host.requests.requireOpen();
   }
 
+  timedOut(key: string, ms: number): NodeError {
+    return this.#unconfirmed(this.#ownerOf(key), ms);
+  }
+
+  #ownerOf(key: string): string | undefined {
+    return this.#owners.ring.ownerOf(key) ?? (this.#shard && this.#host.name);
+  }
+
+  get #hasNoEntries(): boolean {
+    return !this.#shard && this.#time.now() >= this.#startEndsAt && this.#owners.areNone;
+  }
+
   /** Undefined: this node's shard answers at once. Beyond the turn's budget it has a lane too, so that a loop of calls yields. */
-  #laneOf(lanes: Map<string, Lane>, key: string, now: number): Lane | undefined {
+  #laneOf(lanes: Map<string, Lane>, owner: string, now: number): Lane | undefined {
     const { name, node } = this.#host;
-    const owner = this.#shard.handOver.ring.ownerOf(key) ?? name;
     if (owner === name && node.scheduler.budget.admits(noBacklog, now)) return undefined;
-    if (!lanes.has(owner)) lanes.set(owner, new Lane(this.#time, this.#shard.send, owner, lanes === this.#quick));
+    if (!lanes.has(owner)) lanes.set(owner, new Lane(this.#time, this.#owners.send, owner, lanes === this.#quick));
     return lanes.get(owner);
   }
 
-  #timedOut(owner = this.#host.name): NodeError {
-    const problem = `member ${show(owner)} has not confirmed a write to ${this.#shard.handOver.ring.label} within ${WRITE_MS} ms`;
+  #unconfirmed(owner: string | undefined, ms: number): NodeError {
+    const subject = owner === undefined ? "no owner has" : `member ${show(owner)} has not`;
+    const problem = `${subject} confirmed a write to ${this.#owners.ring.label} within ${ms} ms`;
     return new NodeError("TIMED_OUT", `${problem}; the write may have happened, and can be repeated`);
   }
 }

@@ -10,131 +10,149 @@ import {
   BATCH_BYTES,
   type MovedEntry,
   type Operation,
-  pack,
+  packResults,
   type Result,
   type Results,
   readMessage,
-  readResults,
-  type Send,
 } from "./messages.ts";
 import { Move } from "./move.ts";
-import { inSlices } from "./slices.ts";
+import type { Owners } from "./owners.ts";
+import { byRecency, inSlices } from "./slices.ts";
 import { type Entry, Table } from "./table.ts";
 
 export class Shard {
   readonly table: Table;
   readonly handOver: HandOver;
-  readonly send: Send;
+  readonly #owners: Owners;
   readonly #host: RingHost;
   #hasAdopted = false;
+  /** The latest write to a key that this node has released: monotonic ms. */
+  #releasedWriteAt: number | undefined;
   #move: Move | undefined;
+  /** Ends the running transfer. */
+  #moving: AbortController | undefined;
 
   /** @throws NodeError TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED */
-  constructor(host: RingHost, name: string, maxBytes: number) {
+  constructor(host: RingHost, owners: Owners, name: string, maxBytes: number) {
     const unique = crypto.hash("sha256", `${host.name} ${host.handOvers.newTerm()}`, "hex");
     this.#host = host;
-    this.table = new Table(maxBytes, 1 + Number.parseInt(unique.slice(0, 13), 16));
-    this.handOver = host.handOvers.open(`cache ${name}`, {
+    this.#owners = owners;
+    this.table = new Table(maxBytes, 1 + Number.parseInt(unique.slice(0, 13), 16), this.#now());
+    this.handOver = host.handOvers.open(owners.ring, {
       movesData: true,
-      onReturn: () => this.table.clear(),
+      onOutdated: this.#dropAll,
       release: (release) => this.#release(release),
       isDoneWith: (member) => this.#move?.isDoneWith(member) ?? false,
+      // A `set` that waits for this node's release must not undo the writes that this node has confirmed meanwhile.
+      note: {
+        read: () => this.#releasedWriteAt && Math.floor(this.#now() - this.#releasedWriteAt),
+        take: (agoMs) => this.handOver.holdsShare || this.table.fence(this.#now(), Math.max(0, agoMs)),
+      },
     });
     host.stop.add({ leftBehind: () => this.#leftBehind(name) });
-    this.handOver.ring.on("change", () => this.table.fence());
-    const handler = `hearsay:cache:${this.handOver.ring.id}`;
-    this.send = async (to, message, timeoutMs) => {
-      if (message[0] === "run" && this.handOver.isUninformed(to)) return [0, message[1].map((): Result => ["again"])];
-      const reply = await host.requests.request(to, handler, pack(message), { timeoutMs });
-      return host.decode(() => readResults(reply, message));
-    };
-    host.requests.binary.add(handler);
-    host.requests.handle(handler, (bytes, { from }) => {
-      const message = host.decode(() => readMessage(bytes));
-      if (message[0] === "run") return pack(this.#runAll(message[1]));
-      if (message[0] === "move") return pack(this.#adopt(from, message[1], message[2]));
-      return this.#clear(message[2], message[3]).then((isDone) => pack([0, [[isDone ? "hit" : "again"]]]));
+    owners.ring.on("change", ({ removed }) => {
+      if (removed.some((member) => member !== host.name)) this.table.fence(this.#now());
     });
-    onAbort(host.ended, () => this.table.clear());
-  }
-
-  /** A digest of the ring's members. */
-  get view(): string {
-    this.handOver.ring.refresh();
-    return crypto.hash("sha256", JSON.stringify(this.handOver.ring.names), "base64url");
+    host.requests.handle(owners.handler, (bytes, { from }) => {
+      const message = host.decode(() => readMessage(bytes));
+      if (message[0] === "run") return packResults(this.#runAll(message[1]));
+      if (message[0] === "move") return packResults(this.#adopt(from, message[1], message[2]));
+      return this.#clear(message[2], message[3]).then((isDone) =>
+        packResults(isDone ? [this.table.version(this.#now()), [{ outcome: "hit" }]] : [0, [{ outcome: "again" }]]),
+      );
+    });
+    onAbort(host.ended, this.#dropAll);
   }
 
   run(operation: Operation, now: number, holdsShare = this.handOver.holdsShare): Result {
-    const [verb, key] = operation;
-    if (this.#hasAdopted && holdsShare) this.#restoreOrder();
+    const { verb, key } = operation;
+    if (this.#hasAdopted && holdsShare) void this.#restoreOrder();
     // Outside a hand-over the table has only open keys, which saves the hash.
     const isOpen = (holdsShare && this.table.has(key)) || this.handOver.access(key) === "open";
     const isRead = verb === "get" || verb === "claim";
-    if (!isOpen) return [isRead && this.handOver.isInDoubt ? "miss" : "again"];
+    if (!isOpen) return { outcome: isRead && this.handOver.isInDoubt ? "miss" : "again" };
     const { unconfirmedMs } = this.handOver;
-    if (isRead && unconfirmedMs >= 0) return [unconfirmedMs < READ_MS ? "again" : "miss"];
+    if (isRead && unconfirmedMs >= 0) return { outcome: unconfirmedMs < READ_MS ? "again" : "miss" };
+    if (verb === "set" || verb === "delete") this.handOver.noteWrite(now);
     return this.table.run(operation, now);
   }
 
   #runAll(operations: readonly Operation[]): Results {
-    const now = this.#host.node.scheduler.time.now();
+    const now = this.#now();
     const { holdsShare } = this.handOver;
     const results: Result[] = [];
     let bytes = 0;
     for (const operation of operations) {
       const result = this.run(operation, now, holdsShare);
       results.push(result);
-      bytes += result[2]?.length ?? 0;
+      bytes += result.value?.length ?? 0;
       if (bytes >= BATCH_BYTES) break;
     }
     // During a hand-over an earlier owner may still accept writes, which this table's version does not count.
-    return [holdsShare ? this.table.version : 0, results];
+    return [holdsShare ? this.table.version(now) : 0, results];
   }
 
   #adopt(from: string, entries: readonly MovedEntry[], sentAt: number): Results {
-    const now = this.#host.node.scheduler.time.now();
+    const now = this.#now();
     const { handOver } = this;
+    // An owner of 0.5.0 does not report its last write.
+    if (!this.#owners.hasClock(from)) this.table.fence(now);
     const results = entries.map((entry): Result => {
       const [key] = entry;
-      if (!handOver.expects(from, key)) return [handOver.refuses(key) ? "miss" : "again"];
+      if (!handOver.expects(from, key)) return { outcome: handOver.refuses(key) ? "miss" : "again" };
       this.table.adopt(entry, Math.min(sentAt, now));
       this.#hasAdopted = true;
-      return ["hit"];
+      return { outcome: "hit" };
     });
     return [now, results];
   }
 
-  #restoreOrder(): void {
+  /** Adopted entries have entered the LRU list as if they were just used. */
+  async #restoreOrder(): Promise<void> {
     this.#hasAdopted = false;
-    void inSlices(this.#host, this.table.list().reverse(), ({ key }) => this.table.touch(key));
+    const entries = await byRecency(this.#host, this.table.list());
+    await inSlices(this.#host, entries.reverse(), ({ key }) => this.table.touch(key));
   }
 
   /** True if this member has held its whole share of the caller's ring meanwhile. No entry of that share was then in transit. */
   async #clear(prefix: string, view: string): Promise<boolean> {
-    if (!this.handOver.holdsShare || view !== this.view) return false;
+    if (!this.handOver.holdsShare || view !== this.#owners.view) return false;
     // Each change of the ring replaces this array.
     const { names } = this.handOver.ring;
-    if (prefix === "") this.table.clear();
-    else this.table.fence();
-    await inSlices(this.#host, this.table.list(), ({ key }) => key.startsWith(prefix) && this.table.delete(key));
+    this.handOver.noteWrite(this.#now());
+    if (prefix === "") this.table.clear(this.#now());
+    else this.table.fence(this.#now());
+    await inSlices(this.#host, this.table.list(), ({ key }) => key.startsWith(prefix) && this.table.take(key));
     return names === this.handOver.ring.names;
   }
 
   async #release({ isReleased, reason, signal }: RingRelease): Promise<void> {
-    const clear = () => this.table.clear();
-    if (reason === "lost" || signal.aborted) return clear();
+    if (reason === "lost" || signal.aborted) return this.#dropAll();
+    this.#moving = new AbortController();
     const entries = this.table.list();
-    const move = new Move(this.#host, this.handOver, this.send, signal, entries.length);
+    const ended = AbortSignal.any([signal, this.#moving.signal]);
+    const move = new Move(this.#host, this.handOver, this.#owners.send, ended, entries.length);
     this.#move = move;
     const released: Entry[] = [];
     // No released entry may outlast the release, because its key can return.
-    signal.addEventListener("abort", clear);
+    signal.addEventListener("abort", this.#dropAll);
     await inSlices(this.#host, entries, ({ key }) => {
-      const entry = isReleased(key) && this.table.delete(key);
+      const entry = isReleased(key) && this.table.take(key);
       if (entry) released.push(entry);
     });
-    signal.removeEventListener("abort", clear);
-    await move.deliver(released);
+    signal.removeEventListener("abort", this.#dropAll);
+    this.#releasedWriteAt = this.table.absentChangedAt;
+    await move.deliver(await byRecency(this.#host, released));
+  }
+
+  readonly #dropAll = (): void => {
+    this.#releasedWriteAt = this.#now();
+    this.table.clear(this.#now());
+    this.#moving?.abort();
+  };
+
+  #now(): number {
+    return this.#host.node.scheduler.time.now();
   }
 
   /** The last owner of a cache has no receiver, and has made no mistake. */

@@ -1,25 +1,34 @@
 /** The table against delayed and malformed messages, which the test pool does not produce. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type Message, pack, readMessage } from "./messages.ts";
-import { Table } from "./table.ts";
+import { type Message, packMessage, readMessage } from "./messages.ts";
+import { sizeOf, Table, versionBefore } from "./table.ts";
 
-const set = (table: Table, key: string, version = table.version, bytes = 1) =>
-  table.run(["set", key, version, 1000, "x".repeat(bytes)], 0)[0];
+const set = (table: Table, key: string, version = table.version(0), bytes = 1) =>
+  table.run({ verb: "set", key, token: version, ttl: 1000, value: "x".repeat(bytes) }, 0).outcome;
 
 test.each<[string, (table: Table) => unknown]>([
-  ["set", (table) => set(table, "k")],
+  ["set", (table) => set(table, "k", table.version(0), 2)],
   ["set that was evicted", (table) => [set(table, "k"), set(table, "other")]],
-  ["set that has expired", (table) => [set(table, "k"), table.run(["get", "k"], 1000)]],
-  ["set that did not fit", (table) => set(table, "k", table.version, 500)],
-  ["delete", (table) => table.run(["delete", "k"], 0)],
-  ["clear", (table) => table.clear()],
+  ["set that has expired", (table) => [set(table, "k"), table.run({ verb: "get", key: "k" }, 1000)]],
+  ["set that did not fit", (table) => set(table, "k", table.version(0), 500)],
+  ["delete", (table) => table.run({ verb: "delete", key: "k" }, 0)],
+  ["clear", (table) => table.clear(0)],
 ])("a delayed set does not overtake a %s", (_, write) => {
-  const table = new Table(400, 1);
-  const { version } = table;
+  const table = new Table(400, 1, 0);
+  const version = table.version(0);
   write(table);
-  expect([set(table, "k", version), set(table, "k", table.version + 1)]).toEqual(["conflict", "conflict"]);
+  expect([set(table, "k", version), set(table, "k", table.version(0) + 1)]).toEqual(["conflict", "conflict"]);
   expect(set(table, "k")).not.toBe("conflict");
+});
+
+test("a set that names the version of its start passes only earlier writes, and can be repeated", () => {
+  const table = new Table(400, 1, 0);
+  table.run({ verb: "delete", key: "k" }, 100);
+  const setSince = (ms: number) => set(table, "k", versionBefore(table.version(500), 500 - ms));
+  const token = versionBefore(table.version(500), 399);
+  expect([setSince(99), setSince(100), setSince(101)]).toEqual(["conflict", "conflict", "miss"]);
+  expect([set(table, "k", token), set(table, "k", token, 2)]).toEqual(["hit", "conflict"]);
 });
 
 test("any message is refused, or keeps the table within its limit", () => {
@@ -28,10 +37,13 @@ test("any message is refused, or keeps the table within its limit", () => {
   const [key, number, bytes] = [mostly(fc.string({ maxLength: 1 })), mostly(fc.double()), mostly(fc.string())];
   const verb = mostly(fc.constantFrom("get", "claim", "set", "delete", "renew", "fill"));
   const batchOf = (...fields: fc.Arbitrary<unknown>[]) => fc.array(fc.tuple(...fields), { maxLength: 3 });
-  const run = fc.tuple(fc.constant("run"), batchOf(verb, key, number, number, bytes));
+  const run = fc.tuple(
+    fc.constant("run"),
+    fc.array(fc.record({ verb, key, token: number, ttl: number, value: bytes }), { maxLength: 3 }),
+  );
   const move = fc.tuple(fc.constant("move"), batchOf(key, number, number, number, bytes), number);
-  const table = new Table(2000, 1);
-  const packed = fc.oneof(run, move).map((message) => pack(message as never));
+  const table = new Table(2000, 1, 0);
+  const packed = fc.oneof(run, move).map((message) => packMessage(message as never));
   const damaged = fc
     .tuple(packed, fc.nat(), fc.nat(255))
     .map(([all, at, byte]) => Buffer.from(all.with(at % all.length, byte)));
@@ -44,7 +56,7 @@ test("any message is refused, or keeps the table within its limit", () => {
     }
     if (message[0] === "run") for (const operation of message[1]) table.run(operation, 0);
     if (message[0] === "move") for (const entry of message[1]) table.adopt(entry, message[2]);
-    return table.bytes <= 2000;
+    return table.bytes <= 2000 && table.bytes === table.list().reduce((sum, entry) => sum + sizeOf(entry), 0);
   });
   fc.assert(property, { numRuns: 1000 });
 });

@@ -2,26 +2,34 @@
  * The entries that one member owns: an LRU table with leases and versions. All times are monotonic ms.
  *
  * A lease is an entry without a value, so each write or eviction voids it (Nishtala et al., "Scaling Memcache at Facebook", 3.2.1).
- * Each write raises the table's version. A `set` names a version that its caller has seen, and is refused if the key has changed since.
- * Only a caller that still waits tries again, so a `set` that was delayed beyond its rejection replaces no later write.
+ * The table's version is a hybrid logical clock: it rises with each write, and with time. A `set` names a version, and is refused if the
+ * key has changed since. A caller can therefore compute the version at the start of its call from a later one.
  */
 
 import { fnvText } from "@hearsay/core";
 import { LRUCache } from "lru-cache";
-import type { MovedEntry, Operation, Result } from "./messages.ts";
+import { type MovedEntry, type Operation, type Result, WRITE_MS } from "./messages.ts";
 
 /** Time after which a lease ends unless it is renewed. */
 export const LEASE_MS = 3000;
 /** The heap that an entry takes beside its key and value. */
 const ENTRY_BYTES = 256;
-/** Removed keys share this many versions. A collision costs a `set` one more round trip. */
+/** Removed keys share this many versions. A collision costs a `set` one more round trip, or its value if it had to wait. */
 const BUCKETS = 4096;
+const VERSIONS_PER_MS = 1000;
+
+/** The version that a table had this long before it had `version`, or an earlier one. */
+export const versionBefore = (version: number, ms: number): number => version - Math.ceil(ms * VERSIONS_PER_MS);
 
 export interface Entry {
   readonly key: string;
   /** A lease, or a value. */
   readonly content: number | string;
   readonly version: number;
+  /** The version that its `set` has named. */
+  readonly token: number | undefined;
+  /** Its index in the unordered list of all entries. */
+  index: number;
   expiresAt: number;
   usedAt: number;
 }
@@ -36,53 +44,63 @@ const bucketOf = (key: string) => (fnvText(key) >>> 0) % BUCKETS;
 
 export class Table {
   evictions = 0;
-  readonly #entries: LRUCache<string, Entry>;
+  #entries: LRUCache<string, Entry>;
+  /** A copy of this array takes a fraction of the time of a walk through the LRU list. */
+  #all: Entry[] = [];
+  /** The version at time 0. */
+  readonly #origin: number;
   /** The latest version of the removed keys of each bucket. */
   readonly #removed = new Float64Array(BUCKETS);
   #version: number;
   /** Any key may have changed at this version. */
   #floor: number;
+  /** The latest change of a key that has no entry here any more. */
+  #latestRemoval = 0;
 
   /** @param firstVersion random, so that versions and leases of other processes match none of this table */
-  constructor(maxBytes: number, firstVersion: number) {
+  constructor(maxBytes: number, firstVersion: number, now: number) {
     this.#version = this.#floor = firstVersion;
-    this.#entries = new LRUCache<string, Entry>({
-      maxSize: maxBytes,
-      sizeCalculation: sizeOf,
-      dispose: ({ version }, key, reason) => {
-        if (reason === "evict") this.evictions++;
-        if (reason !== "set" && version > this.#floor) this.#noteRemoval(key, version);
-      },
-    });
+    // A `set` may have begun before its owner created the table.
+    this.#origin = versionBefore(firstVersion, now - WRITE_MS);
+    this.#entries = this.#newEntries(maxBytes);
   }
 
-  get version(): number {
+  version(now: number): number {
+    this.#version = Math.max(this.#version, this.#origin + Math.floor(now * VERSIONS_PER_MS));
     return this.#version;
+  }
+
+  /** When a key without an entry has last changed. The next owner of the key cannot see that change. */
+  get absentChangedAt(): number {
+    return (Math.max(this.#floor, this.#latestRemoval) - this.#origin) / VERSIONS_PER_MS;
   }
 
   get bytes(): number {
     return this.#entries.calculatedSize;
   }
 
-  run([verb, key, token = 0, ttl = 0, value]: Operation, now: number): Result {
+  run({ verb, key, token = 0, ttl = 0, value }: Operation, now: number): Result {
     const entry = this.#use(key, now);
     const content = entry?.content;
     if (verb === "get" || verb === "claim") {
-      if (typeof content === "string") return ["hit", 0, content];
-      if (verb === "get") return ["miss"];
-      if (content !== undefined) return ["loading", content];
-      const lease = ++this.#version;
+      if (typeof content === "string") return { outcome: "hit", value: content };
+      if (verb === "get") return { outcome: "miss" };
+      if (content !== undefined) return { outcome: "loading", token: content };
+      const lease = this.#tick(now);
       this.#store(key, lease, now + LEASE_MS, now);
-      return ["granted", lease];
+      return { outcome: "granted", token: lease };
     }
     if (verb === "set") {
       const changed = Math.max(this.#floor, entry?.version ?? this.#removed[bucketOf(key)]!);
-      if (token < changed || token > this.#version) return ["conflict", this.#version];
-    } else if (verb !== "delete" && content !== token) return ["miss"];
+      // A caller repeats a `set` whose reply was lost.
+      const isRepeat = entry?.token === token && content === value && token >= this.#floor;
+      if ((token < changed && !isRepeat) || token > this.#version)
+        return { outcome: "conflict", token: this.version(now) };
+    } else if (verb !== "delete" && content !== token) return { outcome: "miss" };
     if (verb === "renew") entry!.expiresAt = now + LEASE_MS;
-    else if (value !== undefined) this.#store(key, copyOf(value, "latin1"), now + ttl, now);
-    else this.delete(key);
-    return [typeof content === "string" ? "hit" : "miss"];
+    else if (value !== undefined) this.#store(key, copyOf(value, "latin1"), now + ttl, now, token);
+    else this.#delete(key, now);
+    return { outcome: typeof content === "string" ? "hit" : "miss", token: verb === "set" ? this.#version : 0 };
   }
 
   /** Stores an entry of an earlier owner, unless it would evict one that was used later. */
@@ -95,9 +113,9 @@ export class Table {
     else this.#store(key, content, sentAt + ttl, usedAt);
   }
 
-  /** The most recently used first. Adopted entries are out of order in the LRU list, until all entries were touched in reverse. */
+  /** A snapshot, in no order. */
   list(): Entry[] {
-    return [...this.#entries.values()].sort((a, b) => b.usedAt - a.usedAt);
+    return this.#all.slice();
   }
 
   has(key: string): boolean {
@@ -108,22 +126,47 @@ export class Table {
     this.#entries.get(key);
   }
 
-  /** Returns the removed entry. */
-  delete(key: string): Entry | undefined {
+  /** Removes an entry and returns it. That counts as no write. */
+  take(key: string): Entry | undefined {
     const entry = this.#entries.peek(key);
     this.#entries.delete(key);
-    this.#noteRemoval(key, ++this.#version);
     return entry;
   }
 
-  clear(): void {
-    this.fence();
-    this.#entries.clear();
+  clear(now: number): void {
+    this.fence(now);
+    // `LRUCache.clear` would visit each entry.
+    this.#entries = this.#newEntries(this.#entries.maxSize);
+    this.#all = [];
   }
 
-  /** Refuses each `set` that is under way. */
-  fence(): void {
-    this.#floor = ++this.#version;
+  /** Refuses each `set` that began over `agoMs` ago. */
+  fence(now: number, agoMs = 0): void {
+    this.#floor = Math.max(this.#floor, versionBefore(this.#tick(now), agoMs));
+  }
+
+  #newEntries(maxSize: number): LRUCache<string, Entry> {
+    return new LRUCache<string, Entry>({
+      maxSize,
+      sizeCalculation: sizeOf,
+      dispose: ({ version, index }, key, reason) => {
+        const last = this.#all.pop()!;
+        last.index = index;
+        if (index < this.#all.length) this.#all[index] = last;
+        if (reason === "evict") this.evictions++;
+        if (reason !== "set" && version > this.#floor) this.#noteRemoval(key, version);
+      },
+    });
+  }
+
+  #tick(now: number): number {
+    this.#version = this.version(now) + 1;
+    return this.#version;
+  }
+
+  #delete(key: string, now: number): void {
+    this.#entries.delete(key);
+    this.#noteRemoval(key, this.#tick(now));
   }
 
   #use(key: string, now: number): Entry | undefined {
@@ -135,16 +178,21 @@ export class Table {
     return undefined;
   }
 
-  #store(name: string, content: Entry["content"], expiresAt: number, usedAt: number): void {
+  #store(name: string, content: Entry["content"], expiresAt: number, usedAt: number, token?: number): void {
     const key = this.#entries.peek(name)?.key ?? copyOf(name, "utf8");
-    const entry = { key, content, version: ++this.#version, expiresAt, usedAt };
-    if (sizeOf(entry) <= this.#entries.maxSize) return void this.#entries.set(key, entry);
-    this.evictions++;
-    this.delete(key);
+    const entry = { key, content, version: this.#tick(usedAt), token, index: this.#all.length, expiresAt, usedAt };
+    if (sizeOf(entry) <= this.#entries.maxSize) {
+      this.#all.push(entry);
+      this.#entries.set(key, entry);
+    } else {
+      this.evictions++;
+      this.#delete(key, usedAt);
+    }
   }
 
   #noteRemoval(key: string, version: number): void {
     const bucket = bucketOf(key);
     this.#removed[bucket] = Math.max(this.#removed[bucket]!, version);
+    this.#latestRemoval = Math.max(this.#latestRemoval, version);
   }
 }

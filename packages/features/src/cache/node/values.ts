@@ -3,6 +3,7 @@
  * string, as Keyv passes it, is its own form. Any other value is a mark and the bytes of `encodeValue`.
  */
 
+import { types } from "node:util";
 import { decodeValue, encodeValue } from "../../requests/node/value-codec.ts";
 
 const MARK = "\x01";
@@ -16,4 +17,10 @@ export function textOf(value: unknown): string | undefined {
 
 export function valueIn(text: string | undefined): unknown {
   return text?.[0] === MARK ? decodeValue(Buffer.from(text.slice(1), "latin1")) : text;
+}
+
+/** Whether a value that `textOf` has accepted contains a `Set` or a `Map`, which JSON turns into `{}`. */
+export function hasCollection(value: unknown): boolean {
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || "toJSON" in value) return false;
+  return types.isSet(value) || types.isMap(value) || Object.values(value).some(hasCollection);
 }

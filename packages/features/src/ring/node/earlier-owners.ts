@@ -3,10 +3,12 @@
  * All times are monotonic ms.
  */
 
+import { revisionOf } from "@hearsay/mesh/capabilities";
 import { Candidates } from "@hearsay/node/rendezvous";
 import { markOf } from "../protocol/drain-tag.ts";
+import { Absences } from "./absences.ts";
 import { type HandOverHost, type Holder, LIMIT_MS, type RingView } from "./hand-over-contract.ts";
-import type { Answer, Question, Standing } from "./hand-over-messages.ts";
+import { type Answer, accountRevision, type Question, type Standing } from "./hand-over-messages.ts";
 import { arbitersOf, holdersOf, Inquiry } from "./inquiries.ts";
 import { type Meeting, NOTICE_MS, type Outcome, Peer } from "./peer.ts";
 
@@ -53,6 +55,7 @@ interface Asker {
 
 export class EarlierOwners {
   holders: ReturnType<typeof holdersOf>;
+  readonly absences: Absences;
   readonly #host: HandOverHost;
   readonly #ring: RingView;
   readonly #asker: Asker;
@@ -78,6 +81,7 @@ export class EarlierOwners {
     this.#host = host;
     this.#ring = ring;
     this.#asker = asker;
+    this.absences = new Absences(host.name, host.node.scheduler.time);
     this.holders = holdersOf(host, ring.id);
   }
 
@@ -130,6 +134,7 @@ export class EarlierOwners {
   /** Ends a lost term. The peers that it has not counted in are lost, too, unless this node was only paused. */
   lose(ownTerm: string): void {
     this.#lostAs = [this.#host.name + ownTerm];
+    this.absences.onOwnLoss();
     if (this.#phase !== "resuming") this.#meetsUntil = this.#now() + LIMIT_MS;
     for (const { name, term, met } of this.#peers.values())
       if (this.isSettled && met === "late") this.#failed.set(name, term!);
@@ -157,8 +162,10 @@ export class EarlierOwners {
     if (this.#lacksAny(holders)) this.#rumoured = { holders, until: this.#now() + LIMIT_MS };
     this.#peers.delete(name);
     // After `forceLeave` a dead member has the status "left", or is not listed.
-    if ((this.#host.node.member(name)?.state ?? "dead") === "dead") this.#failed.set(name, term!);
-    if (outcome !== "out") this.#asker.holder.note?.onMissed();
+    const isDead = (this.#host.node.member(name)?.state ?? "dead") === "dead";
+    if (isDead) this.#failed.set(name, term!);
+    this.absences.onEnd(name, term!, !isDead && this.#phase !== "resuming");
+    if (outcome !== "out") this.#asker.holder.note?.onMissed?.();
   }
 
   #add(name: string, term: string, hadOtherTerm: boolean): void {
@@ -169,6 +176,7 @@ export class EarlierOwners {
     if (peer.failedAs) peer.doubt(now, now);
     else if (!this.isSettled) peer.doubt(this.#beganAt, now);
     this.#peers.set(name, peer);
+    this.absences.onListed(name, term);
   }
 
   /** Asks the peers whose answers are missing. */
@@ -225,20 +233,29 @@ export class EarlierOwners {
     return this.#failed.has(name) && !this.#peers.get(name)?.outcome;
   }
 
-  verdictOn(name: string): Pick<Standing, "failed" | "late"> {
+  verdictOn(name: string): Pick<Standing, "failed" | "late" | "account"> {
     const peer = this.#peers.get(name);
     const listed = [...this.#failed].filter(([member]) => member === name || this.#host.node.member(member));
     const failed = listed.map(([member, term]) => member + term).concat(this.#lostAs);
-    return { failed, late: peer?.met === "late" || peer?.met === "admitted" ? peer.term : undefined };
+    const isAccountable = this.#asker.holder.onOutdated && failed.length > 0;
+    const isRead = isAccountable && revisionOf(this.#host.node.member(name)?.reservedTags ?? {}) >= accountRevision;
+    const account = isRead ? this.absences.accountFor(name, this.#failed.get(name)) : undefined;
+    return { failed, account, late: peer?.met === "late" || peer?.met === "admitted" ? peer.term : undefined };
   }
 
   /** Whether the peer may have served keys that this node has held in this term. */
-  hasTakenOver(name: string, { term, failed, late }: Standing, ownTerm: string): boolean {
+  hasTakenOver(name: string, standing: Standing, ownTerm: string): boolean {
+    const { term, failed, late } = standing;
     const isSource = (one: string) => this.#sources.has(one) && this.#peers.has(this.#sources.get(one)!);
-    if (failed.some((one) => one === this.#host.name + ownTerm || isSource(one))) return true;
+    if (failed.some((one) => one === this.#host.name + ownTerm || isSource(one)))
+      return !this.#isHarmless(name, standing);
     const peer = this.#peers.get(name);
     // A failed peer that returns is met late, but is no stranger.
     return late === ownTerm && peer?.term === term && peer.met !== "early" && this.#failed.get(name) !== term;
+  }
+
+  #isHarmless(name: string, standing: Standing): boolean {
+    return this.#asker.holder.onOutdated !== undefined && this.absences.isHarmless(name, standing, this.holders.terms);
   }
 
   /** A question may be older than this node's pause, so only the final state `out` counts without an answer. */
@@ -315,7 +332,10 @@ export class EarlierOwners {
 
   #giveUp(peer: Peer): void {
     const { name, term } = peer;
-    if (term !== undefined && this.#isAwaited(peer)) this.#failed.set(name, term);
+    if (term !== undefined && this.#isAwaited(peer)) {
+      this.#failed.set(name, term);
+      this.absences.onEnd(name, term, false);
+    }
     // A partition causes suspicions. Without one the peer's program hangs, which can last for ever.
     if (this.#host.members().every(({ state }) => state === "alive")) peer.confirm("lasting", this.#now());
     this.#conclude(peer, this.#ring.has(name) ? (peer.outcome ?? "yielded") : "out");
@@ -326,15 +346,26 @@ export class EarlierOwners {
     if (standing) this.#asker.onStanding(peer.name, standing);
     const isBehind = incarnation !== undefined && incarnation < this.#host.node.member(this.#host.name)!.incarnation;
     peer.confirm(isBehind ? "provisional" : "lasting", this.#now());
-    if (standing && peer.failedAs) {
-      // A restarted process knows nothing of that term.
-      if (standing.term === peer.failedAs || standing.failed.includes(peer.name + peer.failedAs))
-        this.#asker.holder.onReturn?.();
-      peer.failedAs = undefined;
-    }
+    if (standing) this.#followReturn(peer, standing);
     if (isSeen || this.isSettled) peer.hear();
     this.#accept(peer, answer);
     this.#onChange();
+  }
+
+  #followReturn(peer: Peer, standing: Standing): void {
+    const { name, failedAs } = peer;
+    const { term, state, failed } = standing;
+    peer.failedAs = undefined;
+    // A restarted process knows nothing of that term.
+    if (failedAs && (term === failedAs || failed.includes(name + failedAs))) {
+      if (!this.#isHarmless(name, standing)) this.#asker.holder.onOutdated?.();
+      this.absences.onReturn(name, failedAs);
+    }
+    // A peer that keeps its term in spite of this node's verdict has found this node's side harmless.
+    if (this.#peers.get(name) !== peer || this.#failed.get(name) !== term) return;
+    if (state !== "yielded" && state !== "settled") return;
+    this.#failed.delete(name);
+    peer.met = "early";
   }
 
   /** Takes the outcome of an answer, if it has one. */

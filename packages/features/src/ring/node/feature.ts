@@ -82,9 +82,10 @@ export const ringFeature: Feature<Service & RingCalls, RingCalls> = {
     const ending = new AbortController();
     const base = handOverHostOf(api, ending.signal, calls);
     const { node, requests } = base;
-    const handOvers = new HandOvers(base, (name) => new NodeRing(host, idOf(JSON.stringify(name)), {}, name));
+    const namedRing = (name: string): NodeRing => new NodeRing(host, idOf(JSON.stringify(name)), {}, name);
+    const handOvers = new HandOvers(base, namedRing);
     const joinWait = joinWaitOf(api, ending.signal);
-    const host: RingHost = { ...base, handOvers, metrics: [], activities: new Set(), joinWait };
+    const host: RingHost = { ...base, handOvers, namedRing, metrics: [], activities: new Set(), joinWait };
     const rings = new Map<string, NodeRing>();
     const ringOf = (tags: unknown, isKept: boolean): NodeRing => {
       const entries = Object.entries(checkWantedTags(tags)).sort(([a], [b]) => (a < b ? -1 : 1));

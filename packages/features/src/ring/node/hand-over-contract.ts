@@ -14,21 +14,25 @@ export type Cause = "join" | "exit" | "leave" | "lost";
 
 export interface Holder {
   release(release: RingRelease): unknown;
+  /**
+   * A failed process is back, and its side may have confirmed a write. A holder with this method reports its own writes by
+   * `HandOver.noteWrite`, and is not lost to a side without any.
+   */
+  onOutdated?(): void;
   /** Whether the running release has ended for this member, which then need not wait for the others. Must stay true. */
   isDoneWith?(member: string): boolean;
-  /** A failed process is back. Members of its side that do not return may have served this node's keys. */
-  onReturn?(): void;
   /** How long a release waits for running work: ms. Default `LIMIT_MS`. If set, work that overruns is no failure. */
   readonly patienceMs?: Readonly<Record<Cause, number>>;
   /** Whether a leave releases in its phase `handOver` instead of `finish`. Such a holder always asks its peers at once. */
   readonly movesData?: boolean;
-  /** For a ring with one key: a number that travels to the next owner. */
+  /** A number that travels to the next owners. */
   readonly note?: {
-    readonly key: string;
+    /** For a ring with one key, whose next owner gets the note before this node leaves. */
+    readonly key?: string;
     read(): number | undefined;
     take(note: number): void;
     /** A peer is gone without a last note. */
-    onMissed(): void;
+    onMissed?(): void;
   };
 }
 

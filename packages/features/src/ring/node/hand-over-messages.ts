@@ -19,6 +19,21 @@ export type State = (typeof states)[number];
 
 export const isPassing = (state: State): boolean => state === "unaware" || state === "releasing";
 
+/** From this revision on, members read an `Account`. */
+export const accountRevision = 7;
+export const MAX_ENDED = 64;
+
+/** The sender's last confirmed writes, and the terms that it has seen end. Each number is an age in ms. Undefined is never. */
+export interface Account {
+  readonly wrote: number | undefined;
+  readonly wroteBeforeTerm: number | undefined;
+  /** Until the sender listed the failed receiver again. */
+  readonly wroteInstead: number | undefined;
+  readonly ended: readonly (readonly [name: string, term: string, agoMs: number])[];
+  /** The latest end that the list has no space for. */
+  readonly forgotten: number | undefined;
+}
+
 export interface Standing {
   readonly term: string;
   readonly state: State;
@@ -27,6 +42,8 @@ export interface Standing {
   /** The receiver's term that the sender did not know when it settled. */
   readonly late?: string | undefined;
   readonly note?: number | undefined;
+  /** Only after a failure, and for a holder with `onOutdated`. */
+  readonly account?: Account | undefined;
 }
 
 export interface Question {
@@ -52,10 +69,20 @@ export interface Answer {
 
 const isText = (value: unknown) => typeof value === "string" && value.length <= 1024;
 
+function isAccount(value: unknown): boolean {
+  const { wrote = 0, wroteBeforeTerm = 0, wroteInstead = 0, ended, forgotten = 0 } = Object(value);
+  const isEnd = (one: unknown) =>
+    Array.isArray(one) && isText(one[0]) && isText(one[1]) && Number.isSafeInteger(one[2]);
+  const hasEnds = Array.isArray(ended) && ended.length <= MAX_ENDED && ended.every(isEnd);
+  return hasEnds && [wrote, wroteBeforeTerm, wroteInstead, forgotten].every(Number.isSafeInteger);
+}
+
 function isStanding(value: unknown): boolean {
-  const { term, state, failed, late = "", note = 0 } = Object(value);
+  const { term, state, failed, late = "", note = 0, account } = Object(value);
   const hasTexts = Array.isArray(failed) && [term, late].concat(failed).every(isText);
-  return hasTexts && states.includes(state) && Number.isSafeInteger(note);
+  return (
+    hasTexts && states.includes(state) && Number.isSafeInteger(note) && (account === undefined || isAccount(account))
+  );
 }
 
 /** @throws NodeError BAD_VALUE */

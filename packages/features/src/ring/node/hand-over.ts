@@ -122,6 +122,11 @@ export class HandOver {
     return this.#earlier.isUninformed(member);
   }
 
+  /** See `Holder.onOutdated`. */
+  noteWrite(now: number): void {
+    this.#earlier.absences.onWrite(now);
+  }
+
   access(key: string): "open" | "waiting" | "foreign" {
     this.#follow();
     if (this.#stage !== Stage.owning || this.ring.ownerOf(key) !== this.#host.name) return "foreign";
@@ -224,7 +229,8 @@ export class HandOver {
     const { stop } = this.#host;
     const [failure] = await Promise.all([this.#releases.ended, this.#announced]);
     // This process may end before the next owner asks.
-    const heir = this.holder.note && this.ring.ownerOf(this.holder.note.key);
+    const key = this.holder.note?.key;
+    const heir = key === undefined ? key : this.ring.ownerOf(key);
     if (heir !== undefined && !stop.isSilent(heir)) await ask(this.#host, this.#question(heir), stop.patienceMs);
     this.#announce(Stage.out);
     if (failure) throw failure;

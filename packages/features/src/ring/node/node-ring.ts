@@ -41,6 +41,8 @@ export type OwnerReply = { readonly outcome: "replied" | "no-handler" | "not-own
 /** The parts of a node that its rings share. */
 export interface RingHost extends HandOverHost {
   readonly handOvers: HandOvers;
+  /** A new view of the ring of the members that have opened this name. */
+  namedRing(name: string): NodeRing;
   /** Sources of further metrics of the node. */
   readonly metrics: (() => readonly MetricFamily[])[];
   /** Sources of the node's activity, for the dashboards. Each returns one row of the table that `kind` names. */

@@ -1,0 +1,85 @@
+/** The unfinished writes of this node. One write of a key is under way at a time, because retries would reorder several. */
+
+import type { Phase } from "@hearsay/node/stop";
+import { within } from "@hearsay/node/time/pause";
+import type { RingHost } from "../../ring/node/node-ring.ts";
+import { type Operation, WRITE_MS } from "./messages.ts";
+import type { Router, Write, Written } from "./router.ts";
+
+interface Turn {
+  /** Until the turn begins, a later write of the key replaces this one, and shares the result. */
+  write: Write;
+  hasBegun: boolean;
+  readonly result: Promise<Written>;
+}
+
+export class Writes {
+  readonly #host: RingHost;
+  readonly #router: Router;
+  /** The last turn of each key. */
+  readonly #turns = new Map<string, Turn>();
+  readonly #clears = new Set<Promise<void>>();
+  /** The unfinished calls for which a leave has waited. */
+  readonly #awaited = new Set<Promise<unknown>>();
+
+  constructor(host: RingHost, router: Router) {
+    this.#host = host;
+    this.#router = router;
+    host.stop.add({
+      finish: (phase) => this.#await(phase),
+      // The program's last handlers may have begun further writes.
+      handOver: (phase) => this.#await(phase),
+      leftBehind: () => (this.#awaited.size > 0 ? `${this.#awaited.size} cache writes` : undefined),
+    });
+  }
+
+  /** @throws NodeError TIMED_OUT, LEFT, CLOSED */
+  add(operation: Operation): Promise<Written> {
+    const { key } = operation;
+    const write = { operation, beganAt: this.#host.node.scheduler.time.now() };
+    const last = this.#turns.get(key);
+    if (last && !last.hasBegun) {
+      last.write = write;
+      return last.result;
+    }
+    const deadline = write.beganAt + WRITE_MS;
+    const next = () => this.#turns.get(key)?.write;
+    const follow = (previous?: Written) => {
+      turn.hasBegun = true;
+      return previous?.write === turn.write ? previous : this.#router.write(turn.write, deadline, { previous, next });
+    };
+    const result = last ? last.result.then(follow, () => follow()) : this.#router.write(write, deadline, { next });
+    const turn: Turn = { write, hasBegun: !last, result };
+    const forget = () => this.#turns.get(key) === turn && this.#turns.delete(key);
+    this.#turns.set(key, turn);
+    result.then(forget, forget);
+    return result;
+  }
+
+  /** As `add`, but rejects after `ms`, and continues as a `delete` unless a later write has replaced it. */
+  addBriefly(operation: Operation, ms: number): Promise<Written> {
+    const { key } = operation;
+    return within(this.#host.node.scheduler.time, ms, this.add(operation), () => {
+      if (this.#turns.get(key)?.write.operation === operation) this.add({ verb: "delete", key }).catch(() => {});
+      throw this.#router.timedOut(key, ms);
+    });
+  }
+
+  /** @throws NodeError TIMED_OUT, LEFT, CLOSED */
+  clear(prefix: string): Promise<void> {
+    const result = this.#router.clear(prefix);
+    this.#clears.add(result);
+    return result.finally(() => this.#clears.delete(result));
+  }
+
+  /** Waits only for the present writes, so that steady traffic does not prolong a leave. */
+  #await(phase: Phase): Promise<void> | undefined {
+    const before = this.#awaited.size;
+    for (const result of [...this.#clears, ...Array.from(this.#turns.values(), (turn) => turn.result)]) {
+      const forget = () => this.#awaited.delete(result);
+      this.#awaited.add(result);
+      result.then(forget, forget);
+    }
+    return this.#awaited.size > before ? phase.waitWhile(() => this.#awaited.size > 0) : undefined;
+  }
+}
