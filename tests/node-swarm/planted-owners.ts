@@ -92,6 +92,18 @@ export const mainOwnerCases: Case[] = [
     inCache((cache, node) => node.on("member-join", () => void cache.clear().catch(() => {}))),
     cached(set, join),
   ],
+  [
+    "cache: late set",
+    inCache((cache) =>
+      patch(cache, "set", (real) => (key: string, value: unknown) => real(key, value).then(() => real(key, value))),
+    ),
+    cached({ do: "pause", on: "n1", ms: 2000 }, set, wait(600), use("n2", "delete"), wait(3000)),
+  ],
+  [
+    "cache: pause costs another share",
+    inCache((cache, node) => node.on("member-failed", () => void cache.clear().catch(() => {}))),
+    cached(wait(13_000), set, pause([]), wait(3000), use("n0", "get")),
+  ],
   ["jobs: tick repeated", inRun(async (run, tick) => [await run(tick), await run(tick)]), jobs()],
   [
     "jobs: runs overlap",

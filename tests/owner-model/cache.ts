@@ -1,12 +1,28 @@
 /** The promises of docs/guides/cache.md. */
+import { Candidates } from "@hearsay/node/rendezvous";
 import { KEYS } from "./facts.ts";
-import { always, type Finding, inTime, overlaps, type Span, type Timeline } from "./timeline.ts";
+import {
+  AFTERMATH_MS,
+  always,
+  type Finding,
+  inTime,
+  overlaps,
+  type Span,
+  type Timeline,
+  withPast,
+} from "./timeline.ts";
 
 const LIMITS_MS = { get: 500, set: 10_000, delete: 10_000, clear: 10_000 };
 /** `fetch` waits this long for a hand-over. */
 const FETCH_MS = 2000;
 /** Another caller takes over a load within this time. */
 const TAKE_OVER_MS = 4000;
+/** A `set` that takes longer has waited. */
+const PROMPT_MS = 250;
+/** The shortest wait for a hand-over. */
+const RETRY_MS = 5;
+/** The time after a pause in which owners may still miss. */
+const RETURN_MS = 6000;
 const SLACK_MS = 100;
 
 type Write = Span<"set" | "delete" | "clear">;
@@ -50,11 +66,13 @@ function* checkValue(timeline: Timeline, read: Span<"get" | "fetch">, writes: re
   const source = timeline.byId(read.value);
   if ((source?.is !== "set" && source?.is !== "load") || source.key !== read.key)
     return yield always("cache: foreign value", read);
-  const newer = writes.find(
-    (write) =>
-      write.outcome === "ok" && write.to < read.from && precedes(source, write) && !areApart(timeline, write, read),
+  const seen = writes.filter(
+    (write) => write.outcome === "ok" && write.to < read.from && !areApart(timeline, write, read),
   );
+  const newer = seen.find((write) => precedes(source, write));
+  const undone = seen.find((write) => write.from > source.from + PROMPT_MS);
   if (newer) yield always("cache: older value", read, newer, source);
+  else if (undone) yield inTime("cache: late set", read, undone, source);
   if (source.is === "set" && source.ttl && source.outcome === "ok" && read.from > source.to + source.ttl + SLACK_MS)
     if (timeline.during({ from: source.from, to: read.to }, "delay").length === 0)
       yield inTime("cache: expired value", read, source);
@@ -70,13 +88,15 @@ function areApart(timeline: Timeline, write: Span, read: Span): boolean {
   return members.includes(write.life.member) !== members.includes(read.life.member);
 }
 
-/** In calm and in a deploy, the value of a `set` that has met no other write stays. */
-function* checkMiss(timeline: Timeline, read: Span, writes: readonly Write[]): Iterable<Finding> {
+/** In calm and in a deploy, the value of a `set` that has met no other write stays. It also outlasts the pause of another owner. */
+function* checkMiss(timeline: Timeline, read: Span<"get" | "fetch">, writes: readonly Write[]): Iterable<Finding> {
   const set = writes.findLast(({ from }) => from < read.to);
   if (set?.is !== "set" || set.outcome !== "ok" || set.to > read.from) return;
   const period = { from: set.from, to: read.to };
   if (set.ttl && read.to >= set.from + set.ttl - SLACK_MS) return;
   if (writes.some((other) => other !== set && overlaps(other, period))) return;
+  if (set.to - set.from >= RETRY_MS && timeline.hasDeploy(set)) return;
+  if (hasOnlyForeignPause(timeline, set, read)) yield inTime("cache: pause costs another share", read, set);
   const hasWaited = read.to - read.from >= LIMITS_MS.get - SLACK_MS && timeline.hasDeploy(read);
   if (
     !hasWaited &&
@@ -85,6 +105,18 @@ function* checkMiss(timeline: Timeline, read: Span, writes: readonly Write[]): I
     timeline.isInhabited(period)
   )
     yield inTime("cache: entry lost", read, set);
+}
+
+/** Whether the only fault between a `set` and a read was one pause, of a member that has never owned the key meanwhile. */
+function hasOnlyForeignPause(timeline: Timeline, set: Span<"set">, read: Span): boolean {
+  const period = { from: set.from, to: read.to };
+  const [fault, ...others] = timeline.during(withPast(period, AFTERMATH_MS), "pause", "delay", "cut", "partition");
+  if (fault?.kind !== "pause" || others.length > 0 || timeline.hasCrash(period) || !timeline.isOrderly(set))
+    return false;
+  const staying = timeline.staying(period);
+  if (timeline.lives.some((life) => overlaps(life, period) && !staying.includes(life))) return false;
+  const [owner] = new Candidates(staying.map(({ member }) => member)).rank(set.key, 1);
+  return read.from > fault.to + RETURN_MS && !fault.members.includes(owner!);
 }
 
 function* checkLoads(timeline: Timeline, loads: readonly Span<"load">[], writes: readonly Write[]): Iterable<Finding> {
