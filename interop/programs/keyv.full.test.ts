@@ -11,6 +11,8 @@ const program = `
   import { setTimeout as sleep } from "node:timers/promises";
   import { createNode } from "hearsay";
   import { createCache, keyvStore } from "hearsay/cache";
+  import { createTestPool } from "hearsay/testing";
+  import { createCache as createManager } from "cache-manager";
   import { Keyv } from "keyv";
 
   const a = await createNode({ name: "a", bind: "127.0.0.1:0" });
@@ -23,7 +25,7 @@ const program = `
   assert.equal(await other.set("a", Buffer.of(1)), true);
   assert.deepEqual(await second.getMany(keys), keys);
   assert.deepEqual([await second.delete("b"), await first.delete("b")], [true, false]);
-  assert.deepEqual(await second.deleteMany(["c", "d"]), [true, true]);
+  assert.deepEqual(await second.deleteMany(["b", "c", "d"]), [false, true, true]);
   await first.set("e", 1, 50);
   await sleep(100);
   assert.deepEqual(await second.hasMany(["a", "c", "e"]), [true, false, false]);
@@ -33,12 +35,24 @@ const program = `
   await Promise.all([a.close(), b.close()]);
   await assert.rejects(first.delete("a"));
   first.on("error", () => {});
-  assert.equal(await first.delete("a"), false);`;
+  assert.equal(await first.delete("a"), false);
+
+  const pool = await createTestPool(3);
+  const [cache] = pool.nodes.map((node) => createCache(node, { name: "pages", maxBytes: 1e6 }));
+  const keyv = new Keyv({ store: keyvStore(cache) });
+  const codes = new Set();
+  keyv.on("error", (error) => codes.add(error.code));
+  const manager = createManager({ stores: [keyv] });
+  await pool.advance("3s");
+  pool.pause(2, "30s");
+  assert.deepEqual(await pool.until(Promise.all(keys.map((key) => manager.wrap(key, () => key))), 1500), keys);
+  assert.deepEqual([...codes], ["TIMED_OUT"]);
+  await pool.close();`;
 
 test("Keyv 6 on two members: values, expiry, namespaces and errors", async () => {
   const node = `node-${process.platform}-${process.arch}`;
   const folder = await projects.with();
-  await projects.install(folder, `${node}@22.19.0`, "keyv@6.2.0");
+  await projects.install(folder, `${node}@22.19.0`, "keyv@6.2.0", "cache-manager@7.2.9");
   writeFileSync(join(folder, "main.mjs"), program);
   await run(folder, join(folder, "node_modules", node, "bin/node"), "main.mjs");
 });

@@ -1,8 +1,10 @@
-/** A cache beside members of 0.4.0. */
+/** A cache beside members of 0.4.0 and 0.5.0. */
+import { createRequire } from "node:module";
+import { join } from "node:path";
 import { createNode, type HearsayNode } from "hearsay";
 import { createCache } from "hearsay/cache";
 import { expect, onTestFinished, test } from "vitest";
-import { fourthRelease, releasedLibrary } from "../../scripts/released.mjs";
+import { fifthRelease, fourthRelease, released, releasedLibrary } from "../../scripts/released.mjs";
 
 test("members of 0.4.0 own no keys, and hold up no write, clear or leave", async () => {
   const nodes: HearsayNode[] = [];
@@ -21,4 +23,37 @@ test("members of 0.4.0 own no keys, and hold up no write, clear or leave", async
   await expect.poll(read).toEqual(keys);
   await staying!.clear();
   expect(await read()).toEqual(keys.map(() => undefined));
+});
+
+test.each(["old", "new"])("a cache works both ways beside 0.5.0, and outlasts the %s member", async (leaving) => {
+  const load = createRequire(join(await released(fifthRelease), "packages/hearsay/package.json"));
+  const nodes: HearsayNode[] = [];
+  for (const name of ["old", "new", "script"]) {
+    const create = name === "old" ? load("hearsay").createNode : createNode;
+    const node = await create({ name, bind: "127.0.0.1:0", seeds: nodes.map(({ port }) => `127.0.0.1:${port}`) });
+    onTestFinished(() => node.close());
+    await node.ready();
+    nodes.push(node);
+  }
+  const caches = nodes.map((node) => {
+    const create: typeof createCache = node.name === "old" ? load("hearsay/cache").createCache : createCache;
+    return create(node, { name: "test", maxBytes: node.name === "script" ? 0 : 1e6 });
+  });
+  const keys = [..."abcdefghijklmnop"];
+  const forAll = (call: (key: string) => Promise<unknown>) => Promise.all(keys.map(call));
+  const expectAll = async (value: unknown, readers = caches) => {
+    for (const cache of readers)
+      await expect.poll(() => forAll((key) => cache.get(key))).toEqual(keys.map(() => value));
+  };
+  for (const i of [1, 0, 2]) {
+    const cache = caches[i]!;
+    await forAll((key) => cache.set(key, i));
+    await expectAll(i);
+    await (i === 0 ? cache.clear() : forAll((key) => cache.delete(key)));
+    await expectAll(undefined);
+    await forAll((key) => cache.fetch(key, () => "loaded"));
+    await expectAll("loaded");
+  }
+  await nodes.find(({ name }) => name === leaving)!.leave({ timeoutMs: 20_000 });
+  await expectAll("loaded", caches.slice(2));
 });
