@@ -1,114 +1,37 @@
 /** `run` of `hearsay/app` in real processes, with real signals, against the built package in `dist`. */
-import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { get } from "node:http";
+import { Agent, get } from "node:http";
+import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
+import { Duplex, PassThrough } from "node:stream";
+import { text } from "node:stream/consumers";
 import { createNode } from "hearsay";
 import { run } from "hearsay/app";
 import { io } from "socket.io-client";
-import { expect, onTestFinished, test } from "vitest";
-import { root } from "../../scripts/bootstrap.mjs";
+import { expect, test } from "vitest";
 import { freePort, loopback } from "../../tests/loopback.ts";
-import { mayEnd, watch } from "../children.ts";
 import { sleep } from "../harness.ts";
-
-/** Each defines `server`, which serves `handle`. */
-const kinds = {
-  "node:http": "const server = createServer(handle).listen(port, host);",
-  upgrades: `
-    const server = createServer(handle).listen(port, host).on("upgrade", (_, socket) => {
-      socket.on("close", () => node.shared.set("closed", node.local().status)).write("HTTP/1.1 101");
-    });`,
-  Fastify: `
-    const server = (await import("fastify")).default().get("/*", (request, reply) => void handle(request.raw, reply.hijack().raw));
-    await server.addHook("onClose", () => node.shared.set("closed", true)).listen({ port, host });`,
-  "Socket.IO": `
-    const adapter = (await import("hearsay/socket.io")).createAdapter(node);
-    const server = new (await import("socket.io")).Server(createServer(handle).listen(port, host), { adapter });`,
-};
-
-interface Setup {
-  readonly kind?: keyof typeof kinds;
-  /** Source text of further options of `run`. */
-  readonly options?: string;
-  readonly env?: Record<string, string>;
-}
-
-/** Starts a program beside a peer. Its answer to `/held` waits for SIGUSR2. */
-async function start({ kind = "node:http", options = "", env = {} }: Setup = {}) {
-  const peer = await createNode({ name: "peer", bind: `${loopback}:0` });
-  const [port, probes] = [await freePort(), await freePort()];
-  const program = `
-    import { once } from "node:events";
-    import { createServer } from "node:http";
-    import { createNode } from "hearsay";
-    import { optionsFromEnv, run } from "hearsay/app";
-    const [host, port] = ["${loopback}", ${port}];
-    const node = await createNode({ ...optionsFromEnv(), name: "app", bind: host + ":0" });
-    const released = once(process, "SIGUSR2");
-    async function handle({ url }, response) {
-      console.log(url);
-      if (url === "/events") return response.writeHead(200, { "Content-Type": "text/event-stream" }).write(":\\n\\n");
-      if (url === "/held") await released.then(() => node.ready()).then(() => node.shared.set("held", true));
-      response.end("done");
-    }
-    ${kinds[kind]}
-    const cleanup = () => console.log("cleanup:", node.local().status);
-    await run(node, { servers: [server], probes: host + ":${probes}", timeoutMs: 3_600_000, cleanup, ${options} });`;
-  const child = spawn(process.execPath, ["--input-type=module", "-e", program], {
-    cwd: root,
-    env: { HEARSAY_SEEDS: `${loopback}:${peer.port}`, ...env },
-    stdio: ["ignore", "pipe", "pipe", "ipc"],
-  });
-  mayEnd(watch(child));
-  onTestFinished(() => peer.close().then(() => void child.kill("SIGKILL")));
-  let output = "";
-  const streams = [child.stdout!, child.stderr!].map((stream) => stream.on("data", (text) => (output += text)));
-  const ended = Promise.all([once(child, "exit"), ...streams.map((stream) => once(stream, "end"))]);
-  const ask = (path: string, at = port) =>
-    new Promise((resolve) => {
-      const sent = get({ host: loopback, port: at, path, agent: false }, (answer) =>
-        resolve(answer.resume().statusCode),
-      );
-      sent.on("error", (error: NodeJS.ErrnoException) => resolve(error.code));
-    });
-  return {
-    child,
-    peer,
-    port,
-    ask,
-    probe: (path: string) => ask(path, probes),
-    ready: once(child, "message").then(([message]) => message),
-    exitCode: ended.then(([[code]]) => code),
-    output: () => output,
-    untilLeft: () => expect.poll(() => peer.member("app")?.status).toBe("left"),
-  };
-}
-
-async function startWithOpenRequest(setup?: Setup) {
-  const app = await start(setup);
-  expect(await app.ready).toBe("ready");
-  const held = app.ask("/held");
-  await expect.poll(app.output).toContain("/held");
-  return { ...app, held };
-}
+import { checkHttp2, checkRaisedSignal, start, startWithOpenRequest } from "./run-program.ts";
 
 test.each([
   ["node:http", "disconnect"],
   ["Fastify", "SIGINT"],
   ["Socket.IO", "SIGTERM"],
+  ["Socket.IO, attached later", "shutdown"],
+  ["Socket.IO, created later", "SIGTERM"],
 ] as const)(
   "%s at %s: the stop waits for an open request, but for no idle connection or stream",
   async (kind, cause) => {
-    const app = await startWithOpenRequest({ kind });
+    const app = await startWithOpenRequest({ kind, env: { pm_id: "0" } });
     expect(await Promise.all(["/livez", "/readyz", "/metrics", "/"].map(app.probe))).toEqual([200, 200, 200, 404]);
     connect(app.port, loopback).on("error", () => {});
     expect(await app.ask("/events")).toBe(200);
-    for (const transport of kind === "Socket.IO" ? ["polling", "websocket"] : []) {
+    for (const transport of kind.startsWith("Socket.IO") ? ["polling", "websocket"] : []) {
       const client = io(`http://${loopback}:${app.port}`, { transports: [transport], reconnection: false });
       await expect.poll(() => client.connected).toBe(true);
     }
     if (cause === "disconnect") app.child.disconnect();
+    else if (cause === "shutdown") app.child.send(cause);
     else app.child.kill(cause);
     await expect.poll(() => app.ask("/")).toBe("ECONNREFUSED");
     expect(await Promise.all(["/livez", "/readyz"].map(app.probe))).toEqual([200, 503]);
@@ -119,6 +42,115 @@ test.each([
     expect(app.output()).toMatch(/^(\/.*\n)*cleanup: left\n$/);
   },
 );
+
+test.each(["node:http2", "Fastify with HTTP/2 on a second address"] as const)(
+  "%s: clients get GOAWAY, and open requests finish",
+  (kind) => checkHttp2({ kind }),
+);
+
+test("the exit waits until an HTTP/2 client on a slow link has its response", async () => {
+  const app = await start({ kind: "node:http2" });
+  await app.ready;
+  const [socket, link] = [connect({ port: app.port, host: loopback, allowHalfOpen: true }), new PassThrough()];
+  const createConnection = () => Duplex.from({ readable: link, writable: socket });
+  const session = connectHttp2(`http://${loopback}:${app.port}`, { createConnection }).on("error", () => {});
+  const held = text(session.request({ ":path": "/held" }));
+  await expect.poll(app.output).toContain("/held");
+  app.child.kill();
+  await expect.poll(() => app.probe("/readyz")).toBe(503);
+  app.child.kill("SIGUSR2");
+  await expect.poll(app.output).toContain("cleanup");
+  expect(await app.probe("/readyz")).toBe(503);
+  socket.pipe(link);
+  expect([await held, await app.exitCode]).toEqual(["done", 0]);
+});
+
+/** A job and a listener that take time, and hooks that use the node. */
+const work = `
+  const end = (name) => sleep(50).then(() => console.log(name));
+  await node.ready();
+  node.handle("echo", (value) => value);
+  node.ring({}).onRelease(() => end("work"));
+  server.addHook("preClose", () => end("preClose"));
+  server.addHook("onClose", async () => console.log(await node.request("app", "echo", "onClose")));
+  let runs = 0;
+  await new Promise((began) => schedule(node, "job", { everyMs: 1000 }, async () => {
+    if (runs++ > 0) return;
+    began();
+    await released.then(() => sleep(200)).then(() => end("work"));
+  }));`;
+const listen = "await server.listen({ port, host });";
+
+test.each([
+  ["by default", "", listen],
+  ["with forceCloseConnections", "forceCloseConnections: true", listen],
+  [
+    "with its own server",
+    "serverFactory: (handle) => createServer(handle)",
+    "await server.ready(); server.server.listen(port, host);",
+  ],
+  ["beside the program's own close", "", `${listen} process.on("SIGTERM", () => server.close());`],
+])("Fastify %s: preClose, open requests, jobs and onRelease, onClose, the leave", async (_, options, last) => {
+  const app = await startWithOpenRequest({
+    source: `const server = await fastify({ ${options} }); ${work} ${last}`,
+    options: "timeoutMs: 30_000",
+  });
+  const request = (path: string) =>
+    get({ host: loopback, port: app.port, path, agent: new Agent({ keepAlive: true }) });
+  const [unread] = await once(request("/large"), "response");
+  const [idle] = await once(request("/"), "response");
+  const idleClosed = once(idle.resume().socket, "close");
+  await app.ask("/events");
+  app.child.kill();
+  await expect.poll(app.output).toContain("preClose");
+  await idleClosed;
+  expect((await text(unread)).length).toBe(16_000_000);
+  expect(app.output()).toMatch(/preClose\n$/);
+  app.child.kill("SIGUSR2");
+  expect([await app.held, await app.exitCode], app.output()).toEqual([200, 0]);
+  expect(app.output()).toMatch(/^(\/.*\n)*preClose\nwork\nwork\nonClose\ncleanup: left\n$/);
+});
+
+test.each([
+  ["preClose", "new Promise(() => {})", 1],
+  ["onClose", "new Promise(() => {})", 1],
+  ["onClose", "Promise.reject(new Error())", 1],
+  ["onClose", "node.leave()", 0],
+])("the node leaves if Fastify's %s returns %s", async (hook, result, code) => {
+  const source = `const server = await fastify(); server.addHook("${hook}", () => ${result}); ${listen}`;
+  const app = await start({ source, options: result.startsWith("new") ? "timeoutMs: 3000" : "timeoutMs: 30_000" });
+  await app.ready;
+  app.child.kill();
+  expect(await app.exitCode, app.output()).toBe(code);
+  await app.untilLeft();
+});
+
+test("beside a listener of once, the stop outlasts a raised signal", () => checkRaisedSignal());
+
+test("beside another listener, only one repeat is ignored", async () => {
+  const app = await startWithOpenRequest({ after: 'process.on("SIGTERM", () => console.log("signal"));' });
+  for (const [i, ms] of [0, 1100].entries()) {
+    await sleep(ms);
+    app.child.kill();
+    await expect.poll(app.output).toContain("signal\n".repeat(i + 1));
+  }
+  app.child.kill();
+  expect(await app.exitCode).toBe(143);
+});
+
+test.each([
+  ["listens later", "server.listen(port, host);"],
+  ["never listens", ""],
+])("with a server that %s, run resolves before the message ready", async (_, last) => {
+  const app = await start({
+    source: "const server = createServer(handle);",
+    after: `process.send("resolved"); ${last}`,
+  });
+  const messages: unknown[] = [];
+  app.child.on("message", (message) => messages.push(message));
+  await expect.poll(() => messages).toEqual(["resolved", "ready"]);
+  expect(await app.ask("/")).toBe(last ? 200 : "ECONNREFUSED");
+});
 
 test("an upgraded connection ends before the leave", async () => {
   const app = await start({ kind: "upgrades" });
