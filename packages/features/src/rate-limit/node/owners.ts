@@ -85,9 +85,16 @@ export class Owners {
     return this.#owners.rank(key, 1)[0];
   }
 
-  /** The other members that most likely had this key before. */
+  /** The other members that most likely had this key before. Silent ones are asked only while counts are on their way. */
   holdersOf(key: string): string[] {
-    return this.#holders.rank(key, HOLDERS + 1).filter((name) => name !== this.host.name);
+    const names = this.#holders.rank(key, HOLDERS + 1).filter((name) => name !== this.host.name);
+    return this.isSettled(this.time.now()) ? names.filter((name) => !this.#peers.get(name)?.silence) : names;
+  }
+
+  /** Whether the member has not replied since counts were last on their way. Other members may then still hold its counts. */
+  mayLackCounts(name: string): boolean {
+    const peer = this.#peers.get(name);
+    return peer !== undefined && (peer.lastReply?.at ?? peer.addedAt) < this.#settledAt;
   }
 
   isSettled(now: number): boolean {

@@ -136,7 +136,7 @@ export class RingCounts {
     this.#measures.leftBehind += size;
     // The metrics of this process are unlikely to be read again.
     if (size > 0 && heir !== undefined) void this.owners.send(heir, ["left-behind", [size]], MOVE_TIMEOUT_MS);
-    return heir === undefined ? 0 : size;
+    return heir === undefined && !this.#mover.hasLostHeir ? 0 : size;
   }
 
   #route(call: Call, now: number): void {
@@ -173,8 +173,9 @@ export class RingCounts {
     });
   }
 
-  #isMiss({ hit, afterHolders }: Call, now: number): boolean {
-    return !afterHolders && !this.owners.isSettled(now) && !this.owned.has(hit[0], now);
+  #isMiss({ hit, afterHolders, to }: Call, now: number): boolean {
+    const { owners } = this;
+    return !afterHolders && (!owners.isSettled(now) || owners.mayLackCounts(to)) && !this.owned.has(hit[0], now);
   }
 
   /** Fetches the count of a key that may be on its way, then takes the call's next step. */
@@ -248,7 +249,7 @@ export class RingCounts {
       call.to = owner;
     }
     let isOpen = true;
-    if (kind === "hits") owners.whenSilent(owner, timeoutMs, () => isOpen && this.#answerEarly(batch, time.now()));
+    if (kind === "hits") owners.whenSilent(owner, timeoutMs, () => void this.#answerEarly(batch, () => isOpen));
     const reply = await owners.send(owner, [kind, hits], timer ? Math.max(timeoutMs, CORRECTION_MS) : timeoutMs);
     isOpen = false;
     timer?.close();
@@ -273,11 +274,20 @@ export class RingCounts {
     }
   }
 
-  /** A call whose count may be at a former owner keeps waiting, or it would count from zero. */
-  #answerEarly(batch: readonly Call[], now: number): void {
-    const calls = batch.filter((call) => this.seen.has(call.hit[0], now) || !this.#isMiss(call, now));
-    this.#noteUnconfirmed(calls, now);
-    for (const call of calls) this.#answerLocally(call, now);
+  /** A call whose count may be at another member waits for that count, or it would count from zero. */
+  async #answerEarly(batch: readonly Call[], isOpen: () => boolean): Promise<void> {
+    const { time } = this.owners;
+    const answer = (calls: readonly Call[]) => {
+      if (!isOpen()) return;
+      this.#noteUnconfirmed(calls, time.now());
+      for (const call of calls) this.#answerLocally(call, time.now());
+    };
+    const now = time.now();
+    answer(batch.filter((call) => this.seen.has(call.hit[0], now) || !this.#isMiss(call, now)));
+    const misses = batch.filter(({ isAnswered }) => !isAnswered);
+    if (misses.length === 0 || !isOpen() || !this.owners.isSettled(now)) return;
+    await this.#fetch(new Set(misses.map(({ hit }) => hit[0])), Math.ceil(timeoutOf(misses) / 2));
+    answer(misses);
   }
 
   /** The penalty makes each hit start the window again. */

@@ -59,3 +59,23 @@ test("a server does not take its own pause for the owner's silence", async () =>
   await pool.until(hits);
   expect(fallbacks()).toBe(1);
 });
+
+test("counts that have bypassed a frozen heir stay in force before and after its failure, without a further wait", async () => {
+  const pool = await createTestPool(4);
+  onTestFinished(() => pool.close());
+  const stores = pool.nodes.map((node) => storeOf(node));
+  await pool.advance("5s");
+  const ownerOf = (key: string) => pool.nodes[1]!.owner(stores[0]!.prefix + key)!.name;
+  const ofLeaver = Array.from({ length: 1000 }, (_, i) => `client-${i}`).filter((key) => ownerOf(key) === "node-0");
+  await pool.until(Promise.all(ofLeaver.map((key) => stores[0]!.increment(key))));
+  pool.pause(3, "30s");
+  await pool.until(pool.nodes[0]!.leave({ timeoutMs: 1000 }));
+  const leftAt = pool.now();
+  for (const key of ofLeaver.filter((key) => ownerOf(key) === "node-3")) {
+    const began = pool.now();
+    expect((await pool.until(stores[1]!.increment(key))).totalHits).toBe(2);
+    if (began > leftAt + 3000) expect(pool.now() - began).toBeLessThan(100);
+    await pool.advance(200);
+  }
+  expect(pool.nodes[1]!.member("node-3")!.status).toBe("failed");
+});
