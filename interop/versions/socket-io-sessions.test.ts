@@ -1,4 +1,4 @@
-/** Sessions of real Socket.IO clients move between servers of this version and of 0.4.0. */
+/** Sessions of real Socket.IO clients move between servers of this version and of 0.4.0 or 0.5.0. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
@@ -9,15 +9,16 @@ import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
 import { expect, onTestFinished, test } from "vitest";
-import { fourthRelease, released } from "../../scripts/released.mjs";
+import { fifthRelease, fourthRelease, released } from "../../scripts/released.mjs";
 import { mendedMs } from "../harness.ts";
 
 const current = { createNode, createAdapter };
+const releases: Record<string, string> = { "0.4.0": fourthRelease, "0.5.0": fifthRelease };
 const poll = (read: () => unknown) => expect.poll(read, { timeout: mendedMs });
 
 async function start(name: string, errors: Error[], seeds: string[] = []) {
-  const load = createRequire(join(await released(fourthRelease), "package.json"));
-  const library: typeof current = name === "0.4.0" ? { ...load("hearsay"), ...load("hearsay/socket.io") } : current;
+  const load = releases[name] && createRequire(join(await released(releases[name]), "package.json"));
+  const library: typeof current = load ? { ...load("hearsay"), ...load("hearsay/socket.io") } : current;
   const node = await library.createNode({ name, bind: "127.0.0.1:0", seeds });
   const http = createServer();
   const adapter = library.createAdapter(node, { routing: "rooms" });
@@ -36,6 +37,8 @@ async function start(name: string, errors: Error[], seeds: string[] = []) {
 test.each([
   ["0.4.0", "current"],
   ["current", "0.4.0"],
+  ["0.5.0", "current"],
+  ["current", "0.5.0"],
 ])("sessions move from %s to %s and back with their clients, and again at a close", async (from, to) => {
   const errors: Error[] = [];
   const first = await start(from, errors);

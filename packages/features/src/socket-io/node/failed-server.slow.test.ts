@@ -109,6 +109,51 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect([late.recovered, late.heard, clients[2]!.heard]).toEqual([true, ["first", 3], [1, 2, 3]]);
   });
 
+  test.each(seeds.flatMap((seed) => [false, true].map((thaws) => ({ seed, thaws }))))(
+    "pairs of servers leave within a second after their successors have joined: seed $seed, thaws $thaws",
+    async ({ seed, thaws }) => {
+      const rng = new Rng(seed);
+      const pick = (count: number) => Math.floor(rng.float() * count);
+      const cluster = await startCluster({ size: 4, seed, routing, server: { connectionStateRecovery: {} } });
+      const { pool, servers } = cluster;
+      const running = range(3);
+      const any = () => running[pick(running.length)]!;
+      const clients: Client[] = [];
+      for (const i of range(9)) clients.push(await cluster.client(i % 3, ["room"]));
+      let calls = 0;
+      async function serveWhile(goesOn: () => boolean) {
+        while (goesOn()) {
+          servers[any()]!.to("room").emit("said", calls++);
+          for (const client of clients) if (!client.isOpen && pick(2)) client.begin(any());
+          await pool.advance(100);
+        }
+      }
+      const serveUntil = (end: number) => serveWhile(() => pool.now() < end);
+      for (const count of [2, 1, 2, 1]) {
+        pool.pause(FAILED, thaws ? 2000 + pick(7000) : 20_000);
+        for (const _ of range(count)) {
+          await pool.add();
+          running.push(servers.length);
+          cluster.serve(servers.length);
+        }
+        await serveUntil(pool.now() + 200 + pick(6000));
+        let left = 0;
+        for (const at of running.splice(0, count))
+          void pool.nodes[at]!.leave({ timeoutMs: 1000 }).finally(() => left++);
+        await serveWhile(() => left < count);
+        await serveUntil(pool.now() + pick(4000));
+      }
+      await serveWhile(() => clients.some(({ isConnected }) => !isConnected));
+      await pool.advance("40s");
+      for (const { isConnected, recovered, heard } of clients)
+        expect([isConnected, recovered, (heard as number[]).toSorted((a, b) => a - b)]).toEqual([
+          true,
+          true,
+          range(calls),
+        ]);
+    },
+  );
+
   const fates = ["is frozen", "is cut off", "is cut off and removed", "loses power", "loses power and reboots"];
   test.each(fates.flatMap((fate) => seeds.map((seed) => ({ fate, seed }))))(
     "a server $fate: deploys and outages at random times end no session, seed $seed",
