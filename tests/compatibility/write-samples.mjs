@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Runs the build of a release, 0.4.0 or later, and keeps the files that it writes as samples for `stored-release.test.ts`:
+ * Runs the build of a release, 0.5.0 or later, and keeps its files as samples for `stored-release.test.ts` and `stored-aged.test.ts`:
  *
  *   node tests/compatibility/write-samples.mjs COMMIT tests/compatibility/stored-X.Y.Z.tar.gz
  *
@@ -8,7 +8,7 @@
  */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -18,7 +18,12 @@ import { released, releasedLibrary } from "../../scripts/released.mjs";
 const [commit, target] = process.argv.slice(2);
 if (!commit || !target) throw new Error("usage: write-samples.mjs COMMIT ARCHIVE");
 const archive = resolve(target);
-const bin = join(await released(commit), "dist/bin.js");
+const dist = join(await released(commit), "dist");
+const bin = join(dist, "bin.js");
+/** @type {typeof import("hearsay/testing")} */
+const { createTestPool } = await import(join(dist, "testing.js"));
+/** @type {typeof import("hearsay/app")} */
+const { schedule } = await import(join(dist, "app.js"));
 const { createNode, createDevice } = await releasedLibrary(commit);
 const folder = mkdtempSync(join(tmpdir(), "hearsay-samples-"));
 process.chdir(folder);
@@ -98,6 +103,33 @@ try {
 } finally {
   if (agent.kill()) await once(agent, "exit");
 }
+
+// A member ages in virtual time and is killed. Only then does its counter history stay in a file of its own.
+const pool = await createTestPool({ disk: "memory", nodes: [{ name: "stored", stateFile: "/state" }] });
+const aged = /** @type {import("hearsay").HearsayNode} */ (pool.nodes[0]);
+/** @param {string} name */
+const keep = (name, as = name) =>
+  writeFileSync(join("aged", as), /** @type {Uint8Array} */ (pool.disk(0).read(`/${name}`)));
+mkdirSync("aged");
+await pool.until(Promise.all([aged.shared.set("kept", 1), aged.shared.set("deleted", true)]));
+await pool.until(aged.saveState());
+keep("state", "stale");
+await pool.until(aged.shared.delete("deleted"));
+for (let i = 0; i < 300; i++) {
+  const former = await pool.add({ name: `web-${i}` });
+  await pool.until(former.counter("orders").add(1));
+  await pool.until(former.leave());
+}
+schedule(aged, "report", { everyMs: 86_400_000 }, () => {});
+// A member without peers keeps its tombstones.
+await pool.add();
+await pool.advance("26h");
+await pool.until(aged.saveState());
+await pool.until(aged.counter("orders").add(7));
+pool.crash(0);
+for (const name of ["state", "state.log", "state.history"]) keep(name);
+await pool.close();
+if (readFileSync("aged/state").includes("deleted")) throw new Error("the tombstone is not in the record of deletions");
 
 for (const file of ["source", "lost", "authority"]) rmSync(file);
 writeFileSync("public-keys.json", JSON.stringify({ authorityKey, publicKey, lostKey }));
