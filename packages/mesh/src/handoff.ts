@@ -31,7 +31,8 @@ export class Handoff {
   #retryMs = firstRetryMs;
   #unanswered = 0;
   #startedAt = 0;
-  #chosenAt = 0;
+  /** Number of requests to the present member since the last progress. Not a time, because this process may pause. */
+  #inVain = 0;
   /** Number of members tried. */
   #tried = 0;
 
@@ -78,11 +79,12 @@ export class Handoff {
     this.#review(now);
     if (now < this.nextDeadline()) return;
     const changeAt = Math.max(this.#changeAt, this.#progress.latestAt(now) + this.#retryMs);
-    const stalledAt = Math.max(this.#chosenAt, this.progressAt(now)) + stalledMs * this.#tried;
+    if (this.#progress.latestAt(now) >= this.#askAt - askEveryMs) this.#inVain = 0;
+    const hasStalled = ++this.#inVain * askEveryMs >= stalledMs * this.#tried;
     if (now >= changeAt + this.#lateness.allowanceMs(now) && this.#unanswered >= leastUnanswered) {
       this.#retryMs *= 2;
       this.#choose(now);
-    } else if (now >= stalledAt && this.#candidates().length > 1) this.#choose(now);
+    } else if (hasStalled && this.#candidates().length > 1) this.#choose(now);
     this.#ask(now);
   }
 
@@ -116,7 +118,7 @@ export class Handoff {
     this.#peer = candidates[this.#tried % candidates.length];
     if (this.#peer === undefined) return;
     this.#tried++;
-    this.#chosenAt = now;
+    this.#inVain = 0;
     this.#changeAt = now + this.#retryMs;
     this.#unanswered = 0;
     for (const data of this.#data) data.handOff(this.#peer, now);

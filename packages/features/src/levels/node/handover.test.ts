@@ -27,6 +27,7 @@ function stand(handover: (ms: number) => Outcome, progressMs = 0) {
       time,
       logger,
       commands,
+      hasDeadline: () => false,
       isLate: () => false,
       onCalled: note("command"),
       onTimeout: note("warns"),
