@@ -19,6 +19,8 @@ export interface Holder {
    * `HandOver.noteWrite`, and is not lost to a side without any.
    */
   onOutdated?(): void;
+  /** This process has stalled for so long that a peer may have taken over. */
+  onPause?(): void;
   /** Whether the running release has ended for this member, which then need not wait for the others. Must stay true. */
   isDoneWith?(member: string): boolean;
   /** How long a release waits for running work: ms. Default `LIMIT_MS`. If set, work that overruns is no failure. */

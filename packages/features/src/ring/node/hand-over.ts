@@ -194,6 +194,7 @@ export class HandOver {
 
   onPause(): void {
     this.#earlier.begin("resuming");
+    this.holder.onPause?.();
   }
 
   onQuestion({ from, standing }: Question) {
