@@ -2,7 +2,7 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createNode, type HearsayNode } from "hearsay";
+import { createNode, type HearsayNode, rendezvous } from "hearsay";
 import { schedule } from "hearsay/app";
 import { expect, onTestFinished, test } from "vitest";
 import { fifthRelease, released } from "../../scripts/released.mjs";
@@ -16,9 +16,13 @@ const TICK_MS = 400;
 /** A leave aborts some runs, and waits for others. */
 const RUN_MS = 700;
 
-test("an upgrade and a rollback finish each tick once, and lose no confirmed edit", async () => {
+async function oldLibrary(): Promise<typeof current> {
   const require = createRequire(join(await released(fifthRelease), "packages/hearsay/package.json"));
-  const old: typeof current = { ...require("hearsay"), ...require("hearsay/app") };
+  return { ...require("hearsay"), ...require("hearsay/app") };
+}
+
+test("an upgrade and a rollback finish each tick once, and lose no confirmed edit", async () => {
+  const old = await oldLibrary();
   const serving: HearsayNode[] = [];
   const rows = new Map<string, number[]>();
   const finished = new Map(JOBS.map((job) => [job, [] as number[]]));
@@ -97,4 +101,16 @@ test("an upgrade and a rollback finish each tick once, and lose no confirmed edi
   expect(problems).toEqual([]);
   expect([...rows.values()].flat().sort()).toEqual(confirmed.sort());
   for (const ticks of finished.values()) expect(ticks).toEqual([...new Set(ticks)]);
+});
+
+test("a failure raises no alert once a member of 0.5.0 owns the job", async () => {
+  const old = await oldLibrary();
+  const [first, second] = rendezvous("job", ["a", "b"], 2) as [string, string];
+  await using node = await createNode({ name: second, bind: "127.0.0.1:0" });
+  const failing = () => node.metrics().find(({ name }) => name === "hearsay_job_failing")!.samples[0]!.value;
+  schedule(node, "job", { everyMs: 1000 }, () => Promise.reject(new Error("planned")));
+  await waitFor(() => failing() === 1);
+  await using owner = await old.createNode({ name: first, bind: "127.0.0.1:0", seeds: [`127.0.0.1:${node.port}`] });
+  await new Promise((ran) => old.schedule(owner, "job", { everyMs: 1000 }, ran));
+  expect(failing()).toBe(0);
 });

@@ -44,6 +44,7 @@ const schedule = v.array(
     name,
     owner: name,
     isFailing: v.boolean(),
+    isStuck: v.optional(v.boolean()),
     success: v.optional(v.object(numbers("endedAt"))),
     failure: v.optional(v.object({ ...numbers("endedAt"), message: v.string() })),
     nextTick: v.optional(v.number()),

@@ -24,7 +24,7 @@ export function Jobs({ features: { ring = [], schedule = [] } }: Pick<Activity, 
         const status = schedule.find((row) => row.name === name);
         const { owner = here?.owner, success, failure, nextTick, isFailing = false } = status ?? {};
         return [
-          marked(short(name, NAME_LETTERS), isFailing && "failed"),
+          marked(short(name, NAME_LETTERS), status?.isStuck ? "stuck" : isFailing && "failed"),
           owner === undefined ? "none" : <MemberLink name={owner} />,
           dateText(success?.endedAt),
           failure ? `${dateText(failure.endedAt)}: ${clipped(failure.message)}` : "",

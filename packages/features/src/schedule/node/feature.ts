@@ -1,6 +1,7 @@
 /** Scheduled jobs in a node. Every member keeps the status of the pool's jobs, also if its program has registered none. */
 
-import type { HealthReason } from "@hearsay/node/api/api";
+import { revisionOf } from "@hearsay/mesh/capabilities";
+import type { HealthReason, Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
 import type { ApiHost, Feature } from "@hearsay/node/feature";
 import { isCandidate } from "@hearsay/node/member-selector";
@@ -19,11 +20,14 @@ import { isFailing, isJobName, isStatus, merge, type Status, statusIn } from "./
 
 /** The request is a job's name and status. The reply is the merged status. */
 export const statusHandler = "hearsay:job";
-export const statusRevision = 7;
-/** Before a job's name, in the shared key that holds its status, the id of its ring and its next tick. */
+const statusRevision = 7;
+/** Before a job's name, in the shared key that holds its status, the id of its ring and its plan. */
 export const statusPrefix = `${jobPrefix}\0status/`;
 /** Most statuses in memory (LRU). */
 const MAX_KEPT = 1024;
+
+/** Whether a member keeps the status of jobs. While an older member owns a job, its status is outdated. */
+export const reportsStatus = (member: Member | undefined) => revisionOf(member?.reservedTags ?? {}) >= statusRevision;
 
 const tableKey = keyOfCopies("job table");
 
@@ -59,15 +63,22 @@ export class JobTable {
     const members = node.members(presentStatuses).filter((one) => isCandidate(one, {}));
     return stored.flatMap(({ key, value, writer }) => {
       const name = key.slice(statusPrefix.length);
-      const { ring, nextTick } = Object(decodeValue(value));
+      const { ring, nextTick, stuckAt } = Object(decodeValue(value));
       if (typeof ring !== "string") return [];
       const holders = members.filter(({ reservedTags }) => markOf(reservedTags, ring)?.stage === Stage.owning);
       const [owner] = new Candidates(holders.map((one) => one.name)).rank(name, 1);
       if (owner === undefined) return [];
       const { success, failure } = this.status(name);
-      const row = { name, owner, success, failure, isFailing: isFailing({ success, failure }) };
+      const row = {
+        name,
+        owner,
+        success,
+        failure,
+        isFailing: reportsStatus(node.member(owner)) && isFailing({ success, failure }),
+      };
       // An earlier owner may have had another schedule.
-      return writer === owner && Number.isSafeInteger(nextTick) ? { ...row, nextTick } : row;
+      if (writer !== owner || !reportsStatus(node.member(owner)) || !Number.isSafeInteger(nextTick)) return row;
+      return { ...row, nextTick, isStuck: typeof stuckAt === "number" && node.scheduler.time.wallNow() > stuckAt };
     });
   }
 }

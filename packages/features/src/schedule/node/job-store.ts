@@ -1,23 +1,24 @@
 /** Keeps the record and the status of one job beyond this process: in shared keys, on witnesses, and in the state file. */
 
-import { revisionOf } from "@hearsay/mesh/capabilities";
 import { Candidates } from "@hearsay/node/rendezvous";
 import { pause } from "@hearsay/node/time/pause";
 import type { HandOverHost, RingView } from "../../ring/node/hand-over-contract.ts";
 import { stateFeature } from "../../state/node/feature.ts";
 import { jobPrefix } from "../../state/node/reserved-keys.ts";
 import { decodeValue, encodeValue } from "../../state/node/value-codec.ts";
-import { jobTableOf, statusHandler, statusPrefix, statusRevision } from "./feature.ts";
+import { jobTableOf, reportsStatus, statusHandler, statusPrefix } from "./feature.ts";
 import { type Attempts, isPlausible, type Status } from "./status.ts";
 
 /** The number of peers with which the owner exchanges the status. */
 const WITNESSES = 3;
 /** Longest wait for witnesses or for the state file: ms. */
 const WAIT_MS = 1000;
+/** Shortest time between two saves of the state file for one job: ms. */
+const SAVE_MS = 10_000;
 
 export class JobStore {
-  /** Published with the status, for the dashboards. */
-  nextTick = Number.POSITIVE_INFINITY;
+  /** Published with the status, for the dashboards: ms since 1970. */
+  plan: { readonly nextTick?: number; readonly stuckAt?: number } = {};
   readonly #host: HandOverHost;
   readonly #name: string;
   readonly #ring: RingView;
@@ -25,7 +26,8 @@ export class JobStore {
   /** The keys whose last write has failed. A series of failures is reported once. */
   readonly #refused = new Set<string>();
   #record: number | undefined;
-  #hasAttempted = false;
+  /** When this job last saved the state file: monotonic ms. */
+  #savedAt: number | undefined;
 
   constructor(host: HandOverHost, name: string, ring: RingView, onError: (error: unknown) => void) {
     this.#host = host;
@@ -57,8 +59,8 @@ export class JobStore {
   }
 
   saveStatus(news?: Status): void {
-    const nextTick = Number.isFinite(this.nextTick) ? this.nextTick : undefined;
-    void this.#write(statusPrefix + this.#name, { ...this.status(news), ring: this.#ring.id, nextTick });
+    const plan = Object.fromEntries(Object.entries(this.plan).filter(([, time]) => Number.isFinite(time)));
+    void this.#write(statusPrefix + this.#name, { ...this.status(news), ring: this.#ring.id, ...plan });
   }
 
   /** Resolves when a witness has the attempt; without witnesses, when the state file has it. */
@@ -66,8 +68,9 @@ export class JobStore {
     this.saveStatus({ attempts });
     const replies = this.#exchange();
     // A save rewrites the whole file. Beside witnesses, one save for each process bounds a job that ends them all.
-    const needsFile = replies.length === 0 || !this.#hasAttempted;
-    this.#hasAttempted = true;
+    const needsFile =
+      this.#savedAt === undefined || (replies.length === 0 && this.#time.now() - this.#savedAt >= SAVE_MS);
+    if (needsFile) this.#savedAt = this.#time.now();
     // Rejects at once without a state file.
     const saved = needsFile ? this.#state.saveState(undefined).catch(() => {}) : undefined;
     await this.#waitFor(
@@ -90,7 +93,7 @@ export class JobStore {
   /** The witnesses are the next owners of the job, and then other members. */
   #exchange(): Promise<Status>[] {
     const [host, name] = [this.#host, this.#name];
-    const able = host.members().filter(({ reservedTags }) => revisionOf(reservedTags) >= statusRevision);
+    const able = host.members().filter(reportsStatus);
     const peers = able.map((one) => one.name).filter((peer) => peer !== host.name);
     const groups = [peers.filter((peer) => this.#ring.has(peer)), peers.filter((peer) => !this.#ring.has(peer))];
     const witnesses = groups.flatMap((group) => new Candidates(group).rank(name, WITNESSES)).slice(0, WITNESSES);

@@ -2,7 +2,7 @@
 
 import type { MetricSpec } from "@hearsay/node/metrics/metric-table";
 import type { HistogramValues } from "@hearsay/node/time/histogram";
-import { isFailing, type Status } from "./status.ts";
+import type { Status } from "./status.ts";
 
 /** Upper limits of the buckets: ms. */
 export const durationLimits = [100, 1000, 10_000, 60_000, 300_000, 1_800_000, 7_200_000];
@@ -12,7 +12,7 @@ export interface JobNumbers {
   readonly counts: { readonly runs: number; readonly failures: number };
   readonly durations: HistogramValues;
   readonly status: Status;
-  readonly isStuck: boolean;
+  readonly isFailing: boolean;
 }
 
 const byName = (read: (job: JobNumbers) => number) => ({
@@ -51,6 +51,6 @@ export const jobMetricSpecs: readonly MetricSpec<readonly JobNumbers[]>[] = [
     name: "hearsay_job_failing",
     type: "gauge",
     help: "1 if a job's last run on any member failed, or its run on this node is stuck.",
-    ...byName(({ status, isStuck }) => Number(isStuck || isFailing(status))),
+    ...byName(({ isFailing }) => Number(isFailing)),
   },
 ];

@@ -12,7 +12,7 @@ import type { HandOver } from "../../ring/node/hand-over.ts";
 import { LIMIT_MS } from "../../ring/node/hand-over-contract.ts";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
 import type { RingApi, RingRelease } from "../../ring/node/ring-api.ts";
-import { jobTableOf } from "./feature.ts";
+import { jobTableOf, reportsStatus } from "./feature.ts";
 import { JobStore } from "./job-store.ts";
 import { durationLimits } from "./metrics.ts";
 import type { ScheduledJob, ScheduleOptions, Tick } from "./schedule-api.ts";
@@ -26,6 +26,8 @@ const CHECK_MS = 1000;
 const SYNC_POLL_MS = 50;
 /** Time for the shared key to arrive, if the record has not come with the hand-over: ms. */
 const GOSSIP_MS = 1000;
+/** The time in which a pool finds its only seed after a restart: ms. */
+const REUNION_MS = 5000;
 /** A run is stuck when it has outlasted two further ticks and this time: ms. */
 const STUCK_MS = 60_000;
 
@@ -69,6 +71,10 @@ class Job {
   #isCurrent = false;
   /** Monotonic ms. */
   #notBefore = 0;
+  /** Until then a pool may still find this node, which has begun alone: monotonic ms. */
+  #foundBy: number | undefined;
+  /** Whether the process has paused since the start of the latest run. */
+  #hasPaused = false;
   #isClosed = false;
 
   constructor(host: RingHost, name: string, next: NextTick, run: (tick: Tick) => unknown) {
@@ -81,7 +87,10 @@ class Job {
     next(next(this.#registeredAt));
     this.#handOver = host.handOvers.open(`job ${name}`, {
       patienceMs: { join: Number.POSITIVE_INFINITY, exit: LIMIT_MS, leave: PATIENCE_MS, lost: 0 },
-      release: ({ isReleased, reason }) => isReleased(name) && this.#abort(reason),
+      release: ({ isReleased, reason }) => isReleased(name) && this.#release(reason),
+      onPause: () => {
+        this.#hasPaused = true;
+      },
       note: {
         key: name,
         read: () => this.#recordForPeers(),
@@ -107,6 +116,11 @@ class Job {
     return this.#running !== undefined && this.#time.now() > this.#running.stuckAt;
   }
 
+  get isFailing(): boolean {
+    const owner = this.#handOver.ring.owner(this.name);
+    return this.isStuck || (reportsStatus(owner) && isFailing(this.status));
+  }
+
   /** Only the owner reports a failure, so that one job does not mark all members. */
   reasons(): HealthReason[] {
     const { name, status } = this;
@@ -124,20 +138,32 @@ class Job {
     return this.#handOver.close();
   }
 
-  /** @param reason `moved`: an orderly stop, because a join waits for the run */
-  #abort(reason: RingRelease["reason"]): Promise<void> | undefined {
+  /** @param reason `moved` during a run is an orderly stop, because a join waits for the run */
+  #release(reason: RingRelease["reason"]): Promise<void> | undefined {
     const running = this.#running;
+    if (running && !running.abort.signal.aborted) {
+      // A take-over without a pause is a partition. Later runs count all the same, since a job may saturate its network.
+      const isCutOff = !this.#hasPaused && running.attempts.begun <= MAX_ATTEMPTS;
+      if (reason === "moved" || isCutOff) this.#store.withdraw(running.attempts);
+    } else if (reason === "moved" && this.#isCurrent && this.#host.members().length > 1) {
+      // The next owner may start only after this process has ended.
+      const record = this.#recordForPeers();
+      if (record !== undefined) this.#store.saveRecord(record);
+    }
+    return this.#abort();
+  }
+
+  #abort(): Promise<void> | undefined {
     this.#isCurrent = false;
     this.#sleep.abort();
-    if (reason === "moved" && running && !running.abort.signal.aborted) this.#store.withdraw(running.attempts);
-    running?.abort.abort(new NodeError("ABORTED", `the job ${show(this.name)} passes to another member`));
-    return running?.ended;
+    this.#running?.abort.abort(new NodeError("ABORTED", `the job ${show(this.name)} passes to another member`));
+    return this.#running?.ended;
   }
 
   async #loop(): Promise<void> {
     const { activities, ended } = this.#host;
     const { registered } = jobTableOf(this.#host);
-    const stopListening = onAbort(ended, () => this.#abort("lost"));
+    const stopListening = onAbort(ended, () => this.#abort());
     const activity = () => {
       const owner = this.#handOver.ring.ownerOf(this.name);
       return { kind: "job", name: this.name, owner, isRunning: this.#running !== undefined, ...this.counts };
@@ -162,6 +188,8 @@ class Job {
   async #step(): Promise<number> {
     const [store, now, { signal }] = [this.#store, this.#time.wallNow(), this.#sleep];
     if (this.#host.node.isSyncing || this.#time.now() < this.#notBefore) return SYNC_POLL_MS;
+    const aloneMs = this.#waitForPoolMs(now);
+    if (aloneMs > 0) return Math.min(aloneMs, CHECK_MS);
     if (!this.#isCurrent) {
       await store.fetchStatus(signal);
       this.#isCurrent = !signal.aborted;
@@ -173,8 +201,8 @@ class Job {
       const saved = store.savedRecord;
       if (saved === undefined || (saved < record && this.#next(saved) <= record)) store.saveRecord(record);
       const first = this.#next(record);
-      if (first <= now) return await this.#attempt(first, latestTick(this.#next, first, now)).then(() => 1);
-      store.nextTick = first;
+      if (first <= now) return await this.#attempt(first, latestTick(this.#peek, first, now)).then(() => 1);
+      store.plan = { nextTick: first };
       store.saveStatus();
       return Math.min(first - now, CHECK_MS);
     } catch (error) {
@@ -183,23 +211,34 @@ class Job {
     }
   }
 
+  /** A restarted seed lacks the pool's record and attempts, so it waits, unless a tick has become due since its start. */
+  #waitForPoolMs(now: number): number {
+    const { settings, node } = this.#host;
+    const isLoneSeed = settings.seeds.length > 0 && node.joinProblem === undefined && this.#host.members().length === 1;
+    this.#foundBy ??= this.#time.now() + (isLoneSeed ? REUNION_MS : 0);
+    const leftMs = this.#foundBy - this.#time.now();
+    return leftMs > 0 ? Math.min(leftMs, this.#peek(this.#registeredAt) - now) : 0;
+  }
+
   /** Runs the ticks from `first` to `due` as one, or gives them up. */
   async #attempt(first: number, due: number): Promise<void> {
     const known = this.status.attempts;
     const earlier = known && known.tick >= first ? known : { tick: due, begun: 0, withdrawn: 0 };
-    this.#store.nextTick = this.#next(due);
     if (earlier.begun - earlier.withdrawn >= MAX_ATTEMPTS) {
       this.#store.saveRecord(Math.max(due, earlier.tick));
       return this.#fail(due, inTick(due), "given up after two attempts that ended in a crash or a take-over");
     }
     const attempts = { ...earlier, begun: earlier.begun + 1 };
+    const nextTick = this.#peek(due);
+    const stuckMs = Math.max(this.#peek(nextTick) - this.#time.wallNow(), STUCK_MS);
+    this.#store.plan = { nextTick, stuckAt: this.#time.wallNow() + stuckMs };
     await this.#store.saveAttempt(attempts, this.#sleep.signal);
     // During the wait the job may have moved, and a later record or tick may have come.
     const isHeld = this.#handOver.access(this.name) === "open" && !this.#sleep.signal.aborted;
     if (!isHeld || this.#store.record()! >= due) return this.#store.withdraw(attempts);
-    const now = this.#time.wallNow();
-    const tick = latestTick(this.#next, due, now);
-    const stuckAt = this.#time.now() + Math.max(this.#next(this.#next(tick)) - now, STUCK_MS);
+    const tick = latestTick(this.#peek, due, this.#time.wallNow());
+    const stuckAt = this.#time.now() + stuckMs;
+    this.#hasPaused = false;
     const abort = new AbortController();
     this.#running = { abort, attempts, stuckAt, ended: this.#runTick(tick, attempts, abort.signal) };
     await this.#running.ended;
@@ -224,13 +263,18 @@ class Job {
   #recordForPeers(): number | undefined {
     const [record, now] = [this.#store.record(), this.#time.wallNow()];
     if (record === undefined || record >= now || (this.status.attempts?.tick ?? record) > record) return record;
-    try {
-      return this.#next(record) === this.#next(now) ? now : record;
-    } catch {
-      // The owner reports the error.
-      return record;
-    }
+    const first = this.#peek(record);
+    return Number.isFinite(first) && first === this.#peek(now) ? now : record;
   }
+
+  /** Looks ahead. An error of `next` is reported only when the job has come that far. */
+  readonly #peek: NextTick = (after) => {
+    try {
+      return this.#next(after);
+    } catch {
+      return Number.POSITIVE_INFINITY;
+    }
+  };
 
   #fail(tick: number, where: string, error: unknown): void {
     const message = (describeThrown(error)[0] ?? show(error)).replace(/\s+/g, " ");

@@ -1,9 +1,10 @@
 /** Jobs that end their process, fail, hang or change their schedule, through the public API. */
 import { activityOf } from "@hearsay/node/activity";
+import { SeedRounds } from "@hearsay/node/engine/seed-rounds";
 import type { HearsayNode } from "hearsay";
 import { schedule, type Tick } from "hearsay/app";
 import type { TestNodeOptions } from "hearsay/testing";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { poolWith, sleep } from "../../ring/node/testing/documents.ts";
 
 const HOUR = 3_600_000;
@@ -98,6 +99,32 @@ test("a tick that blocks its event loop is given up after two take-overs", async
   expect([ticks(), warnings]).toEqual([[0, 0], [givenUp]]);
 });
 
+test("a tick is repeated after a partition, but not after any number of them", async () => {
+  const { pool, warnings, job, register, runner, ticks } = await setUp(2);
+  job.run = (_, tick) => aborted(tick);
+  pool.nodes.forEach(register);
+  await runner(1);
+  async function split() {
+    pool.partition([0]);
+    await pool.advance("15s");
+    pool.heal();
+    await pool.advance("45s");
+  }
+  await split();
+  expect([ticks(), warnings]).toEqual([[0, 0, 0], []]);
+  await split();
+  expect(warnings).toContainEqual(givenUp);
+});
+
+test("a frequent job of a lone member does not save the state file at each tick", async () => {
+  const { pool, job, register, runner } = await setUp(1, { everyMs: 500, more: withFile });
+  const versions = new Set<string>();
+  job.run = () => versions.add(`${pool.disk(0).read("/state")}`);
+  register(pool.nodes[0]!);
+  await runner(30);
+  expect(versions.size).toBeLessThanOrEqual(4);
+});
+
 test("collapsed ticks share their attempts", async () => {
   const { pool, warnings, job, register, runner, ticks } = await setUp(4, { everyMs: 2000 });
   job.run = never;
@@ -183,7 +210,7 @@ test.each([
   [10_000, 60_000],
   [50_000, 100_000],
 ])("with ticks every %i ms, a run is stuck after %i ms", async (everyMs, stuckMs) => {
-  const { pool, job, register, runner } = await setUp(1, { everyMs });
+  const { pool, job, register, runner } = await setUp(2, { everyMs });
   const node = pool.nodes[0]!;
   const after = (ms: number) =>
     pool.advance(ms).then(() => [reasonsOf([node]), metricOf(node, "failing"), node.health().ready]);
@@ -192,7 +219,9 @@ test.each([
   await runner(1);
   expect(await after(stuckMs - 1000)).toEqual([[], 0, true]);
   expect(await after(2000)).toEqual([["job-stuck"], 1, true]);
+  expect(rowsOf(pool.nodes[1]!)).toMatchObject([{ isStuck: true }]);
   expect(await after(2000)).toEqual([[], 0, true]);
+  expect(rowsOf(pool.nodes[1]!)).toMatchObject([{ isStuck: false }]);
 });
 
 test.each(["leave", "crash"])(
@@ -220,6 +249,60 @@ test.each(["leave", "crash"])(
     expect(await stopAllUntil(DAY + 2 * HOUR)).toEqual([0, DAY + HOUR]);
   },
 );
+
+test("the restart of a job's only member with a moved job starts no run", async () => {
+  const { pool, job, register, restart, skipTo, ticks } = await setUp(2);
+  register(pool.nodes[1]!);
+  await pool.advance("8s");
+  await skipTo(12 * HOUR);
+  job.shiftMs = HOUR;
+  await pool.until(pool.nodes[1]!.leave());
+  await restart(1);
+  await pool.advance("10s");
+  expect(ticks()).toEqual([0]);
+});
+
+test.each([
+  { isFatal: true, more: {} },
+  { isFatal: true, more: withFile },
+  { isFatal: false, more: withFile },
+])("a restarted sole seed waits for its pool's record and attempts: %j", async ({ isFatal, more }) => {
+  const { pool, options, warnings, job, register, restart, runner, skipTo, ticks } = await setUp(1, { more });
+  // The test pool gives each node several seeds.
+  const { set } = SeedRounds.prototype;
+  const seeds = [`${pool.nodes[0]!.address}:${pool.nodes[0]!.port}`];
+  using _ = vi.spyOn(SeedRounds.prototype, "set").mockImplementation(function (this: SeedRounds) {
+    set.call(this, seeds);
+  });
+  const peer = await pool.add(options);
+  if (isFatal) job.run = never;
+  register(pool.nodes[0]!);
+  await runner(1);
+  register(peer);
+  await pool.advance("1s");
+  if (!isFatal) {
+    await skipTo(12 * HOUR);
+    job.shiftMs = HOUR;
+  }
+  await restart(0);
+  await pool.advance("10s");
+  if (isFatal) await restart(await runner(2));
+  await pool.advance("15s");
+  expect([ticks(), warnings]).toEqual(isFatal ? [[0, 0], [givenUp]] : [[0], []]);
+});
+
+test("a function that throws after its last tick loses no tick", async () => {
+  const { pool, warnings, due } = await setUp(2);
+  const ticks: number[] = [];
+  function next(after: Date) {
+    const tick = [due, due + 2000, due + 4000].find((one) => one > Number(after));
+    if (tick === undefined) throw new Error("out of range");
+    return new Date(tick);
+  }
+  schedule(pool.nodes[0]!, "job", { next }, ({ time }) => ticks.push(Number(time) - due));
+  await pool.advance("12s");
+  expect([ticks, warnings]).toEqual([[0, 2000, 4000], [expect.stringContaining("next tick: out of range")]]);
+});
 
 test("hand-overs postpone no tick that is relative to the last one", async () => {
   const { pool } = await setUp(4);
