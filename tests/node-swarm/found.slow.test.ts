@@ -270,6 +270,9 @@ test.each([71, 231, 439, 483, 591, 1191])(
 test("no outdated document outlasts a partition in which one side has restarted", () =>
   expectNoViolation(drawOwnerHistory(2_000_089)));
 
+test("a process that has restarted in a partition is lost, although it knew the other side as suspects", () =>
+  expectNoViolation(drawOwnerHistory(2_000_191)));
+
 test("the return of a paused member is no loss for a member that entered the ring after it", () =>
   expectNoViolation(drawOwnerHistory(2_000_345)));
 

@@ -168,9 +168,13 @@ export class EarlierOwners {
     if (outcome !== "out") this.#asker.holder.note?.onMissed?.();
   }
 
+  get #meetsOtherSide(): boolean {
+    return !this.isSettled && this.#now() < this.#meetsUntil;
+  }
+
   #add(name: string, term: string, hadOtherTerm: boolean): void {
     const now = this.#now();
-    const isOfOtherSide = !this.isSettled && now < this.#meetsUntil && !hadOtherTerm;
+    const isOfOtherSide = this.#meetsOtherSide && !hadOtherTerm;
     if (isOfOtherSide && !this.#failed.has(name)) this.#failed.set(name, term);
     const peer = new Peer(name, term, meetings[this.#phase], this.#failed.get(name));
     if (peer.failedAs) peer.doubt(now, now);
@@ -360,6 +364,10 @@ export class EarlierOwners {
     if (failedAs && (term === failedAs || failed.includes(name + failedAs))) {
       if (!this.#isHarmless(name, standing)) this.#asker.holder.onOutdated?.();
       this.absences.onReturn(name, failedAs);
+    } else if (failedAs && this.#meetsOtherSide && this.#peers.get(name) === peer) {
+      // The process has started on the other side. A further question brings it the verdict.
+      this.#failed.set(name, peer.term!);
+      this.#peers.set(name, peer.renewed(this.#now()));
     }
     // A peer that keeps its term in spite of this node's verdict has found this node's side harmless.
     if (this.#peers.get(name) !== peer || this.#failed.get(name) !== term) return;
