@@ -1,38 +1,38 @@
 /** Reloads of `deploy/app` under the real PM2 with its default `kill_timeout`, under traffic, while a fourth member is frozen. */
-import { existsSync, readFileSync } from "node:fs";
+import { randomInt } from "node:crypto";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { rendezvous } from "hearsay";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { findPm2 } from "../../scripts/peers.mjs";
 import { needs } from "../../tests/needs.ts";
-import { mendedMs, Pool, waitFor } from "../harness.ts";
+import { mendedMs, Pool, sleep, waitFor } from "../harness.ts";
 import { Projects, run } from "../package/projects.ts";
 import { clientAddress, installApplication, Traffic } from "./traffic.ts";
 
 const pm2 = findPm2();
 const projects = new Projects();
 const DEPLOYS = Number(process.env.DEPLOYS ?? 5);
-const [WORKERS, CLIENTS] = [3, 60];
+const [WORKERS, CLIENTS, BLOCKED] = [3, 60, 80];
 const OWN_LEAVE = /^(\S+): member-leave \1$/gm;
-
-/** The frozen member has the first port. Its own counts may suffer, so it is the last choice as the owner of these clients. */
-const names = [7946, 7947, 7948, 7949, 7950, 7951].map((port) => `${hostname()}:${port}`);
-const blocked = Array.from({ length: 1000 }, (_, i) => clientAddress(i))
-  .filter((client) => rendezvous(` 900000 ${client}`, names, names.length).at(-1) === names[0])
-  .slice(0, 40);
+/** The frozen member starts first, and so has the first port. */
+const FROZEN = `${hostname()}:7946`;
 
 async function startSite(pool: Pool) {
   const folder = await installApplication(projects);
+  const config = join(folder, "pm2.config.cjs");
+  writeFileSync(config, readFileSync(config, "utf8").replace(/kill_timeout: .*/, ""));
   const { address } = pool.place("host");
   const place = [`HEARSAY_SEEDS=${address}`, `HOST=${address}`, `METRICS=${address}:9464-9479`];
-  const variables = ["-i", `PATH=${process.env.PATH}`, `HOME=${folder}`, ...place];
+  // The default `kill_timeout` leaves a request 480 ms, and its count can wait twice for a frozen member.
+  const variables = ["-i", `PATH=${process.env.PATH}`, `HOME=${folder}`, "COUNT_TIMEOUT_MS=150", ...place];
   const member = pool.run(["env", ...variables, "PORT=8081", process.execPath, join(folder, "app.mjs")]);
   await new Promise((resolve) => member.stdout!.once("data", resolve));
 
   const command = [...variables, "PM2_DISCRETE_MODE=true", "PM2_DISABLE_VERSION_CHECK=true", process.execPath, pm2!];
   let ofPm2 = "";
-  const daemon = pool.run(["env", ...command, "start", join(folder, "pm2.config.cjs"), "--no-daemon"]);
+  const daemon = pool.run(["env", ...command, "start", config, "--no-daemon"]);
   daemon.stdout!.on("data", (text) => (ofPm2 += text));
   const log = (kind: string) => {
     const path = join(folder, `.pm2/logs/web-${kind}.log`);
@@ -42,29 +42,52 @@ async function startSite(pool: Pool) {
   await waitFor(() => count(/: ready/g) === WORKERS);
   const traffic = new Traffic(`http://${address}:8080`);
   onTestFinished(() => traffic[Symbol.dispose]());
+  const addresses = Array.from({ length: 1000 }, (_, i) => clientAddress(i));
+  const blocked = Array.from({ length: BLOCKED }, () => addresses.splice(randomInt(addresses.length), 1)[0]!);
   await traffic.start(blocked, CLIENTS, 100);
+
+  /** The clients whose counts the member has owned while it ran. Only these may pass the limit. */
+  const ownClients = new Set<string>();
+  function noteOwnClients(): void {
+    const names = new Set([FROZEN]);
+    for (const [, name, event] of log("out").matchAll(/^(\S+): (ready|member-leave \1)$/gm))
+      names[event === "ready" ? "add" : "delete"](name!);
+    for (const client of blocked)
+      if (rendezvous(` 900000 ${client}`, [...names], 1)[0] === FROZEN) ownClients.add(client);
+  }
+  noteOwnClients();
 
   async function check(): Promise<void> {
     await traffic.finish();
     const failures = count(/member-failed/g);
-    console.log({ ...traffic.counts, failures }, log("error"));
+    const stopsBeforeVerdict = log("out").split("member-failed")[0]!.match(OWN_LEAVE)?.length ?? 0;
+    console.log({ ...traffic.counts, failures, stopsBeforeVerdict, ownClients: ownClients.size }, log("error"));
     const stops = DEPLOYS * WORKERS;
-    expect(traffic.faults).toEqual([]);
-    expect(traffic.counts.notRecovered).toBe(0);
-    expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
+    const allowed = Array.from(ownClients, (client) => `blocked client ${client}: 200`);
+    expect.soft(traffic.faults.filter((fault) => !allowed.includes(fault))).toEqual([]);
+    expect.soft(traffic.counts.notRecovered).toBe(0);
+    expect.soft(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
     expect([...new Set(ofPm2.match(/exited with code.*/g))]).toEqual(["exited with code [0] via signal [SIGINT]"]);
     expect(count(/^(\S+): member-leave (?!\1$)/gm)).toBeGreaterThanOrEqual(stops * WORKERS);
     expect(count(OWN_LEAVE)).toBe(stops);
     expect(count(/member-failed \S+:7946$/gm)).toBe(failures);
   }
   const exits = () => ofPm2.match(/exited with code/g)?.length ?? 0;
-  return { member, traffic, count, exits, check, reload: () => run(folder, "env", ...command, "reload", "web") };
+  return {
+    member,
+    traffic,
+    count,
+    exits,
+    noteOwnClients,
+    check,
+    reload: () => run(folder, "env", ...command, "reload", "web"),
+  };
 }
 
 describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.platform === "linux"), () => {
-  test("a member freezes before each stop: no request is cut, and no session or count is lost", async () => {
+  test("a member freezes before each stop: no request is cut, no session is lost, and only its own counts suffer", async () => {
     await using pool = new Pool("frozen");
-    const { member, traffic, count, exits, check, reload } = await startSite(pool);
+    const { member, traffic, count, exits, noteOwnClients, check, reload } = await startSite(pool);
     const joins = () => count(/member-join/g);
     const until = (read: () => number, least: number) =>
       expect.poll(read, { interval: 10, timeout: mendedMs }).toBeGreaterThanOrEqual(least);
@@ -76,6 +99,7 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
         member.kill("SIGSTOP");
         await until(exits, deploy * WORKERS + stopped);
         member.kill("SIGCONT");
+        noteOwnClients();
       }
       await reloading;
       await traffic.untilConnected();
@@ -83,16 +107,24 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
     await check();
   });
 
-  test("a member stays frozen, and is declared failed: the same", async () => {
-    await using pool = new Pool("failed");
-    const { member, traffic, count, check, reload } = await startSite(pool);
-    member.kill("SIGSTOP");
-    // An outage before the verdict does not recover, as after a crash.
-    await waitFor(() => count(/member-failed/g) >= WORKERS);
-    for (let deploy = 0; deploy < DEPLOYS; deploy++) {
-      await reload();
-      await traffic.untilConnected();
-    }
-    await check();
-  });
+  test.each(["before", "around", "after"])(
+    "a member stays frozen, and deploys begin %s the verdict",
+    async (moment) => {
+      await using pool = new Pool(moment);
+      const { member, traffic, count, check, reload } = await startSite(pool);
+      const verdict = () => waitFor(() => count(/member-failed/g) > 0);
+      const joins = count(/member-join/g);
+      // A worker can take seconds to start, so only a freeze after its join leaves time for stops before the verdict.
+      if (moment === "before") void waitFor(() => count(/member-join/g) > joins).then(() => member.kill("SIGSTOP"));
+      else member.kill("SIGSTOP");
+      if (moment === "around") await sleep(randomInt(1000, 4000));
+      if (moment === "after") await verdict();
+      for (let deploy = 0; deploy < DEPLOYS; deploy++) {
+        await reload();
+        await traffic.untilConnected();
+        await verdict();
+      }
+      await check();
+    },
+  );
 });
