@@ -65,6 +65,7 @@ test.each(["delete", "clear"] as const)("the %s of a member that was cut off hol
   const { pool, caches, all, read, write } = await setUp();
   await write(0, "old");
   pool.partition([2]);
+  await pool.advance("20s");
   await pool.until(() => pool.nodes[2]!.alive().length === 0, "5m");
   await all(keys.map((key) => caches[2][verb](key)));
   pool.heal();
