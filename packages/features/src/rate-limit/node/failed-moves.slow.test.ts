@@ -85,3 +85,14 @@ test.each([...codes, "NO_HANDLER"])(
     expect(metric(node, "rate_limit_keys_left_behind_total")).toBe(own.length);
   },
 );
+
+test("a leave moves its counts to a member that creates its store at that moment", async () => {
+  const pool = await createTestPool(2);
+  onTestFinished(() => pool.close());
+  const store = storeOf(pool.nodes[0]!, HOUR_MS);
+  await pool.advance("5s");
+  await pool.until(Promise.all(keys.map(store.increment)));
+  storeOf(pool.nodes[1]!, HOUR_MS);
+  await pool.until(pool.nodes[0]!.leave());
+  expect(metric(pool.nodes[1]!, "rate_limit_keys")).toBe(keys.length);
+});

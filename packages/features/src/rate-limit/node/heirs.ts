@@ -41,7 +41,8 @@ export class Heirs {
   /** With `isolate`, a member whose main thread is frozen answers pings, so a missing first reply counts as silence, too. */
   get areSilent(): boolean {
     const isFrozen = (name: string) => !this.#heir(name).hasConfirmed && this.#owedMs(name) >= PATIENCE_MS;
-    return this.#names.every((name) => this.#owners.host.stop.isSilent(name) || isFrozen(name));
+    const names = this.#names;
+    return names.length > 0 && names.every((name) => this.#owners.host.stop.isSilent(name) || isFrozen(name));
   }
 
   get hasAnyFailed(): boolean {
