@@ -76,7 +76,9 @@ test("leave warns of messages that no other member has", async () => {
   pool.partition([0], [1]);
   burst(pool.nodes[0]!, 2).catch(ignore);
   await pool.until(pool.nodes[0]!.leave().catch(ignore));
-  expect(warnings).toContainEqual(expect.stringMatching(/^2 messages of channels have reached no other member/));
+  expect(warnings).toContainEqual(
+    expect.stringMatching(/: 3 retained .*\. 2 messages of channels have reached no other member/),
+  );
 });
 
 test("a subscriber waits for messages that their absent sender keeps, although a newer subscriber lacks them", async () => {
