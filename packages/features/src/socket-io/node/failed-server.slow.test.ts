@@ -94,6 +94,46 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect(kept()).toEqual([recovers, true, true]);
   });
 
+  test("a session moves although a failed server's last call, for another room, has not reached its holder", async () => {
+    const cluster = await startCluster({ size: 4, routing, server: { connectionStateRecovery: {} } });
+    const { pool, servers } = cluster;
+    const client = await cluster.client(0, ["room"]);
+    await cluster.client(1, ["other"]);
+    await pool.advance("2s");
+    pool.cut(0, FAILED);
+    servers[0]!.emit("said", "first");
+    await pool.advance("90s");
+    servers[FAILED]!.to("other").emit("said", "not for the client");
+    await pool.advance("1s");
+    pool.partition([FAILED]);
+    await pool.advance("30s");
+    client.close();
+    expect(await client.connect(2)).toMatchObject({ recovered: true, heard: ["first"] });
+  });
+
+  test("a moved session outlasts the return of a removed server that its holder has forgotten", async () => {
+    const cluster = await startCluster({ routing, server: { connectionStateRecovery: {} } });
+    const { pool, servers } = cluster;
+    const client = await cluster.client(0);
+    client.socket.emit("said", "first");
+    await pool.until(cluster.stop(1));
+    await cluster.restart(1);
+    await pool.advance("2s");
+    client.close();
+    await client.connect(1);
+    servers[2]!.emit("said", "second");
+    await pool.advance("2s");
+    pool.partition([2]);
+    await pool.advance("30s");
+    await pool.until(pool.nodes[0]!.forceLeave("s2"));
+    await pool.advance("12m");
+    pool.heal();
+    await pool.advance("2m");
+    servers[2]!.emit("said", "third");
+    await pool.advance("1s");
+    expect([client.isConnected, client.heard]).toEqual([true, ["first", "second", "third"]]);
+  });
+
   test("a session gets the calls of a server that none of its holders has met", async () => {
     const { cluster, pool, clients, say, replace } = await start();
     await replace(0);

@@ -84,6 +84,11 @@ export class Origin {
     return isComparable && this.knownSeq > this.seq;
   }
 
+  /** A routing origin that is only silent does not count: the calls may have been for other servers. */
+  get hasKnownLoss(): boolean {
+    return this.goneAt !== undefined && this.lacksCalls && (this.kept !== undefined || this.hasClosed || this.hasEnded);
+  }
+
   get cannotReturn(): boolean {
     return this.isFinal && this.hasEnded;
   }

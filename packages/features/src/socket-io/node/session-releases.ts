@@ -101,7 +101,7 @@ export class SessionReleases {
 
     const ended = origins.filter(({ cannotReturn }) => cannotReturn).map(({ id }) => id);
     // The taker may never learn of a loss that this server knows of.
-    const lossy = origins.filter(({ goneAt, lacksCalls }) => goneAt !== undefined && lacksCalls);
+    const lossy = origins.filter(({ hasKnownLoss }) => hasKnownLoss);
     const release: Release = { sessions: [], events: [], ended };
     const first = writer.eventCount;
     let [handled, bytes] = [0, 0];

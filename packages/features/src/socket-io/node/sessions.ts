@@ -277,9 +277,10 @@ export class Sessions {
     return this.#behind.get(id) ?? [];
   }
 
-  /** A session from before this server's start also needs the earlier calls of the server `id`, which its former holders may not have met. */
+  /** A session from before this server's start also needs the earlier calls of the server `id`, if its former holders have not met that server. */
   onFirstLink(id: string, startedAt: number): void {
-    for (const session of this.byPid.values()) if (session.since < startedAt) this.#putBehind(session, id);
+    for (const session of this.byPid.values())
+      if (session.since < startedAt && !session.positions.has(id)) this.#putBehind(session, id);
   }
 
   /** Notes the progress of a replay, which may be interrupted. */

@@ -22,11 +22,11 @@ test.each<[string, number, ClusterOptions["routing"], (cluster: Cluster) => unkn
   ["after the restart", 0, "rooms", (cluster) => cluster.restart(2).then(() => cluster.pool.advance("3s"))],
 ])(
   "a crashed server's last call is lost, so a client that returns %s to server %i does not recover",
-  async (_, to, routing, wait) => {
+  async (moment, to, routing, wait) => {
     const { cluster, pool, servers, client } = await start({ routing });
     client.close();
     servers[2]!.to("room").emit("said", "lost");
-    pool.crash(2);
+    pool.crash(2, { powerCut: moment === "after the restart" });
     await wait(cluster);
     await client.connect(to);
     // Until the crash is noticed, the server counts as slow, and its calls as late.
