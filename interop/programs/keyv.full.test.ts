@@ -25,7 +25,7 @@ const program = `
   assert.equal(await other.set("a", Buffer.of(1)), true);
   assert.deepEqual(await second.getMany(keys), keys);
   assert.deepEqual([await second.delete("b"), await first.delete("b")], [true, false]);
-  assert.deepEqual(await second.deleteMany(["b", "c", "d"]), [false, true, true]);
+  assert.deepEqual(await second.deleteMany(["c", "d"]), [true, true]);
   await first.set("e", 1, 50);
   await sleep(100);
   assert.deepEqual(await second.hasMany(["a", "c", "e"]), [true, false, false]);

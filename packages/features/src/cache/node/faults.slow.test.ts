@@ -241,3 +241,16 @@ test("clear resolves in a large pool whose members have not used the cache yet",
   const [cache] = pool.nodes.slice(0, 3).map((node) => createCache(node, { name: "test", maxBytes: 1000 }));
   await pool.until(cache!.clear());
 });
+
+test("a hung load delays a later fetch for 3 s while the owner is silent", async () => {
+  const { pool, caches, keyAt } = await setUp();
+  pool.cut(0, 2);
+  void codeOf(caches[0].fetch(keyAt(2), slowLoad().load));
+  await pool.advance("1s");
+  expect(
+    await pool.until(
+      caches[0].fetch(keyAt(2), () => 1),
+      3100,
+    ),
+  ).toBe(1);
+});

@@ -19,7 +19,7 @@ export interface KeyvStore {
   get<V>(key: string): Promise<V | undefined>;
   /** As `Cache.set`. A `ttl` of 0 is no expiry. Rejects after 0.4 s if the owner has not answered the latest read of the key either. */
   set(key: string, value: unknown, ttl?: number | string): Promise<void>;
-  /** Sets all entries concurrently. Keyv 5 gets `true` for each entry. */
+  /** Sets all entries concurrently. Once Keyv has taken the store, resolves to `true` for each entry. */
   setMany(entries: readonly { key: string; value: unknown; ttl?: number | string }[]): Promise<void>;
   /** Whether `get` finds a value. */
   has(key: string): Promise<boolean>;
@@ -29,7 +29,7 @@ export interface KeyvStore {
   getMany<V>(keys: readonly string[]): Promise<(V | undefined)[]>;
   /** As `Cache.delete`. */
   delete(key: string): Promise<boolean>;
-  /** Whether all keys had a value. Keyv 6 gets the result of each key. */
+  /** Whether all keys had a value. Keyv 6 repeats this result for each key. */
   deleteMany(keys: readonly string[]): Promise<boolean>;
   /** Drops the keys of the namespace. Without a namespace, drops all keys. */
   clear(): Promise<void>;
@@ -55,15 +55,14 @@ export function keyvStore(cache: Cache): KeyvStore {
     }
     throw error;
   };
-  /** The version of the Keyv that has taken this store. Each passes on the result of one bulk call, and specifies a list for it. */
-  let keyv: 5 | 6 | undefined;
-  let wasInspected = false;
+  /** Keyv 5 passes on the result of `setMany`, and specifies a list for it. */
+  let isInKeyv = false;
   // Keyv 6 leaves namespaces to a store only if the store has all of these methods.
   const store: KeyvStore = {
     namespace: undefined,
     opts: {},
     on(event?: string) {
-      if (event === "error") keyv = wasInspected ? 6 : 5;
+      isInKeyv ||= event === "error";
       return store;
     },
     get: <V>(key: string) => cache.get(prefixed(key)).catch(warnAndThrow) as Promise<V | undefined>,
@@ -74,18 +73,14 @@ export function keyvStore(cache: Cache): KeyvStore {
     },
     async setMany(entries) {
       await Promise.all(entries.map(({ key, value, ttl }) => store.set(key, value, ttl)));
-      return keyv === 5 ? (entries.map(() => true) as never) : undefined;
+      return isInKeyv ? (entries.map(() => true) as never) : undefined;
     },
     has: async (key) => (await store.get(key)) !== undefined,
     hasMany: (keys) => Promise.all(keys.map(store.has)),
     getMany: <V>(keys: readonly string[]) => Promise.all(keys.map(store.get<V>)),
     delete: (key) => cache.delete(prefixed(key)).catch(warnAndThrow),
-    async deleteMany(keys) {
-      const results = await Promise.all(keys.map(store.delete));
-      return keyv === 6 ? (results as never) : results.every(Boolean);
-    },
+    deleteMany: async (keys) => (await Promise.all(keys.map(store.delete))).every(Boolean),
     clear: () => own.clearPrefix(prefixed("")),
   };
-  // Only Keyv 6 reads this property, before it calls `on`.
-  return Object.defineProperty(store, "capabilities", { get: () => void (wasInspected = true) });
+  return store;
 }

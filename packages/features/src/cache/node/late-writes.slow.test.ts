@@ -44,18 +44,18 @@ test.each(["delete", "clear"] as const)("a newcomer's set undoes no %s at the ea
   expect(await read(1)).toEqual([undefined]);
 });
 
-test.each([0, 3, 150])("the first writes of members that create a cache %i ms apart are stored", async (ms) => {
+test.each([0, 3, 50, 150])("the first writes of members that create a cache %i ms apart are stored", async (ms) => {
   await using pool = await createTestPool(4);
   const open = (i: number) => createCache(pool.nodes[i]!, { name: "test", maxBytes: i === 0 ? 0 : 1e6 });
   const calls: Promise<unknown>[] = [];
   for (const i of pool.nodes.keys()) {
-    if (i < 2 || ms < 100) for (const key of keys) calls.push(open(i).set(key + i, 1), open(i).set(key + i, 2));
-    open(i);
+    for (const key of keys) calls.push(open(i).set(key + i, 1), open(i).set(key + i, 2));
+    calls.push(open(i).delete("unrelated"));
     await pool.advance(ms);
   }
   await pool.until(Promise.all(calls));
   await pool.advance("3s");
-  const reads = (ms < 100 ? [0, 1, 2, 3] : [0, 1]).flatMap((i) => keys.map((key) => open(1).get(key + i)));
+  const reads = [0, 1, 2, 3].flatMap((i) => keys.map((key) => open(1).get(key + i)));
   expect(new Set(await pool.until(Promise.all(reads)))).toEqual(new Set([2]));
 });
 
@@ -90,3 +90,37 @@ test("after an unanswered read, Keyv's set of that key rejects soon and deletes 
   await all([patient, pool.advance("4s")]);
   expect(await read(1, [key, unread])).toEqual([undefined, "new"]);
 });
+
+test.each(["crashes", "leaves", "starts late"])(
+  "a script's set undoes no delete if the only owner %s",
+  async (fate) => {
+    await using pool = await createTestPool(3);
+    const open = (i: number) => createCache(pool.nodes[i]!, { name: "test", maxBytes: i === 2 ? 1e6 : 0 });
+    for (const i of fate === "starts late" ? [1] : [0, 1, 2]) open(i);
+    await pool.advance("15s");
+    if (fate !== "starts late") pool.pause(0, 1500);
+    const early = open(0).set("k", "old");
+    await pool.advance(400);
+    await pool.until(open(1).delete("k"));
+    if (fate === "crashes") pool.crash(2);
+    if (fate === "leaves") await pool.until(pool.nodes[2]!.leave());
+    if (fate !== "starts late") await pool.restart(2);
+    open(2);
+    await pool.until(early);
+    await pool.advance("3s");
+    expect(await pool.until(open(1).get("k"))).toBeUndefined();
+  },
+);
+
+test.each([false, true])(
+  "a busy caller's set passes its own delete, but no other (another one: %s)",
+  async (hasOther) => {
+    const { pool, caches, all, read, keyAt } = await setUp();
+    const key = keyAt(2);
+    pool.pause(0, 400);
+    const calls = [caches[0].delete(key), caches[0].set(key, 1)];
+    await pool.advance(300);
+    await all(hasOther ? [...calls, caches[1].delete(key)] : calls);
+    expect(await read(1, [key])).toEqual([hasOther ? undefined : 1]);
+  },
+);

@@ -33,6 +33,8 @@ interface Running {
   readonly lease: number | undefined;
   /** Undefined: the load was aborted or takes too long, and another caller takes over. */
   readonly shared: Promise<{ value: string | undefined } | undefined>;
+  /** The wait of the calls that may not share the result. It has a limit, because the load may hang. */
+  ended?: Promise<unknown>;
 }
 
 export class Loads {
@@ -52,6 +54,7 @@ export class Loads {
     const begunBefore = this.#begun;
     /** The loads that this call has waited for, by their leases if they have one. */
     const awaited = new Set<number | Running | undefined>();
+    let outwaited: Running | undefined;
     for (let attempt = 0; ; attempt++) {
       throwIfAborted(call.signal, "fetch");
       const {
@@ -71,10 +74,14 @@ export class Loads {
         const loaded = await running.shared;
         if (loaded) return loaded.value;
       } else if (isLeased) awaited.add(lease);
-      else if (running && awaited.size < MAX_WAITS) {
+      else if (running && awaited.size < MAX_WAITS && running !== outwaited) {
         // The calls that arrive during this load share the next one.
         awaited.add(running.lease ?? running);
-        await running.shared.catch(() => {});
+        running.ended ??= within(this.#host.node.scheduler.time, LEASE_MS, running.shared, () => undefined).catch(
+          () => {},
+        );
+        await running.ended;
+        outwaited = running;
         continue;
       } else return this.#begin(call, undefined);
       await this.#router.backOff(attempt);
@@ -132,7 +139,7 @@ export class Loads {
   /** Waits only briefly for the owner, and ignores a failure: the lease then expires. */
   #tell(operation: Operation): Promise<unknown> {
     const { time } = this.#host.node.scheduler;
-    const write = { operation, beganAt: time.now() };
+    const write = this.#router.begin(operation);
     const written = this.#router.write(write, write.beganAt + WRITE_MS).catch(() => false);
     return within(time, READ_MS, written, () => false);
   }

@@ -40,8 +40,10 @@ const outcomes = ["hit", "miss", "again", "silent", "conflict", "granted", "load
 export interface Result {
   /** A write's `hit` says that the key had a value. `again`: the callee does not hold the key now. `silent`: no reply came. */
   readonly outcome: (typeof outcomes)[number];
-  /** For a `set` the table's version, for `granted` and `loading` the lease. */
+  /** For a `set` the table's version, for a `delete` the key's former version, for `granted` and `loading` the lease. */
   readonly token?: number;
+  /** The `figure` of the reply that has brought this result. */
+  readonly figure?: number;
   readonly value?: string | undefined;
 }
 
@@ -127,9 +129,9 @@ function readOperation([verb, key, token = 0, ttl = 0, value]: Row): Operation {
   return { verb, key, token, ttl, value } as Operation;
 }
 
-function readResult([outcome, token = 0, value]: Row): Result {
+function readResult([outcome, token = 0, value]: Row, figure: unknown): Result {
   check(outcomes.includes(outcome as never) && isNumber(token));
-  return { outcome, token, value } as Result;
+  return { outcome, token, figure, value } as Result;
 }
 
 /** @throws NodeError BAD_VALUE */
@@ -146,5 +148,5 @@ export function readMessage(bytes: unknown): Message {
 export function readResults(bytes: unknown, [, asked]: Message): Results {
   const [figure, rows] = unpack(bytes, IN_REPLY);
   check(isNumber(figure) && (rows.length > 0 || asked.length === 0));
-  return [figure as number, rows.map(readResult)];
+  return [figure as number, rows.map((row) => readResult(row, figure))];
 }

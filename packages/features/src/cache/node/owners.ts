@@ -2,6 +2,7 @@
 
 import crypto from "node:crypto";
 import { readyAloneReason } from "@hearsay/node/engine/ready-alone";
+import { holdersOf } from "../../ring/node/inquiries.ts";
 import type { NodeRing, RingHost } from "../../ring/node/node-ring.ts";
 import { markOf, Stage } from "../../ring/protocol/drain-tag.ts";
 import { packMessage, type Result, readResults, type Send } from "./messages.ts";
@@ -9,12 +10,16 @@ import { packMessage, type Result, readResults, type Send } from "./messages.ts"
 /** From this revision on, the version of a table rises with time. */
 const CLOCK_REVISION = 7;
 
+/** The owners' terms, by name. */
+export type Terms = ReadonlyMap<string, string>;
+
 export class Owners {
   readonly ring: NodeRing;
   /** The name of the cache's requests. */
   readonly handler: string;
   readonly #host: RingHost;
   readonly #versions = new Map<string, number>();
+  #listed: { readonly version: number; readonly terms: Terms } | undefined;
 
   constructor(host: RingHost, name: string) {
     this.#host = host;
@@ -39,6 +44,18 @@ export class Owners {
     if (isAlone || node.isSyncing) return false;
     const listed = node.members(["alive", "leaving", "failed"]);
     return listed.every(({ reservedTags }) => (markOf(reservedTags, this.ring.id)?.stage ?? Stage.out) === Stage.out);
+  }
+
+  get terms(): Terms {
+    const version = this.#host.node.membersVersion;
+    if (this.#listed?.version !== version) this.#listed = { version, terms: holdersOf(this.#host, this.ring.id).terms };
+    return this.#listed.terms;
+  }
+
+  /** Whether an owner has begun, and another one has ended, since `before`. The new one may know nothing of the other's writes. */
+  isSuccessor(owner: string, before: Terms): boolean {
+    const hasChanged = (name: string) => name !== this.#host.name && before.get(name) !== this.terms.get(name);
+    return hasChanged(owner) && [...before.keys()].some(hasChanged);
   }
 
   /** The version in an owner's latest reply, or 0. */

@@ -7,9 +7,10 @@ import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import { Lane, READ_MS } from "./lane.ts";
 import { type Operation, type Result, WRITE_MS } from "./messages.ts";
-import type { Owners } from "./owners.ts";
+import type { Owners, Terms } from "./owners.ts";
 import { PROMPT_MS, SetFence } from "./set-fence.ts";
 import type { Shard } from "./shard.ts";
+import { versionBefore } from "./table.ts";
 
 /** The bounds of the exponential backoff. */
 const FIRST_WAIT_MS = 5;
@@ -24,13 +25,14 @@ const noBacklog = () => {};
 export interface Write {
   readonly operation: Operation;
   readonly beganAt: number;
+  readonly terms: Terms;
 }
 
 export interface Written {
   /** The write that the owner has confirmed. */
   readonly write: Write;
   readonly hadValue: boolean;
-  /** The version with which a `set` was stored, or 0. */
+  /** The table's version after the write, or 0 if another write may have come between its start and its end. */
   readonly version: number;
 }
 
@@ -83,13 +85,17 @@ export class Router {
     return { outcome: "silent" };
   }
 
+  begin(operation: Operation): Write {
+    return { operation, beganAt: this.#time.now(), terms: this.#owners.terms };
+  }
+
   /** @throws NodeError TIMED_OUT, LEFT, CLOSED */
   async write(write: Write, deadline: number, { previous, next }: Neighbours = {}): Promise<Written> {
-    const { node, name, requests } = this.#host;
-    const { membersVersion } = node;
+    const { name, requests } = this.#host;
     const { key } = write.operation;
     let attempt = 0;
     let wasSilent = false;
+    let marginMs = 0;
     let now = this.#time.now();
     const hasWaited = () => attempt > 0 || now - write.beganAt > PROMPT_MS;
     const fence = new SetFence(hasWaited() ? (previous?.version ?? 0) : undefined);
@@ -100,6 +106,8 @@ export class Router {
       const owner = this.#ownerOf(key);
       if (owner === undefined) {
         if (this.#hasNoEntries) return { write, hadValue: false, version: 0 };
+        // Writes leave no trace while no owner exists. This margin reaches beyond the versions of a table that is created later.
+        if (now - beganAt > PROMPT_MS && this.#owners.areNone) marginMs = WRITE_MS - PROMPT_MS;
         await this.backOff(attempt++, deadline);
         continue;
       }
@@ -107,14 +115,26 @@ export class Router {
       const lane = this.#laneOf(isQuick ? this.#quick : this.#patient, owner, now);
       const known = owner === name ? this.#shard!.table.version(now) : this.#owners.versionOf(owner);
       const sent = operation.verb === "set" ? fence.attempt(operation, attempt === 0 ? known : 0) : operation;
-      const { outcome, token = 0 } = lane ? await lane.ask(sent, deadline) : this.#shard!.run(sent, now);
-      if (outcome === "hit" || outcome === "miss") return { write, hadValue: outcome === "hit", version: token };
+      const {
+        outcome,
+        token = 0,
+        figure = this.#shard?.table.version(now) ?? 0,
+      } = lane ? await lane.ask(sent, deadline) : this.#shard!.run(sent, now);
       now = this.#time.now();
+      if (outcome === "hit" || outcome === "miss") {
+        const wasUndisturbed = token > 0 && token <= versionBefore(figure, now - beganAt);
+        return {
+          write,
+          hadValue: outcome === "hit",
+          version: sent.verb === "set" ? token : wasUndisturbed ? figure : 0,
+        };
+      }
       wasSilent ||= outcome === "silent";
-      if (outcome !== "conflict") await this.backOff(attempt++, deadline);
-      // The silent owner may have restarted, and forgotten its last writes.
-      else if (wasSilent && node.membersVersion !== membersVersion) fence.giveUp();
-      else if (this.#owners.hasClock(owner)) fence.onConflict(owner, token, hasWaited() ? now - beganAt : 0);
+      if (outcome !== "conflict") {
+        fence.onWait();
+        await this.backOff(attempt++, deadline);
+      } else if (hasWaited() && this.#owners.isSuccessor(owner, write.terms)) fence.giveUp();
+      else if (this.#owners.hasClock(owner)) fence.onConflict(owner, token, hasWaited() ? now - beganAt + marginMs : 0);
       // An owner of 0.5.0 cannot tell when the key has changed.
       else if (wasSilent || (attempt > 0 && beganAt > this.#startEndsAt)) fence.giveUp();
       else fence.onConflict(owner, token, 0);

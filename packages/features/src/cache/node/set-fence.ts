@@ -36,6 +36,11 @@ export class SetFence {
     this.#token = versionBefore(version, waitedMs);
   }
 
+  /** The version of a prompt conflict is later than the start of the call. */
+  onWait(): void {
+    if (this.#conflicts > 0 && this.#datedFor === undefined) this.#token = 0;
+  }
+
   giveUp(): void {
     this.#isInDoubt = true;
   }

@@ -26,8 +26,6 @@ export class Shard {
   readonly #owners: Owners;
   readonly #host: RingHost;
   #hasAdopted = false;
-  /** The latest write to a key that this node has released: monotonic ms. */
-  #releasedWriteAt: number | undefined;
   #move: Move | undefined;
   /** Ends the running transfer. */
   #moving: AbortController | undefined;
@@ -43,10 +41,9 @@ export class Shard {
       onOutdated: this.#dropAll,
       release: (release) => this.#release(release),
       isDoneWith: (member) => this.#move?.isDoneWith(member) ?? false,
-      // A `set` that waits for this node's release must not undo the writes that this node has confirmed meanwhile.
-      note: {
-        read: () => this.#releasedWriteAt && Math.floor(this.#now() - this.#releasedWriteAt),
-        take: (agoMs) => this.handOver.holdsShare || this.table.fence(this.#now(), Math.max(0, agoMs)),
+      changes: {
+        read: () => this.table.releasedChanges(this.#now()),
+        take: (changes) => this.table.adoptChanges(changes, this.#now()),
       },
     });
     host.stop.add({ leftBehind: () => this.#leftBehind(name) });
@@ -141,13 +138,13 @@ export class Shard {
       if (entry) released.push(entry);
     });
     signal.removeEventListener("abort", this.#dropAll);
-    this.#releasedWriteAt = this.table.absentChangedAt;
+    this.table.endRelease();
     await move.deliver(await byRecency(this.#host, released));
   }
 
   readonly #dropAll = (): void => {
-    this.#releasedWriteAt = this.#now();
     this.table.clear(this.#now());
+    this.table.endRelease();
     this.#moving?.abort();
   };
 

@@ -2,6 +2,7 @@
 
 import type { HearsayNode } from "hearsay";
 import { createCache } from "hearsay/cache";
+import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { codeOf, keys, metric, setUp } from "./testing/caches.ts";
 
@@ -106,3 +107,22 @@ test.each([
   expect(await pool.until(Promise.all([script.get("k"), script.fetch("k", () => 2)]), 1)).toEqual([undefined, 2]);
   expect(await all([script.set("a", 1), script.delete("k"), script.clear()].map(codeOf))).toEqual(outcomes);
 });
+
+test.each([1, 2, 3, 4])(
+  "deletes hold if the sides of a partition take over at different times (seed %i)",
+  async (seed) => {
+    await using pool = await createTestPool({ nodes: 5, seed });
+    const [, cache] = pool.nodes.slice(0, 2).map((node) => createCache(node, { name: "test", maxBytes: 1e6 }));
+    const forAll = (call: (key: string) => Promise<unknown>) => pool.until(Promise.all(keys.map(call)));
+    await forAll((key) => cache!.set(key, "old"));
+    await pool.advance("15s");
+    pool.partition([0]);
+    await pool.until(() => pool.nodes[1]!.member("node-0")!.status === "failed");
+    await forAll((key) => cache!.delete(key));
+    await pool.advance("30s");
+    pool.heal();
+    await pool.until(() => pool.nodes.every((node) => node.alive().length === 4), "5m");
+    await pool.advance("3s");
+    expect(await forAll((key) => cache!.get(key))).not.toContain("old");
+  },
+);

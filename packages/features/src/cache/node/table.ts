@@ -8,13 +8,14 @@
 
 import { fnvText } from "@hearsay/core";
 import { LRUCache } from "lru-cache";
+import { type Changes, MAX_CHANGES } from "../../ring/node/hand-over-messages.ts";
 import { type MovedEntry, type Operation, type Result, WRITE_MS } from "./messages.ts";
 
 /** Time after which a lease ends unless it is renewed. */
 export const LEASE_MS = 3000;
 /** The heap that an entry takes beside its key and value. */
 const ENTRY_BYTES = 256;
-/** Removed keys share this many versions. A collision costs a `set` one more round trip, or its value if it had to wait. */
+/** Older removals share this many versions. A collision costs a `set` one more round trip, or its value if it had to wait. */
 const BUCKETS = 4096;
 const VERSIONS_PER_MS = 1000;
 
@@ -40,7 +41,7 @@ const copyOf = (text: string, encoding: BufferEncoding) => Buffer.from(text, enc
 export const sizeOf = ({ key, content }: Pick<Entry, "key" | "content">): number =>
   ENTRY_BYTES + 2 * key.length + (typeof content === "string" ? content.length : 0);
 
-const bucketOf = (key: string) => (fnvText(key) >>> 0) % BUCKETS;
+const bucketOf = (hash: number) => (hash >>> 0) % BUCKETS;
 
 export class Table {
   evictions = 0;
@@ -54,8 +55,12 @@ export class Table {
   #version: number;
   /** Any key may have changed at this version. */
   #floor: number;
-  /** The latest change of a key that has no entry here any more. */
+  /** The versions of the latest removals, by the hash of the key. */
+  readonly #recent = new Map<number, number>();
+  /** The latest version in `#removed`. */
   #latestRemoval = 0;
+  /** The versions of the absent keys at the end of the last release. */
+  #released: { readonly keys: readonly [hash: number, version: number][]; readonly others: number } | undefined;
 
   /** @param firstVersion random, so that versions and leases of other processes match none of this table */
   constructor(maxBytes: number, firstVersion: number, now: number) {
@@ -70,9 +75,21 @@ export class Table {
     return this.#version;
   }
 
-  /** When a key without an entry has last changed. The next owner of the key cannot see that change. */
-  get absentChangedAt(): number {
-    return (Math.max(this.#floor, this.#latestRemoval) - this.#origin) / VERSIONS_PER_MS;
+  endRelease(): void {
+    this.#released = { keys: [...this.#recent], others: Math.max(this.#floor, this.#latestRemoval) };
+  }
+
+  /** Omits the keys whose changes are older than any waiting `set`. */
+  releasedChanges(now: number): Changes | undefined {
+    if (!this.#released) return undefined;
+    const ago = (version: number) => Math.floor((this.version(now) - version) / VERSIONS_PER_MS);
+    const keys = this.#released.keys.map(([hash, version]) => [hash, ago(version)] as const);
+    return { keys: keys.filter(([, agoMs]) => agoMs < WRITE_MS), others: ago(this.#released.others) };
+  }
+
+  adoptChanges({ keys, others }: Changes, now: number): void {
+    this.fence(now, others);
+    for (const [hash, agoMs] of keys) this.#noteRemoval(hash, versionBefore(this.#version, agoMs));
   }
 
   get bytes(): number {
@@ -90,8 +107,8 @@ export class Table {
       this.#store(key, lease, now + LEASE_MS, now);
       return { outcome: "granted", token: lease };
     }
+    const changed = this.#versionOf(key, entry);
     if (verb === "set") {
-      const changed = Math.max(this.#floor, entry?.version ?? this.#removed[bucketOf(key)]!);
       // A caller repeats a `set` whose reply was lost.
       const isRepeat = entry?.token === token && content === value && token >= this.#floor;
       if ((token < changed && !isRepeat) || token > this.#version)
@@ -100,7 +117,7 @@ export class Table {
     if (verb === "renew") entry!.expiresAt = now + LEASE_MS;
     else if (value !== undefined) this.#store(key, copyOf(value, "latin1"), now + ttl, now, token);
     else this.#delete(key, now);
-    return { outcome: typeof content === "string" ? "hit" : "miss", token: verb === "set" ? this.#version : 0 };
+    return { outcome: typeof content === "string" ? "hit" : "miss", token: verb === "set" ? this.#version : changed };
   }
 
   /** Stores an entry of an earlier owner, unless it would evict one that was used later. */
@@ -154,7 +171,7 @@ export class Table {
         last.index = index;
         if (index < this.#all.length) this.#all[index] = last;
         if (reason === "evict") this.evictions++;
-        if (reason !== "set" && version > this.#floor) this.#noteRemoval(key, version);
+        if (reason !== "set" && version > this.#floor) this.#noteRemoval(fnvText(key), version);
       },
     });
   }
@@ -166,7 +183,7 @@ export class Table {
 
   #delete(key: string, now: number): void {
     this.#entries.delete(key);
-    this.#noteRemoval(key, this.#tick(now));
+    this.#noteRemoval(fnvText(key), this.#tick(now));
   }
 
   #use(key: string, now: number): Entry | undefined {
@@ -190,9 +207,19 @@ export class Table {
     }
   }
 
-  #noteRemoval(key: string, version: number): void {
-    const bucket = bucketOf(key);
-    this.#removed[bucket] = Math.max(this.#removed[bucket]!, version);
-    this.#latestRemoval = Math.max(this.#latestRemoval, version);
+  /** The key has not changed after this version. */
+  #versionOf(key: string, entry: Entry | undefined): number {
+    const hash = fnvText(key);
+    return Math.max(this.#floor, this.#recent.get(hash) ?? 0, entry?.version ?? this.#removed[bucketOf(hash)]!);
+  }
+
+  #noteRemoval(hash: number, version: number): void {
+    this.#recent.set(hash, Math.max(this.#recent.get(hash) ?? 0, version));
+    if (this.#recent.size <= MAX_CHANGES) return;
+    for (const [one, removal] of this.#recent) {
+      this.#removed[bucketOf(one)] = Math.max(this.#removed[bucketOf(one)]!, removal);
+      this.#latestRemoval = Math.max(this.#latestRemoval, removal);
+    }
+    this.#recent.clear();
   }
 }

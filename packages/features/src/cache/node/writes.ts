@@ -36,7 +36,7 @@ export class Writes {
   /** @throws NodeError TIMED_OUT, LEFT, CLOSED */
   add(operation: Operation): Promise<Written> {
     const { key } = operation;
-    const write = { operation, beganAt: this.#host.node.scheduler.time.now() };
+    const write = this.#router.begin(operation);
     const last = this.#turns.get(key);
     if (last && !last.hasBegun) {
       last.write = write;

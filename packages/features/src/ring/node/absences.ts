@@ -68,10 +68,12 @@ export class Absences {
   /** @param failedAs the receiver's term, if this node regards it as failed */
   accountFor(name: string, failedAs: string | undefined): Account {
     const ago = (at: number | undefined) => (at === undefined ? at : Math.floor(this.#time.now() - at));
-    const relisted = failedAs && this.#ends.get(name + failedAs)?.relisted;
+    const end = failedAs ? this.#ends.get(name + failedAs) : undefined;
+    const relisted = end?.relisted;
     return {
       wrote: ago(this.#wroteAt),
       wroteBeforeTerm: ago(this.#wroteBeforeTermAt),
+      tookOver: failedAs ? (ago(end?.at) ?? Number.MAX_SAFE_INTEGER) : undefined,
       wroteInstead: failedAs ? ago(relisted ? relisted.wroteAt : this.#wroteAt) : undefined,
       ended: Array.from(this.#ends.values(), ({ name, term, at }) => [name, term, ago(at)!]),
       forgotten: ago(this.#forgottenAt),
@@ -90,8 +92,9 @@ export class Absences {
       (end) => end.name === from && isRecent(end) && (end.term === term || failed.includes(from + end.term)),
     );
     if (!absence || !account) return false;
+    const firstVerdictAt = Math.min(absence.at, now - (account.tookOver ?? 0));
     // Other members may have taken over a little earlier, and a partition begins well before its first verdict.
-    const [writesSince, endsSince] = [absence.at - NOTICE_MS, absence.at - LIMIT_MS];
+    const [writesSince, endsSince] = [firstVerdictAt - NOTICE_MS, firstVerdictAt - LIMIT_MS];
     const isSince = (at: number, agoMs: number | undefined) => agoMs !== undefined && now - agoMs >= at;
     const writes = [absence.term === term ? account.wrote : account.wroteBeforeTerm, account.wroteInstead];
     if (writes.some((agoMs) => isSince(writesSince, agoMs))) return false;

@@ -3,7 +3,6 @@
  * All times are monotonic ms.
  */
 
-import { revisionOf } from "@hearsay/mesh/capabilities";
 import { Candidates } from "@hearsay/node/rendezvous";
 import { markOf } from "../protocol/drain-tag.ts";
 import { Absences } from "./absences.ts";
@@ -165,7 +164,7 @@ export class EarlierOwners {
     const isDead = (this.#host.node.member(name)?.state ?? "dead") === "dead";
     if (isDead) this.#failed.set(name, term!);
     this.absences.onEnd(name, term!, !isDead && this.#phase !== "resuming");
-    if (outcome !== "out") this.#asker.holder.note?.onMissed?.();
+    if (outcome !== "out") this.#asker.holder.note?.onMissed();
   }
 
   get #meetsOtherSide(): boolean {
@@ -242,7 +241,7 @@ export class EarlierOwners {
     const listed = [...this.#failed].filter(([member]) => member === name || this.#host.node.member(member));
     const failed = listed.map(([member, term]) => member + term).concat(this.#lostAs);
     const isAccountable = this.#asker.holder.onOutdated && failed.length > 0;
-    const isRead = isAccountable && revisionOf(this.#host.node.member(name)?.reservedTags ?? {}) >= accountRevision;
+    const isRead = isAccountable && this.#ring.revisionOf(name) >= accountRevision;
     const account = isRead ? this.absences.accountFor(name, this.#failed.get(name)) : undefined;
     return { failed, account, late: peer?.met === "late" || peer?.met === "admitted" ? peer.term : undefined };
   }

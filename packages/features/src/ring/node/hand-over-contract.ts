@@ -4,6 +4,7 @@ import type { Member } from "@hearsay/node/api/api";
 import type { ApiHost } from "@hearsay/node/feature";
 import type { WarningCode } from "@hearsay/node/log/process-warning";
 import type { NodeRequests } from "../../requests/node/node-requests.ts";
+import type { Changes } from "./hand-over-messages.ts";
 import type { Ring, RingRelease } from "./ring-api.ts";
 
 /** The limit for running handlers, for a listener, and for a silent peer: ms. */
@@ -27,14 +28,15 @@ export interface Holder {
   readonly patienceMs?: Readonly<Record<Cause, number>>;
   /** Whether a leave releases in its phase `handOver` instead of `finish`. Such a holder always asks its peers at once. */
   readonly movesData?: boolean;
-  /** A number that travels to the next owners. */
+  /** Travel to the next owners, so that a write that waits for the release undoes no later one. */
+  readonly changes?: { read(): Changes | undefined; take(changes: Changes): void };
+  /** For a ring with one key: a number that travels to the next owner. */
   readonly note?: {
-    /** For a ring with one key, whose next owner gets the note before this node leaves. */
-    readonly key?: string;
+    readonly key: string;
     read(): number | undefined;
     take(note: number): void;
     /** A peer is gone without a last note. */
-    onMissed?(): void;
+    onMissed(): void;
   };
 }
 
@@ -46,6 +48,7 @@ export interface RingView extends Ring {
   readonly label: string;
   readonly names: readonly string[];
   refresh(): void;
+  revisionOf(member: string): number;
   has(member: string): boolean;
   ownerOf(key: string): string | undefined;
 }

@@ -19,14 +19,24 @@ export type State = (typeof states)[number];
 
 export const isPassing = (state: State): boolean => state === "unaware" || state === "releasing";
 
-/** From this revision on, members read an `Account`. */
+/** From this revision on, members read an `Account` and `Changes`. */
 export const accountRevision = 7;
 export const MAX_ENDED = 64;
+export const MAX_CHANGES = 256;
+
+/** The ages of the last writes to the keys that the sender has released: ms. */
+export interface Changes {
+  readonly keys: readonly (readonly [hash: number, agoMs: number])[];
+  /** Of all other keys. */
+  readonly others: number;
+}
 
 /** The sender's last confirmed writes, and the terms that it has seen end. Each number is an age in ms. Undefined is never. */
 export interface Account {
   readonly wrote: number | undefined;
   readonly wroteBeforeTerm: number | undefined;
+  /** The sender's verdict on the receiver. */
+  readonly tookOver: number | undefined;
   /** Until the sender listed the failed receiver again. */
   readonly wroteInstead: number | undefined;
   readonly ended: readonly (readonly [name: string, term: string, agoMs: number])[];
@@ -42,6 +52,7 @@ export interface Standing {
   /** The receiver's term that the sender did not know when it settled. */
   readonly late?: string | undefined;
   readonly note?: number | undefined;
+  readonly changes?: Changes | undefined;
   /** Only after a failure, and for a holder with `onOutdated`. */
   readonly account?: Account | undefined;
 }
@@ -70,19 +81,25 @@ export interface Answer {
 const isText = (value: unknown) => typeof value === "string" && value.length <= 1024;
 
 function isAccount(value: unknown): boolean {
-  const { wrote = 0, wroteBeforeTerm = 0, wroteInstead = 0, ended, forgotten = 0 } = Object(value);
+  const { wrote = 0, wroteBeforeTerm = 0, tookOver = 0, wroteInstead = 0, ended, forgotten = 0 } = Object(value);
   const isEnd = (one: unknown) =>
     Array.isArray(one) && isText(one[0]) && isText(one[1]) && Number.isSafeInteger(one[2]);
   const hasEnds = Array.isArray(ended) && ended.length <= MAX_ENDED && ended.every(isEnd);
-  return hasEnds && [wrote, wroteBeforeTerm, wroteInstead, forgotten].every(Number.isSafeInteger);
+  return hasEnds && [wrote, wroteBeforeTerm, tookOver, wroteInstead, forgotten].every(Number.isSafeInteger);
+}
+
+function areChanges(value: unknown): boolean {
+  const { keys, others } = Object(value);
+  const isAge = (ms: number) => Number.isSafeInteger(ms) && ms >= 0;
+  const isChange = (one: unknown) => Array.isArray(one) && Number.isSafeInteger(one[0]) && isAge(one[1]);
+  return Array.isArray(keys) && keys.length <= MAX_CHANGES && keys.every(isChange) && isAge(others);
 }
 
 function isStanding(value: unknown): boolean {
-  const { term, state, failed, late = "", note = 0, account } = Object(value);
+  const { term, state, failed, late = "", note = 0, account, changes } = Object(value);
+  if ((account !== undefined && !isAccount(account)) || (changes !== undefined && !areChanges(changes))) return false;
   const hasTexts = Array.isArray(failed) && [term, late].concat(failed).every(isText);
-  return (
-    hasTexts && states.includes(state) && Number.isSafeInteger(note) && (account === undefined || isAccount(account))
-  );
+  return hasTexts && states.includes(state) && Number.isSafeInteger(note);
 }
 
 /** @throws NodeError BAD_VALUE */

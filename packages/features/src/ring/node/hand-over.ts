@@ -4,7 +4,7 @@ import { onAbort } from "@hearsay/node/api/on-abort";
 import { markText, Stage } from "../protocol/drain-tag.ts";
 import { EarlierOwners } from "./earlier-owners.ts";
 import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";
-import { isPassing, type Question, type Standing, type State } from "./hand-over-messages.ts";
+import { accountRevision, isPassing, type Question, type Standing, type State } from "./hand-over-messages.ts";
 import { ask } from "./inquiries.ts";
 import { NOTICE_MS } from "./peer.ts";
 import { Releases } from "./releases.ts";
@@ -230,8 +230,7 @@ export class HandOver {
     const { stop } = this.#host;
     const [failure] = await Promise.all([this.#releases.ended, this.#announced]);
     // This process may end before the next owner asks.
-    const key = this.holder.note?.key;
-    const heir = key === undefined ? key : this.ring.ownerOf(key);
+    const heir = this.holder.note && this.ring.ownerOf(this.holder.note.key);
     if (heir !== undefined && !stop.isSilent(heir)) await ask(this.#host, this.#question(heir), stop.patienceMs);
     this.#announce(Stage.out);
     if (failure) throw failure;
@@ -320,6 +319,7 @@ export class HandOver {
   #onStanding(from: string, standing: Standing): void {
     this.#follow();
     if (standing.note !== undefined) this.holder.note?.take(standing.note);
+    if (standing.changes && !this.#earlier.isSettled) this.holder.changes?.take(standing.changes);
     if (this.#stage === Stage.owning && this.#earlier.hasTakenOver(from, standing, this.#term)) this.#beginTerm("lost");
   }
 
@@ -336,6 +336,7 @@ export class HandOver {
       term: this.#term,
       state: this.#stateFor(to),
       note: this.holder.note?.read(),
+      changes: this.ring.revisionOf(to) >= accountRevision ? this.holder.changes?.read() : undefined,
       ...this.#earlier.verdictOn(to),
     };
   }
