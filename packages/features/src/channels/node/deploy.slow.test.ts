@@ -1,4 +1,5 @@
 /** Subscriptions that move between members, losses on quiet channels, and the cost of quiet channels when a member ends. */
+import { stopOf } from "@hearsay/node/stop";
 import type { HearsayNode, SubscribeOptions } from "hearsay";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -306,4 +307,50 @@ test.each([0, 1, 2, 100])("with enforced claims, messages outlast a subscriber t
   const client = follow(2, saved);
   await pool.advance("10s");
   expect(client).toMatchObject({ seen: [2, 3], told: [] });
+});
+
+/** Begins a leave in which another transfer lasts until the returned function is called. */
+function leaveSlowly(node: HearsayNode): () => Promise<void> {
+  let isMoving = true;
+  stopOf(node)!.add({ handOver: (phase) => phase.poll(() => isMoving) });
+  const left = node.leave({ timeoutMs: 25_000 });
+  return () => {
+    isMoving = false;
+    return left;
+  };
+}
+
+test.each([
+  [3, 1, "crashes"],
+  [3, 2, "crashes"],
+  [3, 1, "loses power"],
+  [3, 2, "loses power"],
+  [2, 1, "restarts"],
+])("among %i members, messages outlast heir %i that confirms them, and then %s", async (size, heir, fate) => {
+  const { pool, node, publish, follow, positionAfter } = await setUp(size);
+  const saved = await positionAfter(1);
+  await publish(0, 2, 3);
+  const finish = leaveSlowly(node(0));
+  await pool.advance(200);
+  await (fate === "restarts" ? pool.restart(heir) : pool.crash(heir, { powerCut: fate === "loses power" }));
+  await pool.advance("2s");
+  await pool.until(finish());
+  const client = follow(size - heir, saved);
+  await pool.advance("20s");
+  expect(client).toMatchObject({ seen: [2, 3], told: [] });
+});
+
+test("the warning counts all messages beyond the share, also if they are published during the leave", async () => {
+  const logger = { trace() {}, debug() {}, info() {}, error() {}, warn: vi.fn() };
+  const { pool, node, publish, follow, positionAfter } = await setUp(2, { maxTotalBytes: 200_000 }, { logger });
+  const saved = await positionAfter();
+  await publish(0, ...range(1, 10));
+  const finish = leaveSlowly(node(0));
+  await publish(0, ...range(11, 20));
+  await pool.until(finish());
+  const { seen, told } = follow(1, saved);
+  await pool.advance("10s");
+  const lost = 20 - seen.filter((id) => id > 0).length;
+  expect(told).toEqual([lost]);
+  expect(logger.warn).toHaveBeenCalledWith(expect.anything(), expect.stringContaining(`: ${lost} retained`));
 });

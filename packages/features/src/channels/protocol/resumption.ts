@@ -135,6 +135,8 @@ export class Resumption {
   onPeerGone(peer: string, forGood: boolean, now: number): void {
     if (forGood || this.#host.peers.hasLeft?.(peer)) this.#absent.delete(peer);
     else this.#absent.add(peer);
+    // An heir that has left has handed the messages on.
+    if (!this.#host.peers.hasLeft?.(peer)) this.handover?.forget(peer);
     this.#giveUpAwaited((from) => from === peer, now);
     for (const [channel, logs] of this.archive.logs)
       if (logs.some(({ isComplete }) => !isComplete))

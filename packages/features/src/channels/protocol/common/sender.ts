@@ -333,7 +333,10 @@ export class Sender {
       if (gap?.last !== log.last) continue;
       const until = gap.since + gap.pausedMs + gap.waitMs;
       const isPassed = (this.#logs[i + 1]?.last ?? 0) > 0 && !this.#isHeldBack(i + 1, now);
-      if (now >= until || (isPassed && log.generation >= this.#oldest)) this.skip(log, gap.to, now);
+      // A skip would drop the first messages of the process, which are only held back.
+      if (this.turnOf(log) === "asking" && log.positionAt(Number.POSITIVE_INFINITY).last > log.readPlace.index) {
+        if (!Number.isFinite(this.heldUntil(now))) next = Math.min(next, now + 1);
+      } else if (now >= until || (isPassed && log.generation >= this.#oldest)) this.skip(log, gap.to, now);
       else next = Math.min(next, until);
     }
     return next;

@@ -31,23 +31,30 @@ interface Heir {
   hasFailed: boolean;
 }
 
+const hasAll = ({ openCalls, hasFailed }: Heir) => openCalls === 0 && !hasFailed;
+
 export class Handover implements Transfer {
   progressAt = Number.NEGATIVE_INFINITY;
   readonly #host: HandoverHost;
-  readonly #heirs: Heir[] = [];
+  #heirs: Heir[] = [];
   readonly #spans = new Map<SenderLog, Span[]>();
   /** Number of messages in the spans, and number of messages that have not fitted into the share. */
   #messages = 0;
   #omitted = 0;
+  /** Bytes that further spans may take. */
+  #space: number;
 
   constructor(host: HandoverHost) {
     this.#host = host;
+    // The messages that are published during the leave find space beside a full share.
+    this.#space = host.share * (9 / 8);
   }
 
   /** Adds the records of these spans that are not part of the transfer yet. */
   add(spans: readonly Span[], now: number): void {
     const fresh = spans.flatMap((span) => this.#freshPartOf(span) ?? []);
-    const chosen = newestOf(fresh, this.#host.share);
+    const chosen = newestOf(fresh, Math.min(this.#host.share, this.#space));
+    this.#space -= chosen.flatMap(messagesOf).reduce((sum, { bytes }) => sum + bytes, chosen.length * logBytes);
     this.#messages += countOf(chosen);
     this.#omitted += countOf(fresh) - countOf(chosen);
     for (const span of chosen) this.#spans.set(span.log, [...(this.#spans.get(span.log) ?? []), span]);
@@ -55,9 +62,15 @@ export class Handover implements Transfer {
     this.review(now);
   }
 
+  /** A member has failed or restarted, so its confirmations and refusals are void. */
+  forget(name: string): void {
+    this.#heirs = this.#heirs.filter((heir) => heir.name !== name);
+  }
+
   review(now: number): "moving" | "stuck" | "over" {
-    if (this.#spans.size === 0 || this.#isDone) return "over";
     const { silences, candidates, stays } = this.#host;
+    const isSafe = this.#heirs.some((heir) => hasAll(heir) && !silences.isSilent(heir.name, now));
+    if (this.#spans.size === 0 || isSafe) return "over";
     const busy = this.#heirs.filter(({ name, openCalls }) => openCalls > 0 && stays(name));
     // A further heir costs only traffic, so it is chosen before the stop gives the first one up.
     const isPrompt = (name: string) => silences.silentMs(name, now) < stopPatienceMs / 2;
@@ -94,7 +107,7 @@ export class Handover implements Transfer {
   }
 
   get #isDone(): boolean {
-    return this.#heirs.some(({ openCalls, hasFailed }) => openCalls === 0 && !hasFailed);
+    return this.#heirs.some(hasAll);
   }
 
   #freshPartOf(span: Span): Span | undefined {
