@@ -36,3 +36,8 @@ test("members that enforce claims and all leave do not wait for each other until
   await pool.advance("20s");
   await pool.until(Promise.all(pool.nodes.map((node) => node.leave({ timeoutMs: 25_000 }))), "10s");
 });
+
+test("a leave does not wait until its deadline for an only heir that refuses the keys", async () => {
+  const pool = await start([{}, { state: { maxSharedKeys: 4 } }], 40, 10);
+  await pool.until(pool.nodes[0]!.leave({ timeoutMs: 60_000 }), "15s");
+});

@@ -25,6 +25,8 @@ export class Handoff {
   /** Capable members that are alive and not about to leave. */
   readonly #living: () => readonly CapablePeer[];
   readonly #avoided = new Set<string>();
+  /** The members that have answered, but taken no data, since the last progress. */
+  readonly #refusers = new Set<string>();
   #peer: CapablePeer | undefined;
   #askAt = Number.POSITIVE_INFINITY;
   #changeAt = Number.POSITIVE_INFINITY;
@@ -46,6 +48,11 @@ export class Handoff {
   /** Whether a member that stays could receive the data. */
   get hasPeer(): boolean {
     return this.#peer !== undefined && !this.#avoided.has(this.#peer.name);
+  }
+
+  /** Whether a member that stays may still take the rest of the data. */
+  get isPending(): boolean {
+    return this.hasPeer && !this.isDone && this.#candidates().some(({ name }) => !this.#refusers.has(name));
   }
 
   /** Whether a member that stays holds everything. */
@@ -79,8 +86,12 @@ export class Handoff {
     this.#review(now);
     if (now < this.nextDeadline()) return;
     const changeAt = Math.max(this.#changeAt, this.#progress.latestAt(now) + this.#retryMs);
-    if (this.#progress.latestAt(now) >= this.#askAt - askEveryMs) this.#inVain = 0;
+    if (this.#progress.latestAt(now) >= this.#askAt - askEveryMs) {
+      this.#inVain = 0;
+      this.#refusers.clear();
+    }
     const hasStalled = ++this.#inVain * askEveryMs >= stalledMs * this.#tried;
+    if (hasStalled && this.#unanswered < leastUnanswered) this.#refusers.add(this.#peer!.name);
     if (now >= changeAt + this.#lateness.allowanceMs(now) && this.#unanswered >= leastUnanswered) {
       this.#retryMs *= 2;
       this.#choose(now);

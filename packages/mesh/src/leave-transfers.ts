@@ -35,7 +35,7 @@ export class LeaveTransfers {
   review(now: number): number {
     const { handoff } = this.#scope;
     this.areOpen = this.#all.filter((transfer) => transfer.review(now) !== "over").length > 0;
-    if (this.hasDeadline && (this.areOpen || (handoff?.hasPeer && !handoff.isDone))) return now;
+    if (this.hasDeadline && (this.areOpen || handoff?.isPending)) return now;
     return Math.max(handoff?.progressAt(now) ?? Number.NEGATIVE_INFINITY, ...this.#all.map((one) => one.progressAt));
   }
 

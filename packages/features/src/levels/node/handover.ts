@@ -31,7 +31,7 @@ export async function handOver(levels: Levels, scope: WideScope, context: HandOv
     onCalled();
     const outcome = handover()?.outcome(time.now()) ?? "done";
     progressAt = Math.max(progressAt, handover()?.progressAt(time.now()) ?? progressAt);
-    const usesDeadline = context.hasDeadline() && handover()?.hasPeer;
+    const usesDeadline = context.hasDeadline() && handover()?.isPending;
     const isStalled = !usesDeadline && time.now() >= progressAt + STALLED_MS;
     const isOver = outcome !== "running" || isStalled || context.isLate();
     if (isOver) {

@@ -106,9 +106,9 @@ export class Handover implements Extension {
     if (now >= this.nextDeadline()) this.#handoff!.handleTimeout(now);
   }
 
-  /** See `Handoff.hasPeer`. */
-  get hasPeer(): boolean {
-    return this.#handoff?.hasPeer ?? false;
+  /** See `Handoff.isPending`. */
+  get isPending(): boolean {
+    return this.#handoff?.isPending ?? false;
   }
 
   nextDeadline(): number {

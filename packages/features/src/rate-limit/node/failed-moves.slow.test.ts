@@ -96,3 +96,15 @@ test("a leave moves its counts to a member that creates its store at that moment
   await pool.until(pool.nodes[0]!.leave());
   expect(metric(pool.nodes[1]!, "rate_limit_keys")).toBe(keys.length);
 });
+
+test("an owner that refuses in a leave does not make a slow owner get its keys twice", async () => {
+  const { pool, node, own } = await setUp();
+  const sent: string[] = [];
+  failRequests(pool, "OVERLOADED").mockImplementation((to, _, message) => {
+    if (to === "node-1") return Promise.reject(Object.assign(new Error("full"), { code: "OVERLOADED" }));
+    sent.push(...own.filter((key) => JSON.stringify(message).includes(`${key}"`)));
+    return new Promise(() => {});
+  });
+  await pool.until(node.leave({ timeoutMs: 2000 }));
+  expect([sent.length > 0, sent]).toEqual([true, [...new Set(sent)]]);
+});

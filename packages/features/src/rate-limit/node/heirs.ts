@@ -5,13 +5,14 @@
 
 import { Candidates } from "@hearsay/node/rendezvous";
 import { PATIENCE_MS } from "@hearsay/node/stop";
+import type { KeyCount } from "./messages.ts";
 import type { Owners } from "./owners.ts";
 
 /** Most keys that are on their way, so that a slow link is not flooded. */
 const WINDOW = 32_768;
 
 interface Heir {
-  openKeys: number;
+  readonly openKeys: Set<string>;
   /** Since when the owner owes a confirmation: monotonic ms. Infinity if it owes none. */
   owedSince: number;
   hasConfirmed: boolean;
@@ -49,19 +50,23 @@ export class Heirs {
     return [...this.#all.keys()].some((name) => this.#owners.host.node.member(name)?.status === "failed");
   }
 
-  onSent(name: string, keys: number): void {
+  isOpen(name: string, key: string): boolean {
+    return this.#heir(name).openKeys.has(key);
+  }
+
+  onSent(name: string, counts: readonly KeyCount[]): void {
     const heir = this.#heir(name);
-    heir.openKeys += keys;
+    for (const [key] of counts) heir.openKeys.add(key);
     heir.owedSince = Math.min(heir.owedSince, this.#owners.time.now());
   }
 
-  onEnded(name: string, keys: number, isConfirmed: boolean): void {
+  onEnded(name: string, counts: readonly KeyCount[], isConfirmed: boolean): void {
     const heir = this.#heir(name);
-    heir.openKeys -= keys;
+    for (const [key] of counts) heir.openKeys.delete(key);
     if (!isConfirmed) return;
     heir.hasConfirmed = true;
-    heir.isBypassed &&= heir.openKeys > 0;
-    heir.owedSince = heir.openKeys > 0 ? this.#owners.time.now() : Number.POSITIVE_INFINITY;
+    heir.isBypassed &&= heir.openKeys.size > 0;
+    heir.owedSince = heir.openKeys.size > 0 ? this.#owners.time.now() : Number.POSITIVE_INFINITY;
   }
 
   /** Returns whether further owners are bypassed. That needs an idle owner, because this node's own link may be the slow one. */
@@ -82,7 +87,7 @@ export class Heirs {
   }
 
   get #openKeys(): number {
-    return this.#names.reduce((sum, name) => sum + this.#heir(name).openKeys, 0);
+    return this.#names.reduce((sum, name) => sum + this.#heir(name).openKeys.size, 0);
   }
 
   #owedMs(name: string): number {
@@ -91,7 +96,12 @@ export class Heirs {
 
   #heir(name: string): Heir {
     if (!this.#all.has(name))
-      this.#all.set(name, { openKeys: 0, owedSince: Number.POSITIVE_INFINITY, hasConfirmed: false, isBypassed: false });
+      this.#all.set(name, {
+        openKeys: new Set(),
+        owedSince: Number.POSITIVE_INFINITY,
+        hasConfirmed: false,
+        isBypassed: false,
+      });
     return this.#all.get(name)!;
   }
 }

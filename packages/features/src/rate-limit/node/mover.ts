@@ -97,7 +97,7 @@ export class Mover {
       const key = next.value;
       const owner = heirs ? heirs.rank(key, 1)[0] : this.#owners.ownerOf(key);
       const count = owner === host.name ? noCount : this.#owned.read(key, now);
-      if (owner === undefined || count === noCount) continue;
+      if (owner === undefined || count === noCount || this.#heirs?.isOpen(owner, key)) continue;
       if (!byOwner.has(owner)) byOwner.set(owner, []);
       const ageMs = Math.max(0, Math.floor(now - this.#owned.risenAt(key, now)));
       byOwner.get(owner)!.push([key, count[0], count[1], count[2] ?? 0, ageMs]);
@@ -108,16 +108,20 @@ export class Mover {
 
   async #send(owner: string, counts: readonly KeyCount[], run: number): Promise<void> {
     const heirs = this.#heirs;
-    heirs?.onSent(owner, counts.length);
+    heirs?.onSent(owner, counts);
     const reply = await this.#owners.send(owner, ["merge", counts], heirs ? MAX_DELAY_MS : MOVE_TIMEOUT_MS);
-    heirs?.onEnded(owner, counts.length, typeof reply !== "string");
+    heirs?.onEnded(owner, counts, typeof reply !== "string");
     if (typeof reply === "string") return this.repeat();
     // After a further change, this node may own the keys again.
     if (run !== this.#run && this.#owners.isOwner) return;
     const now = this.#owners.time.now();
     for (const [key, ...sent] of counts) {
       const count = this.#owned.read(key, now);
-      if (totalOf(count) > totalOf(sent)) continue;
+      if (totalOf(count) > totalOf(sent)) {
+        // A pass may have skipped the open key.
+        if (heirs) this.repeat();
+        continue;
+      }
       // An eviction would remove the highest counts, which have moved first.
       if (!this.#seen.isFull) this.#seen.merge(key, count, now, this.#owned.risenAt(key, now));
       this.#owned.delete(key);
