@@ -368,7 +368,7 @@ describe("the capability tag", () => {
   it("is added to the program's tags, and cannot be overridden", () => {
     expect(announcedTags({ role: "web", [capabilityTag]: "9zz" }, {})).toEqual({
       role: "web",
-      [capabilityTag]: `6${all}`,
+      [capabilityTag]: `7${all}`,
     });
   });
 
@@ -376,10 +376,10 @@ describe("the capability tag", () => {
     const tags = { t: "x".repeat(512 - 1 - 1 - 2 - 3 - 8) };
     const used = (value: typeof tags) => announcedTags(value, {})[capabilityTag];
     const long = Array.from({ length: 20 }, (_, i) => ({ t: tags.t + "x".repeat(i) })).filter(
-      (value) => used(value) === "6sca",
+      (value) => used(value) === "7sca",
     );
-    expect(used({ t: "x" })).toBe(`6${all}`);
-    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`6${all.replace("q", "")}`);
+    expect(used({ t: "x" })).toBe(`7${all}`);
+    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`7${all.replace("q", "")}`);
     expect(announcedTags({ t: "x" }, { detector: "cut" })[capabilityTag]).toContain(Capability.cuts);
     expect(long.length).toBeGreaterThan(0);
   });
