@@ -10,7 +10,7 @@ import { advance, advanceUntil, type Experiment, type Progress, type Settings } 
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
 import type { SimNode } from "@hearsay/sim/world/sim-node";
 import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.ts";
-import { type Observer, sent, swimOf, viewsAgree, watchPool } from "../tools/pool-watch.ts";
+import { type Observer, sent, viewsAgree, watchPool } from "../tools/pool-watch.ts";
 import { mean, median, seconds, worst } from "../tools/quantile.ts";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";
 
@@ -232,10 +232,8 @@ function watchRestarts<M extends Restarting<E>, E extends WatchedEvent, O extend
       }
     },
     left: () => outcome.leaves++,
-    // Events by which a new process learns of existing members are not changes of these members.
     joined(observer, subject) {
-      if (observer.index === subject) return;
-      if (swimOf(observer.machine).member(pool.nameOf(subject))?.state === "alive") outcome.joins++;
+      if (observer.index !== subject) outcome.joins++;
     },
     suspected: () => outcome.suspicions++,
   });
