@@ -13,6 +13,13 @@ export { Capability, requiredLetters, signingLetters } from "@hearsay/core";
 export const capabilityTag = "hs";
 /** The reserved tag of a member that no longer wants to own keys. */
 export const drainTag = "hs-drain";
+/** The entry of that tag by which `hearsay shell` marks its node. Members before revision 7 ignore it. */
+export const shellEntry = "shell";
+
+/** Whether these are the tags of a shell: a member that may end at any time, and is therefore no heir. */
+export function isShell(tags: Tags | undefined): boolean {
+  return tags?.[drainTag]?.split(",").includes(shellEntry) === true;
+}
 
 /** The revision of the protocol that this code speaks. packages/core/README.md lists the abilities of each revision. */
 export const protocolRevision = 7;
