@@ -8,6 +8,11 @@ import { isLoopback } from "@hearsay/node/network/advertise";
 import { parseTarget } from "@hearsay/node/network/target";
 import { checkAdvertise, checkBindRange, checkSeeds } from "@hearsay/node/options/address-options";
 import { projectPool } from "./project-pool.ts";
+import { warnOfVariables } from "./variable-warnings.ts";
+
+const KEEP_APART =
+  "give each application its own HEARSAY_ENCRYPT_KEY (npx hearsay keygen), and on a shared host its own ports, " +
+  "such as HEARSAY_BIND=127.0.0.1:7962-7977";
 
 /** The options of `createNode` that `optionsFromEnv` returns. */
 export interface EnvOptions {
@@ -37,6 +42,7 @@ type Variables = Readonly<Record<string, string | undefined>>;
  */
 export function optionsFromEnv(env: Readonly<Record<string, string | undefined>> = process.env): EnvOptions {
   const variables = checkVariables(env);
+  warnOfVariables(variables);
   const addresses = addressesOf(variables);
   const name = textOf(variables.HEARSAY_NAME);
   const keys = listOf(variables.HEARSAY_ENCRYPT_KEY);
@@ -44,6 +50,12 @@ export function optionsFromEnv(env: Readonly<Record<string, string | undefined>>
   if (!loopbackHost(checkBindRange("HEARSAY_BIND", addresses.bind, 7946).host) && keys.length === 0) {
     const problem = `is not set, and other machines can reach ${addresses.bind}; make a key with: npx hearsay keygen`;
     throw new NodeError("BAD_KEY", `HEARSAY_ENCRYPT_KEY: ${problem}`, { option: "HEARSAY_ENCRYPT_KEY" });
+  }
+  if (keys.length === 0 && textOf(variables.NODE_ENV) === "production") {
+    const problem =
+      "HEARSAY_ENCRYPT_KEY is not set, so other applications on this host can join this pool and read its data";
+    const steps = "node_modules/hearsay/docs/production/encryption.md#encrypt-a-running-pool";
+    warnOnce("HEARSAY_NO_KEY", `${problem}; ${KEEP_APART}; for a running pool, follow ${steps}`);
   }
   return { ...addresses, ...(keys.length > 0 && { keys }), ...(name && { name }) };
 }
@@ -64,7 +76,7 @@ function addressesOf(env: Variables): EnvOptions {
   const seeds = checkSeeds("HEARSAY_SEEDS", listOf(env.HEARSAY_SEEDS));
   const bind = textOf(env.HEARSAY_BIND);
   const advertise = textOf(env.HEARSAY_ADVERTISE);
-  const wanted = "want the addresses or the DNS name of the application's hosts, or 127.0.0.1 for a single host";
+  const wanted = `want the addresses or the DNS name of the application's hosts, or 127.0.0.1 for a single host; ${KEEP_APART}`;
   if (seeds.length === 0 && textOf(env.NODE_ENV) === "production") {
     const message = `HEARSAY_SEEDS: is not set, and NODE_ENV is production; ${wanted}`;
     throw new NodeError("BAD_OPTION", message, { option: "HEARSAY_SEEDS" });
