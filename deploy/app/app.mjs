@@ -1,20 +1,24 @@
-// A whole web application: Express, Socket.IO with recovery, a rate limit and metrics. The same file runs on a laptop, under PM2, in
-// Compose and in Kubernetes; docs/production/container-platforms.md lists its variables.
+// A whole web application: Express, Socket.IO with recovery, a rate limit, a cache, a job and metrics. The same file runs on a laptop,
+// under PM2, in Compose and in Kubernetes; docs/production/container-platforms.md lists its variables.
 import { setTimeout as sleep } from "node:timers/promises";
 import express from "express";
 import { rateLimit } from "express-rate-limit";
 import { createNode } from "hearsay";
-import { optionsFromEnv, run } from "hearsay/app";
+import { optionsFromEnv, run, schedule } from "hearsay/app";
+import { createCache } from "hearsay/cache";
 import { expressStore } from "hearsay/rate-limit";
 import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 
-const { SEEDS, ADVERTISE, HOST, METRICS } = process.env;
+const { SEEDS, ADVERTISE, HOST, METRICS, READY_ALONE } = process.env;
 const number = (name) => (process.env[name] ? Number(process.env[name]) : undefined);
 
-// A container is one member, on IPv4 and IPv6, whichever it has.
-const container = SEEDS && { HEARSAY_SEEDS: SEEDS, HEARSAY_ADVERTISE: ADVERTISE, HEARSAY_BIND: "[::]:7946" };
-const node = await createNode({ ...optionsFromEnv({ ...container, ...process.env }), readyAlone: true });
+// SEEDS and ADVERTISE are aliases for containers. `hearsay shell` reads only the HEARSAY_ names.
+const aliases = { HEARSAY_SEEDS: SEEDS, HEARSAY_ADVERTISE: ADVERTISE, HEARSAY_BIND: SEEDS && "[::]:7946" };
+const node = await createNode({
+  ...optionsFromEnv({ ...aliases, ...process.env }),
+  readyAlone: READY_ALONE !== "false",
+});
 for (const event of ["member-join", "member-leave", "member-failed"])
   node.on(event, ({ name }) => console.log(`${node.name}: ${event} ${name}`));
 
@@ -28,9 +32,9 @@ app.get("/", (_, response) => {
   response.json(node.members().map(({ name, address, status }) => ({ name, address, status })));
 });
 
-// PM2 and nginx send requests as soon as the port is open. These wait until the node knows the owners of the counts.
+// PM2 and nginx send requests as soon as the port is open. These wait until the node knows the owners of counts and entries.
 const joined = node.ready().catch(() => {});
-app.use("/jobs", (_request, _response, next) => joined.then(next));
+app.use(["/jobs", "/reports"], (_request, _response, next) => joined.then(next));
 const store = expressStore(node, { timeoutMs: number("COUNT_TIMEOUT_MS") });
 app.use("/jobs", rateLimit({ windowMs: 15 * 60_000, limit: 20, store }));
 app.post("/jobs/:id", async ({ params, query }, response) => {
@@ -38,6 +42,17 @@ app.post("/jobs/:id", async ({ params, query }, response) => {
   io.to("jobs").emit("done", params.id);
   response.json({ server: node.name });
 });
+
+const reports = createCache(node, { name: "reports", maxBytes: 16 * 1024 * 1024 });
+const loadReport = async (id) => ({ id, server: node.name, madeAt: Date.now() }); // stands for a query
+app.get("/reports/:id", async ({ params }, response) => {
+  response.json(await reports.fetch(params.id, loadReport, { ttl: 10 * 60_000 }));
+});
+
+// One member runs each tick. To watch them: hearsay shell -e 'node.channel("heartbeats")'
+schedule(node, "heartbeat", { everyMs: 5000 }, ({ time, signal }) =>
+  node.channel("heartbeats").publish(time, { signal }),
+);
 
 // The server listens before the node is ready: some platforms list a container in DNS only after it has answered /livez.
 const io = new Server(app.listen(number("PORT") ?? 8080, HOST), {

@@ -4,8 +4,9 @@ services:
     image: ${IMAGE:-hearsay-app}
     environment:
       # Compose resolves the service's name to its containers. Swarm needs SEEDS=tasks.web.
-      SEEDS: ${SEEDS:-web}
+      HEARSAY_SEEDS: ${SEEDS:-web}
       HEARSAY_ENCRYPT_KEY: ${HEARSAY_ENCRYPT_KEY:?make a key with hearsay keygen}
+      READY_ALONE: ${READY_ALONE:-true}
       # Below stop_grace_period.
       STOP_TIMEOUT_MS: "28000"
     # Only HTTP is published, at a free port of the host. The members reach port 7946 over the project's own network.

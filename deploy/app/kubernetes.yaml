@@ -48,9 +48,9 @@ spec:
           image: hearsay-app
           imagePullPolicy: IfNotPresent
           env:
-            - name: SEEDS
+            - name: HEARSAY_SEEDS
               value: web-pool
-            - name: ADVERTISE
+            - name: HEARSAY_ADVERTISE
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
             - name: HEARSAY_ENCRYPT_KEY
