@@ -41,7 +41,7 @@ import {
   type Tags,
 } from "@hearsay/serf";
 import { Acceptance } from "./acceptance.ts";
-import { capabilitiesOf, fits, revisionOf } from "./capabilities.ts";
+import { capabilitiesOf, fits, isShell, revisionOf } from "./capabilities.ts";
 import { livingMember, type SeenPeers } from "./capable-peers.ts";
 import type { ExtensionEvent, ExtensionFactory, SerfHooks, ZoneScope } from "./extension.ts";
 import { Extensions } from "./extensions.ts";
@@ -476,6 +476,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     const { peers, list, attestor, silences } = this.#scope;
     const all = list
       .holders(peers)
+      .filter((name) => !isShell(this.serf.member(name)?.tags))
       .flatMap((name) => (this.serf.member(name)?.status === "alive" ? peers.find(name)! : []));
     // Members that require proofs refuse what others pass on.
     const signing = all.filter(({ name }) => attestor?.understands(name));

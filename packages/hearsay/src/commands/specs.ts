@@ -1,4 +1,4 @@
-/** Descriptions of the commands that run the simulator or whole pools. Each experiment of `sim` defines its own flags. */
+/** Descriptions of the commands that need no agent: the simulator, whole pools, and the shell. Each experiment of `sim` defines its own flags. */
 import type { CommandSpec } from "@hearsay/agent/cli/spec";
 import { LAB_PORT } from "./lab-port.ts";
 import { PLAN_SPEC } from "./plan-spec.ts";
@@ -20,6 +20,23 @@ Ctrl-C ends a run early and keeps the measurements made so far.`,
   flags: [],
   ownWords: true,
   load: () => import("./sim.ts"),
+};
+
+export const SHELL_SPEC: CommandSpec = {
+  name: "shell",
+  summary: "Opens a JavaScript prompt in an application's pool, without an agent",
+  about: `Starts the REPL of Node.js with a member of the application's pool, and leaves the pool at the end. Run it in
+the project's folder, or with the application's HEARSAY_ variables. The code can use node and cache(name):
+
+  hearsay shell -e 'node.members()'
+  hearsay shell -e 'cache("users").delete("42")'
+  hearsay shell -e 'node.channel("news")'          prints each message, until Ctrl-C`,
+  flags: [
+    { name: "e", value: "EXPRESSION", help: "Print the awaited value of this expression as JSON, and end." },
+    { name: "seeds", value: "LIST", repeatable: true, help: "Addresses of members. Default: HEARSAY_SEEDS." },
+    { name: "label", value: "LABEL", help: "The pool's label, if the application sets one." },
+  ],
+  load: () => import("./shell.ts"),
 };
 
 export const SIMULATION_SPECS: readonly CommandSpec[] = [

@@ -9,6 +9,8 @@ export interface PoolSettings {
   readonly bindPort: number;
   /** The first port of the range in `bind` that was in use. */
   readonly takenPort?: number | undefined;
+  /** Whether this is the node of `hearsay shell`. */
+  readonly isShell?: boolean | undefined;
   /** As `bindHost`. Undefined: derived from the bound address. */
   readonly advertiseHost: string | undefined;
   readonly advertisePort: number | undefined;

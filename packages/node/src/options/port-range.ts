@@ -49,7 +49,7 @@ export async function onFreePort<O extends PoolOptions, T>(options: O, start: (o
 }
 
 /** Adds the ports to a seed that has none. */
-function withPorts(seed: string, ports: string): string {
+export function withPorts(seed: string, ports: string): string {
   const target = typeof seed === "string" ? parseTarget(seed) : undefined;
   if (!target || "problem" in target || target.kind === "srv" || target.port !== undefined) return seed;
   const host = target.kind === "host" ? target.host : target.address;

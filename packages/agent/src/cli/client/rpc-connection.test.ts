@@ -47,7 +47,8 @@ test.each([
   gossip.close();
 });
 
-const START = '; start one with "hearsay agent", or say with -rpc-addr where it is';
+const START =
+  '; start one with "hearsay agent", or say with -rpc-addr where it is; for an application without an agent, use "hearsay shell"';
 const GOSSIP =
   "; is that the gossip port (7946 by default) or the HTTP port (7374)? The RPC has its own, by default 7373";
 

@@ -61,7 +61,7 @@ export async function withAgent<T>(
 function connectHint(code: RpcError["code"]): string {
   switch (code) {
     case "UNREACHABLE":
-      return '; start one with "hearsay agent", or say with -rpc-addr where it is';
+      return '; start one with "hearsay agent", or say with -rpc-addr where it is; for an application without an agent, use "hearsay shell"';
     case "BAD_ANSWER":
     case "CLOSED":
     case "TIMED_OUT":

@@ -44,7 +44,7 @@ export class Resumption {
   readonly #host: ResumptionHost;
   /** Members that have failed, or were silent when a backlog asked them. */
   readonly #absent = new Set<string>();
-  readonly #stays = (name: string) => !this.#host.peers.isLeaving?.(name);
+  readonly #stays = (name: string) => !this.#host.peers.isLeaving?.(name) && !this.#host.peers.isShell?.(name);
 
   constructor(host: ResumptionHost) {
     this.#host = host;
@@ -74,7 +74,7 @@ export class Resumption {
       // The rest of the heir's archive is for the positions of omitted messages, and for other members.
       share: settings.maxTotalBytes * archiveShare * (3 / 4),
       stays: this.#stays,
-      isLast: () => candidates().length === 0 && this.#absent.size === 0,
+      isLast: () => candidates().length === 0 && [...this.#absent].every((name) => peers.isShell?.(name)),
       keepsFor: (heir, span) => this.#keepsFor(heir, span, true),
     });
   }

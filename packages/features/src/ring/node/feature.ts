@@ -1,6 +1,8 @@
 /** Rings in a node. Every member answers the requests of rings, also if its program has made none. */
 
 import crypto from "node:crypto";
+import { shellEntry } from "@hearsay/mesh/capabilities";
+import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { ApiHost, ApiPart, Feature, Host, Service } from "@hearsay/node/feature";
 import { newer } from "@hearsay/node/log/drop-text";
 import { checkOwnedKey, checkWantedTags } from "@hearsay/node/options/call-checks";
@@ -31,6 +33,9 @@ const replied = (value: unknown): OwnerReply => ({ outcome: "replied", value });
 
 const idOf = (text: string) => crypto.hash("sha256", text, "base64url").slice(0, 8);
 
+/** The entries of the drain tag at the start. A shell joins drained from the ring of all members, so that no key moves. */
+const firstEntries = ({ isShell }: NodeSettings) => (isShell ? [idOf("[]"), shellEntry].sort() : []);
+
 const MALFORMED = "ring: malformed";
 
 function serviceOf({ scope }: Host): Service & RingCalls {
@@ -38,6 +43,9 @@ function serviceOf({ scope }: Host): Service & RingCalls {
   return {
     async setDrainTag(value) {
       if (!scope.run(DrainTag, (tag) => tag.set(value))) throw noTagSpace();
+    },
+    async sendDrainTag(member) {
+      scope.run(DrainTag, (tag) => tag.sendTo(member));
     },
     async countMalformed() {
       drops[MALFORMED] = (drops[MALFORMED] ?? 0) + 1;
@@ -75,12 +83,12 @@ async function drainInLongLeave(host: RingHost, rings: ReadonlyMap<string, NodeR
 
 export const ringFeature: Feature<Service & RingCalls, RingCalls> = {
   name: "ring",
-  extensions: ({ isExtended }) => (isExtended ? [(scope) => new DrainTag(scope)] : []),
+  extensions: (settings) => (settings.isExtended ? [(scope) => new DrainTag(scope, firstEntries(settings))] : []),
   dropTexts: { [MALFORMED]: newer("this message of a hand-over or a cache cannot be read") },
   open: serviceOf,
   api(api, calls): ApiPart<RingApi> {
     const ending = new AbortController();
-    const base = handOverHostOf(api, ending.signal, calls);
+    const base = handOverHostOf(api, ending.signal, calls, firstEntries(api.settings));
     const { node, requests } = base;
     const namedRing = (name: string): NodeRing => new NodeRing(host, idOf(JSON.stringify(name)), {}, name);
     const handOvers = new HandOvers(base, namedRing);

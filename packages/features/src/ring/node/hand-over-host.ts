@@ -17,14 +17,20 @@ export const noTagSpace = () =>
 
 export interface RingCalls {
   setDrainTag(value: string): Promise<void>;
+  sendDrainTag(member: string): Promise<void>;
   countMalformed(): Promise<void>;
 }
 
-export function handOverHostOf(api: ApiHost, ended: AbortSignal, calls: RingCalls): HandOverHost {
+export function handOverHostOf(
+  api: ApiHost,
+  ended: AbortSignal,
+  calls: RingCalls,
+  firstEntries: readonly string[],
+): HandOverHost {
   const { node, logger } = api;
   const { name } = api.settings;
   let listed: { readonly version: number; readonly members: readonly Member[] } | undefined;
-  let entries: readonly string[] = [];
+  let entries = firstEntries;
   return {
     ...api,
     name,
@@ -48,6 +54,7 @@ export function handOverHostOf(api: ApiHost, ended: AbortSignal, calls: RingCall
       entries = next;
       return calls.setDrainTag(next.join());
     },
+    announceTo: (member) => void calls.sendDrainTag(member).catch(() => {}),
     decode(read) {
       try {
         return read();

@@ -3,6 +3,7 @@
  *
  *     8 characters           the id of a ring that the member has drained
  *     stage, 5, 3 characters a mark: the member takes part in the hand-overs of the ring whose id begins so, in this term
+ *     "shell"                the member is a shell: see `isShell`
  *
  * Members before revision 6 hide the tag from their programs, and ignore the marks.
  */
@@ -38,10 +39,11 @@ export function markOf(tags: Tags, ring: string): Mark | undefined {
 }
 
 export class DrainTag implements Extension {
-  tags: Tags = {};
+  tags: Tags;
   readonly #scope: ZoneScope;
 
-  constructor(scope: ZoneScope) {
+  constructor(scope: ZoneScope, entries: readonly string[] = []) {
+    this.tags = entries.length > 0 ? { [drainTag]: entries.join() } : {};
     this.#scope = scope;
   }
 
@@ -53,5 +55,11 @@ export class DrainTag implements Extension {
     this.tags = tags;
     this.#scope.announce();
     return true;
+  }
+
+  /** Sends the tag to a member that its gossip has missed. */
+  sendTo(member: string): void {
+    const peer = this.#scope.peers.find(member);
+    if (peer) this.#scope.serf.swim.sendAlive(peer.endpoint);
   }
 }

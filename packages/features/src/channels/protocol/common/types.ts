@@ -92,6 +92,8 @@ export interface ChannelPeers {
   hasLeft?(name: string): boolean;
   /** Whether a living member has announced its leave. Default: it is not known. */
   isLeaving?(name: string): boolean;
+  /** Whether a member is a shell, on whose copies no other member relies. Default: none is. */
+  isShell?(name: string): boolean;
   /** Whether a member announces its subscriptions to the directory. Default: none does. */
   isListed?(name: string): boolean;
   /** The revision of the protocol that a member speaks. Undefined: it is not known, as over several zones. */
