@@ -110,7 +110,7 @@ test("a pod keeps serving while its endpoint is removed, and ends before it is k
 });
 
 describe.skipIf(!canRunImage)("the containers of the application", () => {
-  test.each(platforms)("form a pool, and leave it: $name", async (platform) => {
+  test.each(platforms)("form a pool, leave it, and admit a shell: $name", async (platform) => {
     const { seed, addressOf, variables, listsOnlyHealthy, ownName } = platform;
     await using network = new Network(3);
     if (addressOf === ipv6Of) network.addIPv6();
@@ -153,6 +153,11 @@ describe.skipIf(!canRunImage)("the containers of the application", () => {
     last.stop("SIGTERM");
     expect(await last.ended, last.output).toBe(0);
     await untilListed("alive", "alive", "left");
+
+    const first = containers[0]!;
+    const env = Object.entries({ ...ofImage, ...variables(addressOf(first.host)) }).map((pair) => pair.join("="));
+    const shell = ["env", ...env, "hearsay", "shell", "-e", "[node.port, ...node.alive().map(({ name }) => name)]"];
+    expect(JSON.parse(await first.exec(shell))).toEqual([7961, "web-0", "web-1"]);
   });
 
   test.each([

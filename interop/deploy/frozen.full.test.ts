@@ -9,7 +9,7 @@ import { findPm2 } from "../../scripts/peers.mjs";
 import { needs } from "../../tests/needs.ts";
 import { mendedMs, Pool, sleep, waitFor } from "../harness.ts";
 import { Projects, run } from "../package/projects.ts";
-import { clientAddress, installApplication, Traffic } from "./traffic.ts";
+import { clientAddress, installApplication, key, Traffic } from "./traffic.ts";
 
 const pm2 = findPm2();
 const projects = new Projects();
@@ -26,7 +26,14 @@ async function startSite(pool: Pool) {
   const { address } = pool.place("host");
   const place = [`HEARSAY_SEEDS=${address}`, `HOST=${address}`, `METRICS=${address}:9464-9479`];
   // The default `kill_timeout` leaves a request 480 ms, and its count can wait twice for a frozen member.
-  const variables = ["-i", `PATH=${process.env.PATH}`, `HOME=${folder}`, "COUNT_TIMEOUT_MS=150", ...place];
+  const variables = [
+    "-i",
+    `PATH=${process.env.PATH}`,
+    `HOME=${folder}`,
+    "COUNT_TIMEOUT_MS=150",
+    `HEARSAY_ENCRYPT_KEY=${key}`,
+    ...place,
+  ];
   const member = pool.run(["env", ...variables, "PORT=8081", process.execPath, join(folder, "app.mjs")]);
   await new Promise((resolve) => member.stdout!.once("data", resolve));
 

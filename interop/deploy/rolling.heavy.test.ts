@@ -7,7 +7,7 @@ import { findHttpPeers } from "../../scripts/peers.mjs";
 import { needs } from "../../tests/needs.ts";
 import { mendedMs, Pool, sleep, waitFor } from "../harness.ts";
 import { Projects } from "../package/projects.ts";
-import { clientAddress, installApplication, Traffic } from "./traffic.ts";
+import { clientAddress, installApplication, key, Traffic } from "./traffic.ts";
 
 const { nginx } = findHttpPeers();
 const projects = new Projects();
@@ -24,7 +24,7 @@ test("a deploy cuts no request of 2 s, loses no session or count, and each stop 
   let [output, errors] = ["", ""];
   const start = async (port: number) => {
     const place = [`HEARSAY_SEEDS=${address}`, `HOST=${address}`, `PORT=${port}`, `METRICS=${address}:9464-9479`];
-    const variables = ["NODE_ENV=production", "PROXIES=1", ...place, ...patience];
+    const variables = ["NODE_ENV=production", "PROXIES=1", `HEARSAY_ENCRYPT_KEY=${key}`, ...place, ...patience];
     const child = pool.run(["env", ...variables, process.execPath, join(folder, "app.mjs")]);
     child.stdout!.on("data", (text) => (output += text));
     child.stderr!.on("data", (text) => (errors += text));

@@ -10,6 +10,8 @@ import type { Projects } from "../package/projects.ts";
 /** The application's rate limit. */
 const LIMIT = 20;
 
+export const key = Buffer.alloc(32, 1).toString("base64");
+
 /** A project with the unchanged files of `deploy/app`. */
 export async function installApplication(projects: Projects): Promise<string> {
   const folder = await projects.with();

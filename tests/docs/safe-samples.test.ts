@@ -41,6 +41,14 @@ test("each sample binds loopback, or has a key", () => {
   expect(samples.filter((sample) => !safeForms.some((isSafe) => isSafe(sample)))).toEqual([]);
 });
 
+test("each paragraph that advises a seed on loopback has a key", () => {
+  const advice = pages
+    .flatMap((page) => read(page).split("\n\n"))
+    .filter((text) => text.includes("HEARSAY_SEEDS=127."));
+  expect(advice.length).toBeGreaterThan(0);
+  expect(advice.filter((text) => !text.includes("HEARSAY_ENCRYPT_KEY"))).toEqual([]);
+});
+
 test("each file that takes a key from the environment says how to make one", () => {
   const files = [...pages, ...programs].filter((path) => hasKey(read(path)));
   expect(files.filter((path) => !/(hearsay|consul) keygen/.test(read(path)))).toEqual([]);

@@ -6,7 +6,7 @@ import { optionsFromEnv } from "hearsay/app";
 export const HEARSAY = Symbol("hearsay");
 
 async function openNode(): Promise<HearsayNode> {
-  const node = await createNode(optionsFromEnv());
+  const node = await createNode({ ...optionsFromEnv(), tags: { role: "web" } });
   await node.ready();
   return node;
 }

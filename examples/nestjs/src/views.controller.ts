@@ -25,18 +25,18 @@ export class ViewsController implements OnApplicationBootstrap, OnModuleDestroy 
 
   @Post(":page")
   async view(@Param("page") page: string): Promise<void> {
-    await this.node.ring().request(page, "view", page);
+    await this.node.ring({ role: "web" }).request(page, "view", page);
   }
 
   onApplicationBootstrap(): void {
     this.node.handle("view", (page: string) => void this.views.set(page, (this.views.get(page) ?? 0) + 1));
-    this.node.ring().onRelease(({ isReleased }) => this.save(isReleased));
+    this.node.ring({ role: "web" }).onRelease(({ isReleased }) => this.save(isReleased));
     this.job = schedule(this.node, "days", { everyMs: 86_400_000 }, () => this.database.add("days online", 1));
   }
 
   async onModuleDestroy(): Promise<void> {
     // A silent member makes the drain reject. A hook that rejects can end the process without a leave.
-    const drained = this.node.ring().drain();
+    const drained = this.node.ring({ role: "web" }).drain();
     await Promise.all([this.job?.close(), drained.catch((error) => Logger.warn(error))]);
   }
 

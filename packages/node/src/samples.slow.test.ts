@@ -113,7 +113,7 @@ test.each(pages)("%s", async (page) => {
   // Some samples send to all zones.
   const wan = `127.61.9.1:${await freePort("127.61.9.1")}`;
   const zones = page === "guides/channels.md" ? { tags: { zone: "eu" }, levels: { bind: wan, seeds: [wan] } } : {};
-  const node = await create({ name: "docs", keys: [key], ...zones });
+  const node = await create({ name: "docs", keys: [key], tags: { role: "web" }, ...zones });
   const signal = AbortSignal.abort();
   const names = { node, createNode: create, NodeError, old: key, os, signal, seeds: [], console: silent };
   const programs = samples(page);
@@ -232,10 +232,10 @@ test("guides/recipes.md: configuration push", async () => {
 });
 
 test("guides/hand-over.md: a drain saves with the epoch of the load", async () => {
-  const node = await create();
+  const node = await create({ tags: { role: "web" } });
   const query = vi.fn(async (_text: string, _values: unknown[]) => ({ rows: [{ text: "> ", epoch: 7 }] }));
   await run(sample("guides/hand-over.md", "onRelease"), { node, database: { query } });
-  await node.ring().drain();
+  await node.ring({ role: "web" }).drain();
   expect(query.mock.calls.map(([, values]) => values)).toEqual([["readme"], ["readme", "> Hello", 7]]);
 });
 

@@ -19,6 +19,51 @@ test("a container warns only without seeds", () => {
   expect(warnings).toEqual(["HEARSAY_CONTAINER_ALONE"]);
 });
 
+function warningsOf(env: Record<string, string>): unknown[] {
+  warnings.length = 0;
+  optionsFromEnv({ HEARSAY_SEEDS: "127.0.0.1", ...env });
+  return warnings;
+}
+
+test("production warns without a key, also on loopback", () => {
+  expect(warningsOf({ NODE_ENV: "production", HEARSAY_ENCRYPT_KEY: key })).toEqual([]);
+  expect(warningsOf({ NODE_ENV: "production" })).toEqual(["HEARSAY_NO_KEY"]);
+});
+
+test.each([
+  ["SEED", "SEEDS"],
+  ["seeds", "SEEDS"],
+  ["KEYS", "ENCRYPT_KEY"],
+  ["ENCRYPTION_KEY", "ENCRYPT_KEY"],
+  ["BIND_ADDR", "BIND"],
+  ["NODE_NAME", "NAME"],
+])("HEARSAY_%s resembles %s, and its value stays secret", (given, meant) => {
+  expect(warningsOf({ [`HEARSAY_${given}`]: key })).toEqual(["HEARSAY_BAD_VARIABLE"]);
+  const [message] = vi.mocked(process.emitWarning).mock.lastCall!;
+  expect(message).toBe(`HEARSAY_${given} is unknown, and is ignored; did you mean HEARSAY_${meant}?`);
+});
+
+test.each(["RPC_ADDR", "FILE", "VERSION", "ROLLOUT_NAME", "PORT", "NAME_SERVICE_HOST"])(
+  "HEARSAY_%s is no mistake",
+  (name) => {
+    expect(warningsOf({ [`HEARSAY_${name}`]: "1", HEARSAY_ENCRYPT_KEY: "" })).toEqual([]);
+  },
+);
+
+test.each([`\${HOSTNAME}`, "web-$HOSTNAME", "$(POD_NAME)", "%COMPUTERNAME%", "{{.Task.Name}}"])(
+  "the name %s warns",
+  (HEARSAY_NAME) => {
+    expect(warningsOf({ HEARSAY_NAME })).toEqual(["HEARSAY_BAD_VARIABLE"]);
+  },
+);
+
+test("the variables for tests give a node no seeds", () => {
+  expect(optionsFromEnv({ HEARSAY_BIND: "127.0.0.1:0", HEARSAY_SEEDS: "" })).toEqual({
+    seeds: [],
+    bind: "127.0.0.1:0",
+  });
+});
+
 test.each(["a,b", " a , b, ", '"a,b"', "'a', 'b',", "a b", "a,\nb\r", "a,,b"])("the list %j", (HEARSAY_SEEDS) => {
   const options = optionsFromEnv({ HEARSAY_SEEDS, HEARSAY_ENCRYPT_KEY: `"${key}"\n`, HEARSAY_NAME: "'web 1' " });
   expect(options).toStrictEqual({ seeds: ["a", "b"], keys: [key], bind: "0.0.0.0:7946-7961", name: "web 1" });
