@@ -65,6 +65,8 @@ export interface HandOverHost extends Pick<ApiHost, "node" | "settings" | "stop"
    * @throws NodeError TAGS_TOO_LARGE, at once
    */
   announce(before: string | undefined, after: string | undefined): Promise<void>;
+  /** Sends the reserved tag directly to a member. */
+  announceTo(member: string): void;
   /** Reads a peer's message. An error is counted under a drop reason, and thrown. */
   decode<T>(read: () => T): T;
   /** Logs a warning, or without a logger emits a process warning. */
