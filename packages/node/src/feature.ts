@@ -20,6 +20,7 @@ import type { NodeError } from "./api/errors.ts";
 import type { MetricFamily } from "./api/metric-api.ts";
 import type { IncomingQuery, KeyResult, Scope } from "./api/serf-api.ts";
 import type { NodeSettings } from "./api/settings.ts";
+import type { DataTroubles } from "./log/data-troubles.ts";
 import type { WarningCode } from "./log/process-warning.ts";
 import type { Measures } from "./metrics/measures.ts";
 import type { NodePort } from "./node-port.ts";
@@ -167,8 +168,9 @@ export interface Host<Settings = unknown> {
   /** Passes the events of a scope beyond the zone to the calls and services that wait for them. */
   deliver(scope: WideScope, events: readonly ExtensionEvent[]): void;
   onChanged(member: string): void;
-  /** Emits a process warning, once for each code, unless the program has a logger. */
-  warn(code: WarningCode, message: string): void;
+  /** Emits a process warning, once for each cause (default: the code), unless the program has a logger. */
+  warn(code: WarningCode, message: string, cause?: string): void;
+  readonly troubles: Pick<DataTroubles, "report">;
   /** Stops the node after an internal error. */
   fail(error: unknown): void;
 }

@@ -9,31 +9,29 @@ import { RecentConditions } from "./recent-conditions.ts";
 test("the agent's own failure, conditions in the log, and the reasons of the node", async () => {
   const conditions = new RecentConditions();
   const watch = new HealthWatch(await startNode("a", { name: "b", hasFailed: true }), conditions);
-  conditions.note({ condition: "snapshot" }, "the disk is full");
+  conditions.note({ condition: "socket" }, "no buffer space");
   expect(watch.health()).toMatchObject({
     live: true,
     ready: true,
-    reasons: [{ code: "isolated" }, { code: "snapshot" }],
+    reasons: [{ code: "isolated" }, { code: "socket" }],
   });
   watch.onFailure("gave up joining");
   watch.onFailure("its consequence");
   expect(watch.health()).toMatchObject({
     live: false,
     ready: false,
-    reasons: [{ code: "failed", message: "the agent has failed: gave up joining" }, { code: "snapshot" }],
+    reasons: [{ code: "failed", message: "the agent has failed: gave up joining" }, { code: "socket" }],
   });
 });
 
 test("a condition is reported while it is logged", () => {
   let now = 0;
   const conditions = new RecentConditions(() => now);
-  conditions.note({ condition: "snapshot" }, "snapshot: the disk is full");
+  conditions.note({ condition: "socket" }, "socket: no buffer space");
   conditions.note({ condition: "damped" }, "concerns another member");
   conditions.note({}, "no condition");
   now = 180_000;
-  expect(conditions.reasons()).toEqual([
-    { code: "snapshot", severity: "warning", message: "snapshot: the disk is full" },
-  ]);
+  expect(conditions.reasons()).toEqual([{ code: "socket", severity: "warning", message: "socket: no buffer space" }]);
   now++;
   expect(conditions.reasons()).toEqual([]);
 });

@@ -18,7 +18,6 @@ const OWN_CONDITIONS = [
   "socket",
   "address-gone",
   "address-loopback",
-  "snapshot",
   "clients-full",
   "clients-failed",
 ];

@@ -83,13 +83,18 @@ export class SetupWarnings {
   /** A logger has received each failure already. */
   #checkSeeds(): void {
     const failures = this.#host.seedFailures();
+    if (failures.length === 0) return;
+    const code = failures.some(({ cause }) => cause === "rejected") ? "HEARSAY_SEED_MISMATCH" : "HEARSAY_NO_SEED";
+    this.#host.warn(code, `this node has not found its pool, and keeps trying: ${this.explain(failures)}`);
+  }
+
+  /** The most telling failure with its remedy. Undefined if there is none. */
+  explain(failures: readonly SeedFailure[]): string | undefined {
     // A seed that has answered says more about the mistake than a seed that is down.
     const failure = failures.find(({ cause }) => cause === "rejected") ?? failures[0];
-    if (failure === undefined) return;
-    const code = failure.cause === "rejected" ? "HEARSAY_SEED_MISMATCH" : "HEARSAY_NO_SEED";
+    if (failure === undefined) return undefined;
     const problem = failure.error.includes(failure.address) ? failure.error : `${failure.address}: ${failure.error}`;
-    const remedy = this.#remedy(failure);
-    this.#host.warn(code, `this node has not found its pool, and keeps trying: the seed ${problem}; ${remedy}`);
+    return `the seed ${problem}; ${this.#remedy(failure)}`;
   }
 
   #remedy({ cause, error }: SeedFailure): string {

@@ -6,6 +6,7 @@ import { eventHash, type RestoredState, type SerfStats, type SerfUserEvent } fro
 import type { Logger, Member, MemberEventType } from "../api/api.ts";
 import type { NodeSettings } from "../api/settings.ts";
 import { ConditionLog } from "../log/condition-log.ts";
+import { type DataTroubles, rootCause } from "../log/data-troubles.ts";
 import type { Platform } from "../platform/platform.ts";
 import { openSnapshot, type Snapshot } from "../snapshot/snapshot.ts";
 import type { RememberedMember } from "../snapshot/state.ts";
@@ -18,6 +19,7 @@ export class SnapshotRecorder {
   readonly #failed: readonly RememberedMember[];
   readonly #snapshot: Snapshot;
   readonly #conditions: ConditionLog;
+  #troubles: DataTroubles | undefined;
 
   /**
    * Undefined without `snapshotPath`.
@@ -41,7 +43,12 @@ export class SnapshotRecorder {
     this.#failed = failed;
     this.#snapshot = snapshot;
     this.#conditions = conditions;
-    snapshot.onProblem = this.#onProblem;
+  }
+
+  /** Begins to report problems, first those that were found when the file was opened. */
+  reportTo(troubles: DataTroubles): void {
+    this.#troubles = troubles;
+    this.#snapshot.onProblem = this.#onProblem;
   }
 
   /** The members of the last run that had not left. The node contacts them again. */
@@ -92,8 +99,9 @@ export class SnapshotRecorder {
     return this.#snapshot.close().catch(this.#onProblem);
   }
 
-  /** A failure is logged, and the node continues without saving. */
+  /** The node continues without saving. A lasting failure is reported again by each retry. */
   readonly #onProblem = (error: Error): void => {
     this.#conditions.error("snapshot", error.message, { err: error }, `snapshot: ${error.message}`);
+    this.#troubles?.report({ code: "snapshot", message: error.message, cause: rootCause(error) });
   };
 }

@@ -13,7 +13,7 @@ import type { Batch, LogLine } from "./protocol.ts";
 /** The source of the present data when a batch is created. */
 type MirrorSource = Pick<
   NodePort,
-  "member" | "evidence" | "coordinate" | "stats" | "joinProblem" | "isSyncing" | "refusal" | "reasons"
+  "member" | "evidence" | "coordinate" | "stats" | "joinProblem" | "unmetPool" | "isSyncing" | "refusal" | "reasons"
 >;
 
 const MAX_LINES = 256;
@@ -114,6 +114,7 @@ export class Mirror {
       joinProblem: source.joinProblem,
       isSyncing: source.isSyncing,
       refusal: source.refusal,
+      unmetPool: source.unmetPool,
       reasons: source.reasons,
     };
     this.#changed.clear();

@@ -8,6 +8,8 @@ export interface DropText {
   readonly cause: string;
   /** The reason also occurs in healthy pools, and is logged at level debug only. */
   readonly isNormal?: true;
+  /** This node lacks replicated data of its pool because of the drop. */
+  readonly losesData?: true;
 }
 
 export const normal = (cause: string): DropText => ({ cause, isNormal: true });

@@ -26,6 +26,8 @@ export interface OpenedFile {
   readonly state: SnapshotState;
   /** Describes the ignored parts of the file, or a disk that cannot be written. Undefined without a problem. */
   readonly warning: string | undefined;
+  /** The system's error behind the warning. */
+  readonly cause?: unknown;
 }
 
 /** @throws NodeError SNAPSHOT */
@@ -36,17 +38,19 @@ export async function openFile(
 ): Promise<OpenedFile> {
   let handle: DiskFile | undefined;
   let problem: string | undefined;
+  let cause: unknown;
   try {
     try {
       handle = await disk.open(path, "a+", 0o644);
     } catch (error) {
       if (!isDiskTrouble(error)) throw error;
+      cause = error;
       problem = `cannot be written: ${fileProblem(error)}; it is written when that is possible`;
       handle = await disk.open(path, "r").catch(() => undefined);
     }
     if (handle === undefined) {
       const { state } = new Replay(options);
-      return { path, handle, bytes: 0, mode: 0o644, state, warning: problem };
+      return { path, handle, bytes: 0, mode: 0o644, state, warning: problem, cause };
     }
     // A symbolic link is kept: the file that it points to is rewritten.
     const real = await disk.realpath(path);
@@ -62,11 +66,11 @@ export async function openFile(
     const found = { path: real, bytes: completeBytes, mode: Number(stats.mode) & 0o777, state };
     if (problem !== undefined) {
       await handle.close();
-      return { ...found, handle: undefined, warning: problem };
+      return { ...found, handle: undefined, warning: problem, cause };
     }
     // The incomplete line is removed, not completed with a line feed: the first half of a number is also a valid number.
     if (completeBytes < stats.size) await disk.truncate(real, completeBytes);
-    return { ...found, handle, warning: damage(replay) };
+    return { ...found, handle, warning: damage(replay, Number(stats.size) - completeBytes) };
   } catch (error) {
     await handle?.close().catch(() => {});
     throw error instanceof NodeError ? error : snapshotError(path, systemProblem(error), error);
@@ -104,9 +108,10 @@ export async function checkFile(
 }
 
 /** Describes the ignored parts of the file for people. */
-function damage({ zeros, skipped, firstSkipped }: Replay): string | undefined {
+function damage({ zeros, skipped, firstSkipped }: Replay, tailBytes: number): string | undefined {
   const parts: string[] = [];
   if (zeros > 0) parts.push(`has ${zeros} NUL bytes in place of records, as a power cut leaves them: those are lost`);
+  else if (tailBytes > 0) parts.push(`lacks its end: the last ${tailBytes} bytes are no whole record, and are lost`);
   if (firstSkipped) {
     const { line, text } = firstSkipped;
     parts.push(`has ${skipped} lines that are no records, passed over; line ${line}: ${show(text)}`);

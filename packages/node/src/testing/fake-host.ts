@@ -26,6 +26,7 @@ export function fakeHost(machine: object | undefined, kind: Scope = "zone", opti
     run: (_, command) => command(machine as never, time.now()),
   };
   const settings = settingsOf({ name: "me", ...options });
-  const host = { settings, commands, scope, logger, machine, platform: { scheduler: { time } } };
+  const troubles = { report() {} };
+  const host = { settings, troubles, commands, scope, logger, machine, platform: { scheduler: { time } } };
   return { host: host as unknown as Host<typeof settings>, commands, time, lines };
 }

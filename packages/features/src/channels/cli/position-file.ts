@@ -12,7 +12,9 @@ export class PositionFile {
 
   private constructor(path: string, text: string) {
     this.#path = path;
-    this.#senders = new Map(Object.entries(JSON.parse(text) as SavedPosition));
+    const position: unknown = JSON.parse(text);
+    if (typeof position !== "object" || Array.isArray(position)) throw new TypeError("no object");
+    this.#senders = new Map(Object.entries(position as SavedPosition));
   }
 
   /** Throws CommandError if the file exists and cannot be read. */

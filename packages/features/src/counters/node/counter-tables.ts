@@ -10,7 +10,10 @@ export const counterTables: FeatureTables = {
   },
   dropTexts: {
     "counters: gap": normal("earlier news of this counter was lost; it is sent again"),
-    "counters: full": { cause: "the pool has more counters, or processes that count, than this node keeps" },
+    "counters: full": {
+      cause: "the pool has more counters, or processes that count, than this node keeps",
+      losesData: true,
+    },
     "counters: own": normal("this node's own counts came back from before its restart"),
     "counters: malformed": newer("this message about counters cannot be read"),
     "counters: unsent": normal("too much waits to be sent; it is asked for again"),

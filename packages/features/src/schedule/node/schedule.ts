@@ -12,6 +12,7 @@ import type { HandOver } from "../../ring/node/hand-over.ts";
 import { LIMIT_MS } from "../../ring/node/hand-over-contract.ts";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
 import type { RingApi, RingRelease } from "../../ring/node/ring-api.ts";
+import { clockBehindFile } from "../../state/node/state-port.ts";
 import { jobTableOf, reportsStatus } from "./feature.ts";
 import { JobStore } from "./job-store.ts";
 import { durationLimits } from "./metrics.ts";
@@ -188,6 +189,8 @@ class Job {
   async #step(): Promise<number> {
     const [store, now, { signal }] = [this.#store, this.#time.wallNow(), this.#sleep];
     if (this.#host.node.isSyncing || this.#time.now() < this.#notBefore) return SYNC_POLL_MS;
+    // A slow clock would discard the saved record, and repeat its tick.
+    if (this.#host.node.reasons.some(({ code }) => code === clockBehindFile)) return CHECK_MS;
     const aloneMs = this.#waitForPoolMs(now);
     if (aloneMs > 0) return Math.min(aloneMs, CHECK_MS);
     if (!this.#isCurrent) {

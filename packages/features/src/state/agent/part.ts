@@ -25,7 +25,7 @@ export type StateConfig = AgentConfig & Values<typeof settings>;
 
 export const part: AgentPart<StateConfig, KeysApi> = {
   settings,
-  conditions: ["clock-ahead", "clock-behind", "clock-refused", "state-file"],
+  conditions: ["clock-ahead", "clock-behind", "clock-refused"],
   warnings: ({ state, stateFile }) => [
     !state &&
       stateFile !== undefined &&

@@ -36,6 +36,11 @@ export function generationLine({ id, writer, from, to, tallies }: SavedGeneratio
   return `${checksum(json)} ${json}\n`;
 }
 
+/** The approximate length of `generationLine`, at a fraction of its cost. */
+export function lineBytes({ writer, tallies }: SavedGeneration): number {
+  return tallies.reduce((bytes, { counter }) => bytes + counter.length + 12, 76 + writer.length);
+}
+
 /**
  * Undefined for a damaged line or another format.
  * @param line without its line feed

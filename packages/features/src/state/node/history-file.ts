@@ -6,14 +6,21 @@
 import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
-import { generationLine, parseGenerationLine, type SavedGeneration, type SavedTable } from "./generation-lines.ts";
+import {
+  generationLine,
+  lineBytes,
+  parseGenerationLine,
+  type SavedGeneration,
+  type SavedTable,
+} from "./generation-lines.ts";
 import { readWhole, stateFileError } from "./state-file.ts";
 
 /** The largest file that Node.js reads at once: bytes. */
 const MAX_FILE_BYTES = 2 ** 31 - 1;
-/** A table with fewer generations needs no history file. */
+/** A table with fewer bytes, or fewer generations, stays in the state file. */
+const MIN_BYTES = 1_000_000;
 const MIN_GENERATIONS = 256;
-/** Most generations in the state file of a running node, whose lines are made without a pause. */
+/** Most generations in a state file beside a history file. Their lines are made without a pause. */
 const MAX_CHANGED = 4096;
 /** Most generations that releases without a history file take. */
 const EARLIER_GENERATIONS = 65_536;
@@ -22,6 +29,10 @@ export class HistoryFile {
   readonly path: string;
   /** Number of generations in the file. 0: the state file does not need it. */
   size = 0;
+  /** The new name of a history without a state file, until the first save has renamed it. */
+  orphanPath: string | undefined;
+  /** Whether the file has bytes that are no generations. */
+  isDamaged = false;
   readonly #disk: Disk;
   #bytes: Buffer | undefined;
   /** The table at the snapshot, and the number of lines that saves have written since. */
@@ -32,8 +43,17 @@ export class HistoryFile {
     this.#disk = disk;
   }
 
-  /** @throws NodeError STATE_FILE */
-  async read(): Promise<void> {
+  /**
+   * @param hasStateFile if not, the history is not read: its counts are incomplete, or belong to a pool that was reset
+   * @throws NodeError STATE_FILE
+   */
+  async read(hasStateFile: boolean): Promise<void> {
+    if (!hasStateFile && this.#disk.sync.exists(this.path)) {
+      let number = 1;
+      while (this.#disk.sync.exists(`${this.path}.orphan-${number}`)) number++;
+      this.orphanPath = `${this.path}.orphan-${number}`;
+      return;
+    }
     const hints = { noFile: "the history of the counters has to be there", tooLarge: "is it the right one?" };
     this.#bytes = await readWhole(this.path, this.#disk, MAX_FILE_BYTES, hints);
   }
@@ -42,8 +62,10 @@ export class HistoryFile {
   *take(): Generator<SavedGeneration> {
     const bytes = this.#bytes ?? Buffer.alloc(0);
     this.#bytes = undefined;
+    this.isDamaged = bytes.length > 0 && bytes.at(-1) !== 10;
     for (let at = 0, end = bytes.indexOf(10); end >= 0; at = end + 1, end = bytes.indexOf(10, at)) {
       const generation = parseGenerationLine(bytes.toString("utf8", at, end));
+      this.isDamaged ||= generation === undefined;
       if (generation === undefined) continue;
       this.size++;
       yield generation;
@@ -65,10 +87,14 @@ export class HistoryFile {
     isWhole: boolean,
     writeState: (lives: Iterable<SavedGeneration>, history: number) => Promise<void>,
   ): Promise<void> {
+    if (this.orphanPath && this.#disk.sync.exists(this.path))
+      await this.#guard(this.#disk.rename(this.path, this.orphanPath));
+    this.orphanPath = undefined;
     const exists = this.#disk.sync.exists(this.path);
-    if (isWhole || table.generations < MIN_GENERATIONS) {
+    if (isWhole || !this.#isNeeded(table)) {
       await writeState(table.deltas(), 0);
       if (exists) await this.#guard(this.#disk.rm(this.path, { force: true }));
+      this.#snapshot = undefined;
       this.size = 0;
       return;
     }
@@ -82,6 +108,18 @@ export class HistoryFile {
     const lives = table.changedSince(snapshot.changes).flatMap(({ id }) => table.deltaOf(id, 0) ?? []);
     snapshot.linesSince += lives.length;
     await writeState(lives, this.size);
+  }
+
+  /** The size is measured only until this run has written the file. */
+  #isNeeded(table: SavedTable): boolean {
+    if (table.generations < MIN_GENERATIONS) return false;
+    if (this.#snapshot?.erasures === table.erasures) return true;
+    let bytes = 0;
+    for (const generation of table.deltas()) {
+      bytes += lineBytes(generation);
+      if (bytes > MIN_BYTES) return true;
+    }
+    return false;
   }
 
   *#linesOf(table: SavedTable): Generator<string> {

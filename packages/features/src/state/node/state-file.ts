@@ -6,7 +6,7 @@
  *     the shared map: `sharedBytes` bytes (`ReplicatedState.saveShared`)
  *     a line for each counter generation (generation-lines.ts)
  *
- * With the field `history`, that many generations are in a second file (history-file.ts).
+ * With the field `history`, that many generations are in a second file (history-file.ts). With `hadHistory`, a run has warned of that file.
  */
 
 import zlib from "node:zlib";
@@ -33,6 +33,7 @@ interface SavedState {
   readonly shared: Uint8Array;
   readonly lives: Iterable<SavedGeneration>;
   readonly history?: number;
+  readonly hadHistory?: boolean;
 }
 
 interface Header {
@@ -44,6 +45,7 @@ interface Header {
   readonly sharedCrc32: number;
   readonly lives: number;
   readonly history?: number;
+  readonly hadHistory?: boolean;
 }
 
 /** The data that could be read. After damage `shared` may be missing, and `lives` may have fewer entries than were written. */
@@ -53,6 +55,7 @@ interface LoadedState {
   readonly shared: Uint8Array | undefined;
   readonly lives: readonly SavedGeneration[];
   readonly history?: number | undefined;
+  readonly hadHistory?: boolean | undefined;
   /** Describes the lost data, for the end of a log line. Undefined if the file is intact. */
   readonly damage: string | undefined;
 }
@@ -96,6 +99,7 @@ export async function readStateFile(path: string, disk: Disk): Promise<LoadedSta
     shared: isSharedWhole ? Uint8Array.from(shared) : undefined,
     lives,
     history: header.history,
+    hadHistory: header.hadHistory,
     damage: damageOf(isSharedWhole, Math.max(header.lives, lines.length), lives.length),
   };
 }
@@ -153,7 +157,8 @@ export function stateFileError(path: string, problem: string, cause?: unknown): 
   return new NodeError("STATE_FILE", `stateFile: ${JSON.stringify(path)} ${problem}`, details);
 }
 
-function* partsOf({ generation, savedMs, shared, lives, history }: SavedState): Generator<string | Uint8Array> {
+function* partsOf(state: SavedState): Generator<string | Uint8Array> {
+  const { generation, savedMs, shared, lives, history, hadHistory } = state;
   const lines = Array.from(lives, generationLine);
   const header: Header = {
     hearsay: "state",
@@ -164,6 +169,7 @@ function* partsOf({ generation, savedMs, shared, lives, history }: SavedState): 
     sharedCrc32: zlib.crc32(shared),
     lives: lines.length,
     ...(history ? { history } : {}),
+    ...(hadHistory ? { hadHistory } : {}),
   };
   yield `${JSON.stringify(header)}\n`;
   yield shared;

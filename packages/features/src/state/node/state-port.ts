@@ -4,6 +4,9 @@
  * that are read must not be changed or kept.
  */
 
+/** The health reason of a node that doubts its clock: see `clock-doubt.ts`. */
+export const clockBehindFile = "clock-behind-file";
+
 export interface StoredKey {
   readonly key: string;
   readonly value: Uint8Array;

@@ -9,7 +9,9 @@ import { NodeError } from "@hearsay/node/api/errors";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { isDiskTrouble } from "@hearsay/node/disk/replace-file";
-import { ConditionLog } from "@hearsay/node/log/condition-log";
+import type { Host } from "@hearsay/node/feature";
+import { ConditionLog, duration } from "@hearsay/node/log/condition-log";
+import { rootCause } from "@hearsay/node/log/data-troubles";
 import { within } from "@hearsay/node/time/pause";
 import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/time/scheduler";
 import { StateError } from "../protocol/config/errors.ts";
@@ -18,6 +20,7 @@ import type { SavedGeneration, SavedTable } from "./generation-lines.ts";
 import { HistoryFile } from "./history-file.ts";
 import { keepDamagedFile, readStateFile, stateFileError, writerOfStateFile, writeStateFile } from "./state-file.ts";
 import type { StateSettings } from "./state-options.ts";
+import { clockBehindFile } from "./state-port.ts";
 import type { LogFormat, TableLog } from "./table-log.ts";
 
 /** Longest time that closing a node waits for the disk: ms. */
@@ -39,6 +42,9 @@ interface SavedData {
   readonly historySize: number;
   /** Damaged files, which are kept under a second name before they are replaced. */
   readonly damaged: string[];
+  /** The losses that `open` has found and logged. */
+  readonly losses: readonly string[];
+  readonly hadHistory: boolean;
 }
 
 export class StateStore {
@@ -56,12 +62,17 @@ export class StateStore {
   readonly #history: HistoryFile;
   #savedData: SavedData | undefined;
   #machine: StoredMachine | undefined;
+  #host: Pick<Host, "troubles" | "warn"> | undefined;
+  /** Whether this run or an earlier one has warned of the history file. */
+  #hadHistory: boolean;
+  /** Whether a write has failed since the last save. */
+  #isFailing = false;
   /** Undefined until the state file was written for the first time. If the disk is full, that can be long after the start. */
   #log: TableLog | undefined;
   #beginning: Promise<void> | undefined;
   #timer: unknown;
   #savedChecksum = "";
-  /** Time of the last save in all runs of this node: wall-clock ms. */
+  /** Time of the restored file: wall-clock ms. */
   #savedMs = 0;
   #chain: Promise<void> = Promise.resolve();
   #queued: Promise<void> | undefined;
@@ -84,17 +95,27 @@ export class StateStore {
     const saved = await readStateFile(path, disk);
     const log = await logFormat.read(`${path}.log`, disk);
     const history = new HistoryFile(path, disk);
-    await history.read();
+    await history.read(saved !== undefined);
     const damaged: string[] = [];
+    const losses: string[] = [];
+    const warn = (file: string, problem: string, fields = {}) => {
+      const { message } = stateFileError(file, problem);
+      logger?.warn({ file, ...fields }, message);
+      losses.push(message);
+    };
+    if (history.orphanPath) {
+      const kept = JSON.stringify(history.orphanPath);
+      warn(history.path, `has no state file, and is set aside as ${kept}; to get its counts back, restore both files`);
+    }
     if (saved?.damage !== undefined) {
-      logger?.warn({ file: path }, `stateFile: ${JSON.stringify(path)} ${saved.damage}`);
+      warn(path, saved.damage);
       damaged.push(path);
     }
     if (log.lostBytes > 0) {
       const what = log.isDamaged
         ? `is damaged: ${log.lostBytes} bytes of it are no records, and are lost here`
         : `lacks its end: the last ${log.lostBytes} bytes were not written whole, and are cut off`;
-      logger?.warn({ file: log.path, lostBytes: log.lostBytes }, `stateFile: ${JSON.stringify(log.path)} ${what}`);
+      warn(log.path, what, { lostBytes: log.lostBytes });
       if (log.isDamaged) damaged.push(log.path);
     }
     const savedData = {
@@ -104,6 +125,8 @@ export class StateStore {
       history,
       historySize: saved?.history ?? 0,
       damaged,
+      losses,
+      hadHistory: saved?.hadHistory === true,
     };
     return new StateStore(
       path,
@@ -136,6 +159,7 @@ export class StateStore {
     this.#intervalMs = intervalMs;
     this.#savedData = savedData;
     this.#history = savedData.history;
+    this.#hadHistory = savedData.hadHistory;
     this.#logger = logger;
     this.#conditions = new ConditionLog(logger, () => time.now());
   }
@@ -144,8 +168,10 @@ export class StateStore {
    * Restores the saved data in the protocol machine before the machine starts, then writes the files of this run.
    * @throws NodeError STATE_FILE
    */
-  async begin(machine: StoredMachine, now: number): Promise<void> {
-    const { damaged } = this.#savedData!;
+  async begin(machine: StoredMachine, now: number, host?: Pick<Host, "troubles" | "warn">): Promise<void> {
+    const { damaged, losses } = this.#savedData!;
+    this.#host = host;
+    for (const message of losses) host?.troubles.report({ code: "state-file", message });
     this.#restore(machine, now);
     // Only a machine with all saved data may replace the file.
     this.#machine = machine;
@@ -205,6 +231,7 @@ export class StateStore {
     try {
       await this.#log?.commit();
     } catch (error) {
+      this.#onFailure(stateFileError(this.#logPath, `cannot be written: ${fileProblem(error)}`, error));
       throw stateFileError(
         this.#logPath,
         `lacks what was counted: ${fileProblem(error)}; it counts all the same, so do not repeat it`,
@@ -220,7 +247,11 @@ export class StateStore {
   save(): Promise<void> {
     this.#queued ??= this.#do(() => {
       this.#queued = undefined;
-      return this.#write();
+      return this.#write().catch((error: unknown) => {
+        // Without a log the start has failed, and has reported that.
+        if (this.#log) this.#onFailure(error);
+        throw error;
+      });
     });
     return this.#queued;
   }
@@ -263,7 +294,7 @@ export class StateStore {
     this.#savedData = undefined;
     this.#savedMs = savedMs;
     // Some computers have a wrong clock until they have contacted a time server. This node's own keys would then seem to come
-    // from the future, and would be refused and lost. The protocol machine receives the actual time when it starts.
+    // from the future, and would be refused and lost.
     machine.state.setWallClock(Math.max(this.#time.wallNow(), savedMs), now);
     try {
       if (shared) machine.state.restoreShared(shared, now, this.#time.wallNow());
@@ -274,21 +305,36 @@ export class StateStore {
       const problem = `cannot be taken over: ${error.message}; does it hold values over state.maxValueBytes (${maxValueBytes})?`;
       throw stateFileError(this.#path, problem, error);
     }
+    this.#checkClock(machine.state, now);
     let refused = 0;
     for (const generations of [history.take(), lives])
       for (const generation of generations) if (["gap", "full"].includes(machine.counters.merge(generation))) refused++;
-    if (history.size < historySize) {
-      const lost = `${historySize - history.size} of ${historySize} counter records in it are lost here`;
-      this.#logger?.warn({ file: history.path }, `stateFile: ${JSON.stringify(history.path)} is damaged: ${lost}`);
-      if (this.#disk.sync.exists(history.path)) damaged.push(history.path);
+    if (history.size < historySize || history.isDamaged) {
+      const exists = this.#disk.sync.exists(history.path);
+      const count = history.size < historySize ? `${historySize - history.size} of ${historySize}` : "some";
+      const problem = `is ${exists ? "damaged" : "missing"}: ${count} counter records in it are lost here; restore it together with the state file`;
+      this.#warnOfLoss({ file: history.path }, stateFileError(history.path, problem).message);
+      if (exists) damaged.push(history.path);
     }
     const cause = "earlier records of the same run are missing, or the counter table is full";
-    if (refused > 0) this.#logger?.warn({ refused }, `stateFile: skipped ${refused} saved counter records: ${cause}`);
+    if (refused > 0) this.#warnOfLoss({ refused }, `stateFile: skipped ${refused} saved counter records: ${cause}`);
+  }
+
+  /** Gives the protocol machine the actual time, which it doubts if the file is ahead. */
+  #checkClock(state: ReplicatedState, now: number): void {
+    const wallMs = this.#time.wallNow();
+    if (!state.doubt.onRestored(this.#savedMs, wallMs, now)) return;
+    state.setWallClock(wallMs, now);
+    const problem = `is ${duration(this.#savedMs - wallMs)} ahead of this node's clock; set the clock (NTP). Scheduled jobs wait for up to ten minutes`;
+    const { message } = stateFileError(this.#path, problem);
+    this.#logger?.warn({ file: this.#path }, message);
+    this.#host?.troubles.report({ code: clockBehindFile, message, cause: "clock", lasts: () => state.doubt.isOpen });
   }
 
   #saveChanges(): void {
     this.#saveLater();
-    if (this.#log && this.#checksum() === this.#savedChecksum && this.#disk.sync.exists(this.#path)) return;
+    const isSaved = !this.#isFailing && this.#checksum() === this.#savedChecksum;
+    if (this.#log && isSaved && this.#disk.sync.exists(this.#path)) return;
     const saved = this.#log ? this.save() : this.#beginFiles();
     saved.catch((error: unknown) => this.#report(error));
   }
@@ -326,24 +372,50 @@ export class StateStore {
     const { state, counters } = this.#machine!;
     const checksum = this.#checksum();
     const generation = this.#generation();
-    // The time never decreases, so that saved keys do not seem to come from the future after the next start.
-    this.#savedMs = Math.max(this.#time.wallNow(), this.#savedMs);
-    const saved = { generation, savedMs: this.#savedMs, shared: state.saveShared() };
+    // The next start refuses keys that are ahead of this time. The protocol machine learns of a changed clock with a delay.
+    const keysMs = state.isUncorrected ? this.#savedMs : state.wallAt(this.#time.now());
+    const saved = { generation, savedMs: Math.max(this.#time.wallNow(), keysMs), shared: state.saveShared() };
     await this.#history.save(counters, isWhole, (lives, history) =>
-      writeStateFile(this.#path, { ...saved, lives, history }, this.#disk),
+      writeStateFile(this.#path, { ...saved, lives, history, hadHistory: this.#hadHistory || history > 0 }, this.#disk),
     );
     this.#savedChecksum = checksum;
+    this.#isFailing = false;
+    if (this.#history.size > 0 && !this.#hadHistory) this.#warnOfHistory();
+  }
+
+  #warnOfHistory(): void {
+    this.#hadHistory = true;
+    const { path } = this.#history;
+    const { message } = stateFileError(
+      path,
+      "holds the counts of former processes from now on; back it up together with the state file",
+    );
+    this.#logger?.warn({ file: path }, message);
+    this.#host?.warn("HEARSAY_HISTORY_FILE", message, path);
+  }
+
+  #warnOfLoss(fields: object, message: string): void {
+    this.#logger?.warn(fields, message);
+    this.#host?.troubles.report({ code: "state-file", message });
   }
 
   /** A checksum of the data to save. */
   #checksum(): string {
     const { state, counters } = this.#machine!;
-    return `${state.sharedChecksum} ${counters.checksums().join(" ")}`;
+    return `${state.sharedChecksum} ${state.isUncorrected} ${counters.checksums().join(" ")}`;
   }
 
   /** Logs an error, and the node continues. A repeated error is logged seldom. */
   #report(error: unknown): void {
     const message = error instanceof Error ? error.message : String(error);
     this.#conditions.error("state-file", message, { err: error }, message);
+    this.#onFailure(error);
+  }
+
+  /** The data is in danger until a save succeeds. */
+  #onFailure(error: unknown): void {
+    this.#isFailing = true;
+    const message = error instanceof Error ? error.message : String(error);
+    this.#host?.troubles.report({ code: "state-file", message, cause: rootCause(error), lasts: () => this.#isFailing });
   }
 }

@@ -3,6 +3,10 @@
  * their times to live have ended on arrival, because it is behind. The member cannot notice it otherwise, since its own copy has the writes.
  *
  *     0xea   wall clock of the sender: ms since 1970, float64, big-endian
+ *
+ * A node that doubts its clock (`clock-doubt.ts`) asks for a notice. The question is padded, so that the answer is no larger.
+ *
+ *     0xea   nine zero bytes
  */
 import { clockNoticeType, type Endpoint } from "@hearsay/core";
 import { FixedReader, FixedWriter } from "@hearsay/wire";
@@ -16,6 +20,10 @@ export type ClockEvent =
   | { readonly type: "clock-slow"; readonly name: string; readonly behindMs: number };
 
 const length = 9;
+
+/** The first revision of the protocol that answers the question. */
+export const clockQuestionRevision = 7;
+export const clockQuestion = Uint8Array.of(clockNoticeType, ...new Uint8Array(length));
 
 /** @param wallMs ms since 1970 */
 export function encodeClockNotice(wallMs: number): Uint8Array {

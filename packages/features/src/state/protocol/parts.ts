@@ -1,6 +1,7 @@
 /** The parts of a `ReplicatedState`, and the steps that involve several of them: spreading a write, answering a stream, events. */
 import { type Endpoint, Fifo, RateLimiter } from "@hearsay/core";
 import type { Attestor } from "@hearsay/mesh/attestor";
+import { ClockDoubt } from "./clock-doubt.ts";
 import { decodeStateMessage } from "./codec/decode.ts";
 import { HashTree } from "./codec/hash-tree.ts";
 import type { RateLine, StateMessage } from "./codec/messages.ts";
@@ -62,6 +63,9 @@ export class StateParts {
   readonly collector: Collector;
   readonly receiver: Receiver;
   readonly events: EventQueue;
+  readonly doubt: ClockDoubt;
+  /** Whether the shared map was not corrected for the present clock, because of the doubt. */
+  isUncorrected = false;
   wallOffsetMs = 0;
   #isLocal = false;
   #aheadReports: RateLimiter | undefined;
@@ -83,6 +87,7 @@ export class StateParts {
     } = options;
     checkKey(name);
     this.hasOwners = hasOwners;
+    this.doubt = options.doubt ?? new ClockDoubt();
     this.name = name;
     this.config = checkedConfig(config);
     this.attestor = attestor;
@@ -149,8 +154,9 @@ export class StateParts {
 
   setWallClock(wallMs: number, now: number): void {
     this.wallOffsetMs = wallMs - now;
+    this.isUncorrected = this.doubt.isOpen;
     this.#isLocal = true;
-    const again = this.shared.onWallClockSet(this.wallAt(now), this.name);
+    const again = this.isUncorrected ? [] : this.shared.onWallClockSet(this.wallAt(now), this.name);
     this.#isLocal = false;
     for (const key of again) this.#spreadKey(key, now);
     if (this.maps.onWallClockSet(this.wallAt(now))) this.resume(now);

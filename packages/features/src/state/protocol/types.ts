@@ -1,6 +1,7 @@
 /** Types of the input and output of the replicated state machine. */
 import type { DropReason, Endpoint, NameTable, Rng, Zone } from "@hearsay/core";
 import type { Attestor } from "@hearsay/mesh/attestor";
+import type { ClockDoubt } from "./clock-doubt.ts";
 import type { Stamp } from "./codec/hlc.ts";
 import type { StateMessage } from "./codec/messages.ts";
 import type { StateConfig } from "./config/config.ts";
@@ -36,6 +37,8 @@ export interface StateOptions {
   readonly hasOwners?: boolean;
   /** Several machines of one process may share a table. Default: a new one. */
   readonly names?: NameTable | undefined;
+  /** Default: a new one. */
+  readonly doubt?: ClockDoubt;
 }
 
 /**
