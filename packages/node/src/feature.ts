@@ -113,6 +113,8 @@ export interface Service {
   usage?(): Readonly<Record<string, number>> | undefined;
   /** Further fields of a member. After a change, call `Host.onChanged`. */
   traits?(member: SerfMember): Partial<Member> | undefined;
+  /** Whether this node has asked the member, and knows it only from other members. */
+  hasNeverAnswered?(name: string): boolean;
 }
 
 /** The machines beyond the zone: see `NodeScope`. */

@@ -56,6 +56,8 @@ export interface Member {
   readonly stopping?: true;
   /** Of a failed member whose process has ended: its host refused connections. Other causes are explained by `why`. */
   readonly cause?: "connection refused";
+  /** The member has failed, but another member has joined in its place, or it was a shell. */
+  readonly replaced?: true;
   /** With `signedClaims`: the member has proven its present state to this node with its signature. */
   readonly proven?: true;
   /** State of the failure detector. A suspect still has the status `alive`. */

@@ -1,45 +1,138 @@
 /**
- * Counts the failed members that newer members have replaced. A failed member stays in the member list for a day, but it is a sign
- * of a partition only until another member has joined in its place.
+ * Tracks the failed members that the pool no longer misses. A failed member stays in the member list for a day, but it is a sign of
+ * trouble only until the pool has regained its size. Each departure opens a vacancy, and each join fills the newest vacancy.
+ * A shell neither opens nor fills one.
  */
+import { isShell } from "@hearsay/mesh/capabilities";
 import type { MeshEvent } from "@hearsay/mesh/types";
 
+/** For this long a leave undoes a join, so that scripts and deploys hide no failure: ms. */
+const UNDO_MS = 300_000;
+/** A successor may join this long before the failure is detected: ms. */
+const DETECTION_MS = 30_000;
+
+interface Join {
+  readonly name: string;
+  readonly at: number;
+  /** The failed member whose vacancy the join has filled. */
+  predecessor?: string;
+}
+
+interface Observer {
+  /** Monotonic ms. */
+  now(): number;
+  isSelf(name: string): boolean;
+  /** See `Service.hasNeverAnswered`. */
+  hasNeverAnswered(name: string): boolean;
+  /** Called when `has(name)` changes without an event of that member. */
+  onChange(name: string): void;
+}
+
 export class ReplacedMembers {
-  readonly #alive = new Set<string>();
+  readonly #node: Observer;
+  /** The living members, with the times of their joins. */
+  readonly #alive = new Map<string, number>();
   readonly #failed = new Set<string>();
-  /** Places of members that no new member has taken. */
-  #vacancies = 0;
-  /** True from a minority until all vacancies are filled. Meanwhile a leave opens a vacancy, so visitors and deploys hide no partition. */
-  #wasMinority = false;
+  readonly #replaced = new Set<string>();
+  /** Failed members that have not had a successor, even briefly. */
+  readonly #neverReplaced = new Set<string>();
+  /** Failed and left members without a successor, oldest first. */
+  readonly #vacancies: string[] = [];
+  /** Joins that a leave can undo, oldest first. */
+  readonly #joins: Join[] = [];
+  /** Time of the latest leave, except for scripts that came and went. */
+  #leftAt = Number.NEGATIVE_INFINITY;
+
+  constructor(node: Observer) {
+    this.#node = node;
+  }
 
   get count(): number {
-    return Math.max(this.#failed.size - this.#vacancies, 0);
+    return this.#replaced.size;
+  }
+
+  /** Whether each failed member has had a successor. Unlike `count`, this outlasts the leaves of a pool that shuts down. */
+  get hadAllReplaced(): boolean {
+    return this.#neverReplaced.size === 0;
+  }
+
+  has(name: string): boolean {
+    return this.#replaced.has(name);
   }
 
   onEvent(event: MeshEvent): void {
     switch (event.type) {
       case "member-join":
-        if (!this.#alive.has(event.member.name)) this.#vacancies--;
-        this.#failed.delete(event.member.name);
-        this.#alive.add(event.member.name);
+        if (isShell(event.member.tags)) this.#forget(event.member.name);
+        else if (!this.#alive.has(event.member.name)) this.#onJoin(event.member.name);
         break;
       case "member-failed":
-        this.#alive.delete(event.member.name);
-        this.#failed.add(event.member.name);
-        this.#vacancies++;
+        if (isShell(event.member.tags)) this.#replaced.add(event.member.name);
+        else this.#onFailure(event.member.name);
         break;
       case "member-leave":
-        if (this.#failed.delete(event.member.name)) this.#vacancies--;
-        if (this.#alive.delete(event.member.name) && this.#wasMinority) this.#vacancies++;
+        if (this.#alive.delete(event.member.name)) this.#onLeave(event.member.name);
+        else this.#forget(event.member.name);
         break;
       case "member-reap":
         this.#alive.delete(event.member.name);
-        if (this.#failed.delete(event.member.name)) this.#vacancies = Math.min(this.#vacancies, this.#failed.size);
-        break;
-      default:
-        return;
+        this.#forget(event.member.name);
     }
-    if (this.#vacancies < 0 || this.#failed.size === 0) this.#vacancies = 0;
-    this.#wasMinority = this.#vacancies > (this.#wasMinority ? 0 : this.#alive.size);
+  }
+
+  #onJoin(name: string): void {
+    const at = this.#node.now();
+    this.#alive.set(name, at);
+    const hadVacancy = this.#forget(name);
+    if (hadVacancy) return;
+    const join = { name, at };
+    this.#recentJoins().push(join);
+    this.#fill(join);
+  }
+
+  #onFailure(name: string): void {
+    const joinedAt = this.#alive.get(name) ?? this.#node.now();
+    this.#alive.delete(name);
+    this.#failed.add(name);
+    this.#neverReplaced.add(name);
+    this.#vacancies.push(name);
+    // A join soon after a leave is part of a deploy.
+    const earliest = Math.max(this.#node.now() - DETECTION_MS, this.#leftAt + UNDO_MS);
+    // Members that start together are not each other's successors. This node does not know the age of the members that it has found.
+    const isLater = (join: Join) =>
+      this.#node.isSelf(join.name) ? this.#node.hasNeverAnswered(name) : join.at > joinedAt + DETECTION_MS;
+    const early = this.#joins.find((join) => join.at > earliest && join.predecessor === undefined && isLater(join));
+    if (early) this.#fill(early);
+  }
+
+  #onLeave(name: string): void {
+    const { name: newest, predecessor } = this.#recentJoins().pop() ?? {};
+    if (name !== newest) this.#leftAt = this.#node.now();
+    const isReopened = predecessor !== undefined && this.#replaced.delete(predecessor);
+    this.#vacancies.push(isReopened ? predecessor : name);
+    if (isReopened) this.#node.onChange(predecessor);
+  }
+
+  #fill(join: Join): void {
+    const name = this.#vacancies.pop();
+    if (name === undefined || !this.#failed.has(name)) return;
+    join.predecessor = name;
+    this.#replaced.add(name);
+    this.#neverReplaced.delete(name);
+    this.#node.onChange(name);
+  }
+
+  /** Returns whether the member had a vacancy. */
+  #forget(name: string): boolean {
+    for (const names of [this.#failed, this.#replaced, this.#neverReplaced]) names.delete(name);
+    const place = this.#vacancies.lastIndexOf(name);
+    if (place >= 0) this.#vacancies.splice(place, 1);
+    return place >= 0;
+  }
+
+  #recentJoins(): Join[] {
+    const earliest = this.#node.now() - UNDO_MS;
+    while (this.#joins[0] && this.#joins[0].at < earliest) this.#joins.shift();
+    return this.#joins;
   }
 }

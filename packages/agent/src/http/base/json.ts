@@ -20,6 +20,7 @@ export const memberSchema = v.object({
   stopping: v.optional(described("The member has announced that its process stops.", v.literal(true))),
   damped: v.optional(described("Flap damping holds back the events of this member.", v.literal(true))),
   cause: v.optional(described("Of a failed member whose process has ended.", v.literal("connection refused"))),
+  replaced: v.optional(described("The failed member has a successor, or was a shell.", v.literal(true))),
   capabilities: text("Letters of the supported extensions of Serf's protocol. Empty for Serf agents."),
 });
 type MemberJson = v.InferOutput<typeof memberSchema>;
@@ -39,6 +40,7 @@ export function memberJson(member: Member): MemberJson {
     ...(stopping && { stopping }),
     ...(damped && { damped }),
     ...(cause && { cause }),
+    ...(member.replaced && { replaced: true }),
     capabilities,
   };
 }

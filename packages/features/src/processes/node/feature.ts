@@ -3,6 +3,7 @@
 import type { Member } from "@hearsay/node/api/api";
 import type { Feature, Service } from "@hearsay/node/feature";
 import { type ProcessEvent, Processes } from "../protocol/extension.ts";
+import { processRevision } from "../protocol/messages.ts";
 
 export interface ProcessEvents {
   /** A member has another `processId`: the memory of its earlier process is gone. Follows `member-join` if it had failed or left. */
@@ -16,6 +17,10 @@ export const processesFeature: Feature<Service> = {
     onEvent({ type, name }: ProcessEvent) {
       if (type === "process-id") host.onChanged(name);
       else if (type === "member-restart") host.post(name, name.length);
+    },
+    hasNeverAnswered(name) {
+      const canAnswer = (host.machine.scope.peers.find(name)?.revision ?? 0) >= processRevision;
+      return canAnswer && host.scope.find(Processes)?.idOf(name) === undefined;
     },
     traits({ name }) {
       const processId = host.scope.find(Processes)?.idOf(name);
