@@ -47,6 +47,23 @@ test("troubled, silent and older members are not reported as well, and cause no 
   expect(JSON.stringify(later.results)).toMatch(/"replies":0,.*"errors":\{\}/);
 });
 
+test("a cache reports the reads of the last minute beside its totals", async () => {
+  const { pool, nodes, poll } = await start(1);
+  const cache = createCache(nodes[0]!, { name: "users", maxBytes: 1000 });
+  const expectRow = async (row: object) =>
+    expect((await poll("read=v1/activity")).results).toMatchObject([{ answer: { features: { ring: [row] } } }]);
+  await pool.until(cache.set("a", 1));
+  await pool.until(cache.get("a"));
+  await pool.advance("50s");
+  await pool.until(cache.fetch("b", () => 2));
+  await expectRow({ lastMinute: { hits: 1, misses: 1 } });
+  await pool.advance("10s");
+  await pool.until(cache.get("c"));
+  await expectRow({ lastMinute: { hits: 0, misses: 2 } });
+  await pool.advance("60s");
+  await expectRow({ hits: 1, misses: 2, lastMinute: { hits: 0, misses: 0 } });
+});
+
 test("a node without requests serves its own page", async () => {
   const { poll } = await start(2, 0);
   expect(await poll("member=n1")).toMatchObject({ self: "n0", findings: [{ outcome: "absent" }] });

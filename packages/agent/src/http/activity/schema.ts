@@ -32,9 +32,11 @@ const socketIo = v.object({
 });
 
 const job = { name, owner: v.optional(name), isRunning: v.boolean(), ...numbers("runs", "failures") };
+/** Members of 0.5.0 do not report `lastMinute`. */
+const reads = { ...numbers("hits", "misses"), lastMinute: v.optional(v.object(numbers("hits", "misses"))) };
 const owned = v.variant("kind", [
   v.object({ kind: v.literal("rate-limit"), ...numbers("hits", "fallbacks", "keys", "evicted") }),
-  v.object({ kind: v.literal("cache"), name, ...numbers("hits", "misses", "evictions", "bytes", "maxBytes") }),
+  v.object({ kind: v.literal("cache"), name, ...reads, ...numbers("evictions", "bytes", "maxBytes") }),
   v.object({ kind: v.literal("job"), ...job }),
 ]);
 

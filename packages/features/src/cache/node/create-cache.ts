@@ -55,7 +55,7 @@ export function createCache<V = unknown>(node: RingApi, options: CacheOptions): 
   if (cache.maxBytes !== maxBytes)
     throw optionError("maxBytes", maxBytes, `differs from the ${cache.maxBytes} of the open cache`);
   if (!host.caches) host.metrics.push(() => readMetrics(cacheMetricSpecs, host.caches!));
-  if (!host.caches?.has(name)) host.activities.add(() => ({ kind: "cache", name, maxBytes, ...cache.numbers() }));
+  if (!host.caches?.has(name)) host.activities.add(() => cache.activity());
   host.caches = (host.caches ?? new Map()).set(name, cache);
   return cache as Cache as Cache<V>;
 }

@@ -11,6 +11,7 @@ import { READ_MS } from "./lane.ts";
 import { Loads } from "./loads.ts";
 import { FOREVER, MAX_KEY_LENGTH, MAX_VALUE_BYTES, type Operation } from "./messages.ts";
 import { Owners } from "./owners.ts";
+import { RecentReads } from "./recent-reads.ts";
 import { Router } from "./router.ts";
 import { Shard } from "./shard.ts";
 import { sizeOf } from "./table.ts";
@@ -41,6 +42,7 @@ export class NodeCache implements Cache {
   readonly #router: Router;
   readonly #loads: Loads;
   readonly #counts = { hits: 0, misses: 0 };
+  readonly #recent = new RecentReads();
   readonly #writes: Writes;
   /** The keys whose latest read got no answer, with its monotonic time. */
   readonly #unanswered = new LRUCache<string, number>({
@@ -62,6 +64,12 @@ export class NodeCache implements Cache {
   numbers() {
     const { evictions = 0, bytes = 0 } = this.#shard?.table ?? {};
     return { ...this.#counts, evictions, bytes };
+  }
+
+  /** The cache's row in the dashboard. */
+  activity() {
+    const lastMinute = this.#recent.counts(this.#host.node.scheduler.time.now());
+    return { kind: "cache", name: this.name, maxBytes: this.maxBytes, ...this.numbers(), lastMinute };
   }
 
   async get(key: string): Promise<unknown> {
@@ -106,7 +114,11 @@ export class NodeCache implements Cache {
     return valueIn(await abortable(this.#loads.fetch(call), signal, "fetch")) as T;
   }
 
-  readonly #count = (isHit: boolean): void => void this.#counts[isHit ? "hits" : "misses"]++;
+  readonly #count = (isHit: boolean): void => {
+    const outcome = isHit ? "hits" : "misses";
+    this.#counts[outcome]++;
+    this.#recent.add(outcome, this.#host.node.scheduler.time.now());
+  };
 
   readonly #encode = (value: unknown): string | undefined => {
     const text = textOf(value);
