@@ -124,8 +124,8 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     const mistakes = [
       [start(shell, { HEARSAY_ENCRYPT_KEY: Buffer.alloc(32, 2).toString("base64") }), /decrypt-failed/],
       [start([...shell, `-seeds=${address}:7000`]), /:7000.*refused/],
-      [start([...shell, `-seeds=${address}:7946`, "-label=other"], { HEARSAY_BIND: `${address}:0` }), /:7946.*label/],
-      [start(shell, { HEARSAY_BIND: `${address}:7100-7103` }), /no process of the application/],
+      [start([...shell, `-seeds=${address}:7946`, "-label=other"]), /:7946.*label/],
+      [start(shell, { HEARSAY_BIND: `${address}:7100-7103` }), /:7100-7103.*refused/],
     ] as const;
     const script = await start(["script.mjs"], { HEARSAY_BIND: `${address}:7200-7203` }).ended;
     expect(script).toMatchObject({ code: 1, err: expect.stringContaining("is not running") });

@@ -37,8 +37,9 @@ test.each(["running", "killed"])("beside a %s shell, a member leaves as the last
   await using pool = await createTestPool(1);
   const warn = vi.fn();
   const last = await pool.add({ logger: { trace() {}, debug() {}, info() {}, error() {}, warn } });
-  await pool.add(asShell);
+  (await pool.add(asShell)).channel("news").subscribe();
   await pool.advance("2s");
+  await pool.until(last.channel("news").publish(0));
   await pool.until(pool.nodes[0]!.leave());
   if (state === "killed") pool.crash(2);
   await pool.advance("30s");

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
 import { isShell } from "@hearsay/mesh/capabilities";
 import type { NodeError } from "@hearsay/node/api/errors";
+import { isLoopback } from "@hearsay/node/network/advertise";
 import { checkAdvertise, checkBindRange } from "@hearsay/node/options/address-options";
 import { shellKey } from "@hearsay/node/options/options";
 import { withPorts } from "@hearsay/node/options/port-range";
@@ -20,7 +21,7 @@ const CONFIRM_MS = 1000;
 /** The default range of `optionsFromEnv`. */
 const [FIRST_PORT, LAST_PORT] = [7946, 7961];
 
-/** Takes the last free port of the application's range, which firewalls allow and workers need last, or else any port. */
+/** Beyond loopback, prefers the last free port of the application's range, which firewalls allow and workers need last. */
 export async function startBeside(application: EnvOptions): Promise<HearsayNode> {
   const { bind, seeds, advertise } = application;
   const { host, first, last } = checkBindRange("HEARSAY_BIND", bind, FIRST_PORT);
@@ -32,6 +33,7 @@ export async function startBeside(application: EnvOptions): Promise<HearsayNode>
     [shellKey]: true,
   };
   const startOn = (port: number) => createNode({ ...options, bind: formatEndpoint({ address: host, port }) });
+  if (isLoopback(host)) return startOn(0);
   for (let port = last === FIRST_PORT ? LAST_PORT : last; port > first; port--) {
     try {
       return await startOn(port);

@@ -29,6 +29,12 @@ export class Subscribers {
     return this.#names.size;
   }
 
+  /** Whether a member other than a shell subscribes, even a failed one. */
+  get hasLasting(): boolean {
+    for (const name of this.#names) if (!this.#context.isShell(name)) return true;
+    return false;
+  }
+
   /** Live subscribers other than this node, in the order of their names. */
   get living(): readonly string[] {
     const living = this.#living ?? [...this.#names].filter((name) => this.#context.isAlive(name)).sort();

@@ -145,6 +145,7 @@ export interface ChannelContext {
   /** Whether a name is in the member list, also as failed. */
   isMember(name: string): boolean;
   hasLeft(name: string): boolean;
+  isShell(name: string): boolean;
   /** The time of the present input: ms. */
   now(): number;
   /** See `Comparisons.add`. */
