@@ -7,6 +7,7 @@ import { Checks } from "../../packages/core/src/checks.ts";
 import { Claims } from "../../packages/core/src/claims.ts";
 import { lanConfig, type PushPullNode, Rng, type SwimEvent } from "../../packages/core/src/index.ts";
 import { Merger } from "../../packages/core/src/merge.ts";
+import { Patience } from "../../packages/core/src/patience.ts";
 import { Shared } from "../../packages/core/src/shared.ts";
 import { fromHex, memberlistVectors, toHex } from "../../packages/core/src/testing/vectors.ts";
 import { createCodec } from "../../packages/wire/src/index.ts";
@@ -82,7 +83,8 @@ class Harness {
       },
       { address: "127.0.0.1", port: 7946 },
     );
-    this.claims = new Claims(this.shared, new Checks(this.shared), {
+    const patience = new Patience(this.shared, () => {});
+    this.claims = new Claims(this.shared, new Checks(this.shared, patience), patience, {
       onNameConflict: () => this.conflicts.push("conflict:me"),
       onAddressClash: () => {},
       onJoined: () => {},

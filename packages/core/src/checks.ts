@@ -5,6 +5,7 @@
 import type { Endpoint } from "./endpoint.ts";
 import { isDeadOrLeft } from "./member.ts";
 import { MessageType, type Ping, type Suspect } from "./messages.ts";
+import type { Patience } from "./patience.ts";
 import type { Shared } from "./shared.ts";
 
 /** Most members with a recorded check. The oldest one is dropped for a new one. */
@@ -28,6 +29,7 @@ export interface ReturnPath {
 
 export class Checks {
   readonly #s: Shared;
+  readonly #patience: Patience;
   /** Key: name of the member. */
   readonly #checks = new Map<string, Check>();
   /** Key: sequence number of the latest ping of each check. */
@@ -35,8 +37,9 @@ export class Checks {
   /** Key: sequence number. Most nodes never need this map. */
   #returnPaths: Map<number, ReturnPath & { readonly isSeed: boolean }> | undefined;
 
-  constructor(shared: Shared) {
+  constructor(shared: Shared, patience: Patience) {
     this.#s = shared;
+    this.#patience = patience;
   }
 
   /**
@@ -94,9 +97,9 @@ export class Checks {
   }
 
   #checkOf(name: string): Check {
-    const { now, lateness } = this.#s;
+    const { now } = this.#s;
     const known = this.#checks.get(name);
-    if (known && now - known.startedAt < sameCheckMs + 2 * lateness.allowanceMs(now)) return known;
+    if (known && now - known.startedAt < sameCheckMs + this.#patience.stepMs) return known;
     this.#forget(name);
     if (this.#checks.size >= maxChecked) this.#forget(this.#checks.keys().next().value!);
     const check = {

@@ -3,6 +3,12 @@
  * member.
  */
 
+/**
+ * Why a verdict waits: the pool's lag, this node's own stalls, its unread packets, its recent start in a lagging pool, or its slow
+ * join among many joiners.
+ */
+export type WaitCause = "lag" | "stall" | "unread" | "newcomer" | "rush";
+
 /** One observation. `at` is monotonic ms; drivers convert it to wall-clock time. */
 export type Evidence = { readonly at: number; readonly incarnation: number } & (
   | {
@@ -92,6 +98,13 @@ export type Evidence = { readonly at: number; readonly incarnation: number } & (
       readonly type: "conflict" | "moved";
       readonly address: string;
       readonly port: number;
+    }
+  | {
+      /** A timeout has passed, but the member's silence proves nothing yet. */
+      readonly type: "waited";
+      readonly cause: WaitCause;
+      /** The pool's lag at that time. */
+      readonly lagMs: number;
     }
   | {
       /** This process did not run for `lateMs`. Acks that were missing in this time prove nothing. */

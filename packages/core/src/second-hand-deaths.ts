@@ -16,8 +16,8 @@
  */
 import type { Checks } from "./checks.ts";
 import type { Claims } from "./claims.ts";
-import type { Exchanges } from "./exchanges.ts";
 import { suspicionMinMs } from "./formulas.ts";
+import { type Patience, Silence } from "./patience.ts";
 import type { PushPuller } from "./push-pull.ts";
 import type { Shared } from "./shared.ts";
 import { checksBeforeDeath, type Suspicion, type Verification } from "./suspicion.ts";
@@ -36,16 +36,16 @@ export class SecondHandDeaths {
   readonly #s: Shared;
   readonly #claims: Claims;
   readonly #checks: Checks;
-  readonly #exchanges: Exchanges;
+  readonly #patience: Patience;
   readonly #pushPuller: PushPuller;
   /** Until when dead messages are verified: ms. */
   #doubtsUntil = Number.NEGATIVE_INFINITY;
 
-  constructor(shared: Shared, claims: Claims, checks: Checks, exchanges: Exchanges, pushPuller: PushPuller) {
+  constructor(shared: Shared, claims: Claims, checks: Checks, patience: Patience, pushPuller: PushPuller) {
     this.#s = shared;
     this.#claims = claims;
     this.#checks = checks;
-    this.#exchanges = exchanges;
+    this.#patience = patience;
     this.#pushPuller = pushPuller;
   }
 
@@ -105,11 +105,11 @@ export class SecondHandDeaths {
       this.#pushPuller.earlySyncSoon();
     } else if (verification.isOver) suspicion.verification = undefined;
     else if (verification.pingsLeft > 0) this.#ping(name, verification);
-    else this.#end(name, verification);
+    else if (!this.#patience.waits(verification.silence, TimerKind.verification, name)) this.#end(name, verification);
   }
 
   #begin(name: string, suspicion: Suspicion, pingsLeft: number): Verification {
-    const verification = { startedAt: this.#s.now, pingsLeft, isOver: false, hasStreamAck: false };
+    const verification = { silence: new Silence(name, this.#s.now), pingsLeft, isOver: false };
     suspicion.verification = verification;
     this.#ping(name, verification);
     return verification;
@@ -117,16 +117,11 @@ export class SecondHandDeaths {
 
   /** Every second ping also goes over TCP. */
   #ping(name: string, verification: Verification): void {
-    const s = this.#s;
-    const { probeIntervalMs, probeTimeoutMs, streamPings } = s.config;
+    const { probeIntervalMs, probeTimeoutMs } = this.#s.config;
     verification.pingsLeft--;
     this.#checks.ping(name);
-    this.#wait(name, probeTimeoutMs + (verification.pingsLeft === 0 ? s.lateness.allowanceMs(s.now) : 0));
-    const { endpoint, vsn } = s.members.get(name)!;
-    if (!streamPings || vsn[1]! < 3 || verification.pingsLeft % 2 === 1) return;
-    this.#exchanges.ping(endpoint, name, s.nextSeqNo(), probeIntervalMs, (failure) => {
-      if (failure === undefined) verification.hasStreamAck = true;
-    });
+    this.#wait(name, probeTimeoutMs);
+    if (verification.pingsLeft % 2 === 0) this.#patience.dial(verification.silence, probeIntervalMs);
   }
 
   /** The time for the last ack is over. Without a dead message, the next list decides. */
@@ -148,8 +143,8 @@ export class SecondHandDeaths {
     this.#claims.applyDead(incarnation, name, message?.suspector ?? this.#s.name, undefined);
   }
 
-  #hasAnswered(name: string, { hasStreamAck, startedAt }: Verification): boolean {
-    return hasStreamAck || this.#checks.answeredAt(name) >= startedAt;
+  #hasAnswered(name: string, { silence }: Verification): boolean {
+    return silence.hasStreamAck || this.#checks.answeredAt(name) >= silence.askedAt;
   }
 
   #wait(name: string, ms: number): void {

@@ -32,6 +32,15 @@ export interface Subject {
 
 const revokedText = "the authority has revoked its key";
 
+/** What this node has waited for before a suspicion or a verdict. */
+export const waitTexts: Readonly<Record<Of<"waited">["cause"], string>> = {
+  lag: "three lags, because the member may be busy",
+  stall: "three times its own stall",
+  unread: "its unread packets",
+  newcomer: "older members, because it is new in a lagging pool",
+  rush: "the end of a rush of joins",
+};
+
 type Of<T extends WallEvidence["type"]> = WallEvidence & { readonly type: T };
 
 /** `failed at 12:00:05.120: direct ping 1841 had no ack within 500 ms; …`; no full stop. */
@@ -91,9 +100,11 @@ function aboutSuspect(subject: Subject, words: Words): string {
   const episode = lastEpisode(subject.evidence);
   const suspicion = episode.findLast((one) => one.type === "suspected" || one.type === "confirmed");
   const parts = [...probeParts(episode, words), ...silenceParts(episode, words), ...suspicionParts(episode, words)];
+  parts.push(...waitParts(episode, words));
   if (suspicion && "remainingMs" in suspicion) {
     const deadAt = new Date(suspicion.time.getTime() + suspicion.remainingMs);
-    parts.push(`dead at ${words.time(deadAt)} unless it answers (incarnation ${suspicion.incarnation})`);
+    const when = episode.some(({ type }) => type === "waited") ? "after" : "at";
+    parts.push(`dead ${when} ${words.time(deadAt)} unless it answers (incarnation ${suspicion.incarnation})`);
   }
   const since = subject.member ? ` since ${words.time(subject.member.since)}` : "";
   const first = suspicion ? episode.find((one) => one.type === "suspected") : undefined;
@@ -121,6 +132,7 @@ function aboutAlive({ evidence, member }: Subject, words: Words): string {
   } else if (saved?.type === "stream-ping-ack") {
     parts.push(`UDP had no ack, but TCP did at ${words.time(saved.time)}: UDP to it may be blocked`);
   }
+  parts.push(...waitParts(evidence.slice(-1), words));
   const rival = lastRival(evidence, member);
   if (rival) parts.push(`its name was claimed by ${formatEndpoint(rival)} too (last at ${words.time(rival.time)})`);
   const since = member ? ` since ${words.time(member.since)}` : "";
@@ -162,6 +174,7 @@ function aboutGone({ evidence, name }: Subject, words: Words): string {
   const episode = lastEpisode(evidence);
   const observed = [...unreachableParts(episode, words), ...refusalParts(episode), ...hostParts(episode, words)];
   const parts = [...probeParts(episode, words), ...suspicionParts(episode, words), ...observed];
+  parts.push(...waitParts(episode, words));
   const verdict = episode.findLast((one) => one.type === "dead" || one.type === "left" || one.type === "revoked");
   if (verdict?.type === "dead") {
     const by = words.isUs(verdict.from) ? "dead" : `${words.who(verdict.from)} declared it dead`;
@@ -267,6 +280,13 @@ function suspicionParts(episode: readonly WallEvidence[], words: Words): string[
   const first = `suspected by ${words.who(suspected.from)} at ${words.time(suspected.time)}`;
   if (confirmers.length > 0) return [`${first}, confirmed by ${list([...new Set(confirmers)])}`];
   return [suspected.confirmationsWanted > 0 ? `${first}, not confirmed` : first];
+}
+
+function waitParts(episode: readonly WallEvidence[], words: Words): string[] {
+  const wait = episode.findLast((one): one is Of<"waited"> => one.type === "waited");
+  if (!wait) return [];
+  const { time, cause, lagMs } = wait;
+  return [`at ${words.time(time)} this node waited for ${waitTexts[cause]} (lag ${words.duration(lagMs)})`];
 }
 
 function tcpFailure(reason: string): string {

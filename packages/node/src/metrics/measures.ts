@@ -51,6 +51,8 @@ const measureNames = [
   /** See `Lateness.ms`; and 1 if the lateness lasts, else 0. */
   "latenessMs",
   "latenessLasts",
+  /** See `Swim.lagMs`. */
+  "lagMs",
   /** Age of the oldest broadcast in each queue: ms. */
   "memberQueueAgeMs",
   "intentQueueAgeMs",
@@ -80,6 +82,7 @@ export type PoolMeasures = Pick<
   | (typeof eventCountNames)[number]
   | "suspects"
   | "exchangeAgeMs"
+  | "lagMs"
   | "latenessMs"
   | "memberQueueAgeMs"
   | "probeRtt"
@@ -116,6 +119,7 @@ export function poolMeasuresOf(swim: Swim, events: EventCounts, loopDelay: Histo
     ...events.counts,
     suspects: swim.suspectCount,
     exchangeAgeMs: now - swim.exchangedAt,
+    lagMs: swim.lagMs,
     latenessMs: swim.lateness.ms(now),
     memberQueueAgeMs: swim.queueAgeMs("member", now),
     probeRtt: events.probeRtt,

@@ -89,6 +89,12 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
       help: "The longest delay of a timer in the last 10 s, or the duration of a backlog of unread packets.",
       read: ({ measures }) => measures.latenessMs / 1000,
     },
+    {
+      name: "hearsay_pool_lag_seconds",
+      type: "gauge",
+      help: "The longest recent wait for an ack, a refutation or this node's event loop.",
+      read: ({ measures }) => measures.lagMs / 1000,
+    },
     counter("hearsay_packets_sent_total", "packetsSent", "UDP packets sent."),
     counter("hearsay_packets_received_total", "packetsReceived", "UDP packets received."),
     counter("hearsay_sent_bytes_total", "bytesSent", "Bytes of the UDP packets sent."),
