@@ -32,12 +32,15 @@ groups:
           summary: "{{ $labels.job }} cannot reach {{ $value }} other zones"
 
       # The maximum, because a node that joins after a failure does not list the failed member.
+      # min_over_time ignores scripts that join briefly. Raw pools and releases up to 0.5.0 have no hearsay_members_replaced.
       - alert: HearsayMemberFailed
-        expr: max by (job) (hearsay_members{status="failed"}) > 0
+        expr: >-
+          max by (job) (hearsay_members{status="failed"})
+          - max by (job) (min_over_time(hearsay_members_replaced[2m]) or 0 * hearsay_members{status="failed"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} members of {{ $labels.job }} have failed"
+          summary: "{{ $value }} members of {{ $labels.job }} have failed without a replacement"
 
       - alert: HearsayNodeSlow
         expr: hearsay_health_score > 0

@@ -69,6 +69,15 @@ const CASES: Record<string, readonly Input[]> = {
   ],
 };
 
+/** The second failure is followed only by a short script, or has a successor that only the older node has recognised. */
+const REPLACEMENTS: readonly Input[] = [
+  ['hearsay_members{status="failed"}', "2x30", "2x30"],
+  ["hearsay_members_replaced{}", "1x24 2 1x4", "2x30"],
+  ['hearsay_members{status="failed",node="b"}', "0x30", "1x30"],
+  ['hearsay_members_replaced{node="b"}', "0x30", "0x30"],
+  ['hearsay_members{status="failed",node="older-release"}', "2x30", "2x30"],
+];
+
 /** Adds a healthy target, unless the case describes its own. */
 function withTarget(inputs: readonly Input[]): readonly Input[] {
   return inputs.some(([series]) => series === "up{}") ? inputs : [...inputs, ["up{}", "1x30", "1x30"]];
@@ -86,7 +95,8 @@ test.skipIf(prometheus === undefined)("promtool test rules", async () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-alerts-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const expr = 'group by (alertname) (ALERTS{alertstate="firing"})';
-  const tests = Object.entries(CASES).flatMap(([alert, inputs]) =>
+  const cases = [...Object.entries(CASES), ["HearsayMemberFailed", REPLACEMENTS] as const];
+  const tests = cases.flatMap(([alert, inputs]) =>
     [true, false].map((isFaulty) => ({
       name: `${alert} ${isFaulty ? "fires" : "does not fire"}`,
       interval: "1m",

@@ -157,6 +157,7 @@ export function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
         reap: removals,
       }),
     },
+    gauge("hearsay_members_replaced", "replaced", "Failed members that have a successor, or were shells."),
     counter("hearsay_member_flaps_total", "flaps", "Times that a failed member returned within 60 s."),
     {
       name: "hearsay_members_by_zone",
