@@ -9,6 +9,7 @@ const states: Readonly<Record<string, Partial<Member>>> = {
   a: {},
   s: { state: "suspect" },
   f: { status: "failed", state: "dead" },
+  r: { status: "failed", state: "dead", replaced: true },
   g: { status: "leaving" },
   l: { status: "left", state: "left" },
 };
@@ -46,6 +47,8 @@ test.each([
     "suspect: 4 members may have failed. m4, m3, m2 and 1 more. A suspected member has some seconds to refute.",
   ],
   ["aasf", "failed: 1 of 4 members has failed. m3; 47 min ago"],
+  ["aar", "alive: All 2 members are alive. None is missing, none is suspected."],
+  ["aafr", "failed: 1 of 3 members has failed. m2; 48 min ago"],
   ["affl", "failed: 2 of 3 members have failed. m2, m1; the latest 48 min ago"],
 ])("%j: %s", (letters, expected) => {
   expect(verdict(letters)).toBe(expected);

@@ -17,7 +17,7 @@ export function verdictOf(pool: Pool, link: LinkState, now: number, isOfProgram 
   if (link.type === "lost") return lost(link, isOfProgram ? "the program" : pool.self);
   if (link.type !== "live" || pool.members.length === 0)
     return { look: "unknown", headline: `Connecting to the ${isOfProgram ? "program" : "agent"} …`, detail: "" };
-  const { alive, failed, suspect, leaving } = pool.count();
+  const { alive, failed, suspect, leaving, gone } = pool.count();
   const all = pool.size;
   if (failed > 0) {
     const isOne = failed === 1 ? "has" : "have";
@@ -40,7 +40,7 @@ export function verdictOf(pool: Pool, link: LinkState, now: number, isOfProgram 
     const detail = `Add a member with: ${isOfProgram ? `seeds: ["${address}"]` : `hearsay agent -retry-join=${address}`}`;
     return { look: "alive", headline: `${short(pool.self)} is alone in its pool`, detail };
   }
-  const detail = "None has failed, none is suspected.";
+  const detail = `None ${gone > 0 ? "is missing" : "has failed"}, none is suspected.`;
   return { look: "alive", headline: `All ${countText(all)} members are alive`, detail };
 }
 

@@ -3,7 +3,6 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useDashboard } from "../common/dashboard.ts";
 import { plural, short } from "../common/text.ts";
-import { lookOf } from "../pool/look.ts";
 import { ActionForm, type ActionProps, Field } from "./action-form.tsx";
 
 export function ChangeTags({ obstacle }: ActionProps): JSX.Element {
@@ -37,7 +36,7 @@ export function ChangeTags({ obstacle }: ActionProps): JSX.Element {
 
 export function ForceLeave({ obstacle }: ActionProps): JSX.Element {
   const { api, pool } = useDashboard();
-  const failed = pool.members.filter((member) => lookOf(member) === "failed").map(({ name }) => name);
+  const failed = pool.members.filter(({ status }) => status === "failed").map(({ name }) => name);
   const [chosen, choose] = useState("");
   const [isPruned, prune] = useState(false);
   const name = failed.includes(chosen) ? chosen : (failed[0] ?? "");

@@ -7,14 +7,16 @@ import type { Polled } from "../api/poll.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { MemberLink, marked } from "../common/mark.tsx";
 import { Pairs } from "../common/pairs.tsx";
-import { Table } from "../common/table.tsx";
+import { Table, troubleFirst } from "../common/table.tsx";
 import { bytesText, countText, millisecondsText, perSecond, short } from "../common/text.ts";
 import { quantile } from "../flow/samples.ts";
 import { healthOf } from "./health.ts";
 import { HealthTable } from "./health-view.tsx";
-import { Jobs } from "./jobs-view.tsx";
+import { Jobs, troubleOfJob } from "./jobs-view.tsx";
 
 const NAME_LETTERS = 64;
+/** Fewer misses in a minute do not mark a cache as cold. */
+const COLD_MISSES = 20;
 
 type Features = Activity["features"];
 interface Figures {
@@ -22,6 +24,8 @@ interface Figures {
   /** A count, with its rate since the previous reading: `1,200 (40/s)`. */
   rated(count: (features: Features) => number | undefined): string;
 }
+
+type Section = readonly [view: JSX.Element, hasTrouble?: boolean | undefined];
 
 const named = <Row extends { name: string }>(rows: Row[] | undefined, { name }: Row) =>
   rows?.find((row) => row.name === name);
@@ -48,53 +52,64 @@ export function ActivityView({
   const member = name ?? self;
   const answer = member === self && activity.answer;
   const caption = answer ? "is counted since its start, with the present rates" : "is not known: no answer so far";
+  const sections: Section[] = [
+    [<HealthTable key="health" health={healthOf(dashboard, activity)} />],
+    ...(answer ? sectionsOf(answer, activity.before ?? answer) : []),
+  ];
   return (
     <>
-      <HealthTable health={healthOf(dashboard, activity)} />
       <p class="muted">{`The work of ${short(member)} ${caption}.`}</p>
-      {answer && <Work now={answer} before={activity.before ?? answer} />}
+      {troubleFirst(sections, ([, hasTrouble]) => hasTrouble).map(([view]) => view)}
     </>
   );
 }
 
-function Work({ now, before }: { readonly now: Activity; readonly before: Activity }): JSX.Element {
+function sectionsOf(now: Activity, before: Activity): Section[] {
   const { connections, features } = now;
   const rated: Figures["rated"] = (count) => {
     const total = count(features) ?? 0;
     const rate = (1000 * (total - (count(before.features) ?? Number.NaN))) / (now.atMs - before.atMs);
     return total > 0 && rate >= 0 ? `${countText(total)} (${perSecond(rate)})` : countText(total);
   };
+  const figures = { features, rated };
+  const { channels, requests, schedule, "socket-io": socketIo } = features;
+  return [
+    [<Jobs key="jobs" features={features} />, schedule?.some(troubleOfJob)],
+    [<Caches key="caches" {...figures} />, cachesOf(features).some(isCold)],
+    [<Channels key="channels" {...figures} />, channels?.subscribed.some(isSlowReader)],
+    [<Requests key="requests" {...figures} />, requests?.handlers.some(slowMsOf) || requests?.awaited.some(isLate)],
+    [<SocketIo key="socket-io" {...figures} />, socketIo?.links.some(isSilent)],
+    [<RateLimits key="rate-limits" {...figures} />],
+    [<Connections key="connections" connections={connections} />],
+  ];
+}
+
+function Connections({ connections }: Pick<Activity, "connections">): JSX.Element {
   return (
-    <>
-      <Channels features={features} rated={rated} />
-      <Requests features={features} rated={rated} />
-      <SocketIo features={features} rated={rated} />
-      <Owned features={features} rated={rated} />
-      <Jobs features={features} />
-      <section class="table" aria-label="Connections">
-        <h2>Connections</h2>
-        <Pairs
-          pairs={[
-            ["Open", countText(connections.open)],
-            ["Broken", countText(connections.lost)],
-            ["Sent", bytesText(connections.sentBytes)],
-            ["Received", bytesText(connections.receivedBytes)],
-            ["Queued", bytesText(connections.queuedBytes)],
-          ]}
-        />
-      </section>
-    </>
+    <section class="table" aria-label="Connections">
+      <h2>Connections</h2>
+      <Pairs
+        pairs={[
+          ["Open", countText(connections.open)],
+          ["Broken", countText(connections.lost)],
+          ["Sent", bytesText(connections.sentBytes)],
+          ["Received", bytesText(connections.receivedBytes)],
+          ["Queued", bytesText(connections.queuedBytes)],
+        ]}
+      />
+    </section>
   );
 }
 
 function Channels({ features, rated }: Figures): JSX.Element {
   const { channels } = features;
+  const isUsed = channels && sumOf([channels.published, channels.waiting, ...Object.values(channels.missed)]) > 0;
   return (
     <Table
       title="Channels"
       head={["Channel", "#Subscriptions", "#Delivered", "#Unread", "#Lost"]}
       rows={channels?.subscribed ?? []}
-      none="No subscription."
+      none={isUsed ? "No subscription." : undefined}
       cells={(row) => [
         marked(short(row.name, NAME_LETTERS), isSlowReader(row) && "slow reader"),
         countText(row.subscriptions),
@@ -116,6 +131,7 @@ function Channels({ features, rated }: Figures): JSX.Element {
 
 function Requests({ features: { requests }, rated }: Figures): JSX.Element {
   const { handlers = [], awaited = [], limitsMs = [] } = requests ?? {};
+  const hasAsked = requests && sumOf([requests.replies, ...Object.values(requests.errors)]) > 0;
   const timeText = (ms: number | undefined) => (ms === undefined || Number.isNaN(ms) ? "" : millisecondsText(ms));
   /** Names the bucket: an estimate within it could exceed the duration of the slowest call. The last bucket has no upper limit. */
   const slowestText = (ms: number | undefined) =>
@@ -126,7 +142,6 @@ function Requests({ features: { requests }, rated }: Figures): JSX.Element {
         title="Request handlers"
         head={["Handler", "#Calls", "#Mean", "#99 %", "#Running", "#Oldest"]}
         rows={handlers.toSorted((a, b) => (slowMsOf(b) ?? 0) - (slowMsOf(a) ?? 0) || b.sumMs - a.sumMs)}
-        none="No handler has run."
         cells={(row) => [
           marked(short(row.name, NAME_LETTERS), slowMsOf(row) !== undefined && "slow"),
           rated((at) => sumOf(named(at.requests?.handlers, row)?.counts ?? [])),
@@ -140,7 +155,7 @@ function Requests({ features: { requests }, rated }: Figures): JSX.Element {
         title="Requests to members"
         head={["Member", "#Open", "#Oldest"]}
         rows={awaited.toSorted((a, b) => b.oldestMs - a.oldestMs)}
-        none="No request awaits a reply."
+        none={hasAsked ? "No request awaits a reply." : undefined}
         cells={(row) => [
           marked(<MemberLink name={row.member} />, isLate(row) && "late"),
           countText(row.open),
@@ -161,7 +176,7 @@ function SocketIo({ features: { "socket-io": socketIo }, rated }: Figures): JSX.
       title="Socket.IO"
       head={["Other server", "Key", "Link", "#Queued", "#Silent for"]}
       rows={socketIo?.links.toSorted((a, b) => b.silentMs - a.silentMs) ?? []}
-      none={socketIo ? "No link to another server." : "This member has no Socket.IO server."}
+      none={socketIo && "No link to another server."}
       cells={(row) => [
         marked(<MemberLink name={row.member} />, isSilent(row) && "silent"),
         short(row.key),
@@ -181,37 +196,48 @@ function SocketIo({ features: { "socket-io": socketIo }, rated }: Figures): JSX.
   );
 }
 
-/** The features whose keys have owners. */
-function Owned({ features, rated }: Figures): JSX.Element {
+function RateLimits({ features, rated }: Figures): JSX.Element {
   const limitsOf = ({ ring = [] }: Features) => ring.filter((row) => row.kind === "rate-limit");
-  const cachesOf = ({ ring = [] }: Features) =>
-    ring.filter((row) => row.kind === "cache").map((row) => ({ ...row, reads: row.hits + row.misses }));
   return (
-    <>
-      <Table
-        title="Rate limits"
-        head={["Stores", "#Hits", "#Without the owner", "#Keys", "#Evicted"]}
-        rows={limitsOf(features)}
-        none="No rate limit."
-        cells={(row) => [
-          "all",
-          rated((at) => limitsOf(at)[0]?.hits),
-          ...[row.fallbacks, row.keys, row.evicted].map(countText),
-        ]}
-      />
-      <Table
-        title="Caches"
-        head={["Cache", "#Reads", "#Hit ratio", "#Evicted", "#Size"]}
-        rows={cachesOf(features)}
-        none="No cache."
-        cells={(row) => [
-          short(row.name, NAME_LETTERS),
-          rated((at) => named(cachesOf(at), row)?.reads),
-          row.reads > 0 ? `${Math.floor((100 * row.hits) / row.reads)} %` : "",
-          countText(row.evictions),
-          `${bytesText(row.bytes)} of ${bytesText(row.maxBytes)}`,
-        ]}
-      />
-    </>
+    <Table
+      title="Rate limits"
+      head={["Stores", "#Hits", "#Without the owner", "#Keys", "#Evicted"]}
+      rows={limitsOf(features)}
+      cells={(row) => [
+        "all",
+        rated((at) => limitsOf(at)[0]?.hits),
+        ...[row.fallbacks, row.keys, row.evicted].map(countText),
+      ]}
+    />
+  );
+}
+
+const cachesOf = ({ ring = [] }: Features) =>
+  ring.filter((row) => row.kind === "cache").map((row) => ({ ...row, reads: row.hits + row.misses }));
+type CacheRow = ReturnType<typeof cachesOf>[number];
+
+const isCold = ({ lastMinute }: CacheRow): boolean =>
+  lastMinute !== undefined && lastMinute.misses >= COLD_MISSES && lastMinute.misses > lastMinute.hits;
+
+function hitRatioText({ lastMinute }: CacheRow): string {
+  if (lastMinute === undefined) return "not known";
+  const reads = lastMinute.hits + lastMinute.misses;
+  return reads > 0 ? `${Math.floor((100 * lastMinute.hits) / reads)} %` : "no reads";
+}
+
+function Caches({ features, rated }: Figures): JSX.Element {
+  return (
+    <Table
+      title="Caches"
+      head={["Cache", "#Reads", "#Hit ratio, last minute", "#Evicted", "#Size"]}
+      rows={troubleFirst(cachesOf(features), isCold)}
+      cells={(row) => [
+        marked(short(row.name, NAME_LETTERS), isCold(row) && "cold"),
+        rated((at) => named(cachesOf(at), row)?.reads),
+        hitRatioText(row),
+        countText(row.evictions),
+        `${bytesText(row.bytes)} of ${bytesText(row.maxBytes)}`,
+      ]}
+    />
   );
 }

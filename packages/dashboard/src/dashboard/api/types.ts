@@ -12,6 +12,7 @@ export interface Member {
   readonly incarnation: number;
   readonly stopping?: true;
   readonly damped?: true;
+  readonly replaced?: true;
   readonly cause?: string;
   readonly capabilities: string;
 }

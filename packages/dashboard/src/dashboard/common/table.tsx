@@ -10,8 +10,8 @@ interface TableProps<T> {
   readonly rows: readonly T[] | undefined;
   /** Why the agent has not answered. */
   readonly problem?: string | undefined;
-  /** Shown in place of a table without rows. */
-  readonly none: string;
+  /** Shown in place of a table without rows. Undefined: such a table is hidden, with its title. */
+  readonly none?: string | undefined;
   /** Shown below the title. */
   readonly children?: ComponentChildren;
   cells(row: T): readonly ComponentChildren[];
@@ -19,7 +19,13 @@ interface TableProps<T> {
 
 const MOST_ROWS = 100;
 
-export function Table<T>({ title, head, rows, problem, none, children, cells }: TableProps<T>): JSX.Element {
+/** Keeps the order within both groups. */
+export function troubleFirst<T>(items: readonly T[], hasTrouble: (item: T) => unknown): T[] {
+  return [...items.filter(hasTrouble), ...items.filter((item) => !hasTrouble(item))];
+}
+
+export function Table<T>({ title, head, rows, problem, none, children, cells }: TableProps<T>): JSX.Element | null {
+  if (rows?.length === 0 && none === undefined) return null;
   const kind = (column: number) => (head[column]!.startsWith("#") ? "number" : undefined);
   return (
     <section class="table" aria-label={title}>

@@ -36,7 +36,7 @@ export function PoolDataView(): JSX.Element {
   const found = <T,>(rows: readonly T[] | undefined, textOf: (row: T) => string) =>
     rows?.filter((row) => words.every((word) => textOf(row).toLowerCase().includes(word)));
   const none = (text: string, command: string) =>
-    words.length > 0 ? "No match." : isOfProgram ? "None." : `${text} “hearsay ${command}”.`;
+    words.length > 0 ? "No match." : isOfProgram ? undefined : `${text} “hearsay ${command}”.`;
   const partial = (page: KeyPage<unknown> | undefined) => page?.next && <p class="note">{PARTIAL}</p>;
   /** A button that passes a row to one of the panels. */
   const button = (verb: string, name: string, panel: number, act: () => void): ComponentChildren => {
@@ -52,6 +52,9 @@ export function PoolDataView(): JSX.Element {
       )
     );
   };
+  const isEmpty = [shared.answer?.entries, counters.answer?.counters, own.answer && own.entries].every(
+    (rows) => rows?.length === 0,
+  );
   const self = short(pool.self);
   return (
     <div class={isOfProgram ? undefined : "data"}>
@@ -69,6 +72,7 @@ export function PoolDataView(): JSX.Element {
             </label>
           )}
         </div>
+        {isOfProgram && isEmpty && <p class="muted">No keys or counters.</p>}
         <Table
           title="Shared keys"
           head={["Key", "Value", "Written", "#Action"].slice(0, isOfProgram ? 3 : 4)}

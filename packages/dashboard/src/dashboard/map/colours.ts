@@ -90,6 +90,7 @@ function byNumber(
 
 /** The failure detector's verdict, which says nothing about the member's program: whether the process or only the way to it has failed. */
 export function healthOf(member: Member): string {
+  if (member.replaced) return "replaced, or a shell";
   if (member.damped) return "fails and returns repeatedly";
   if (member.stopping) return "stopping";
   const look = lookOf(member);
@@ -106,6 +107,7 @@ const healthColours = (tokens: Tokens): Readonly<Record<string, string>> => ({
   stopping: tokens.leaving,
   leaving: tokens.leaving,
   left: tokens.left,
+  "replaced, or a shell": tokens.gone,
 });
 
 /** The most frequent values have colours of their own. */

@@ -19,7 +19,7 @@ export function GroupLabels({ groups, members }: GroupLabelsProps): JSX.Element 
     <ul class="groups" aria-label="Groups">
       {groups.map(({ title, items, left, top, width, height }, i) => (
         <li key={i} style={{ left: px(left), top: px(top), width: px(width), height: px(height) }}>
-          <strong>{short(title)}</strong> {countText(items.length - countOf(items, "left"))}
+          <strong>{short(title)}</strong> {countText(items.length - countOf(items, "left") - countOf(items, "gone"))}
           {(["suspect", "failed"] as const).map((look) => {
             const count = countOf(items, look);
             return (

@@ -25,7 +25,8 @@ export function drawMark(context: CanvasRenderingContext2D, look: Look, x: numbe
       return;
     }
     case "failed":
-      context.lineWidth = Math.max(1.5, radius * 0.42);
+    case "gone":
+      context.lineWidth = look === "gone" ? 1 : Math.max(1.5, radius * 0.42);
       context.lineCap = "round";
       context.moveTo(x - radius, y - radius);
       context.lineTo(x + radius, y + radius);

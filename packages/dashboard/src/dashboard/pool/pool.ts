@@ -73,9 +73,9 @@ export class Pool {
     return counts;
   }
 
-  /** The number that "1 of 28" refers to everywhere: members that have not left. */
+  /** The number that "1 of 28" refers to everywhere: members that have not left and are not gone. */
   get size(): number {
-    return this.#members.length - this.count().left;
+    return this.#members.length - this.count().left - this.count().gone;
   }
 
   replace(members: readonly Member[]): void {
