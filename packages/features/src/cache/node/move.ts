@@ -12,15 +12,22 @@ import { type Entry, sizeOf } from "./table.ts";
 const MOVE_MS = 5000;
 /** The part of that time for which a move waits to begin, unless the deadline of a leave allows more. */
 const START_MS = 0.3 * MOVE_MS;
-/** Batches grow while they take less than this, so that the end of the time cuts off few entries. */
-const QUICK_MS = START_MS / 4;
-const FIRST_BATCH_BYTES = 4096;
+/** Batches grow until they take this much longer than an empty one, so that the end of the time cuts off few entries. */
+const BATCH_MS = 500;
+const FIRST_BATCH_BYTES = 8192;
+const MAX_GROWTH = 8;
 /** Wait for a member that has not learned of the change yet. */
 const RETRY_MS = 20;
 
 function movedOf({ key, content, expiresAt, usedAt }: Entry, now: number): MovedEntry {
   const head = [key, Math.floor(expiresAt - now), Math.floor(now - usedAt)] as const;
   return typeof content === "string" ? [...head, 0, content] : [...head, content];
+}
+
+/** The shard that has released the entries. */
+interface Source {
+  readonly handOver: HandOver;
+  adopt(entry: MovedEntry, sentAt: number): void;
 }
 
 export class Move {
@@ -31,22 +38,26 @@ export class Move {
   advice = "";
   readonly #host: RingHost;
   readonly #time: TimeSource;
+  readonly #source: Source;
   readonly #handOver: HandOver;
   readonly #send: Send;
   readonly #signal: AbortSignal;
   readonly #term: string;
   readonly #beganAt: number;
+  readonly #beganInDoubt: boolean;
   readonly #deliveries: { readonly owner: string; isOpen: boolean }[] = [];
   /** Set when members may serve the keys of a silent owner as soon as it fails. Its entries can then be stale for any other owner. */
   #areOwnersFinal = false;
 
-  constructor(host: RingHost, handOver: HandOver, send: Send, signal: AbortSignal, entries: number) {
+  constructor(host: RingHost, source: Source, send: Send, signal: AbortSignal, entries: number) {
     this.#host = host;
     this.#time = host.node.scheduler.time;
-    this.#handOver = handOver;
+    this.#source = source;
+    this.#handOver = source.handOver;
     this.#send = send;
     this.#signal = signal;
-    this.#term = handOver.term;
+    this.#term = this.#handOver.term;
+    this.#beganInDoubt = this.#handOver.isInDoubt;
     this.#beganAt = this.#time.now();
     this.isOfLeave = this.#isLeaving;
     this.remaining = entries;
@@ -73,7 +84,8 @@ export class Move {
     await inSlices(this.#host, entries, (entry) => {
       const owner = this.#handOver.ring.ownerOf(entry.key);
       if (entry.expiresAt <= now) this.remaining--;
-      if (owner === undefined || owner === this.#host.name || entry.expiresAt <= now) return;
+      if (owner === undefined || entry.expiresAt <= now) return;
+      if (owner === this.#host.name) return this.#keep(entry, now);
       if (!shares.has(owner)) shares.set(owner, []);
       shares.get(owner)!.push(entry);
     });
@@ -88,12 +100,19 @@ export class Move {
     if (this.#time.now() >= this.#beganAt + MOVE_MS) this.advice = ` (a cache moves for at most ${MOVE_MS / 1000} s)`;
   }
 
+  /** The key has returned before the end of its release, so no other member has served it. */
+  #keep(entry: Entry, now: number): void {
+    const isCurrent = !this.#beganInDoubt && this.#areCurrent && this.#leftOf(MOVE_MS) > 0;
+    if (isCurrent && this.#handOver.access(entry.key) === "waiting") this.#source.adopt(movedOf(entry, now), now);
+  }
+
   /** @param stack the most recently used last */
   async #deliverTo(owner: string, stack: Entry[]): Promise<void> {
     const { stop } = this.#host;
     /** A lower bound of the owner's clock minus this node's, so that the time in transit extends no `ttl`. */
     let offset: number | undefined;
     let maxBytes = FIRST_BATCH_BYTES;
+    let roundTripMs = Number.POSITIVE_INFINITY;
     while (stack.length > 0 && this.#areCurrent && this.#leftOf(MOVE_MS) > 0) {
       if (this.#handOver.ring.ownerOf(stack.at(-1)!.key) !== owner) return this.deliver(stack.reverse());
       const batch = offset === undefined ? [] : takeBatch(stack, maxBytes);
@@ -111,8 +130,11 @@ export class Move {
         const early = batch.filter((_, i) => results[i]?.outcome === "again");
         this.remaining -= results.filter(({ outcome }) => outcome === "hit").length;
         offset = Math.max(offset ?? Number.NEGATIVE_INFINITY, clock - this.#time.now());
+        const tookMs = this.#time.now() - now;
+        roundTripMs = Math.min(roundTripMs, tookMs);
         if (early.length === 0) {
-          if (this.#time.now() - now < QUICK_MS) maxBytes = Math.min(2 * maxBytes, 4 * BATCH_BYTES);
+          const growth = Math.min(Math.max(1, BATCH_MS / (tookMs - roundTripMs)), MAX_GROWTH);
+          if (batch.length > 0) maxBytes = Math.min(growth * maxBytes, 4 * BATCH_BYTES);
           continue;
         }
         stack.push(...early.reverse());
@@ -131,7 +153,7 @@ export class Move {
 
   /** A failed member's return causes a release, and a doubt until its answer. With `isolate`, the ring shows this node's exit late. */
   get #isTooEarly(): boolean {
-    return this.#handOver.isInDoubt || (this.#isLeaving && this.#handOver.ring.has(this.#host.name));
+    return this.#handOver.isInDoubt || (!this.#handOver.isOwning && this.#handOver.ring.has(this.#host.name));
   }
 
   get #areCurrent(): boolean {

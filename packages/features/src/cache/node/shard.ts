@@ -53,7 +53,7 @@ export class Shard {
     host.requests.handle(owners.handler, (bytes, { from }) => {
       const message = host.decode(() => readMessage(bytes));
       if (message[0] === "run") return packResults(this.#runAll(message[1]));
-      if (message[0] === "move") return packResults(this.#adopt(from, message[1], message[2]));
+      if (message[0] === "move") return packResults(this.#adoptAll(from, message[1], message[2]));
       return this.#clear(message[2], message[3]).then((isDone) =>
         packResults(isDone ? [this.table.version(this.#now()), [{ outcome: "hit" }]] : [0, [{ outcome: "again" }]]),
       );
@@ -89,7 +89,12 @@ export class Shard {
     return [holdsShare ? this.table.version(now) : 0, results];
   }
 
-  #adopt(from: string, entries: readonly MovedEntry[], sentAt: number): Results {
+  adopt(entry: MovedEntry, sentAt: number): void {
+    this.table.adopt(entry, sentAt);
+    this.#hasAdopted = true;
+  }
+
+  #adoptAll(from: string, entries: readonly MovedEntry[], sentAt: number): Results {
     const now = this.#now();
     const { handOver } = this;
     // An owner of 0.5.0 does not report its last write.
@@ -97,8 +102,7 @@ export class Shard {
     const results = entries.map((entry): Result => {
       const [key] = entry;
       if (!handOver.expects(from, key)) return { outcome: handOver.refuses(key) ? "miss" : "again" };
-      this.table.adopt(entry, Math.min(sentAt, now));
-      this.#hasAdopted = true;
+      this.adopt(entry, Math.min(sentAt, now));
       return { outcome: "hit" };
     });
     return [now, results];
@@ -128,7 +132,7 @@ export class Shard {
     this.#moving = new AbortController();
     const entries = this.table.list();
     const ended = AbortSignal.any([signal, this.#moving.signal]);
-    const move = new Move(this.#host, this.handOver, this.#owners.send, ended, entries.length);
+    const move = new Move(this.#host, this, this.#owners.send, ended, entries.length);
     this.#move = move;
     const released: Entry[] = [];
     // No released entry may outlast the release, because its key can return.

@@ -95,6 +95,11 @@ export class HandOver {
     return this.#stage === Stage.owning && !this.#releases.isBusy && !this.#earlier.mayHoldAny;
   }
 
+  /** False from this node's exit on, which the ring may show later. */
+  get isOwning(): boolean {
+    return this.#stage === Stage.owning;
+  }
+
   /** The named states, for checks of their invariants. */
   get states() {
     return { entry: this.#entry, hasServed: this.#hasServed, ...this.#earlier.states };
@@ -271,7 +276,7 @@ export class HandOver {
     this.#followIncarnation();
     const isConfirmable = this.#earlier.follow();
     if (this.#stage !== Stage.owning) {
-      if (this.#belongs && !this.#hasExited) this.#beginTerm("entry");
+      if (this.#belongs && !this.#hasExited) this.#enter(entry);
     } else if (!this.#belongs) this.#releaseAll("exit");
     else if (!isConfirmable) this.#beginTerm("lost");
     else if (entered.length > 0) this.#releases.add("join", entered);
@@ -286,6 +291,12 @@ export class HandOver {
     if (incarnation === before.incarnation) return;
     if (this.#self.tags === before.tags && this.#earlier.isSettled) this.#earlier.askAgain();
     else this.#earlier.voidConfirmations();
+  }
+
+  /** A newcomer that still returns state to the old owners keeps its term, and so keeps the rest of that state. */
+  #enter(from: Entry): void {
+    if (from === "overdue" && this.#releases.isBusy && !this.#earlier.isInDoubt) this.#announce(Stage.owning);
+    else this.#beginTerm("entry");
   }
 
   #beginTerm(cause: "entry" | "lost"): void {

@@ -23,7 +23,7 @@ const LONGEST_TIMEOUT_MS = 4000;
 /** The pause before the next question: ms. It is the longest if news is expected, and otherwise a tenth of the elapsed wait. */
 const SHORTEST_PAUSE_MS = 20;
 const LONGEST_PAUSE_MS = 500;
-/** A member that lacks this node's mark after this time has missed its gossip: ms. */
+/** A member that lacks this node's latest mark after this time has missed its gossip: ms. */
 const GOSSIP_MS = 1000;
 /** The limit for a member that answers, but whose member list differs. It allows for two push/pulls: ms. */
 const DISAGREEMENT_MS = 60_000;
@@ -104,7 +104,8 @@ export class Inquiry {
       if (answer) this.#inquirer.onAnswer(answer);
       else if (++failures % 2 === 0) relay = undefined;
       else relay = arbitersOf(this.#host, `${from} ${failures}`).find((name) => name !== from && name !== to);
-      if (answer?.isSeen === false && time.now() > beganAt + GOSSIP_MS) this.#host.announceTo(to);
+      const isBehind = answer && !ended.aborted && (answer.incarnation ?? 0) < node.member(from)!.incarnation;
+      if (isBehind && time.now() > beganAt + GOSSIP_MS) this.#host.announceTo(to);
       if (answer?.standing?.state === "releasing") agreedAt = time.now();
       if (answer) endsAt = Math.min(time.now() + LIMIT_MS, agreedAt + DISAGREEMENT_MS);
       if (ended.aborted || !this.#inquirer.isNeeded()) break;

@@ -99,6 +99,52 @@ test.each([0, 1300, 2500])("a newcomer that blocks for %i ms receives the entrie
   expect(await missing(cache)).toEqual([]);
 });
 
+test.each([300, 350, 400, 500])("a deploy with turns of %i ms keeps the cache", async (turnMs) => {
+  const { pool, missing } = await warmPool(2);
+  // With data to fetch, the synchronisation ends shortly before or after the newcomer steps out of the ring.
+  await pool.until(Promise.all([pool.nodes[0]!.shared.set("a", 1), pool.nodes[0]!.counter("c").add()]));
+  for (const index of [0, 1]) pool.setTurn(index, turnMs + 7 * index);
+  for (const index of [0, 1]) {
+    await pool.advance("2s");
+    const newcomer = await pool.add();
+    pool.setTurn(2 + index, turnMs + 5 * index);
+    open(newcomer);
+    await pool.until(newcomer.ready());
+    await pool.advance("1s");
+    await pool.until(pool.nodes[index]!.leave({ timeoutMs: 8500 }));
+  }
+  for (const index of [2, 3]) pool.setTurn(index, 0);
+  await pool.advance("3s");
+  expect(await missing(open(pool.nodes[3]!))).toEqual([]);
+});
+
+test.each([1900, 2300, 2800, 3500, 6000])("a synchronisation of %i ms on a thin link costs no entry", async (ms) => {
+  const { pool, cache, missing } = await warmPool(2);
+  const newcomer = await pool.add();
+  pool.setLink(2, { bytesPerSecond: 200 * ids.length });
+  const slow = vi.spyOn(NodeRing.hostOf(newcomer.ring()).node, "isSyncing", "get").mockReturnValue(true);
+  open(newcomer);
+  await pool.advance(ms);
+  slow.mockRestore();
+  pool.setLink(2, { bytesPerSecond: 1e9 });
+  const deleted = ids.filter((_, i) => i % 3 === 0);
+  await pool.until(Promise.all(deleted.map((id) => cache.delete(id))));
+  await pool.advance("5s");
+  expect(await missing()).toEqual(deleted);
+});
+
+test.each([2, 3, 8])("a newcomer whose mark has reached none of %i members can write", async (nodes) => {
+  const { pool, missing } = await warmPool(nodes);
+  const newcomer = await pool.add();
+  await pool.advance("3s");
+  pool.partition([nodes]);
+  const cache = open(newcomer);
+  await pool.advance(300);
+  pool.heal();
+  await pool.until(Promise.all(ids.map((id) => cache.delete(id))), "3s");
+  expect(await missing()).toEqual(ids);
+});
+
 test("a short stall is no loss, even if the last peer crashes during it", async () => {
   const { pool, servers, editAll } = await documents({ nodes: 2 });
   await editAll();
