@@ -230,7 +230,10 @@ export class StateParts {
     const takesProofs = this.peers.takesProofs(peer);
     const isOlder = this.peers.isOlder(peer);
     const wallMs = this.wallAt(now);
-    return this.exchange.answer(message, maxBytes, mostWrites, wallMs, now, undefined, takesProofs, isOlder).bytes;
+    const answer = this.exchange.answer(message, maxBytes, mostWrites, wallMs, now, undefined, takesProofs, isOlder);
+    // Packets would find the rest of a paced push only a few keys at a time.
+    if (asked && this.streams.isHeir(peer)) this.streams.consider(peer, answer.overflowed, now);
+    return answer.bytes;
   }
 
   /** Compares the maps with an owner itself: members of earlier versions pass on its map without the proof. */

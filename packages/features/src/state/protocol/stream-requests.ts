@@ -45,6 +45,7 @@ export class StreamRequests {
   #open: OpenStream | undefined;
   /** The streams of `fetch`, by id. */
   readonly #fetches = new Map<number, OpenStream>();
+  #heir: Endpoint | undefined;
   #lastId = 0;
   #reunionUntil = Number.NEGATIVE_INFINITY;
 
@@ -59,10 +60,14 @@ export class StreamRequests {
     this.#reunionUntil = now + reunionRounds * this.#config.syncIntervalMs;
   }
 
-  /** From now on, an open stream to another peer delays no further stream. */
-  keepOnly({ address, port }: Endpoint): void {
-    const open = this.#open;
-    if (open && (open.to.address !== address || open.to.port !== port)) this.#open = { ...open, until: 0 };
+  /** Names the receiver of a leave's data. An open stream to another peer then delays no further stream. */
+  setHeir(heir: Endpoint): void {
+    this.#heir = { ...heir };
+    if (this.#open && !this.isHeir(this.#open.to)) this.#open = { ...this.#open, until: 0 };
+  }
+
+  isHeir({ address, port }: Endpoint): boolean {
+    return address === this.#heir?.address && port === this.#heir.port;
   }
 
   /** Requests a stream to a peer if the updates that did not fit into the answer justify one. */
