@@ -62,11 +62,7 @@ export class BroadcastQueue {
     const queuedAt = Math.floor(now);
     const broadcast = { urgency, transmits: 0, bytes, serial: ++this.#serial, queuedAt, name, id };
     if (name !== undefined) {
-      const replaced = this.#byName.get(name);
-      if (replaced !== undefined) {
-        this.#waiting.splice(this.#indexOf(replaced), 1);
-        this.#finish(replaced);
-      }
+      this.remove(name);
       this.#byName.set(name, broadcast);
     }
     this.#bytes += bytes.length;
@@ -114,6 +110,14 @@ export class BroadcastQueue {
   /** Whether a broadcast about this member waits. */
   has(name: string): boolean {
     return this.#byName.has(name);
+  }
+
+  /** Drops the waiting broadcast about this member, if there is one. */
+  remove(name: string): void {
+    const broadcast = this.#byName.get(name);
+    if (broadcast === undefined) return;
+    this.#waiting.splice(this.#indexOf(broadcast), 1);
+    this.#finish(broadcast);
   }
 
   /** Drops broadcasts from the end of the send order until `retain` are left. */
