@@ -22,8 +22,8 @@ async function openSite(pool: Pool, isProduction: boolean) {
   const { address } = pool.place("host");
   const ofPool = isProduction && { NODE_ENV: "production", HEARSAY_SEEDS: address, HEARSAY_ENCRYPT_KEY: key };
   const env = { ...ofPool, HOST: address, METRICS: `${address}:9464-9479`, COUNT_TIMEOUT_MS: "30000" };
-  function start(args: readonly string[], variables = {}) {
-    const child = spawn(process.execPath, args, { cwd, env: { ...env, ...variables } });
+  function start(args: readonly string[], variables = {}, program = process.execPath) {
+    const child = spawn(program, args, { cwd, env: { ...env, ...variables } });
     const output = { out: "", err: "" };
     child.stdout.on("data", (text) => (output.out += text));
     child.stderr.on("data", (text) => (output.err += text));
@@ -102,7 +102,7 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     }
   });
 
-  test("without variables, a shell finds the project's pool, and leaves it however its code ends", async () => {
+  test("without variables, a shell finds the project's pool, and leaves it even after an error", async () => {
     await using pool = new Pool("laptop");
     const { start, serve, evaluate } = await openSite(pool, false);
     const server = await serve(8081);
@@ -114,6 +114,22 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     const thrown = await evaluate("new Promise(() => setTimeout(() => missing))").ended;
     expect(thrown).toEqual({ code: 1, out: "", err: expect.stringMatching(/missing is not defined\n$/) });
     await waitFor(() => server.output.out.match(/member-leave shell-/g)?.length === 3);
+  });
+
+  test("in a terminal, Ctrl-C ends a loop, and Ctrl-D leaves", async () => {
+    await using pool = new Pool("terminal");
+    const { start, serve } = await openSite(pool, true);
+    const server = await serve(8081);
+    const command = `exec "${process.execPath}" ${SHELL.join(" ")}`;
+    const { child, until, ended } = start(["--quiet", "--return", "--command", command, "/dev/null"], {}, "script");
+    await until("hearsay> ");
+    child.stdin.write('console.log("loop" + "ing"); for (;;);\r');
+    await until("looping");
+    child.stdin.write("\x03");
+    await until("interrupted");
+    child.stdin.write("\x04");
+    expect((await ended).code).toBe(0);
+    await server.until("member-leave shell-");
   });
 
   test("without a pool, the shell fails with the cause in one line, and the script fails", async () => {

@@ -1,4 +1,4 @@
-/** `hearsay shell`: runs the user's code with a node in the application's pool, and leaves that pool however the code ends. */
+/** `hearsay shell`: runs the user's code with a node in the application's pool, and then leaves that pool. */
 
 import { once } from "node:events";
 import { Interruption } from "@hearsay/agent/cli/interruption";

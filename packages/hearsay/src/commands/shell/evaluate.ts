@@ -24,8 +24,11 @@ function asJson(_key: string, value: unknown): unknown {
 /** Resolves at `.exit`, or at the end of the input. */
 export async function runRepl(): Promise<unknown> {
   const { start } = await import("node:repl");
-  if (process.stdin.isTTY)
+  if (process.stdin.isTTY) {
+    // With a listener, Ctrl-C in an endless loop would end the process instead of the loop.
+    process.removeAllListeners("SIGINT");
     return once(start({ prompt: "hearsay> ", useGlobal: true, breakEvalOnSigint: true }), "exit");
+  }
   // The REPL would run piped lines concurrently, and exit during an `await`. Each line therefore waits for its prompt.
   const input = new PassThrough();
   const server = start({ prompt: "", useGlobal: true, input, output: process.stdout, terminal: false });

@@ -54,7 +54,9 @@ export async function untilJoined(node: HearsayNode, seeds: readonly string[], t
     if (hasMet && !obstacle) break;
     // The synchronisation has its own time limit, which allows for large data.
     if (timeout.aborted && !(hasMet && obstacle?.code === "syncing")) {
-      const cause = obstacle?.message ?? `no process of the application answers at ${seeds.join(", ")}`;
+      const cause =
+        obstacle?.message.replace("the node has not joined its pool yet: ", "") ??
+        `no process of the application answers at ${seeds.join(", ")}`;
       const remedy = "use the application's folder, HEARSAY_ variables (with its key) and -label";
       throw new Error(`No pool within ${JOIN_MS / 1000} s: ${cause}; ${remedy}`);
     }
