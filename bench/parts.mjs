@@ -6,6 +6,7 @@
 export const parts = {
   crash: "bench/crash.mjs",
   "crash-patterns": "bench/crash-patterns.mjs",
+  verdicts: "bench/verdict-matrix.mjs --sizes 20",
   routing: "bench/routing.mjs",
   hosts: "bench/hosts.mjs unplug",
   "hosts-100": "bench/hosts.mjs unplug --large",

@@ -31,7 +31,8 @@ test("a suspicion ends only after the waiting packets are read", () => {
   solo.advance(60_000);
   expect(stateOf(solo)).toBe("suspect");
   solo.swim.lateness.noteUnread(false, solo.now);
-  solo.advance(100);
+  // The last ping takes a probe timeout.
+  solo.advance(100 + 500);
   expect(stateOf(solo)).toBe("dead");
 });
 
@@ -88,24 +89,14 @@ test("a direct ack after long turns is reported, but not as a round-trip time", 
 });
 
 test.each([
-  { overload: "before its deadline", swampedMs: 0, answers: true, state: "suspect" },
-  { overload: "after its deadline", swampedMs: 10_000, answers: true, state: "suspect" },
-  { overload: "before its deadline", swampedMs: 0, answers: false, state: "dead" },
-])("if an overload ends $overload, pings decide a suspicion: $state", ({ swampedMs, answers, state }) => {
-  const carrier = {
-    isBusy: true,
-    isSwamped: true,
-    offer: () => false,
-    covers: () => false,
-    writeAck: () => null,
-    readAck: () => null,
-  };
-  const solo = new Solo({}, { carrier });
-  solo.meet(2);
+  { stallMs: 0, answers: true, state: "suspect" },
+  { stallMs: 2000, answers: true, state: "suspect" },
+  { stallMs: 10_000, answers: true, state: "suspect" },
+  { stallMs: 2000, answers: false, state: "dead" },
+])("after a stall of $stallMs ms, this node's ping decides a suspicion: $state", ({ stallMs, answers, state }) => {
+  const solo = pair();
   solo.receive(suspicion);
-  solo.stall(2000);
-  solo.advance(swampedMs);
-  carrier.isSwamped = false;
+  solo.stall(stallMs);
   for (let step = 0; step < 150; step++) {
     for (const { seqNo } of answers ? solo.sentOf(MessageType.ping) : [])
       solo.receive({ type: MessageType.ack, seqNo, payload: null });
@@ -113,4 +104,45 @@ test.each([
     solo.advance(100);
   }
   expect(stateOf(solo)).toBe(state);
+});
+
+test("an ack that was dropped during a pause accuses no member", () => {
+  const solo = pair();
+  solo.advanceUntil(() => solo.streams.length > 0);
+  const { seqNo } = solo.sentOf(MessageType.ping)[0]!;
+  solo.stall(30_000);
+  solo.advance(15_000);
+  expect(solo.swim.why("n2")).not.toContainEqual(expect.objectContaining({ type: "probe-failed", seqNo }));
+});
+
+test("the lag is the longest recent wait, at most 20 s, and halves every 20 s", () => {
+  const solo = new Solo({ probeIntervalMs: 100_000 });
+  solo.meet(2);
+  const lagAfterRefutation = (incarnation: number, ms: number) => {
+    solo.receive({ ...suspicion, incarnation });
+    solo.advance(ms);
+    solo.receive(aliveOf(2, { incarnation: incarnation + 1 }));
+    return solo.swim.lagMs;
+  };
+  expect([lagAfterRefutation(1, 3000), lagAfterRefutation(2, 0), lagAfterRefutation(3, 50_000)]).toEqual([
+    3000, 3000, 20_000,
+  ]);
+  solo.advance(20_000);
+  expect(lagAfterRefutation(4, 0)).toBe(10_000);
+});
+
+test.each([
+  { ageMs: 0, causes: ["lag", "newcomer"] },
+  { ageMs: 60_000, causes: ["lag"] },
+])("in a lagging pool, the verdict of a node that is $ageMs ms old waits for: $causes", ({ ageMs, causes }) => {
+  const solo = new Solo({ probeIntervalMs: 1e9, suspicionMult: 1e-6, pushPullIntervalMs: 0 });
+  solo.meet(2);
+  solo.advance(ageMs);
+  solo.receive(suspicion);
+  solo.advance(900);
+  solo.receive(aliveOf(2, { incarnation: 2 }));
+  solo.receive({ ...suspicion, incarnation: 2 });
+  solo.advance(15_000);
+  const waits = solo.swim.why("n2").flatMap((one) => (one.type === "waited" ? [one.cause] : []));
+  expect([[...new Set(waits)], stateOf(solo)]).toEqual([causes, "dead"]);
 });

@@ -106,8 +106,9 @@ describe("a paused process (not in the paper)", () => {
     expect(solo.eventsOf("member-leave")).toEqual([]);
     expect(solo.swim.healthScore).toBe(7);
     expect(solo.swim.why("me").at(-1)).toMatchObject({ type: "stalled" });
-    // The pause does not shorten the suspect's time to refute.
-    expect(solo.swim.inspect().suspicions[0]!.deadline - solo.now).toBeGreaterThan(20_000);
+    // The suspicion timeout has passed in the pause, but the suspect still has time to refute.
+    solo.advance(10_000);
+    expect(solo.swim.member("n3")!.state).toBe("suspect");
   });
 
   it("soon exchanges states to learn its own status", () => {

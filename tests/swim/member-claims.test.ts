@@ -187,7 +187,8 @@ describe("after a pause of this process", () => {
     solo.advance(deadline - 1);
     solo.stall(3000);
     expect(solo.swim.member("n2")!.state).toBe("suspect");
-    solo.advance(500);
+    // The step lasts three stalls, and then the last ping is repeated.
+    solo.advance(2 * 3000 + 500);
     expect(solo.swim.member("n2")!.state).toBe("dead");
   });
 

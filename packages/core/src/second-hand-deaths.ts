@@ -82,6 +82,11 @@ export class SecondHandDeaths {
     const { suspicionMult, probeIntervalMs, probeTimeoutMs } = s.config;
     const suspicion = this.#claims.suspicionOf(name);
     if (!suspicion || s.members.get(name)!.incarnation > incarnation || probeIntervalMs <= 0) return;
+    // The dead message has missed this joiner. After a slightly later join, this node would not list the member at all.
+    if (suspicion.isInherited && !s.options.guard?.isProtected(name)) {
+      this.#claims.applyDead(incarnation, name, s.name, undefined);
+      return;
+    }
     if (suspicion.verification) {
       this.#conclude(name, suspicion.verification);
       return;

@@ -3,11 +3,13 @@ import { expect, test } from "vitest";
 import type { HearsayNode } from "../index.ts";
 import { MemoryPool } from "./test-pool.ts";
 
+/** `POOL_SEED` selects another history. */
+const seed = Number(process.env.POOL_SEED ?? 1);
 const size = 14;
 const codes = (node: HearsayNode) => node.health().reasons.map(({ code }) => code);
 
 async function largePool(count = size) {
-  const pool = new MemoryPool(1, undefined, true, 4);
+  const pool = new MemoryPool(seed, undefined, true, 4);
   await pool.start(new Array(count).fill({}));
   return pool;
 }
@@ -65,30 +67,38 @@ function suspectsOf(pool: MemoryPool) {
   return suspects;
 }
 
+/** Collects the names of the members that any present node declares failed. */
+function failuresOf(pool: MemoryPool) {
+  const failed = new Set<string>();
+  for (const node of pool.nodes) node.on("member-failed", ({ name }) => failed.add(name));
+  return failed;
+}
+
 test.each([
   { kind: "crowd", maxSmallPool: 4 },
   { kind: "moderate pool", maxSmallPool: 8 },
-])("late joiners of a $kind suspect no slower member, and later detect a lost machine", async ({ maxSmallPool }) => {
-  await using pool = new MemoryPool(1, undefined, true, maxSmallPool);
+])("late joiners of a $kind fail no slower member, and later detect a frozen one", async ({ maxSmallPool }) => {
+  await using pool = new MemoryPool(seed, undefined, true, maxSmallPool);
   await pool.start(new Array(40).fill({}));
   for (const index of pool.nodes.keys()) {
     pool.crash(index);
     pool.setTurn(index, 300);
   }
   await Promise.all(pool.nodes.map((_, index) => pool.restart(index)));
-  const suspects = suspectsOf(pool);
-  await pool.advance("4s");
+  const failed = failuresOf(pool);
+  for (let index = 30; index < 40; index++) pool.setTurn(index, 3000);
+  await pool.advance("20s");
   for (let index = 30; index < 40; index++) pool.pause(index, 15_000);
   await pool.advance("16s");
   await pool.until(() => pool.nodes.every((node) => node.stats().alive === 40), 30_000);
-  expect([...suspects]).toEqual([]);
+  expect([...failed]).toEqual([]);
   pool.pause(39, 200_000);
   const { name } = pool.nodes[39]!;
   await pool.until(() => pool.nodes[0]!.member(name)?.status === "failed", 90_000);
 });
 
 test("busy members of a moderate pool list a scale-out within seconds", async () => {
-  await using pool = new MemoryPool(1, undefined, true, 8);
+  await using pool = new MemoryPool(seed, undefined, true, 8);
   await pool.start(new Array(12).fill({}));
   for (const index of pool.nodes.keys()) pool.setTurn(index, 100);
   await pool.advance("40s");
@@ -106,7 +116,7 @@ test.each([
 ])(
   "a pool that grows from $from to $to members, with stalls of $stallMs ms, soon detects a lost machine",
   async ({ from, to, stallMs, maxSmallPool }) => {
-    await using pool = new MemoryPool(1, undefined, true, maxSmallPool);
+    await using pool = new MemoryPool(seed, undefined, true, maxSmallPool);
     await pool.start(new Array(from).fill({}));
     await pool.advance("30s");
     await Promise.all(Array.from({ length: to - from }, () => pool.add()));
@@ -123,27 +133,27 @@ test.each([
   },
 );
 
-test("late members of a moderate pool suspect no slower member during a deploy", async () => {
-  await using pool = new MemoryPool(1, undefined, true, 8);
+test("late members of a moderate pool fail no slower member during a deploy", async () => {
+  await using pool = new MemoryPool(seed, undefined, true, 8);
   await pool.start(new Array(36).fill({}));
   await pool.advance("35s");
   for (const index of pool.nodes.keys()) pool.setTurn(index, 500);
   await pool.advance("5s");
-  const suspects = suspectsOf(pool);
+  const failed = failuresOf(pool);
   await pool.add();
   pool.setTurn(36, 500);
   await pool.advance("2s");
   for (let index = 27; index < 36; index++) pool.pause(index, 6000);
   await pool.advance("10s");
-  expect([...suspects]).toEqual([]);
+  expect([...failed]).toEqual([]);
   pool.pause(35, 200_000);
   await pool.until(() => pool.nodes[0]!.member(pool.nodes[35]!.name)?.status === "failed", 30_000);
 });
 
 test("a joiner that has caught up does not suspect the seed that kept it waiting", async () => {
-  await using pool = new MemoryPool(1, undefined, true);
+  await using pool = new MemoryPool(seed, undefined, true);
   await pool.start(new Array(16).fill({}));
-  for (const seed of [0, 1, 2]) pool.pause(seed, 600);
+  for (const index of [0, 1, 2]) pool.pause(index, 600);
   const joiner = await pool.add();
   await pool.until(() => joiner.stats().alive === 17);
   for (let stall = 0; stall < 2; stall++) {

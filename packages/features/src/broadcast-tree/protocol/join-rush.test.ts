@@ -1,4 +1,4 @@
-/** A node that is always late withholds its verdicts only for a bounded time. */
+/** A rush of joins, and a slow joiner's excuse during it, last only for a bounded time. */
 import { Lateness, lanConfig, type Member } from "@hearsay/core";
 import type { ZoneScope } from "@hearsay/mesh/extension";
 import { expect, test } from "vitest";
@@ -19,32 +19,19 @@ function lateNode() {
     rush.review();
     digests.noteChange();
   };
-  /** Returns the number of seconds in a rush, and in turmoil. */
+  /** Returns the number of seconds in a rush. */
   const run = (seconds: number) => {
-    const spent = { rush: 0, turmoil: 0 };
+    const spent = { rush: 0 };
     for (let i = 0; i < seconds; i++) {
       scope.now += 1000;
       lateness.noteWakeUp(300, scope.now);
       if (rush.isOn) spent.rush++;
-      if (digests.isInTurmoil) spent.turmoil++;
     }
     return spent;
   };
   change(0);
   return { change, run, lateness, rush, digests, scope };
 }
-
-test.each([5, 16, 25, 31])("a change every %i s leaves half of the time for verdicts", (everyS) => {
-  const { change, run } = lateNode();
-  run(60);
-  let turmoilS = 0;
-  for (let i = 0; i < 20; i++) {
-    change(0);
-    turmoilS += run(everyS).turmoil;
-  }
-  expect(turmoilS).toBeGreaterThan(0);
-  expect(turmoilS).toBeLessThan(10 * everyS);
-});
 
 test("a pool that grows over hours has no rush, until it grows at once", () => {
   const { change, run } = lateNode();
@@ -65,39 +52,66 @@ test("a rush ends although packets stay unread", () => {
   expect(run(800).rush).toBe(0);
 });
 
+/** A late node whose join was slow, and that has stalled for over a probe interval. */
+function slowJoiner() {
+  const node = lateNode();
+  node.lateness.noteWakeUp(1500, 0);
+  node.run(2);
+  node.rush.onLateJoin();
+  return node;
+}
+
+test("only a slow join together with a long stall excuses a node's probes", () => {
+  const [prompt, steady] = [lateNode(), lateNode()];
+  prompt.lateness.noteWakeUp(1500, 0);
+  steady.rush.onLateJoin();
+  for (const { run } of [prompt, steady]) run(2);
+  expect([prompt, steady, slowJoiner()].map(({ rush }) => rush.isJoining)).toEqual([false, false, true]);
+});
+
 test("after a slow join, a list may be partial until two digests confirm it", () => {
-  const { change, rush } = lateNode();
-  expect(rush.mayBePartial(false)).toBe(false);
-  rush.onLateJoin();
+  const { change, rush } = slowJoiner();
   const afterEqualList = () => {
     rush.onEqualList(true, true);
-    return rush.mayBePartial(false);
+    return rush.isJoining;
   };
   for (const raiseDoubt of [() => rush.onDigest(50), () => change(10)]) {
     expect([afterEqualList(), afterEqualList()]).toEqual([true, false]);
     change(1);
     rush.onDigest(100);
-    expect(rush.mayBePartial(false)).toBe(false);
+    expect(rush.isJoining).toBe(false);
     raiseDoubt();
-    expect(rush.mayBePartial(false)).toBe(true);
+    expect(rush.isJoining).toBe(true);
   }
 });
 
 test.each([150, 2 ** 32 - 1])("a peer's list of %i outweighs equal digests, until the rush ends", (count) => {
-  const { rush, run } = lateNode();
+  const { rush, run } = slowJoiner();
   rush.onDigest(count);
   for (let i = 0; i < 5; i++) rush.onEqualList(true, true);
-  expect([rush.mayBePartial(false), rush.isCrowd]).toEqual([true, count > 160]);
+  expect([rush.isJoining, rush.isCrowd]).toEqual([true, count > 160]);
   run(30);
-  expect([rush.mayBePartial(false), rush.isCrowd]).toEqual([false, false]);
+  expect([rush.isJoining, rush.isCrowd]).toEqual([false, false]);
 });
 
 test("a few crashes do not make a list partial", () => {
-  const { change, rush } = lateNode();
+  const { change, rush } = slowJoiner();
   change(4);
   rush.onDigest(104);
+  for (let i = 0; i < 2; i++) rush.onEqualList(true, true);
   change(-7);
-  expect(rush.mayBePartial(false)).toBe(false);
+  expect(rush.isJoining).toBe(false);
+});
+
+test("a pool that keeps growing excuses a slow joiner for at most ten minutes, and never again", () => {
+  const { change, rush, run, scope } = slowJoiner();
+  const excused: number[] = [];
+  for (let i = 0; i < 70; i++) {
+    change(Math.ceil(scope.serf.swim.aliveCount * 0.06));
+    run(10);
+    if (rush.isJoining) excused.push(scope.now);
+  }
+  expect(excused.at(-1)).toBe(602_000);
 });
 
 test("a peer that keeps reporting a huge list prolongs a rush only up to its limit", () => {
@@ -110,37 +124,6 @@ test("a peer that keeps reporting a huge list prolongs a rush only up to its lim
   }
   expect(rushS).toBeGreaterThan(100);
   expect(rushS).toBeLessThan(125);
-});
-
-test.each([
-  [100, 0],
-  [300, 1000],
-  [1500, 3000],
-  [8000, 10_000],
-])("the recovery from a stall of %i ms takes %i ms", (stallMs, recoveryMs) => {
-  const { rush, lateness, scope } = lateNode();
-  lateness.noteWakeUp(stallMs, 0);
-  scope.now = 1;
-  while (rush.isRecovering && scope.now < 60_000) scope.now += 100;
-  expect(scope.now - 1).toBe(recoveryMs);
-});
-
-test.each([300, 4000, 12_000])("changes at turns of %i ms are a turmoil", (turnMs) => {
-  const { change, lateness, digests, scope } = lateNode();
-  for (let turn = 0; turn < 2; turn++) {
-    scope.now += turnMs;
-    lateness.noteWakeUp(turnMs, scope.now);
-    change(0);
-  }
-  expect(digests.isInTurmoil).toBe(true);
-});
-
-test("in a pool with digests, a prompt joiner also waits for two equal ones", () => {
-  const { rush } = lateNode();
-  rush.onEqualList(true, true);
-  expect(rush.mayBePartial(true)).toBe(true);
-  rush.onEqualList(true, true);
-  expect(rush.mayBePartial(true)).toBe(false);
 });
 
 test("the digest in an ack shows a crowd to a node that is not late yet", () => {

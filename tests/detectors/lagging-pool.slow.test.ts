@@ -1,0 +1,85 @@
+/** The rule of `core/src/patience.ts`, as a user meets it: busy members stay listed, and they hide no lost machine. */
+import { createTestPool, type TestNodeOptions } from "hearsay/testing";
+import { expect, onTestFinished, test } from "vitest";
+
+async function start(size: number, seed: number, options: TestNodeOptions = {}) {
+  const pool = await createTestPool({ nodes: new Array(size).fill(options), seed });
+  onTestFinished(() => pool.close());
+  const failed = new Set<string>();
+  for (const node of pool.nodes) node.on("member-failed", ({ name }) => failed.add(name));
+  /** The time until all members from the third on have failed the first. */
+  const msUntilFailed = async () => {
+    const began = pool.now();
+    await pool.until(() => pool.nodes.slice(2).every((node) => node.member("node-0")!.status === "failed"), "5m");
+    return pool.now() - began;
+  };
+  return { pool, failed, msUntilFailed };
+}
+
+test.each<[number, TestNodeOptions]>([
+  [3, {}],
+  [4, {}],
+  [8, {}],
+  [8, { signedClaims: "enforce" }],
+  [5, { detector: "phi" }],
+])(
+  "among %i members with %j, a late one delays the verdict on a lost machine by at most 2 s",
+  async (size, options) => {
+    const medianMs = async (turnMs: number) => {
+      const times: number[] = [];
+      for (const seed of [1, 2, 3, 4, 5]) {
+        const { pool, msUntilFailed } = await start(size, seed, options);
+        await pool.advance("5s");
+        pool.setTurn(1, turnMs);
+        await pool.advance("25s");
+        pool.crash(0, { powerCut: true });
+        times.push(await msUntilFailed());
+      }
+      return times.sort((a, b) => a - b)[2]!;
+    };
+    expect((await medianMs(3000)) - (await medianMs(0))).toBeLessThanOrEqual(2000);
+  },
+);
+
+test.each([
+  [300, "0s"],
+  [800, "5s"],
+  [800, "45s"],
+])(
+  "20 members with turns of %i ms find a process that freezes %s after their start within 15 s",
+  async (turnMs, age) => {
+    const { pool, failed, msUntilFailed } = await start(20, 1);
+    for (const index of pool.nodes.keys()) pool.setTurn(index, turnMs);
+    await pool.advance(age);
+    pool.pause(0, "20s");
+    expect(await msUntilFailed()).toBeLessThanOrEqual(15_000);
+    expect([...failed]).toEqual(["node-0"]);
+  },
+);
+
+test.each([1, 2, 3])("healthy members do not fail a member whose stalls grow to 12 s (seed %i)", async (seed) => {
+  const { pool, failed } = await start(5, seed);
+  await pool.advance("1m");
+  for (const ms of [4000, 4000, 6000, 8000, 12_000, 12_000]) {
+    pool.pause(0, ms);
+    await pool.advance(ms + 1000);
+  }
+  expect([...failed]).toEqual([]);
+});
+
+test("a metric shows the lag, and `why` says what the node waits for", async () => {
+  const { pool, msUntilFailed } = await start(3, 1);
+  const node = pool.nodes[2]!;
+  const lagS = () => node.metrics().find(({ name }) => name === "hearsay_pool_lag_seconds")!.samples[0]!.value;
+  await pool.advance("1m");
+  expect(lagS()).toBeLessThan(0.01);
+  pool.setTurn(1, 2000);
+  await pool.advance("30s");
+  expect(lagS()).toBeGreaterThan(1);
+  pool.pause(0, "1m");
+  await msUntilFailed();
+  expect(node.why("node-0")!.summary).toMatch(/waited for three lags, because the member may be busy \(lag [\d.]+ s\)/);
+  pool.setTurn(1, 0);
+  await pool.advance("4m");
+  expect(lagS()).toBeLessThan(0.1);
+});
