@@ -40,6 +40,14 @@ test.each(["10m", "87600h"])("the counts and deletions of an aged member are who
   ).toEqual([]);
 });
 
+test("a state file with the field hadHistory is whole", async () => {
+  const content = readFileSync(new URL("stored-history/state", import.meta.url));
+  await using pool = await createTestPool({ disk: "memory", nodes: [{ stateFile: "/s", disk: { "/s": content } }] });
+  const node = pool.nodes[0]!;
+  expect([node.shared.get("kept"), node.counter("visits").value()]).toEqual([1, 7n]);
+  expect(new TextDecoder().decode(pool.disk(0).read("/s"))).toContain('"hadHistory":true');
+});
+
 test.each([
   ["27h", []],
   ["75h", ["2026-01-04T00:00:00.000Z"]],

@@ -118,6 +118,8 @@ await pool.until(aged.shared.delete("deleted"));
 for (let i = 0; i < 300; i++) {
   const former = await pool.add({ name: `web-${i}` });
   await pool.until(former.counter("orders").add(1));
+  // The history needs more than 1 MB.
+  for (let j = 0; j < 30; j++) await pool.until(former.counter(String(j).padEnd(120, "-")).add(1));
   await pool.until(former.leave());
 }
 schedule(aged, "report", { everyMs: 86_400_000 }, () => {});

@@ -9,7 +9,7 @@ import { expect, it } from "vitest";
 import { idOf, TreeEncoder } from "../../packages/features/src/broadcast-tree/protocol/messages.ts";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import { encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
-import { encodeClockNotice } from "../../packages/features/src/state/protocol/clock-notice.ts";
+import { clockQuestion, encodeClockNotice } from "../../packages/features/src/state/protocol/clock-notice.ts";
 import { openEnvelope, Sealer } from "../../packages/mesh/src/envelope.ts";
 import {
   encodeJoin,
@@ -192,6 +192,7 @@ const forgeries: Readonly<Record<string, readonly Forgery[]>> = {
   "Stop, refused connection, wrong clock": [
     extension(({ member }) => encodeReports([{ kind: "stop", name: member.machine.name, incarnation: 1 }])),
     extension(() => encodeClockNotice(0)),
+    extension(() => clockQuestion),
   ],
   "Claim about a member": [
     (scene) => [

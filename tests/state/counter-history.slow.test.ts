@@ -178,41 +178,44 @@ describe("the history file", () => {
   const text = (pool: TestPool, path: string) => new TextDecoder().decode(pool.disk(0).read(path));
 
   test("stays as it is while the node adds, and survives a power cut", async () => {
-    await using pool = await start(aged(1000, 2));
+    await using pool = await start(aged(1000, 80));
     const history = text(pool, "/s.history");
     await pool.nodes[0]!.counter("c0").add(5);
     await pool.advance("11s");
     expect(text(pool, "/s.history")).toBe(history);
     expect(text(pool, "/s").length).toBeLessThan(1000);
     pool.crash(0, { powerCut: true });
-    expect(total(await pool.restart(0))).toBe(2005);
+    expect(total(await pool.restart(0))).toBe(80_005);
   });
 
   test("returns into the state file when the node closes, for a rollback", async () => {
-    await using pool = await start(aged(1000, 2));
+    await using pool = await start(aged(1000, 80));
     await pool.until(pool.nodes[0]!.close());
     expect(pool.disk(0).paths()).not.toContain("/s.history");
-    expect(text(pool, "/s")).toContain(logOf(1000, 2));
+    expect(text(pool, "/s")).toContain(logOf(1000, 80));
   });
 
   test("loses a deleted counter", async () => {
-    await using pool = await start(aged(1000, 2));
+    await using pool = await start(aged(1000, 80));
     await pool.nodes[0]!.counter("c1").delete();
     await pool.advance("80s");
     expect(text(pool, "/s.history")).not.toContain('"c1"');
   });
 
   test("is read up to its damage, and kept", async () => {
-    await using pool = await start(aged(1000, 1));
+    await using pool = await start(aged(1000, 80));
     pool.crash(0);
-    pool.disk(0).write("/s.history", `${logOf(900, 1)}broken`);
-    expect(total(await pool.restart(0))).toBe(900);
+    pool.disk(0).write("/s.history", `${logOf(900, 80)}broken`);
+    expect(total(await pool.restart(0))).toBe(72_000);
     expect(pool.disk(0).paths()).toContain("/s.history.damaged");
   });
 
   test("opens in its first format", async () => {
     const sample = 'da6b3912 {"id":"00000000000000aa","writer":"web-1","from":0,"to":3,"tallies":[["hits",3,1,3]]}\n';
-    await using pool = await start({ stateFile: "/s", disk: { "/s.history": sample } });
+    await using pool = await start({ stateFile: "/s" });
+    pool.crash(0);
+    pool.disk(0).write("/s.history", sample);
+    await pool.restart(0);
     expect(pool.nodes[0]!.counter("hits").contribution("web-1")).toBe(2n);
   });
 });

@@ -6,7 +6,7 @@ import { encodeEcho, encodeRecords } from "@hearsay/features/detectors/protocol/
 import { encodeClaimMessage } from "@hearsay/features/identity/protocol/messages";
 import { encodeNotice, encodeSummary } from "@hearsay/features/levels/protocol/messages";
 import { encodeRemoteQuery, encodeRemoteResponse } from "@hearsay/features/levels/protocol/query-messages";
-import { encodeClockNotice } from "@hearsay/features/state/protocol/clock-notice";
+import { clockQuestion, encodeClockNotice } from "@hearsay/features/state/protocol/clock-notice";
 import { expect, test } from "vitest";
 import { Sealer } from "./envelope.ts";
 
@@ -45,6 +45,7 @@ test.each<[string, Uint8Array, string]>([
     new Sealer("a").seal(Uint8Array.of(0xe2, ...Uint8Array.of(7))),
     "e1 01 61 e2 07",
   ],
+  ["a question for the clock", clockQuestion, "ea 000000000000000000"],
   ["a clock notice", encodeClockNotice(1000), "ea 408f400000000000"],
   ["a stop report", encodeReports([{ kind: "stop", name: "a", incarnation: 3 }]), "eb 0007 01 0161 00000003"],
   [

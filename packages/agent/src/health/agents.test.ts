@@ -27,14 +27,14 @@ test("an agent is ready when it has joined, and not while its pool refuses it", 
 
 test("a condition in the log of the agent is a reason", () => {
   const log = new AgentLog({ level: "ERR", format: "text", write() {} });
-  log.child("node").warn({ condition: "snapshot" }, "snapshot: the disk is full");
-  expect(log.conditions.reasons()).toMatchObject([{ code: "snapshot", message: "snapshot: the disk is full" }]);
+  log.child("node").warn({ condition: "socket" }, "socket: no buffer space");
+  expect(log.conditions.reasons()).toMatchObject([{ code: "socket", message: "socket: no buffer space" }]);
 });
 
 test("a feature adds its conditions", async () => {
   const log = new AgentLog({ level: "ERR", format: "text", write() {} });
   const config = { ...DEFAULT_CONFIG, bind: "127.0.0.1:0", rpcAddr: "127.0.0.1:0" };
   await (await Agent.start(config, [], log, program)).close();
-  log.child("node").warn({ condition: "state-file" }, "the disk is full");
-  expect(log.conditions.reasons()).toMatchObject([{ code: "state-file" }]);
+  log.child("node").warn({ condition: "clock-ahead" }, "set both clocks");
+  expect(log.conditions.reasons()).toMatchObject([{ code: "clock-ahead" }]);
 });

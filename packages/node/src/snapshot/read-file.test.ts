@@ -67,8 +67,8 @@ test("files that are no whole snapshots", async () => {
       check: undefined
       open: no warning; 1 members, 23 bytes
     cut
-      check: undefined
-      open: no warning; 1 members, 23 bytes
+      check: lacks its end: the last 14 bytes are no whole record, and are lost
+      open: lacks its end: the last 14 bytes are no whole record, and are lost; 1 members, 23 bytes
     zeros
       check: has 4 NUL bytes in place of records, as a power cut leaves them: those are lost
       open: has 4 NUL bytes in place of records, as a power cut leaves them: those are lost; 1 members, 27 bytes
@@ -103,7 +103,7 @@ test("files that are no whole snapshots", async () => {
 test("a check creates nothing and cuts nothing off", async () => {
   const content = `${member}alive: c 10.0.`;
   const path = fileWith("checked", content);
-  expect(await checkFile(path, options)).toBeUndefined();
+  expect(await checkFile(path, options)).toContain("lacks its end");
   expect(readFileSync(path, "utf8")).toBe(content);
 });
 

@@ -182,7 +182,7 @@ describe("writing", () => {
       await snapshot.flush();
     }
     await snapshot.close();
-    expect([problems, statSync(path).size < 1000]).toEqual([[], true]);
+    expect([problems, statSync(path).size < 1000]).toEqual([[expect.stringContaining("lacks its end")], true]);
     const again = await open(path);
     expect(again.snapshot.restored).toMatchObject({ clocks: times(12_345), members: { length: 7 } });
     await again.snapshot.close();

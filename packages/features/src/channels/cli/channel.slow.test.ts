@@ -151,7 +151,7 @@ describe("listen", () => {
       expect(await running).toMatchObject({ code: 0, err: "" });
     }
     keeper.close();
-    for (const content of ["{", "null"]) {
+    for (const content of ["", "{", "null", "[]", "7"]) {
       writeFileSync(path, content);
       const problem = await stand.fails("channel", "listen", "x", `-position=${path}`);
       expect(problem).toBe(`1 cannot read ${path}: it holds no position\n`);

@@ -61,7 +61,7 @@ async function begin(path: string, saveIntervalMs = 3_600_000, lines: string[] =
     systemTime,
   ))!;
   const made = machine();
-  await store.begin(made, 0);
+  await store.begin(made, systemTime.now());
   return { store, ...made };
 }
 

@@ -1,0 +1,72 @@
+/** The standard error of scripts without a logger that miss their pool or lose a file, and then call `process.exit()`. */
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { createNode, type NodeOptions } from "hearsay";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { freePort, loopback } from "../../tests/loopback.ts";
+
+const library = new URL("../../dist/index.js", import.meta.url);
+const bind = `${loopback}:0`;
+const keys = (byte: number) => [Buffer.alloc(32, byte).toString("base64")];
+const neverJoined = (cause: string) => [expect.stringMatching(`HEARSAY_NEVER_JOINED.*${cause}`)];
+
+async function warningsOf(options: NodeOptions, work = "await node.leave()"): Promise<string[]> {
+  const program = `
+    import { mkdirSync } from "node:fs";
+    import { createNode } from "${library}";
+    const options = ${JSON.stringify({ name: "script", bind, ...options })};
+    const node = await createNode(options);
+    ${work};
+    process.exit();`;
+  const { stderr } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program]);
+  return stderr.split("\n").filter((line) => line.includes("HearsayWarning"));
+}
+
+describe.each([false, true])("isolate: %s", (isolate) => {
+  test.each(["await node.leave()", ""])("a wrong key warns once, and the right key does not (%s)", async (end) => {
+    await using seed = await createNode({ name: "web", bind, keys: keys(1) });
+    const options = { isolate, seeds: [`${loopback}:${seed.port}`] };
+    const tried = `while (node.health().reasons[0].message.includes("being tried")) await new Promise(setImmediate)`;
+    expect(await warningsOf({ ...options, keys: keys(2) }, `${tried}; ${end}`)).toEqual(neverJoined("same keys"));
+    expect(await warningsOf({ ...options, keys: keys(1) }, `await node.ready(); ${end}`)).toEqual([]);
+  });
+
+  test("a damaged file and a failure of the last save give one warning each", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "hearsay-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const stateFile = join(folder, "state");
+    writeFileSync(stateFile, "");
+    const work = `
+      if (!node.health().reasons.some(({ code }) => code === "state-file")) throw new Error("no health reason");
+      mkdirSync(options.stateFile + ".new/blocked", { recursive: true });
+      await node.close()`;
+    expect(await warningsOf({ isolate, stateFile }, work)).toEqual([
+      expect.stringMatching(/HEARSAY_DATA.*is empty/),
+      expect.stringMatching(/HEARSAY_DATA.*cannot be written/),
+    ]);
+  });
+});
+
+test("a seed is silent, and then down", async () => {
+  const server = createServer((socket) => socket.on("error", () => {}).resume()).listen(0, loopback);
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const seeds = [`${loopback}:${(server.address() as AddressInfo).port}`];
+  expect(await warningsOf({ seeds }, "await node.close()")).toEqual(neverJoined("answer"));
+  await once(server.close(), "close");
+  expect(await warningsOf({ seeds })).toEqual(neverJoined("connection refused"));
+});
+
+test("a node that is its own seed warns only of a seed that rejects it", async () => {
+  await using other = await createNode({ name: "web", bind, keys: keys(1) });
+  const own = `${loopback}:${await freePort()}`;
+  const options = { bind: own, seeds: [own, `${loopback}:${other.port}`], keys: keys(2) };
+  expect(await warningsOf(options)).toEqual(neverJoined("same keys"));
+  await other.close();
+  expect(await warningsOf(options)).toEqual([]);
+});
