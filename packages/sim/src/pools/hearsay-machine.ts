@@ -124,5 +124,5 @@ export function announcedTags(tags: Tags, settings: Partial<ExtensionSettings>):
     settings.isWhole && can.dialBack,
   ];
   const own = identity ? { ...tags, [publicKeyTag]: identity.signer.publicKey } : tags;
-  return withCapabilities(own, letters.filter(Boolean).join(""));
+  return withCapabilities(own, letters.filter(Boolean).join(""), settings.revision);
 }
