@@ -50,6 +50,15 @@ it("sends only the latest record about a member, and none about a removed one", 
   expect(gossip.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
 
+it("collects the records of a gap in one round", () => {
+  const { gossip, sent, run } = setUp();
+  gossip.add("x", () => "x", 0, 3);
+  expect(run(0)).toEqual([0]);
+  gossip.add("y", () => "y", 1, 3);
+  gossip.add("z", () => "z", 2, 3);
+  expect([run(10), sent.at(-1)]).toEqual([[3], "d|xyz"]);
+});
+
 it("packs records into as few messages as their size allows", () => {
   const { gossip, sent } = setUp(5);
   for (const record of ["aa", "bb", "c", "too long", "d"]) gossip.add(record, () => record, 0);

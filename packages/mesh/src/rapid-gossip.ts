@@ -14,11 +14,13 @@ const intervalMs = 25;
 const maxWaiting = 1024;
 
 /** How records become a message. */
-interface RecordFormat<T> {
+export interface RecordFormat<T> {
   /** Bytes of a message without records. */
   readonly headBytes: number;
   length(record: T): number;
   encode(records: readonly T[]): Uint8Array;
+  /** Another format for this receiver, if it gets one. */
+  variantFor?(to: string): RecordFormat<T> | undefined;
 }
 
 interface Waiting<T> {
@@ -35,6 +37,7 @@ export class RapidGossip<T> {
   /** Key: name of the member that the record is about. */
   readonly #waiting = new Map<string, Waiting<T>>();
   #nextRoundAt = Number.POSITIVE_INFINITY;
+  #lastRoundAt = Number.NEGATIVE_INFINITY;
 
   /**
    * @param maxBytes largest message
@@ -52,11 +55,14 @@ export class RapidGossip<T> {
     this.#send = send;
   }
 
-  /** Begins to spread a record. It replaces one about the same member. */
-  add(name: string, record: (now: number) => T, now: number): void {
+  /**
+   * Begins to spread a record. It replaces one about the same member.
+   * @param gapMs least time since the previous round, in which further records can join this one
+   */
+  add(name: string, record: (now: number) => T, now: number, gapMs = 0): void {
     setNewest(this.#waiting, name, { record, roundsLeft: rounds }, maxWaiting);
-    // The first round follows within this call of the machine; records of one packet share it.
-    this.#nextRoundAt = Math.min(this.#nextRoundAt, now);
+    // Without a gap, the first round follows within this call of the machine; records of one packet share it.
+    this.#nextRoundAt = Math.min(this.#nextRoundAt, Math.max(now, this.#lastRoundAt + gapMs));
   }
 
   remove(name: string): void {
@@ -70,14 +76,18 @@ export class RapidGossip<T> {
 
   handleTimeout(now: number): void {
     if (now < this.#nextRoundAt) return;
-    const messages = this.#messages(now);
-    for (const name of this.#pick(fanOut)) for (const message of messages) this.#send(name, message);
+    this.#lastRoundAt = now;
+    const messages = new Map<RecordFormat<T>, readonly Uint8Array[]>();
+    for (const name of this.#pick(fanOut)) {
+      const format = this.#format.variantFor?.(name) ?? this.#format;
+      if (!messages.has(format)) messages.set(format, this.#messages(format, now));
+      for (const message of messages.get(format)!) this.#send(name, message);
+    }
     for (const [name, waiting] of this.#waiting) if (--waiting.roundsLeft === 0) this.#waiting.delete(name);
     this.#nextRoundAt = this.#waiting.size > 0 ? now + intervalMs : Number.POSITIVE_INFINITY;
   }
 
-  #messages(now: number): readonly Uint8Array[] {
-    const { headBytes, length: lengthOf, encode } = this.#format;
+  #messages({ headBytes, length: lengthOf, encode }: RecordFormat<T>, now: number): readonly Uint8Array[] {
     const messages: Uint8Array[] = [];
     let records: T[] = [];
     let bytes = headBytes;

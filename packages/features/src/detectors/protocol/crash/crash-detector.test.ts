@@ -20,6 +20,7 @@ test.each([
     zone: new OwnZone("me", {}),
     maxBytes: 1000,
     send() {},
+    endpoint: () => ({ address: "10.0.1.1", port: 7946 }),
     isLargePool: () => false,
     detector: {
       graceMs: 250,

@@ -148,10 +148,20 @@ describe("a report", () => {
     refusals.add(report("a"), 1000);
     expect(refusals.add(report("b"), 1999)).toBe(true);
     expect(refusals.reportAt("x", 1999)?.observers).toEqual(["a", "b"]);
+    state.answeredAt = 1999;
     refusals.add(report("c"), 2000);
     expect(refusals.reportAt("x", 2000)).toMatchObject({ ageMs: 0, observers: ["c"] });
     refusals.add({ ...report("d"), incarnation: 4 }, 2001);
     expect(refusals.reportAt("x", 2001)).toMatchObject({ incarnation: 4, observers: ["d"] });
+  });
+
+  it("about a later refusal does not cancel a verdict that has its observers", () => {
+    refusals.add(report("a"), 1000);
+    run(1990);
+    refusals.add(report("b"), 1990);
+    refusals.add(report("c"), 2010);
+    run(2040);
+    expect(verdicts).toEqual([["x", true]]);
   });
 
   it("older than ten seconds, or than an answer of the member, begins none", () => {

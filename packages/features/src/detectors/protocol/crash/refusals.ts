@@ -11,7 +11,8 @@
  * one observer, which then decides. So does a node that all other members refuse.
  *
  * A firewall around this node, or around a few nodes, looks like the crash of all other members. The verdicts of a lone survivor,
- * and those among many cases, are therefore private: other members get only a suspicion.
+ * and those among many cases, are therefore private: other members get only a suspicion. If all members of a large pool
+ * reach their own verdicts, only the observers gossip that suspicion.
  *
  * A second instance decides about silent hosts in the same way: the report of a silence takes the place of a refusal.
  */
@@ -34,6 +35,8 @@ export interface Judge {
   subject(name: string): Subject | undefined;
   /** Number of living and suspected members of any kind, this node included. */
   poolSize(): number;
+  /** Whether the pool is large, and all of its members take reports. */
+  isJudgedByAll?(): boolean;
   /** Pings the member now. */
   check(name: string): void;
   /** When the member last answered a check: ms; -Infinity for never. */
@@ -44,8 +47,8 @@ export interface Judge {
   onVerdict?(report: ObserverReport, now: number): void;
   /** Records the refusals, or a silence of this length, as evidence about the member. */
   note(name: string, incarnation: number, observers: readonly string[], silentMs?: number): void;
-  /** Declares the member dead, or starts a suspicion. `isPrivate`: the death is gossiped as a suspicion. */
-  report(name: string, incarnation: number, dead: boolean, isPrivate?: boolean): void;
+  /** Declares the member dead, or starts a suspicion. `isPrivate`: the death is gossiped as a suspicion, or without `isGossiped` not at all. */
+  report(name: string, incarnation: number, dead: boolean, isPrivate?: boolean, isGossiped?: boolean): void;
 }
 
 interface Case {
@@ -197,11 +200,13 @@ export class Refusals {
   handleTimeout(now: number): void {
     if (now < this.#next) return;
     const isOverloaded = this.#isOverloaded(now);
+    // Read before the first verdict changes the member list.
+    const isJudgedByAll = this.#judge.isJudgedByAll?.() ?? false;
     for (const one of [...this.#cases.values()]) {
       if (isOverloaded && !one.isClosed) one.endsAt = one.refusedAt + undecidedMs;
       if (now >= endOf(one)) this.#cases.delete(one.name);
       else if (one.isClosed) continue;
-      else if (now >= one.judgeAt) this.#decide(one, now, isOverloaded);
+      else if (now >= one.judgeAt) this.#decide(one, now, isOverloaded, isJudgedByAll);
       else if (isOverloaded) one.repeatAt = Number.POSITIVE_INFINITY;
       else if (now >= one.repeatAt) {
         const isSilent = this.isSilent(one.name);
@@ -224,7 +229,7 @@ export class Refusals {
     if (judged.length < others) return;
     for (const { name, incarnation } of judged) {
       this.#cases.delete(name);
-      this.#judge.report(name, incarnation, true, true);
+      this.#judge.report(name, incarnation, true, true, true);
     }
   }
 
@@ -236,7 +241,9 @@ export class Refusals {
     const lastsMs = known.cause.kind === "silence" && !known.isClosed ? keptMs : betweenCasesMs;
     // The age of a report lacks its time in the sockets of late members.
     const isSameCase = refusedAt < known.refusedAt + lastsMs || this.#isOverloaded(now);
-    if (incarnation <= known.incarnation && isSameCase) return known;
+    // A new case would lose the observers of a verdict that is about to follow.
+    const isComplete = known.observers.size >= this.#needed && this.isSilent(name);
+    if (incarnation <= known.incarnation && (isSameCase || isComplete)) return known;
     this.#cases.delete(name);
     return undefined;
   }
@@ -264,7 +271,7 @@ export class Refusals {
     return true;
   }
 
-  #decide(one: Case, now: number, isOverloaded: boolean): void {
+  #decide(one: Case, now: number, isOverloaded: boolean, isJudgedByAll: boolean): void {
     const { name, incarnation } = one;
     const judge = this.#judge;
     if (!one.isPostponed && judge.lateness.isBehind(Math.min(one.judgeAt, one.repeatAt), now, pingEveryMs)) {
@@ -290,7 +297,8 @@ export class Refusals {
     } else if (one.observers.size >= this.#needed) {
       const report = this.reportAt(name, now)!;
       this.#cases.delete(name);
-      judge.report(name, incarnation, true, isOverloaded || now < this.#privateUntil || one.refusedAt + keptMs <= now);
+      const isPrivate = isOverloaded || now < this.#privateUntil || one.refusedAt + keptMs <= now;
+      judge.report(name, incarnation, true, isPrivate, !isJudgedByAll || one.observers.has(this.#name));
       judge.onVerdict?.(report, now);
     } else if (one.observers.has(this.#name)) {
       this.#note(one);

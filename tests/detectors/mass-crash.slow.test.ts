@@ -1,0 +1,68 @@
+/** The crash of a quarter of a large pool: its traffic, and how members of each kind learn of it. */
+import { CrashExtension } from "@hearsay/features/detectors/protocol/crash/extension";
+import { decodeReports } from "@hearsay/features/detectors/protocol/crash/messages";
+import { ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
+import { expect, it, vi } from "vitest";
+
+const size = 64;
+const crashes = size / 4;
+const pairs = crashes * (size - crashes);
+const nameOf = (i: number) => `worker-of-the-web-shop-${i}`;
+
+function crashQuarter(extensions: NonNullable<ExtendedPoolOptions["extensions"]> = () => ({ isWhole: true })) {
+  const pool = new ExtendedPool({ seed: 1, nameOf, extensions });
+  const { world } = pool;
+  pool.addConverged(size);
+  world.run(3000);
+  for (const node of pool.nodes.slice(-crashes)) world.crash(node);
+  const survivors = pool.nodes.slice(0, -crashes).map(({ machine }) => machine);
+  const unaware = () => survivors.filter(({ swim }) => swim.aliveCount !== survivors.length).map(({ name }) => name);
+  return { world, survivors, unaware };
+}
+
+it("a survivor gets less than 900 bytes for each crashed member, and knows two of its observers", () => {
+  const { world, survivors, unaware } = crashQuarter();
+  let bytes = 0;
+  world.onPacket = (_from, to, _packet, length) => {
+    if (world.find(to)?.alive) bytes += length;
+  };
+  world.run(500);
+  expect(unaware()).toEqual([]);
+  world.run(2000);
+  expect(bytes / pairs).toBeLessThan(900);
+  const observers = expect.stringMatching(/^worker\S+, worker/);
+  for (const { serf } of survivors)
+    expect(serf.why(nameOf(size - 1))).toContainEqual(expect.objectContaining({ type: "refused", observers }));
+});
+
+it("members of revision 6 get only full reports, and know as soon", () => {
+  const isOlder = (name: string) => /[02468]$/.test(name);
+  const { world, survivors, unaware } = crashQuarter((name) => ({ isWhole: true, revision: isOlder(name) ? 6 : 7 }));
+  const gotShort = new Set<string>();
+  for (const { name, scope } of survivors) {
+    const detector = scope.get(CrashExtension);
+    vi.spyOn(detector, "handleMessage").mockImplementation((body, now) => {
+      decodeReports(body, () => void gotShort.add(name));
+      return CrashExtension.prototype.handleMessage.call(detector, body, now);
+    });
+  }
+  world.run(500);
+  expect(unaware()).toEqual([]);
+  expect(gotShort).toEqual(new Set(survivors.map(({ name }) => name).filter((name) => !isOlder(name))));
+});
+
+it("a single Serf agent suspects all crashed members within two seconds", () => {
+  const { world, survivors } = crashQuarter((name) => (name === nameOf(0) ? undefined : { isWhole: true }));
+  world.run(2000);
+  expect(survivors[0]!.swim.members().filter(({ state }) => state !== "alive")).toHaveLength(crashes);
+});
+
+it("a member that has missed all reports learns of the crashes from member lists", () => {
+  const { world, unaware } = crashQuarter();
+  const lossEnds = world.now + 500;
+  world.network.filter = (_from, to) => to.index !== 0 || world.now > lossEnds;
+  world.run(500);
+  expect(unaware()).toEqual([nameOf(0)]);
+  world.run(15_000);
+  expect(unaware()).toEqual([]);
+});
