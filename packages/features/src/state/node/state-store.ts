@@ -325,7 +325,7 @@ export class StateStore {
     const wallMs = this.#time.wallNow();
     if (!state.doubt.onRestored(this.#savedMs, wallMs, now)) return;
     state.setWallClock(wallMs, now);
-    const problem = `is ${duration(this.#savedMs - wallMs)} ahead of this node's clock; set the clock (NTP). Scheduled jobs wait for up to ten minutes`;
+    const problem = `is ${duration(this.#savedMs - wallMs)} ahead of this node's clock; set the clock (NTP) within ten minutes, or saved keys get its time`;
     const { message } = stateFileError(this.#path, problem);
     this.#logger?.warn({ file: this.#path }, message);
     this.#host?.troubles.report({ code: clockBehindFile, message, cause: "clock", lasts: () => state.doubt.isOpen });
