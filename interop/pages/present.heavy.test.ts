@@ -12,7 +12,7 @@ import { createTestPool } from "../../packages/hearsay/src/test-pool/index.ts";
 import { hasChromium, Visit } from "../browser.ts";
 
 test.skipIf(!hasChromium)("the page shows present trouble first, and no trouble that has ended", async () => {
-  const quiet = { logger: { debug() {}, info() {}, warn() {}, error() {} } };
+  const quiet = { logger: { trace() {}, debug() {}, info() {}, warn() {}, error() {} } };
   await using pool = await createTestPool({ nodes: [quiet, quiet, quiet] });
   let isDatabaseDown = false;
   const startApp = (node: HearsayNode) => {
