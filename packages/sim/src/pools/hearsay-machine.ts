@@ -107,7 +107,7 @@ function extensionsOf(settings: ExtensionSettings): ExtensionFactory[] {
 }
 
 /** The tags that a machine with these settings announces, for member lists that are made before the machines. */
-export function announcedTags(tags: Tags, settings: Partial<ExtensionSettings>): Tags {
+export function announcedTags(tags: Tags, settings: Partial<ExtensionSettings> & { readonly revision?: number }): Tags {
   const { identity, hasLevels } = settings;
   const can = Capability;
   const letters = [
