@@ -1,7 +1,8 @@
 /** The crash of a quarter of a large pool: its traffic, and how members of each kind learn of it. */
 import { CrashExtension } from "@hearsay/features/detectors/protocol/crash/extension";
 import { decodeReports } from "@hearsay/features/detectors/protocol/crash/messages";
-import { ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
+import type { SerfOptions, Tags } from "@hearsay/serf";
+import { ExtendedPool } from "@hearsay/sim";
 import { expect, it, vi } from "vitest";
 
 const size = 64;
@@ -9,8 +10,22 @@ const crashes = size / 4;
 const pairs = crashes * (size - crashes);
 const nameOf = (i: number) => `worker-of-the-web-shop-${i}`;
 
-function crashQuarter(extensions: NonNullable<ExtendedPoolOptions["extensions"]> = () => ({ isWhole: true })) {
-  const pool = new ExtendedPool({ seed: 1, nameOf, extensions });
+const settings = { seed: 1, nameOf, extensions: () => ({ isWhole: true }) };
+const isOlder = (name: string) => /[02468]$/.test(name);
+
+/** Every second member has revision 6. */
+class MixedPool extends ExtendedPool {
+  protected override make(options: SerfOptions) {
+    return super.make({ ...options, ...(isOlder(options.name) && { revision: 6 }) });
+  }
+
+  protected override tagsOf(name: string, tags: Tags): Tags {
+    const all = super.tagsOf(name, tags);
+    return isOlder(name) ? { ...all, hs: all.hs!.replace(/^\d+/, "6") } : all;
+  }
+}
+
+function crashQuarter(pool = new ExtendedPool(settings)) {
   const { world } = pool;
   pool.addConverged(size);
   world.run(3000);
@@ -36,8 +51,7 @@ it("a survivor gets less than 900 bytes for each crashed member, and knows two o
 });
 
 it("members of revision 6 get only full reports, and know as soon", () => {
-  const isOlder = (name: string) => /[02468]$/.test(name);
-  const { world, survivors, unaware } = crashQuarter((name) => ({ isWhole: true, revision: isOlder(name) ? 6 : 7 }));
+  const { world, survivors, unaware } = crashQuarter(new MixedPool(settings));
   const gotShort = new Set<string>();
   for (const { name, scope } of survivors) {
     const detector = scope.get(CrashExtension);
@@ -52,7 +66,8 @@ it("members of revision 6 get only full reports, and know as soon", () => {
 });
 
 it("a single Serf agent suspects all crashed members within two seconds", () => {
-  const { world, survivors } = crashQuarter((name) => (name === nameOf(0) ? undefined : { isWhole: true }));
+  const extensions = (name: string) => (name === nameOf(0) ? undefined : { isWhole: true });
+  const { world, survivors } = crashQuarter(new ExtendedPool({ ...settings, extensions }));
   world.run(2000);
   expect(survivors[0]!.swim.members().filter(({ state }) => state !== "alive")).toHaveLength(crashes);
 });

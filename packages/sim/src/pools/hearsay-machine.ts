@@ -107,7 +107,7 @@ function extensionsOf(settings: ExtensionSettings): ExtensionFactory[] {
 }
 
 /** The tags that a machine with these settings announces, for member lists that are made before the machines. */
-export function announcedTags(tags: Tags, settings: Partial<ExtensionSettings> & { readonly revision?: number }): Tags {
+export function announcedTags(tags: Tags, settings: Partial<ExtensionSettings>): Tags {
   const { identity, hasLevels } = settings;
   const can = Capability;
   const letters = [
@@ -124,5 +124,5 @@ export function announcedTags(tags: Tags, settings: Partial<ExtensionSettings> &
     settings.isWhole && can.dialBack,
   ];
   const own = identity ? { ...tags, [publicKeyTag]: identity.signer.publicKey } : tags;
-  return withCapabilities(own, letters.filter(Boolean).join(""), settings.revision);
+  return withCapabilities(own, letters.filter(Boolean).join(""));
 }
