@@ -24,6 +24,15 @@ test.each([
   expect(pool.nodes[1]!.shared.entries().length).toBe(count);
 });
 
+test("busy members move 3 MB at 1 MB/s within a deadline of 7.5 s", async () => {
+  const pool = await start([{}, {}], 1000, 3000);
+  pool.setLink(0, { bytesPerSecond: 1_000_000 });
+  pool.setTurn(0, 50);
+  pool.setTurn(1, 55);
+  await pool.until(pool.nodes[0]!.leave({ timeoutMs: 7500 }));
+  expect(pool.nodes[1]!.shared.entries().length).toBe(1000);
+});
+
 test.each([1, 2])("the keys pass member %i, which refuses most of them", async (full) => {
   const nodes = [0, 1, 2].map((i) => (i === full ? { state: { maxSharedKeys: 4 } } : {}));
   const pool = await start(nodes, 40, 10);
