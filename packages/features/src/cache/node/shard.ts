@@ -101,7 +101,7 @@ export class Shard {
     if (!this.#owners.hasClock(from)) this.table.fence(now);
     const results = entries.map((entry): Result => {
       const [key] = entry;
-      if (!handOver.expects(from, key)) return { outcome: handOver.refuses(key) ? "miss" : "again" };
+      if (!handOver.expects(from, key, sentAt)) return { outcome: handOver.refuses(key) ? "miss" : "again" };
       this.adopt(entry, Math.min(sentAt, now));
       return { outcome: "hit" };
     });

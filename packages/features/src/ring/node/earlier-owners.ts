@@ -232,6 +232,11 @@ export class EarlierOwners {
     return peer !== undefined && this.#isAwaited(peer) && !this.#failed.has(name);
   }
 
+  /** Whether the peer is known to have listed this node's term at that time. */
+  wasSeenBy(name: string, at: number): boolean {
+    return at >= (this.#peers.get(name)?.seenAt ?? Number.POSITIVE_INFINITY);
+  }
+
   isUninformed(name: string): boolean {
     return this.#failed.has(name) && !this.#peers.get(name)?.outcome;
   }
@@ -350,6 +355,7 @@ export class EarlierOwners {
     const isBehind = incarnation !== undefined && incarnation < this.#host.node.member(this.#host.name)!.incarnation;
     peer.confirm(isBehind ? "provisional" : "lasting", this.#now());
     if (standing) this.#followReturn(peer, standing);
+    if (isSeen) peer.seenAt ??= this.#now();
     if (isSeen || this.isSettled) peer.hear();
     this.#accept(peer, answer);
     this.#onChange();

@@ -60,6 +60,7 @@ export class HandOver {
   #overdueAt: number;
   #checkedAt: number;
   #entry: Entry = "joining";
+  #wasOut = false;
   #hasExited = false;
   #exit: Promise<void> | undefined;
 
@@ -144,9 +145,15 @@ export class HandOver {
     return "open";
   }
 
-  /** Whether the key is on its way to this node, and the member's state of it can be trusted. */
-  expects(from: string, key: string): boolean {
-    return this.access(key) === "waiting" && this.#earlier.takesState === "now" && this.#earlier.awaits(from);
+  /**
+   * Whether the key is on its way to this node, and the member's state of it can be trusted.
+   * @param sentAt a lower bound of the time at which the member sent the state: monotonic ms
+   */
+  expects(from: string, key: string, sentAt: number): boolean {
+    const earlier = this.#earlier;
+    if (this.access(key) !== "waiting" || earlier.takesState !== "now" || !earlier.awaits(from)) return false;
+    // State for an earlier term can be stale, because its sender serves the key between the two terms.
+    return !this.#wasOut || earlier.isSettled || earlier.wasSeenBy(from, sentAt);
   }
 
   /** Whether a later attempt to bring the state of this key would be in vain. */
@@ -301,6 +308,7 @@ export class HandOver {
 
   #beginTerm(cause: "entry" | "lost"): void {
     if (cause === "lost") this.#earlier.lose(this.#term);
+    else this.#wasOut = true;
     this.#term = this.#supervisor.newTerm();
     this.#earlier.begin(cause === "lost" ? "recovering" : "entering");
     if (cause === "lost") this.#releases.add(cause);

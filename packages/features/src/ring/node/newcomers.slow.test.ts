@@ -118,7 +118,7 @@ test.each([300, 350, 400, 500])("a deploy with turns of %i ms keeps the cache", 
   expect(await missing(open(pool.nodes[3]!))).toEqual([]);
 });
 
-test.each([1900, 2300, 2800, 3500, 6000])("a synchronisation of %i ms on a thin link costs no entry", async (ms) => {
+test.each([1900, 2300, 2800, 3500, 6000])("a synchronisation of %i ms loses and revives no entry", async (ms) => {
   const { pool, cache, missing } = await warmPool(2);
   const newcomer = await pool.add();
   pool.setLink(2, { bytesPerSecond: 200 * ids.length });
@@ -126,9 +126,13 @@ test.each([1900, 2300, 2800, 3500, 6000])("a synchronisation of %i ms on a thin 
   open(newcomer);
   await pool.advance(ms);
   slow.mockRestore();
-  pool.setLink(2, { bytesPerSecond: 1e9 });
+  // The entries in transit arrive before the old owners learn of the newcomer's return.
+  pool.setLink(2, { bytesPerSecond: 1e9, blocksUdp: true });
   const deleted = ids.filter((_, i) => i % 3 === 0);
-  await pool.until(Promise.all(deleted.map((id) => cache.delete(id))));
+  const deletes = Promise.all(deleted.map((id) => cache.delete(id)));
+  await pool.advance(800);
+  pool.setLink(2, { bytesPerSecond: 1e9, blocksUdp: false });
+  await pool.until(deletes);
   await pool.advance("5s");
   expect(await missing()).toEqual(deleted);
 });

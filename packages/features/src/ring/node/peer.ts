@@ -42,6 +42,8 @@ export class Peer {
   confirmation: Confirmation = { is: "lasting" };
   /** Until the peer's first answer: the term with which this node has regarded the member as failed. */
   failedAs: string | undefined;
+  /** When the peer first answered that it lists this node's term. */
+  seenAt: number | undefined;
 
   constructor(name: string, term: string | undefined, met: Meeting, failedAs?: string) {
     this.name = name;
