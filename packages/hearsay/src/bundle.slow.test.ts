@@ -21,8 +21,9 @@ function loadedWith(file: string, found = new Set<string>()): Set<string> {
 
 test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["index.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
-  ["app.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
-  ["cache.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
+  // These two share their own code with `hearsay shell`.
+  ["app.js", ["msgpack", "node", "node-version", "options-from-env", "protocol", "settings"]],
+  ["cache.js", ["create-cache", "msgpack", "node", "node-version", "protocol", "settings"]],
   ["client.js", []],
   ["sim.js", ["content", "msgpack", "protocol", "registry", "settings", "sim"]],
   ["testing.js", ["msgpack", "node", "node-version", "protocol", "settings", "sim"]],

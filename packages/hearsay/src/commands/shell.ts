@@ -1,6 +1,7 @@
 /** `hearsay shell`: runs the user's code with a node in the application's pool, and then leaves that pool. */
 
 import { once } from "node:events";
+import type { Program } from "@hearsay/agent/agent/feature";
 import { Interruption } from "@hearsay/agent/cli/interruption";
 import { Signals } from "@hearsay/agent/cli/signals";
 import type { Call, Io } from "@hearsay/agent/cli/spec";
@@ -8,12 +9,11 @@ import { createCache } from "@hearsay/features/cache/node/create-cache";
 import { Owners } from "@hearsay/features/cache/node/owners";
 import { NodeRing } from "@hearsay/features/ring/node/node-ring";
 import { checkSeeds } from "@hearsay/node/options/address-options";
-import type { HearsayNode } from "../api.ts";
 import { type EnvOptions, optionsFromEnv } from "../app/options-from-env.ts";
 import { printExpression, runRepl } from "./shell/evaluate.ts";
-import { JOIN_MS, startBeside, untilJoined } from "./shell/join.ts";
+import { JOIN_MS, type ShellNode, startBeside, untilJoined } from "./shell/join.ts";
 
-export async function run(call: Call): Promise<number> {
+export async function run(call: Call, program: Program): Promise<number> {
   const { io } = call;
   let hasLostData = false;
   process.removeAllListeners("warning").on("warning", ({ code, message }: NodeJS.ErrnoException) => {
@@ -21,7 +21,7 @@ export async function run(call: Call): Promise<number> {
     // `untilJoined` reports a failed join.
     if (code !== "HEARSAY_NEVER_JOINED") io.err(`Warning: ${message}\n`);
   });
-  const exitCode = await visitPool(call).catch((error: unknown) => {
+  const exitCode = await visitPool(call, program).catch((error: unknown) => {
     io.err(`${String(error).replace(/^(Node)?Error: /, "")}\n`);
     return 1;
   });
@@ -30,11 +30,11 @@ export async function run(call: Call): Promise<number> {
   return process.exit(hasLostData ? 1 : exitCode);
 }
 
-async function visitPool(call: Call): Promise<number> {
+async function visitPool(call: Call, program: Program): Promise<number> {
   using signals = new Signals();
   const application = applicationOptions(call);
   const timeout = AbortSignal.timeout(JOIN_MS);
-  const node = await startBeside(application);
+  const node = await startBeside(application, program);
   const interrupted = signals.next().then(() => Interruption.exitCode);
   const outputClosed = once(process.stdout, "error").then(([error]) =>
     error.code === "EPIPE" ? 0 : Promise.reject(error),
@@ -58,7 +58,7 @@ function applicationOptions({ flags, io }: Call): EnvOptions {
   return label === undefined ? options : { ...options, label };
 }
 
-function runCode(node: HearsayNode, { flags, io }: Call): Promise<unknown> {
+function runCode(node: ShellNode, { flags, io }: Call): Promise<unknown> {
   Object.assign(globalThis, { node, cache: (name: string) => openCache(node, name, io) });
   const expression = flags.text("e");
   if (expression !== undefined) {
@@ -70,7 +70,7 @@ function runCode(node: HearsayNode, { flags, io }: Call): Promise<unknown> {
   return runRepl();
 }
 
-function openCache(node: HearsayNode, name: string, io: Io) {
+function openCache(node: ShellNode, name: string, io: Io) {
   const cache = createCache(node, { name, maxBytes: 0 });
   if (new Owners(NodeRing.hostOf(node.ring()), name).areNone)
     io.err(

@@ -1,4 +1,5 @@
 /** Descriptions of the commands that need no agent: the simulator, whole pools, and the shell. Each experiment of `sim` defines its own flags. */
+import type { Program } from "@hearsay/agent/agent/feature";
 import type { CommandSpec } from "@hearsay/agent/cli/spec";
 import { LAB_PORT } from "./lab-port.ts";
 import { PLAN_SPEC } from "./plan-spec.ts";
@@ -22,7 +23,7 @@ Ctrl-C ends a run early and keeps the measurements made so far.`,
   load: () => import("./sim.ts"),
 };
 
-export const SHELL_SPEC: CommandSpec = {
+export const shellSpec = (program: Program): CommandSpec => ({
   name: "shell",
   summary: "Opens a JavaScript prompt in an application's pool, without an agent",
   about: `Starts the REPL of Node.js with a member of the application's pool, and leaves the pool at the end. Run it in
@@ -36,8 +37,8 @@ the project's folder, or with the application's HEARSAY_ variables. The code can
     { name: "seeds", value: "LIST", repeatable: true, help: "Addresses of members. Default: HEARSAY_SEEDS." },
     { name: "label", value: "LABEL", help: "The pool's label, if the application sets one." },
   ],
-  load: () => import("./shell.ts"),
-};
+  load: async () => ({ run: async (call) => (await import("./shell.ts")).run(call, program) }),
+});
 
 export const SIMULATION_SPECS: readonly CommandSpec[] = [
   SIM_SPEC,

@@ -141,7 +141,20 @@ leave
   .split("\n");
 
 /** They need no agent, or they run until Ctrl-C. All have tests of their own. */
-const OTHERS = ["agent", "completion", "debug", "demo", "device", "keygen", "lab", "monitor", "plan", "sim", "top"];
+const OTHERS = [
+  "agent",
+  "completion",
+  "debug",
+  "demo",
+  "device",
+  "keygen",
+  "lab",
+  "monitor",
+  "plan",
+  "shell",
+  "sim",
+  "top",
+];
 const ALSO_OTHERS = ["validate", "version", "channel listen", "identity init", "identity issue", "state watch"];
 
 const SERF_COMMANDS = [

@@ -3,16 +3,19 @@
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Program } from "@hearsay/agent/agent/feature";
 import { formatEndpoint } from "@hearsay/core";
+import type { RingApi } from "@hearsay/features/ring/node/ring-api";
 import { isShell } from "@hearsay/mesh/capabilities";
+import type { BaseNode } from "@hearsay/node/api/api";
 import type { NodeError } from "@hearsay/node/api/errors";
 import { isLoopback } from "@hearsay/node/network/advertise";
 import { checkAdvertise, checkBindRange } from "@hearsay/node/options/address-options";
 import { shellKey } from "@hearsay/node/options/options";
 import { withPorts } from "@hearsay/node/options/port-range";
-import type { HearsayNode } from "../../api.ts";
 import type { EnvOptions } from "../../app/options-from-env.ts";
-import { createNode } from "../../node.ts";
+
+export type ShellNode = BaseNode & RingApi;
 
 export const JOIN_MS = 5000;
 const POLL_MS = 20;
@@ -22,7 +25,7 @@ const CONFIRM_MS = 1000;
 const [FIRST_PORT, LAST_PORT] = [7946, 7961];
 
 /** Beyond loopback, prefers the last free port of the application's range, which firewalls allow and workers need last. */
-export async function startBeside(application: EnvOptions): Promise<HearsayNode> {
+export async function startBeside(application: EnvOptions, program: Program): Promise<ShellNode> {
   const { bind, seeds, advertise } = application;
   const { host, first, last } = checkBindRange("HEARSAY_BIND", bind, FIRST_PORT);
   const options = {
@@ -32,7 +35,8 @@ export async function startBeside(application: EnvOptions): Promise<HearsayNode>
     ...(advertise && { advertise: checkAdvertise("HEARSAY_ADVERTISE", advertise).host }),
     [shellKey]: true,
   };
-  const startOn = (port: number) => createNode({ ...options, bind: formatEndpoint({ address: host, port }) });
+  const startOn = (port: number) =>
+    program.createNode({ ...options, bind: formatEndpoint({ address: host, port }) }) as Promise<ShellNode>;
   if (isLoopback(host)) return startOn(0);
   for (let port = last === FIRST_PORT ? LAST_PORT : last; port > first; port--) {
     try {
@@ -45,7 +49,7 @@ export async function startBeside(application: EnvOptions): Promise<HearsayNode>
 }
 
 /** Resolves when the node has the data of a pool that consists of more than shells. */
-export async function untilJoined(node: HearsayNode, seeds: readonly string[], timeout: AbortSignal): Promise<void> {
+export async function untilJoined(node: ShellNode, seeds: readonly string[], timeout: AbortSignal): Promise<void> {
   for (;;) {
     const hasMet = node.alive().some(({ reservedTags }) => !isShell(reservedTags));
     const obstacle = node
