@@ -86,8 +86,10 @@ describe("a protected member", () => {
   it("dies after another whole timeout and three pings if it is silent after it has answered", () => {
     const solo = guarded();
     solo.receive({ type: 3, node: "n2", incarnation: 1, from: "n3" });
-    // The longest suspicion is 24 s.
-    solo.advance(24_000);
+    // The longest suspicion is 24 s. Late acks of earlier pings would show a lag.
+    solo.advance(23_900);
+    solo.forget();
+    solo.advance(100);
     answer(solo);
     solo.advanceUntil(() => stateOf(solo) === "dead");
     expect(solo.now).toBeCloseTo(24_000 + 500 + 24_000 + 1500);

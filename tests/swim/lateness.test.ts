@@ -146,3 +146,13 @@ test.each([
   const waits = solo.swim.why("n2").flatMap((one) => (one.type === "waited" ? [one.cause] : []));
   expect([[...new Set(waits)], stateOf(solo)]).toEqual([causes, "dead"]);
 });
+
+test("a lasting backlog keeps a bounded number of probes waiting", () => {
+  const solo = pair({ streamPings: false });
+  solo.swim.lateness.noteUnread(true, solo.now);
+  solo.advance(200_000);
+  solo.swim.lateness.noteUnread(false, solo.now);
+  solo.advance(50);
+  expect(solo.swim.counters.probes).toBeGreaterThan(100);
+  expect(solo.swim.counters.probesFailed).toBe(64);
+});

@@ -88,7 +88,7 @@ describe("the answer to a check", () => {
     solo.swim.check("n2", solo.now);
     solo.drain();
     answerTo(solo, 0);
-    solo.now = 5000;
+    solo.advance(4990);
     solo.swim.check("n2", solo.now);
     solo.drain();
     answerTo(solo, 0);

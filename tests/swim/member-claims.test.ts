@@ -187,8 +187,10 @@ describe("after a pause of this process", () => {
     solo.advance(deadline - 1);
     solo.stall(3000);
     expect(solo.swim.member("n2")!.state).toBe("suspect");
-    // The step lasts three stalls, and then the last ping is repeated.
-    solo.advance(2 * 3000 + 500);
+    // The last ping is repeated, and both pings wait for three lags.
+    solo.advance(3 * 3000);
+    expect(solo.swim.member("n2")!.state).toBe("suspect");
+    solo.advance(3 * 3000);
     expect(solo.swim.member("n2")!.state).toBe("dead");
   });
 

@@ -41,16 +41,21 @@ function run(solo: Solo, ms: number, path?: "udp" | "tcp"): void {
 const exchanges = (solo: Solo) => solo.streams.splice(0).filter(({ kind }) => kind === "push-pull");
 
 describe("a member that is dead in a peer's list", () => {
-  it("is dead at once for a joiner that has only known it as a suspect", () => {
+  it("is dead at once for a joiner that has only known it as a suspect, which tells no peer", () => {
     const solo = new Solo();
     solo.swim.join({ address: "127.0.0.2", port: 7946 }, 0);
     solo.drain();
-    const nodes = [{ ...aliveOf(3), name: "n3", state: MemberState.suspect }];
+    const nodes = [
+      { ...aliveOf(2), name: "n2", state: MemberState.alive },
+      { ...aliveOf(3), name: "n3", state: MemberState.suspect },
+    ];
     const list = { type: MessageType.pushPull, join: true, nodes, userState: new Uint8Array(0) };
     solo.swim.handleStreamReply(solo.streams[0]!.id, list, 0);
     expect(stateOf(solo)).toBe("suspect");
     listDead(solo);
     expect(stateOf(solo)).toBe("dead");
+    solo.advance(500);
+    expect(solo.sentOf(MessageType.dead)).toEqual([]);
   });
 
   it.each([

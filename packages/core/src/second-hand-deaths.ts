@@ -17,9 +17,10 @@
 import type { Checks } from "./checks.ts";
 import type { Claims } from "./claims.ts";
 import { suspicionMinMs } from "./formulas.ts";
+import { MessageType } from "./messages.ts";
 import { type Patience, Silence } from "./patience.ts";
 import type { PushPuller } from "./push-pull.ts";
-import type { Shared } from "./shared.ts";
+import { type Shared, Urgency } from "./shared.ts";
 import { checksBeforeDeath, type Suspicion, type Verification } from "./suspicion.ts";
 import { TimerKind } from "./timers.ts";
 
@@ -85,6 +86,8 @@ export class SecondHandDeaths {
     // The dead message has missed this joiner. After a slightly later join, this node would not list the member at all.
     if (suspicion.isInherited && !s.options.guard?.isProtected(name)) {
       this.#claims.applyDead(incarnation, name, s.name, undefined);
+      // The list may be stale, so a suspect message replaces the waiting dead message.
+      s.broadcast({ type: MessageType.suspect, incarnation, node: name, from: s.name }, Urgency.failure);
       return;
     }
     if (suspicion.verification) {

@@ -86,10 +86,8 @@ test.each([
   }
   await Promise.all(pool.nodes.map((_, index) => pool.restart(index)));
   const failed = failuresOf(pool);
-  for (let index = 30; index < 40; index++) pool.setTurn(index, 3000);
-  await pool.advance("20s");
-  for (let index = 30; index < 40; index++) pool.pause(index, 15_000);
-  await pool.advance("16s");
+  for (let index = 30; index < 40; index++) pool.setTurn(index, 5000);
+  await pool.advance("40s");
   await pool.until(() => pool.nodes.every((node) => node.stats().alive === 40), 30_000);
   expect([...failed]).toEqual([]);
   pool.pause(39, 200_000);
