@@ -192,8 +192,8 @@ const forgeries: Readonly<Record<string, readonly Forgery[]>> = {
   "Stop, refused connection, wrong clock": [
     extension(({ member }) => encodeReports([{ kind: "stop", name: member.machine.name, incarnation: 1 }])),
     extension(() => encodeClockNotice(0)),
-    extension(() => clockQuestion),
   ],
+  "Question for the clock": [extension(() => clockQuestion)],
   "Claim about a member": [
     (scene) => [
       [scene.encode({ type: MessageType.suspect, incarnation: 1, node: scene.member.machine.name, from: "x" })],
