@@ -6,11 +6,24 @@ import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, type HearsayNode, type NodeOptions } from "hearsay";
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import { firstRelease, fourthRelease, releasedLibrary, secondRelease, thirdRelease } from "../../scripts/released.mjs";
+import {
+  fifthRelease,
+  firstRelease,
+  fourthRelease,
+  releasedLibrary,
+  secondRelease,
+  thirdRelease,
+} from "../../scripts/released.mjs";
 import { counterHistory, formerMember, oldCounter } from "../../tests/counter-history.ts";
 import { loopback } from "../../tests/loopback.ts";
 
-const commits = { "0.1.0": firstRelease, "0.2.0": secondRelease, "0.3.0": thirdRelease, "0.4.0": fourthRelease };
+const commits = {
+  "0.1.0": firstRelease,
+  "0.2.0": secondRelease,
+  "0.3.0": thirdRelease,
+  "0.4.0": fourthRelease,
+  "0.5.0": fifthRelease,
+};
 type Release = keyof typeof commits;
 const releases = Object.keys(commits) as Release[];
 const COUNTERS = 20;
@@ -90,7 +103,7 @@ beforeAll(async () => {
 // The pools share one event loop, so only the tests that mostly sleep run concurrently.
 describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
   test.each(releases)("a deploy from %s and back keeps a long history of counters", async (release) => {
-    const processes = release === "0.4.0" ? 5000 : 500;
+    const processes = release >= "0.4.0" ? 5000 : 500;
     await using pool = new MixedPool(claims);
     pool.writeHistory(release, processes);
     const old = await pool.start(release);
