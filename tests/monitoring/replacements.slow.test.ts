@@ -9,6 +9,7 @@ const STORIES: readonly [title: string, steps: string, missing: number[]][] = [
   ["a successor", "crash 3, join", []],
   ["a successor before the crash", "join, crash 3", []],
   ["a successor before the crash, after a script", "join, leave 4, join, crash 3", []],
+  ["old pods that are killed after their grace period", "join, grace, crash 3, join, grace, crash 2", []],
   ["a crash long after a join", "join, wait, crash 3", [3]],
   ["a crash of a newcomer", "join, crash 4", [4]],
   ["a crash during a deploy", "wait, leave 1, join, crash 3", [3]],
@@ -38,6 +39,7 @@ test.each(STORIES)("%s: %s", async (_, steps, missing) => {
     shell: () => pool.add(shell),
     leave: (node) => pool.until(pool.nodes[node]!.leave()),
     restart: (node) => pool.restart(node),
+    grace: () => pool.advance("45s"),
     wait: () => pool.advance("6m"),
     crash(node) {
       pool.crash(node);

@@ -8,8 +8,10 @@ import type { MeshEvent } from "@hearsay/mesh/types";
 
 /** For this long a leave undoes a join, so that scripts and deploys hide no failure: ms. */
 const UNDO_MS = 300_000;
-/** A successor may join this long before the failure is detected: ms. */
-const DETECTION_MS = 30_000;
+/** A successor may join this long before the failure is detected. Kubernetes waits for its readiness, and kills the old pod 30 s later: ms. */
+const DETECTION_MS = 90_000;
+/** Members that join within this time have started together: ms. */
+const TOGETHER_MS = 30_000;
 
 interface Join {
   readonly name: string;
@@ -100,7 +102,7 @@ export class ReplacedMembers {
     const earliest = Math.max(this.#node.now() - DETECTION_MS, this.#leftAt + UNDO_MS);
     // Members that start together are not each other's successors. This node does not know the age of the members that it has found.
     const isLater = (join: Join) =>
-      this.#node.isSelf(join.name) ? this.#node.hasNeverAnswered(name) : join.at > joinedAt + DETECTION_MS;
+      this.#node.isSelf(join.name) ? this.#node.hasNeverAnswered(name) : join.at > joinedAt + TOGETHER_MS;
     const early = this.#joins.find((join) => join.at > earliest && join.predecessor === undefined && isLater(join));
     if (early) this.#fill(early);
   }
