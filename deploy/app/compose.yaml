@@ -5,6 +5,7 @@ services:
     environment:
       # Compose resolves the service's name to its containers. Swarm needs SEEDS=tasks.web.
       HEARSAY_SEEDS: ${SEEDS:-web}
+      HEARSAY_BIND: "[::]:7946"
       HEARSAY_ENCRYPT_KEY: ${HEARSAY_ENCRYPT_KEY:?make a key with hearsay keygen}
       READY_ALONE: ${READY_ALONE:-true}
       # Below stop_grace_period.

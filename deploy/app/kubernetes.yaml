@@ -50,6 +50,9 @@ spec:
           env:
             - name: HEARSAY_SEEDS
               value: web-pool
+            # A pod is one member, on IPv4 and IPv6, whichever it has.
+            - name: HEARSAY_BIND
+              value: "[::]:7946"
             - name: HEARSAY_ADVERTISE
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }

@@ -107,13 +107,18 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     const { start, serve, evaluate } = await openSite(pool, false);
     const server = await serve(8081);
     const piped = start(SHELL);
-    piped.child.stdin.end('await Promise.reject(1)\nawait node.counter("n").add(\n7)\nsetInterval(() => {}, 100)\n');
+    piped.child.stdin.end('await node.counter("n").add(\n7)\nsetInterval(() => {}, 100)\n');
     expect((await piped.ended).code).toBe(0);
-    const values = await evaluate('[node.counter("n").value(), new Set([1]), await cache("typo").get("1")];').ended;
-    expect(values).toEqual({ code: 0, out: "[7,[1],null]\n", err: expect.stringContaining('the cache "typo"') });
+    for (const input of ['await Promise.reject(1)\nawait node.counter("n").add(1)', "node.members(", 'cache("typo")']) {
+      const failing = start(SHELL);
+      failing.child.stdin.end(input);
+      expect((await failing.ended).code, input).toBe(1);
+    }
+    const values = await evaluate('[node.counter("n").value(), new Set([1]), await cache("reports").get("1")];').ended;
+    expect(values).toEqual({ code: 0, out: "[7,[1],null]\n", err: "" });
     const thrown = await evaluate("new Promise(() => setTimeout(() => missing))").ended;
     expect(thrown).toEqual({ code: 1, out: "", err: expect.stringMatching(/missing is not defined\n$/) });
-    await waitFor(() => server.output.out.match(/member-leave shell-/g)?.length === 3);
+    await waitFor(() => server.output.out.match(/member-leave shell-/g)?.length === 6);
   });
 
   test("in a terminal, Ctrl-C ends a loop, and Ctrl-D leaves", async () => {

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import type { Program } from "@hearsay/agent/agent/feature";
 import { Interruption } from "@hearsay/agent/cli/interruption";
 import { Signals } from "@hearsay/agent/cli/signals";
-import type { Call, Io } from "@hearsay/agent/cli/spec";
+import type { Call } from "@hearsay/agent/cli/spec";
 import { createCache } from "@hearsay/features/cache/node/create-cache";
 import { Owners } from "@hearsay/features/cache/node/owners";
 import { NodeRing } from "@hearsay/features/ring/node/node-ring";
@@ -59,7 +59,7 @@ function applicationOptions({ flags, io }: Call): EnvOptions {
 }
 
 function runCode(node: ShellNode, { flags, io }: Call): Promise<unknown> {
-  Object.assign(globalThis, { node, cache: (name: string) => openCache(node, name, io) });
+  Object.assign(globalThis, { node, cache: (name: string) => openCache(node, name) });
   const expression = flags.text("e");
   if (expression !== undefined) {
     const uncaught = new Promise((_, reject) => process.on("uncaughtException", reject));
@@ -70,11 +70,9 @@ function runCode(node: ShellNode, { flags, io }: Call): Promise<unknown> {
   return runRepl();
 }
 
-function openCache(node: ShellNode, name: string, io: Io) {
+function openCache(node: ShellNode, name: string) {
   const cache = createCache(node, { name, maxBytes: 0 });
   if (new Owners(NodeRing.hostOf(node.ring()), name).areNone)
-    io.err(
-      `No member has the cache ${JSON.stringify(name)}, so reads miss and writes have no effect; check its name\n`,
-    );
+    throw new Error(`No member has the cache ${JSON.stringify(name)}; check its name`);
   return cache;
 }

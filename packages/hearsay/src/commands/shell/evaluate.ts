@@ -21,9 +21,9 @@ function asJson(_key: string, value: unknown): unknown {
   return isIterable ? Array.from(value as Iterable<unknown>) : value;
 }
 
-/** Resolves at `.exit`, or at the end of the input. */
+/** Resolves at `.exit`, or at the end of the input. Piped input rejects at its first error. */
 export async function runRepl(): Promise<unknown> {
-  const { start } = await import("node:repl");
+  const { start, writer: format } = await import("node:repl");
   if (process.stdin.isTTY) {
     // With a listener, Ctrl-C in an endless loop would end the process instead of the loop.
     process.removeAllListeners("SIGINT");
@@ -31,14 +31,22 @@ export async function runRepl(): Promise<unknown> {
   }
   // The REPL would run piped lines concurrently, and exit during an `await`. Each line therefore waits for its prompt.
   const input = new PassThrough();
-  const server = start({ prompt: "", useGlobal: true, input, output: process.stdout, terminal: false });
+  let isUnfinished = false;
+  const writer = (result: unknown) => {
+    isUnfinished = false;
+    return format(result);
+  };
+  const server = start({ prompt: "", useGlobal: true, input, output: process.stdout, terminal: false, writer });
   const feed = async () => {
     for await (const line of createInterface({ input: process.stdin })) {
+      isUnfinished ||= line.trim() !== "";
       await new Promise((prompted) => {
         server.displayPrompt = prompted;
         input.write(`${line}\n`);
       });
+      if (server.lastError !== undefined) throw server.lastError;
     }
+    if (isUnfinished) throw new Error("The input ends within a statement, which has not run");
   };
   return Promise.race([feed(), once(server, "exit")]);
 }
