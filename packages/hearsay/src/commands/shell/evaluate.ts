@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { PassThrough } from "node:stream";
+import { inspect } from "node:util";
 import type { Io } from "@hearsay/agent/cli/spec";
 
 /** Prints one line, or one for each item of an asynchronous iterable. */
@@ -23,7 +24,7 @@ function asJson(_key: string, value: unknown): unknown {
 
 /** Resolves at `.exit`, or at the end of the input. Piped input rejects at its first error. */
 export async function runRepl(): Promise<unknown> {
-  const { start, writer: format } = await import("node:repl");
+  const { start } = await import("node:repl");
   if (process.stdin.isTTY) {
     // With a listener, Ctrl-C in an endless loop would end the process instead of the loop.
     process.removeAllListeners("SIGINT");
@@ -34,7 +35,7 @@ export async function runRepl(): Promise<unknown> {
   let isUnfinished = false;
   const writer = (result: unknown) => {
     isUnfinished = false;
-    return format(result);
+    return inspect(result);
   };
   const server = start({ prompt: "", useGlobal: true, input, output: process.stdout, terminal: false, writer });
   const feed = async () => {
