@@ -1,7 +1,7 @@
 /** The standard error of scripts without a logger that miss their pool or lose a file, and then call `process.exit()`. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -50,6 +50,22 @@ describe.each([false, true])("isolate: %s", (isolate) => {
       expect.stringMatching(/HEARSAY_DATA.*cannot be written/),
     ]);
   });
+});
+
+test("a member on the same host does not confirm a clock that is behind the state file", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "hearsay-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const stateFile = join(folder, "state");
+  await (await createNode({ bind, stateFile })).close();
+  const ahead = readFileSync(stateFile, "latin1").replace(/"savedMs":\d+/, `"savedMs":${Date.now() + 7_200_000}`);
+  writeFileSync(stateFile, ahead, "latin1");
+  await using seed = await createNode({ name: "web", bind });
+  const threeQuestions = `
+    await node.ready();
+    await new Promise((resolve) => setTimeout(resolve, 3000));
+    if (!node.health().reasons.some(({ code }) => code === "clock-behind-file")) throw new Error("confirmed")`;
+  const warnings = await warningsOf({ stateFile, seeds: [`${loopback}:${seed.port}`] }, threeQuestions);
+  expect(warnings).toEqual([expect.stringMatching(/HEARSAY_DATA.*ahead of this node's clock/)]);
 });
 
 test("a seed is silent, and then down", async () => {

@@ -98,7 +98,8 @@ test("a lowered limit refuses saved keys", async () => {
     state: { maxSharedKeys: 2 },
     disk: { "/s": pool.disk(0).read("/s")! },
   });
-  expect(reasons(lowered.nodes[0]!)).toContainEqual(expect.stringMatching(/^data-refused/));
+  expect(reasons(lowered.nodes[0]!)).toContainEqual(expect.stringMatching(/^state-file .*maxSharedKeys/));
+  expect(lowered.disk(0).read("/s.damaged")).toEqual(pool.disk(0).read("/s"));
 });
 
 test("both members report keys that a wrong clock keeps apart", async () => {

@@ -305,6 +305,11 @@ export class StateStore {
       const problem = `cannot be taken over: ${error.message}; does it hold values over state.maxValueBytes (${maxValueBytes})?`;
       throw stateFileError(this.#path, problem, error);
     }
+    if (machine.state.counters.drops.has("too-many-keys") || machine.state.counters.drops.has("too-many-bytes")) {
+      const problem = "exceeds state.maxSharedKeys or state.maxSharedBytes: some shared keys in it are lost here";
+      this.#warnOfLoss({ file: this.#path }, stateFileError(this.#path, problem).message);
+      damaged.push(this.#path);
+    }
     this.#checkClock(machine.state, now);
     let refused = 0;
     for (const generations of [history.take(), lives])
@@ -325,7 +330,7 @@ export class StateStore {
     const wallMs = this.#time.wallNow();
     if (!state.doubt.onRestored(this.#savedMs, wallMs, now)) return;
     state.setWallClock(wallMs, now);
-    const problem = `is ${duration(this.#savedMs - wallMs)} ahead of this node's clock; set the clock (NTP) within ten minutes, or saved keys get its time`;
+    const problem = `is ${duration(this.#savedMs - wallMs)} ahead of this node's clock; set the clock (NTP) within ten minutes, or older values may replace saved keys`;
     const { message } = stateFileError(this.#path, problem);
     this.#logger?.warn({ file: this.#path }, message);
     this.#host?.troubles.report({ code: clockBehindFile, message, cause: "clock", lasts: () => state.doubt.isOpen });
