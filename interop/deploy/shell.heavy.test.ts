@@ -115,7 +115,12 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
       expect((await failing.ended).code, input).toBe(1);
     }
     const values = await evaluate('[node.counter("n").value(), new Set([1]), await cache("reports").get("1")];').ended;
-    expect(values).toEqual({ code: 0, out: "[7,[1],null]\n", err: "" });
+    // A test that runs in a container gets the warning of missing seeds.
+    expect(values).toEqual({
+      code: 0,
+      out: "[7,[1],null]\n",
+      err: expect.stringMatching(/^(.*finds no other container.*\n)?$/),
+    });
     const thrown = await evaluate("new Promise(() => setTimeout(() => missing))").ended;
     expect(thrown).toEqual({ code: 1, out: "", err: expect.stringMatching(/missing is not defined\n$/) });
     await waitFor(() => server.output.out.match(/member-leave shell-/g)?.length === 6);
