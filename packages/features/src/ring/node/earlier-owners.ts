@@ -4,7 +4,7 @@
  */
 
 import { Candidates } from "@hearsay/node/rendezvous";
-import { markOf } from "../protocol/drain-tag.ts";
+import { markOf, TERM_LENGTH } from "../protocol/drain-tag.ts";
 import { Absences } from "./absences.ts";
 import { type HandOverHost, type Holder, LIMIT_MS, type RingView } from "./hand-over-contract.ts";
 import { type Answer, accountRevision, type Question, type Standing } from "./hand-over-messages.ts";
@@ -63,6 +63,8 @@ export class EarlierOwners {
   readonly #inquiries = new Map<Peer, Inquiry>();
   /** The terms whose keys this node may have taken without a release, by member. */
   readonly #failed = new Map<string, string>();
+  /** The members that had failed before this node's entry, as its peers report. They can return from the other side of a partition. */
+  readonly #failedEarlier = new Set<string>();
   /** Until this node has settled: the peers on whose answers it serves keys, by name and term. */
   readonly #sources = new Map<string, string>();
   /** The name and term with which this node was last lost. */
@@ -176,7 +178,7 @@ export class EarlierOwners {
     const isOfOtherSide = this.#meetsOtherSide && !hadOtherTerm;
     if (isOfOtherSide && !this.#failed.has(name)) this.#failed.set(name, term);
     const peer = new Peer(name, term, meetings[this.#phase], this.#failed.get(name));
-    if (peer.failedAs) peer.doubt(now, now);
+    if (this.#failedEarlier.delete(name) || peer.failedAs) peer.doubt(now, now);
     else if (!this.isSettled) peer.doubt(this.#beganAt, now);
     this.#peers.set(name, peer);
     this.absences.onListed(name, term);
@@ -355,10 +357,16 @@ export class EarlierOwners {
     const isBehind = incarnation !== undefined && incarnation < this.#host.node.member(this.#host.name)!.incarnation;
     peer.confirm(isBehind ? "provisional" : "lasting", this.#now());
     if (standing) this.#followReturn(peer, standing);
+    if (standing && this.#phase === "entering") this.#noteFailedEarlier(standing);
     if (isSeen) peer.seenAt ??= this.#now();
     if (isSeen || this.isSettled) peer.hear();
     this.#accept(peer, answer);
     this.#onChange();
+  }
+
+  #noteFailedEarlier({ failed }: Standing): void {
+    for (const name of failed.map((one) => one.slice(0, -TERM_LENGTH)))
+      if (!this.#peers.has(name) && this.#failedEarlier.size < MAX_FAILED) this.#failedEarlier.add(name);
   }
 
   #followReturn(peer: Peer, standing: Standing): void {
