@@ -114,3 +114,12 @@ it("opens the streams to several new members one after the other", () => {
   expect(new Set(times).size).toBe(3);
   expect([Math.min(...times) >= 50, Math.max(...times) < 100]).toEqual([true, true]);
 });
+
+it("a refusal has the time at which its dial was due, so that a late dial still belongs to its search", () => {
+  const times: number[] = [];
+  const late = new WatchStreams(new Rng(1), ({ dialledAt }) => times.push(dialledAt));
+  late.setTargets(new Map([["x", { address: "10.0.0.9", port: 7946 }]]), 1000, true);
+  late.handleTimeout(4000);
+  late.onEnd(late.pollDial()!.id, "refused", 7000);
+  expect(times).toEqual([1000]);
+});

@@ -37,7 +37,7 @@ interface Watch {
   failures: number;
   /** Dials that `repeat` has brought forward since then. They are not counted in `failures`. */
   repeats: number;
-  /** When the latest dial began. */
+  /** When the latest dial was due. */
   dialledAt: number;
 }
 
@@ -49,7 +49,7 @@ export interface Refusal {
   readonly wasOpen: boolean;
   /** Streams to the member have failed for a second or more. */
   readonly isLasting: boolean;
-  /** When the dial began. A lost SYN delays its refusal by a second or more. */
+  /** When the dial was due. A lost SYN or a late event loop delays its refusal by a second or more. */
   readonly dialledAt: number;
 }
 
@@ -133,8 +133,8 @@ export class WatchStreams {
     if (now < this.#next) return;
     for (const watch of this.#watches.values()) {
       if (watch.dialAt > now) continue;
+      watch.dialledAt = watch.dialAt;
       watch.dialAt = Number.POSITIVE_INFINITY;
-      watch.dialledAt = now;
       watch.id = ++this.#lastId;
       this.#byId.set(watch.id, watch);
       this.#dials.push({ id: watch.id, to: watch.endpoint, timeoutMs: connectMs });
