@@ -75,6 +75,22 @@ test("a slow clock repeats no tick of a job", async () => {
   expect(ticks).toEqual([ticks[0], ticks[0]! + HOUR_MS]);
 });
 
+test("a member with a slow clock leaves all jobs to its peer, and takes its share once the clock is set", async () => {
+  await using pool = await createTestPool({ disk: "memory", nodes: [{}, saved] });
+  const runners: string[] = [];
+  await pool.nodes[1]!.shared.set("key", 1);
+  await reboot(pool, 1, "-2h");
+  for (const node of pool.nodes)
+    for (const job of "abcdef") schedule(node, job, { everyMs: 10_000 }, () => runners.push(node.name));
+  await pool.advance("15s");
+  runners.length = 0;
+  await pool.advance("1m");
+  expect(runners.splice(0)).toEqual(new Array(36).fill("node-0"));
+  pool.setClock(1, 0);
+  await pool.advance("1m");
+  expect([runners.length, new Set(runners).size]).toEqual([36, 2]);
+});
+
 test.each([
   ["beside a peer", [{}], "15s", ["key"]],
   ["without keys, beside a peer", [{}], "15s", []],

@@ -41,7 +41,7 @@ export class ReplacedMembers {
   /** Failed and left members without a successor, oldest first. */
   readonly #vacancies: string[] = [];
   /** Joins that a leave can undo, oldest first. */
-  readonly #joins: Join[] = [];
+  #joins: Join[] = [];
   /** Time of the latest leave, except for scripts that came and went. */
   #leftAt = Number.NEGATIVE_INFINITY;
 
@@ -78,6 +78,7 @@ export class ReplacedMembers {
         break;
       case "member-reap":
         this.#alive.delete(event.member.name);
+        this.#joins = this.#joins.filter(({ name }) => name !== event.member.name);
         this.#forget(event.member.name);
     }
   }

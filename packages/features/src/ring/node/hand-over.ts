@@ -257,7 +257,7 @@ export class HandOver {
   #nextEntry(): Entry {
     const { isSyncing, joinProblem, scheduler } = this.#host.node;
     const isJoining = joinProblem === undefined ? isSyncing : this.#host.awaitsJoin();
-    if (!isJoining) return "joined";
+    if (!isJoining && !this.holder.isUnprepared?.()) return "joined";
     const now = scheduler.time.now();
     if (now - this.#checkedAt > NOTICE_MS) this.#overdueAt += now - this.#checkedAt;
     this.#checkedAt = now;

@@ -89,6 +89,8 @@ class Job {
     this.#handOver = host.handOvers.open(`job ${name}`, {
       patienceMs: { join: Number.POSITIVE_INFINITY, exit: LIMIT_MS, leave: PATIENCE_MS, lost: 0 },
       release: ({ isReleased, reason }) => isReleased(name) && this.#release(reason),
+      // A slow clock would discard the saved record, and repeat its tick.
+      isUnprepared: () => host.node.reasons.some(({ code }) => code === clockBehindFile),
       onPause: () => {
         this.#hasPaused = true;
       },
@@ -189,8 +191,6 @@ class Job {
   async #step(): Promise<number> {
     const [store, now, { signal }] = [this.#store, this.#time.wallNow(), this.#sleep];
     if (this.#host.node.isSyncing || this.#time.now() < this.#notBefore) return SYNC_POLL_MS;
-    // A slow clock would discard the saved record, and repeat its tick.
-    if (this.#host.node.reasons.some(({ code }) => code === clockBehindFile)) return CHECK_MS;
     const aloneMs = this.#waitForPoolMs(now);
     if (aloneMs > 0) return Math.min(aloneMs, CHECK_MS);
     if (!this.#isCurrent) {
