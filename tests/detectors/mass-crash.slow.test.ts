@@ -2,7 +2,7 @@
 import { CrashExtension } from "@hearsay/features/detectors/protocol/crash/extension";
 import { decodeReports } from "@hearsay/features/detectors/protocol/crash/messages";
 import type { SerfOptions, Tags } from "@hearsay/serf";
-import { ExtendedPool } from "@hearsay/sim";
+import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import { expect, it, vi } from "vitest";
 
 const size = 64;
