@@ -50,3 +50,12 @@ test("a leave does not wait until its deadline for an only heir that refuses the
   const pool = await start([{}, { state: { maxSharedKeys: 4 } }], 40, 10);
   await pool.until(pool.nodes[0]!.leave({ timeoutMs: 60_000 }), "15s");
 });
+
+test("a leave without data to hand over does not ping the whole pool", async () => {
+  const pool = await start(Array(40).fill({}), 0, 0);
+  await pool.advance("20s");
+  const leaver = pool.nodes[20]!;
+  const before = leaver.stats().packetsReceived;
+  await pool.until(leaver.leave());
+  expect(leaver.stats().packetsReceived - before).toBeLessThan(39);
+});

@@ -191,7 +191,8 @@ export class Stop {
     }
     const leftBehind = [...this.#parts].flatMap((part) => part.leftBehind?.() ?? []);
     const left = this.#port.leave(leftBehind, this.phases.finish.wasCut || this.phases.handOver.wasCut);
-    // The pings distinguish a slow receiver of the last transfers from a silent one.
+    // The pings distinguish a slow receiver of the last transfers from a silent one. Most transfers end before the first round.
+    this.#rollCalledAt = this.#port.scheduler.time.now();
     await this.unless(() => this.#callRoll() ?? false, left);
     await left;
   }
