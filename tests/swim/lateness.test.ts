@@ -156,3 +156,24 @@ test("a lasting backlog keeps a bounded number of probes waiting", () => {
   expect(solo.swim.counters.probes).toBeGreaterThan(100);
   expect(solo.swim.counters.probesFailed).toBe(64);
 });
+
+test("a slow joiner neither confirms a suspicion nor ends it, until the rush is over", () => {
+  const none = () => null;
+  const carrier = {
+    isBusy: true,
+    isJoining: true,
+    offer: () => false,
+    covers: () => false,
+    writeAck: none,
+    readAck: none,
+  };
+  const solo = new Solo({}, { carrier });
+  solo.meet(2);
+  solo.receive(suspicion);
+  solo.advance(60_000);
+  expect([stateOf(solo), solo.swim.counters.probesFailed]).toEqual(["suspect", 0]);
+  expect(solo.swim.why("n2").at(-1)).toMatchObject({ type: "waited", cause: "rush" });
+  carrier.isJoining = false;
+  solo.advance(1000);
+  expect(stateOf(solo)).toBe("dead");
+});

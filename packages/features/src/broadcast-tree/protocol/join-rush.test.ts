@@ -4,6 +4,7 @@ import type { ZoneScope } from "@hearsay/mesh/extension";
 import { expect, test } from "vitest";
 import { JoinRush } from "./join-rush.ts";
 import { ListDigests } from "./list-digests.ts";
+import { SlowJoin } from "./slow-join.ts";
 
 /** A node with turns of 0.3 s that has just received a list of 100 members. */
 function lateNode() {
@@ -12,6 +13,7 @@ function lateNode() {
   const zone = { has: () => true };
   const scope = { now: 0, config: lanConfig, isLargePool: true, maxSmallPool: 32, lateness, zone, serf: { swim } };
   const rush = new JoinRush(scope as unknown as ZoneScope);
+  const join = new SlowJoin(scope as unknown as ZoneScope, rush);
   const digests = new ListDigests(scope as unknown as ZoneScope, rush);
   const change = (joins: number) => {
     swim.aliveCount += joins;
@@ -30,7 +32,7 @@ function lateNode() {
     return spent;
   };
   change(0);
-  return { change, run, lateness, rush, digests, scope };
+  return { change, run, lateness, rush, join, digests, scope };
 }
 
 test("a pool that grows over hours has no rush, until it grows at once", () => {
@@ -57,59 +59,42 @@ function slowJoiner() {
   const node = lateNode();
   node.lateness.noteWakeUp(1500, 0);
   node.run(2);
-  node.rush.onLateJoin();
+  node.join.onResult(true);
   return node;
 }
 
 test("only a slow join together with a long stall excuses a node's probes", () => {
   const [prompt, steady] = [lateNode(), lateNode()];
   prompt.lateness.noteWakeUp(1500, 0);
-  steady.rush.onLateJoin();
-  for (const { run } of [prompt, steady]) run(2);
-  expect([prompt, steady, slowJoiner()].map(({ rush }) => rush.isJoining)).toEqual([false, false, true]);
-});
-
-test("after a slow join, a list may be partial until two digests confirm it", () => {
-  const { change, rush } = slowJoiner();
-  const afterEqualList = () => {
-    rush.onEqualList(true, true);
-    return rush.isJoining;
-  };
-  for (const raiseDoubt of [() => rush.onDigest(50), () => change(10)]) {
-    expect([afterEqualList(), afterEqualList()]).toEqual([true, false]);
-    change(1);
-    rush.onDigest(100);
-    expect(rush.isJoining).toBe(false);
-    raiseDoubt();
-    expect(rush.isJoining).toBe(true);
+  prompt.join.onResult(true);
+  for (const { run, join } of [prompt, steady]) {
+    run(2);
+    join.onResult(true);
   }
+  expect([prompt, steady, slowJoiner()].map(({ join }) => join.isJoining)).toEqual([false, false, true]);
 });
 
-test.each([150, 2 ** 32 - 1])("a peer's list of %i outweighs equal digests, until the rush ends", (count) => {
-  const { rush, run } = slowJoiner();
-  rush.onDigest(count);
-  for (let i = 0; i < 5; i++) rush.onEqualList(true, true);
-  expect([rush.isJoining, rush.isCrowd]).toEqual([true, count > 160]);
-  run(30);
-  expect([rush.isJoining, rush.isCrowd]).toEqual([false, false]);
-});
-
-test("a few crashes do not make a list partial", () => {
-  const { change, rush } = slowJoiner();
-  change(4);
-  rush.onDigest(104);
-  for (let i = 0; i < 2; i++) rush.onEqualList(true, true);
-  change(-7);
-  expect(rush.isJoining).toBe(false);
-});
+test.each([150, 2 ** 32 - 1])(
+  "beside a peer's list of %i, a slow joiner is excused during the rush, and while it lacks half",
+  (count) => {
+    const { rush, join, run } = slowJoiner();
+    rush.onDigest(count);
+    for (let i = 0; i < 5; i++) rush.onEqualList(true, true);
+    expect([join.isJoining, rush.isCrowd]).toEqual([true, count > 160]);
+    run(30);
+    expect([join.isJoining, rush.isCrowd]).toEqual([count > 200, false]);
+    run(600);
+    expect(join.isJoining).toBe(false);
+  },
+);
 
 test("a pool that keeps growing excuses a slow joiner for at most ten minutes, and never again", () => {
-  const { change, rush, run, scope } = slowJoiner();
+  const { change, join, run, scope } = slowJoiner();
   const excused: number[] = [];
   for (let i = 0; i < 70; i++) {
     change(Math.ceil(scope.serf.swim.aliveCount * 0.06));
     run(10);
-    if (rush.isJoining) excused.push(scope.now);
+    if (join.isJoining) excused.push(scope.now);
   }
   expect(excused.at(-1)).toBe(602_000);
 });
@@ -132,4 +117,15 @@ test("the digest in an ack shows a crowd to a node that is not late yet", () => 
   expect(node.rush.isCrowd).toBe(false);
   node.digests.take({ name: "peer" } as Member, peer.digests.prepend("node", null));
   expect(node.rush.isCrowd).toBe(true);
+});
+
+test("a joiner that sees no more growth stays excused for ten times as long as its join took", () => {
+  const { join, rush, run } = slowJoiner();
+  run(8);
+  join.onResult(false);
+  run(99);
+  expect([rush.isOn, join.isJoining]).toEqual([false, true]);
+  join.onResult(false);
+  run(1);
+  expect(join.isJoining).toBe(false);
 });

@@ -1,0 +1,51 @@
+/**
+ * Decides whether this node is a slow joiner in a rush of joins, and so accuses no member (`Carrier.isJoining`). All such joiners
+ * probe the same first members, whose queues then overflow.
+ */
+import type { ZoneScope } from "@hearsay/mesh/extension";
+import type { JoinRush } from "./join-rush.ts";
+
+/** A joiner with a short list cannot see the rush. It assumes that the rush lasts this many times as long as its join. */
+const rushFactor = 10;
+/** The rush of a join begins within the first time after that join, and excuses the node for at most the second: probe intervals. */
+const beginIntervals = 180;
+const longestIntervals = 600;
+
+export class SlowJoin {
+  startedAt = 0;
+  readonly #scope: ZoneScope;
+  readonly #rush: JoinRush;
+  #wasPrompt = false;
+  /** The end of the first slow join. */
+  #endedAt = Number.NEGATIVE_INFINITY;
+  /** Set if this process stalled for over a probe interval during its first joins. */
+  #assumedUntil: number | undefined;
+
+  constructor(scope: ZoneScope, rush: JoinRush) {
+    this.#scope = scope;
+    this.#rush = rush;
+  }
+
+  get isJoining(): boolean {
+    const { config, now } = this.#scope;
+    const rush = this.#rush;
+    if (now - this.#endedAt > longestIntervals * config.probeIntervalMs) return false;
+    if (rush.beganAt - this.#endedAt > beginIntervals * config.probeIntervalMs) return false;
+    if (this.#assumedUntil === undefined) return rush.isFrugal;
+    return rush.isOn || rush.lacksHalf || now < this.#assumedUntil;
+  }
+
+  /** Returns whether the join has succeeded promptly. A late failure counts as a slow join, because a busy seed may still merge it. */
+  onResult(hasSucceeded: boolean): boolean {
+    const { config, lateness, now } = this.#scope;
+    const ms = now - this.startedAt;
+    const isPrompt = ms < config.gossipIntervalMs;
+    this.#wasPrompt ||= isPrompt && hasSucceeded;
+    if (isPrompt || this.#wasPrompt) return isPrompt && hasSucceeded;
+    if (this.#endedAt < this.startedAt) this.#endedAt = now;
+    // Connecting and the exchange each have the time limit of a stream. Later results are those of retries.
+    if (ms < 2 * config.streamTimeoutMs && lateness.longestMs(now) > config.probeIntervalMs)
+      this.#assumedUntil = now + rushFactor * ms;
+    return false;
+  }
+}
