@@ -177,3 +177,15 @@ test("a slow joiner neither confirms a suspicion nor ends it, until the rush is 
   solo.advance(1000);
   expect(stateOf(solo)).toBe("dead");
 });
+
+test.each([
+  [4, true],
+  [5, false],
+])("in a lagging pool of %i, one confirmation suffices for a silent host: %s", (size, suffices) => {
+  const solo = new Solo();
+  for (let n = 2; n <= size; n++) solo.meet(n);
+  solo.stall(2000);
+  solo.advanceUntil(() => solo.eventsOf("member-suspect").length > 0);
+  solo.receive({ ...suspicion, node: solo.eventsOf("member-suspect")[0]!.member.name });
+  expect(solo.swim.inspect().suspicions[0]!.deadline - solo.now < 5000).toBe(suffices);
+});
