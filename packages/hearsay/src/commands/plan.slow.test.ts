@@ -99,10 +99,11 @@ test("-buddy and -nacks are settings of the pool, in the plan and in what -verif
   expect(mistakes.suspicionsPerMemberDay.value).toBeGreaterThan(usual.figures.mistakes.suspicionsPerMemberDay.value);
   expect(mistakes.deathsPerMemberDay.formula).toContain("no buddy system");
   expect(mistakes.suspicionsPerMemberDay.formula).toContain("no nacks");
+  // With many relays, nacks are a tenth of the packets. With three, a single false suspicion outweighs them.
   const measured = async (...more: string[]) =>
-    (await plan("-verify", "-loss=10%", "-broadcasts=1", "-crashes=1", ...more)).verification.tables[0].rows.find(
-      (row: { quantity: string }) => row.quantity === "packets",
-    ).measured;
+    (
+      await plan("-verify", "-indirect-checks=20", "-broadcasts=1", "-crashes=1", ...more)
+    ).verification.tables[0].rows.find((row: { quantity: string }) => row.quantity === "packets").measured;
   expect(await measured("--nacks=false")).toBeLessThan(await measured());
 });
 
