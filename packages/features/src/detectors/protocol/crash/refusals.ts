@@ -242,7 +242,7 @@ export class Refusals {
     // The age of a report lacks its time in the sockets of late members.
     const isSameCase = refusedAt < known.refusedAt + lastsMs || this.#isOverloaded(now);
     // A new case would lose the observers of a verdict that is about to follow.
-    const isComplete = known.observers.size >= this.#needed && this.isSilent(name);
+    const isComplete = Number.isFinite(known.judgeAt) && known.observers.size >= this.#needed && this.isSilent(name);
     if (incarnation <= known.incarnation && (isSameCase || isComplete)) return known;
     this.#cases.delete(name);
     return undefined;
