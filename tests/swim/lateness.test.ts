@@ -161,7 +161,7 @@ test("a slow joiner neither confirms a suspicion nor ends it, until the rush is 
   const none = () => null;
   const carrier = {
     isBusy: true,
-    isJoining: true,
+    isSwamped: true,
     offer: () => false,
     covers: () => false,
     writeAck: none,
@@ -173,7 +173,7 @@ test("a slow joiner neither confirms a suspicion nor ends it, until the rush is 
   solo.advance(60_000);
   expect([stateOf(solo), solo.swim.counters.probesFailed]).toEqual(["suspect", 0]);
   expect(solo.swim.why("n2").at(-1)).toMatchObject({ type: "waited", cause: "rush" });
-  carrier.isJoining = false;
+  carrier.isSwamped = false;
   solo.advance(1000);
   expect(stateOf(solo)).toBe("dead");
 });

@@ -8,7 +8,7 @@ import { SlowJoin } from "./slow-join.ts";
 
 /** A node with turns of 0.3 s that has just received a list of 100 members. */
 function lateNode() {
-  const swim = { aliveCount: 100, membersChecksum: 0 };
+  const swim = { aliveCount: 100, membersChecksum: 0, latestJoinMs: 2000 };
   const lateness = new Lateness();
   const zone = { has: () => true };
   const scope = { now: 0, config: lanConfig, isLargePool: true, maxSmallPool: 32, lateness, zone, serf: { swim } };
@@ -120,12 +120,29 @@ test("the digest in an ack shows a crowd to a node that is not late yet", () => 
 });
 
 test("a joiner that sees no more growth stays excused for ten times as long as its join took", () => {
-  const { join, rush, run } = slowJoiner();
+  const { join, rush, run, scope } = slowJoiner();
   run(8);
+  scope.serf.swim.latestJoinMs = 10_000;
   join.onResult(false);
   run(99);
   expect([rush.isOn, join.isJoining]).toEqual([false, true]);
   join.onResult(false);
   run(1);
+  expect(join.isJoining).toBe(false);
+});
+
+test("a joiner that has run on time for 20 s is not excused, whatever a peer reports", () => {
+  const { join, rush, scope } = slowJoiner();
+  rush.onDigest(1e6);
+  scope.now += 21_000;
+  expect(join.isJoining).toBe(false);
+});
+
+test("a quick join long after the start is not slow", () => {
+  const { join, lateness, run, scope } = lateNode();
+  lateness.noteWakeUp(1500, 0);
+  run(15);
+  scope.serf.swim.latestJoinMs = 5;
+  join.onResult(true);
   expect(join.isJoining).toBe(false);
 });

@@ -1,5 +1,5 @@
 /**
- * Decides whether this node is a slow joiner in a rush of joins, and so accuses no member (`Carrier.isJoining`). All such joiners
+ * Decides whether this node is a slow joiner in a rush of joins, and so accuses no member (`Carrier.isSwamped`). All such joiners
  * probe the same first members, whose queues then overflow.
  */
 import type { ZoneScope } from "@hearsay/mesh/extension";
@@ -10,6 +10,8 @@ const rushFactor = 10;
 /** The rush of a join begins within the first time after that join, and excuses the node for at most the second: probe intervals. */
 const beginIntervals = 180;
 const longestIntervals = 600;
+/** A process that has run on time for this long assumes no rush: probe intervals. */
+const calmIntervals = 20;
 
 export class SlowJoin {
   startedAt = 0;
@@ -27,25 +29,26 @@ export class SlowJoin {
   }
 
   get isJoining(): boolean {
-    const { config, now } = this.#scope;
+    const { config, lateness, now } = this.#scope;
     const rush = this.#rush;
     if (now - this.#endedAt > longestIntervals * config.probeIntervalMs) return false;
     if (rush.beganAt - this.#endedAt > beginIntervals * config.probeIntervalMs) return false;
     if (this.#assumedUntil === undefined) return rush.isFrugal;
-    return rush.isOn || rush.lacksHalf || now < this.#assumedUntil;
+    const isLate = lateness.longestSince(now - calmIntervals * config.probeIntervalMs) > 0;
+    return rush.isOn || (isLate && (rush.lacksHalf || now < this.#assumedUntil));
   }
 
   /** Returns whether the join has succeeded promptly. A late failure counts as a slow join, because a busy seed may still merge it. */
   onResult(hasSucceeded: boolean): boolean {
-    const { config, lateness, now } = this.#scope;
-    const ms = now - this.startedAt;
-    const isPrompt = ms < config.gossipIntervalMs;
+    const { config, lateness, serf, now } = this.#scope;
+    const [ageMs, ms] = [now - this.startedAt, serf.swim.latestJoinMs];
+    const isPrompt = ageMs < config.gossipIntervalMs;
     this.#wasPrompt ||= isPrompt && hasSucceeded;
-    if (isPrompt || this.#wasPrompt) return isPrompt && hasSucceeded;
+    if (ms < config.gossipIntervalMs || this.#wasPrompt) return isPrompt && hasSucceeded;
     if (this.#endedAt < this.startedAt) this.#endedAt = now;
     // Connecting and the exchange each have the time limit of a stream. Later results are those of retries.
-    if (ms < 2 * config.streamTimeoutMs && lateness.longestMs(now) > config.probeIntervalMs)
-      this.#assumedUntil = now + rushFactor * ms;
+    if (ageMs < 2 * config.streamTimeoutMs && lateness.longestMs(now) > config.probeIntervalMs)
+      this.#assumedUntil = Math.max(this.#assumedUntil ?? now, now + rushFactor * ms);
     return false;
   }
 }
