@@ -52,7 +52,7 @@ describe.each([false, true])("isolate: %s", (isolate) => {
   });
 });
 
-test("a member on the same host does not confirm a clock that is behind the state file", async () => {
+test("a later visitor from the same host does not confirm a clock that is behind the state file", async () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const stateFile = join(folder, "state");
@@ -61,10 +61,11 @@ test("a member on the same host does not confirm a clock that is behind the stat
   writeFileSync(stateFile, ahead, "latin1");
   await using seed = await createNode({ name: "web", bind });
   const threeQuestions = `
-    await node.ready();
+    for (let second = 0; second < 13; second++) await new Promise((resolve) => setTimeout(resolve, 1000));
+    await node.join(["${loopback}:${seed.port}"]);
     await new Promise((resolve) => setTimeout(resolve, 3000));
     if (!node.health().reasons.some(({ code }) => code === "clock-behind-file")) throw new Error("confirmed")`;
-  const warnings = await warningsOf({ stateFile, seeds: [`${loopback}:${seed.port}`] }, threeQuestions);
+  const warnings = await warningsOf({ stateFile }, threeQuestions);
   expect(warnings).toEqual([expect.stringMatching(/HEARSAY_DATA.*ahead of this node's clock/)]);
 });
 

@@ -46,7 +46,7 @@ export class SlowJoin {
     this.#wasPrompt ||= isPrompt && hasSucceeded;
     if (ms < config.gossipIntervalMs || this.#wasPrompt) return isPrompt && hasSucceeded;
     if (this.#endedAt < this.startedAt) this.#endedAt = now;
-    // Connecting and the exchange each have the time limit of a stream. Later results are those of retries.
+    // Connecting and the exchange each have the time limit of a stream. Later results come from retries.
     if (ageMs < 2 * config.streamTimeoutMs && lateness.longestMs(now) > config.probeIntervalMs)
       this.#assumedUntil = Math.max(this.#assumedUntil ?? now, now + rushFactor * ms);
     return false;

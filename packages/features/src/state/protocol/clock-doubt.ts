@@ -10,6 +10,7 @@ const toleranceMs = 1000;
 const limitMs = 600_000;
 /** Time between two questions to peers: ms. */
 const askEveryMs = 1000;
+const firstQuestions = 10;
 
 export class ClockDoubt {
   /** When to ask the next peer for its clock: monotonic ms. Infinity without a doubt. */
@@ -21,6 +22,11 @@ export class ClockDoubt {
 
   get isOpen(): boolean {
     return this.deadline !== Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether this node has just started, so that a peer's answer comes from a process that was running already. */
+  get isNew(): boolean {
+    return this.#questions <= firstQuestions;
   }
 
   /** Returns whether a file of this time raises the doubt. */
