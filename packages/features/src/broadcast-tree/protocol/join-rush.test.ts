@@ -63,8 +63,9 @@ function slowJoiner() {
   return node;
 }
 
-test("only a slow join together with a long stall excuses a node's probes", () => {
+test("in a small pool, only a slow join together with a long stall excuses a node's probes", () => {
   const [prompt, steady] = [lateNode(), lateNode()];
+  steady.scope.isLargePool = false;
   prompt.lateness.noteWakeUp(1500, 0);
   prompt.join.onResult(true);
   for (const { run, join } of [prompt, steady]) {

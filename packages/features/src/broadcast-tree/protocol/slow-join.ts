@@ -7,6 +7,8 @@ import type { JoinRush } from "./join-rush.ts";
 
 /** A joiner with a short list cannot see the rush. It assumes that the rush lasts this many times as long as its join. */
 const rushFactor = 10;
+/** Turns of the event loops that one join takes. */
+const joinTurns = 4;
 /** The rush of a join begins within the first time after that join, and excuses the node for at most the second: probe intervals. */
 const beginIntervals = 180;
 const longestIntervals = 600;
@@ -20,7 +22,7 @@ export class SlowJoin {
   #wasPrompt = false;
   /** The end of the first slow join. */
   #endedAt = Number.NEGATIVE_INFINITY;
-  /** Set if this process stalled for over a probe interval during its first joins. */
+  /** Set if the first joins have shown a lag of over a probe interval. */
   #assumedUntil: number | undefined;
 
   constructor(scope: ZoneScope, rush: JoinRush) {
@@ -29,11 +31,13 @@ export class SlowJoin {
   }
 
   get isJoining(): boolean {
-    const { config, lateness, now } = this.#scope;
+    const { config, lateness, isLargePool, now } = this.#scope;
     const rush = this.#rush;
     if (now - this.#endedAt > longestIntervals * config.probeIntervalMs) return false;
     if (rush.beganAt - this.#endedAt > beginIntervals * config.probeIntervalMs) return false;
-    if (this.#assumedUntil === undefined) return rush.isFrugal;
+    // The lists of a crowd can take longer to spread than `JoinRush` allows.
+    if (rush.isCrowd && lateness.usualMs(now) > config.gossipIntervalMs) return true;
+    if (this.#assumedUntil === undefined) return rush.isOn && (isLargePool || rush.isFrugal);
     const isLate = lateness.longestSince(now - calmIntervals * config.probeIntervalMs) > 0;
     return rush.isOn || (isLate && (rush.lacksHalf || now < this.#assumedUntil));
   }
@@ -47,7 +51,10 @@ export class SlowJoin {
     if (ms < config.gossipIntervalMs || this.#wasPrompt) return isPrompt && hasSucceeded;
     if (this.#endedAt < this.startedAt) this.#endedAt = now;
     // Connecting and the exchange each have the time limit of a stream. Later results come from retries.
-    if (ageMs < 2 * config.streamTimeoutMs && lateness.longestMs(now) > config.probeIntervalMs)
+    if (
+      ageMs < 2 * config.streamTimeoutMs &&
+      Math.max(lateness.longestMs(now), ms / joinTurns) > config.probeIntervalMs
+    )
       this.#assumedUntil = Math.max(this.#assumedUntil ?? now, now + rushFactor * ms);
     return false;
   }
