@@ -14,7 +14,7 @@ import { encodeClockNotice } from "@hearsay/features/state/protocol/clock-notice
 import { Capability, capabilitiesOf, capabilityTag } from "@hearsay/mesh/capabilities";
 import type { CapablePeer } from "@hearsay/mesh/capable-peers";
 import type { Extensions } from "@hearsay/mesh/extensions";
-import { Handoff } from "@hearsay/mesh/handoff";
+import { ReplicaHandoff } from "@hearsay/mesh/replica-handoff";
 import { Facade } from "@hearsay/sim/facade";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { announcedTags, type ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
@@ -226,8 +226,8 @@ describe("two capable members", () => {
   });
 });
 
-function handOver({ scope }: Side, to: Side): Handoff {
-  scope.handoff = new Handoff(scope.list.data, () => [scope.peers.find(to.name)!], scope.lateness);
+function handOver({ scope }: Side, to: Side): ReplicaHandoff {
+  scope.handoff = new ReplicaHandoff(scope.list.data, () => [scope.peers.find(to.name)!], scope.lateness);
   scope.handoff.start(30_000);
   return scope.handoff;
 }

@@ -2,7 +2,7 @@
 import { expressStore } from "hearsay/rate-limit";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { Handover } from "../../packages/features/src/levels/protocol/handover.ts";
+import { WideHandoff } from "../../packages/features/src/levels/protocol/wide-handoff.ts";
 import { type Switchboard, switchboardMethod } from "../../packages/features/src/socket-io/node/feature.ts";
 import { range, startCluster } from "../../packages/features/src/socket-io/node/testing/cluster.ts";
 import { stopOf } from "../../packages/node/src/stop.ts";
@@ -212,7 +212,7 @@ describe("with two zones", () => {
     async (at) => {
       const { pool, warnings } = await startZones();
       const [leaver, witness] = [pool.nodes[at]!, pool.nodes[1]!];
-      const begin = vi.spyOn(Handover.prototype, "begin");
+      const begin = vi.spyOn(WideHandoff.prototype, "begin");
       onTestFinished(() => begin.mockRestore());
       const write = (value: string) => {
         for (const i of range(300)) void leaver.shared.set(`key-${i}`, value, { scope: "all" });

@@ -46,10 +46,10 @@ import { livingMember, type SeenPeers } from "./capable-peers.ts";
 import type { ExtensionEvent, ExtensionFactory, SerfHooks, ZoneScope } from "./extension.ts";
 import { Extensions } from "./extensions.ts";
 import { FirstSync } from "./first-sync.ts";
-import { Handoff } from "./handoff.ts";
 import { LeaveTransfers } from "./leave-transfers.ts";
 import { PacketDetour } from "./packet-detour.ts";
 import { Referrals } from "./referrals.ts";
+import { ReplicaHandoff } from "./replica-handoff.ts";
 import type { MeshEvent, MeshOptions } from "./types.ts";
 import { isLearning, ZoneFinder } from "./zone-finder.ts";
 
@@ -203,7 +203,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
   #handOff(now: number): void {
     const scope = this.#scope;
     if (!this.#holdsAnything || this.#hasLeft) return;
-    scope.handoff = new Handoff(scope.list.data, () => this.#receivers(), scope.lateness);
+    scope.handoff = new ReplicaHandoff(scope.list.data, () => this.#receivers(), scope.lateness);
     scope.handoff.start(now);
   }
 

@@ -156,7 +156,7 @@ export interface Transfer {
   review(now: number): "moving" | "stuck" | "over";
 }
 
-/** Replicated data, which a node fetches when it joins (`first-sync.ts`) and hands over when it leaves (`handoff.ts`). */
+/** Replicated data, which a node fetches when it joins (`first-sync.ts`) and hands over when it leaves (`replica-handoff.ts`). */
 export interface HeldData {
   /** Whether data could be lost if this node left now. */
   readonly holdsAnything: boolean;
@@ -268,7 +268,7 @@ export interface ZoneScope extends Scope {
   readonly announced: string;
   /** The attestor of an extension that is earlier in the list. */
   readonly attestor: Attestor | undefined;
-  /** Set while this node hands over its data: see `Handoff.avoid`. */
+  /** Set while this node hands over its data: see `ReplicaHandoff.avoid`. */
   readonly handoff: { avoid(name: string): void } | undefined;
   /** The living peers that have said that they leave. With enforced claims their status does not show that. */
   readonly leavers: Set<string>;

@@ -3,9 +3,9 @@
  * are done or have no receiver. Without one, it waits while their data arrives.
  */
 import type { Transfer, ZoneScope } from "./extension.ts";
-import type { Handoff } from "./handoff.ts";
+import type { ReplicaHandoff } from "./replica-handoff.ts";
 
-type LeavingScope = ZoneScope & { readonly handoff: Handoff | undefined };
+type LeavingScope = ZoneScope & { readonly handoff: ReplicaHandoff | undefined };
 
 export class LeaveTransfers {
   /** Whether the transfer of an extension was unfinished at the last review. */

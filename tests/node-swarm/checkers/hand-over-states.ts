@@ -1,16 +1,16 @@
 /** The invariants of the named states of a hand-over, which the ring's README draws. They are read from the inside of each node. */
 import type { HearsayNode } from "hearsay";
-import type { HandOver } from "../../../packages/features/src/ring/node/hand-over.ts";
+import type { KeyHandOver } from "../../../packages/features/src/ring/node/hand-over.ts";
 import { NodeRing } from "../../../packages/features/src/ring/node/node-ring.ts";
 import { NOTICE_MS } from "../../../packages/features/src/ring/node/peer.ts";
 import { tableSizes } from "../../table-sizes.ts";
 
-export type HandOverStates = HandOver["states"] & { readonly now: number };
+export type HandOverStates = KeyHandOver["states"] & { readonly now: number };
 
 /** Returns a function that reads the present states of a node's hand-overs. */
 export function handOversOf(node: HearsayNode): () => HandOverStates[] {
   const host = NodeRing.hostOf(node.ring({}));
-  let open: Map<string, HandOver> | undefined;
+  let open: Map<string, KeyHandOver> | undefined;
   tableSizes(host.handOvers, (value) => {
     if (value instanceof Map) open = value;
     return value !== host.handOvers;

@@ -2,7 +2,7 @@
 
 import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
-import type { HandOver } from "../../ring/node/hand-over.ts";
+import type { KeyHandOver } from "../../ring/node/hand-over.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import { BATCH_BYTES, BATCH_ITEMS, isDeparture, type MovedEntry, type Send } from "./messages.ts";
 import { inSlices } from "./slices.ts";
@@ -26,7 +26,7 @@ function movedOf({ key, content, expiresAt, usedAt }: Entry, now: number): Moved
 
 /** The shard that has released the entries. */
 interface Source {
-  readonly handOver: HandOver;
+  readonly handOver: KeyHandOver;
   adopt(entry: MovedEntry, sentAt: number): void;
 }
 
@@ -39,7 +39,7 @@ export class Move {
   readonly #host: RingHost;
   readonly #time: TimeSource;
   readonly #source: Source;
-  readonly #handOver: HandOver;
+  readonly #handOver: KeyHandOver;
   readonly #send: Send;
   readonly #signal: AbortSignal;
   readonly #term: string;

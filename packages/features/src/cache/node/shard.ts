@@ -2,7 +2,7 @@
 
 import crypto from "node:crypto";
 import { onAbort } from "@hearsay/node/api/on-abort";
-import type { HandOver } from "../../ring/node/hand-over.ts";
+import type { KeyHandOver } from "../../ring/node/hand-over.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { RingRelease } from "../../ring/node/ring-api.ts";
 import { READ_MS } from "./lane.ts";
@@ -22,7 +22,7 @@ import { type Entry, Table } from "./table.ts";
 
 export class Shard {
   readonly table: Table;
-  readonly handOver: HandOver;
+  readonly handOver: KeyHandOver;
   readonly #owners: Owners;
   readonly #host: RingHost;
   #hasAdopted = false;

@@ -11,7 +11,7 @@ import type { Directory } from "./peers/directory.ts";
 import type { Transport } from "./peers/transport.ts";
 import { Archive, archiveShare } from "./resume/archive.ts";
 import { Backlog, type BacklogEntry } from "./resume/backlog.ts";
-import { Handover } from "./resume/handover.ts";
+import { MessageTransfer } from "./resume/message-transfer.ts";
 import { type KeepCall, keepsOf, nextPiece, type Span } from "./resume/pieces.ts";
 
 /** Size of a reply in a frame: bytes. */
@@ -40,7 +40,7 @@ interface ResumptionHost {
 export class Resumption {
   readonly archive: Archive;
   /** Set in a leave. */
-  handover: Handover | undefined;
+  transfer: MessageTransfer | undefined;
   readonly #host: ResumptionHost;
   /** Members that have failed, or were silent when a backlog asked them. */
   readonly #absent = new Set<string>();
@@ -52,22 +52,22 @@ export class Resumption {
   }
 
   /** Begins the handover, or adds the latest messages to it. */
-  handOver(now: number): Handover {
+  handOver(now: number): MessageTransfer {
     this.#giveUpAwaited(() => true, now);
     const spans = [...this.#host.channels.values()].flatMap((channel) => channel.soleCopies(this.#stays));
     for (const [channel, logs] of this.archive.logs)
       for (const log of logs) if (log.isInherited) spans.push({ channel, log, after: 0, upTo: log.last });
-    this.handover ??= this.#newHandover();
-    this.handover.add(spans, now);
-    return this.handover;
+    this.transfer ??= this.#newTransfer();
+    this.transfer.add(spans, now);
+    return this.transfer;
   }
 
-  #newHandover(): Handover {
+  #newTransfer(): MessageTransfer {
     const { peers, settings, transport, calls, silences, takesCalls } = this.#host;
     const byConnection = (a: string, b: string) => Number(transport.isOpen(b)) - Number(transport.isOpen(a));
     // In a rolling deploy, the member that has joined last stays longest.
     const candidates = () => peers.living().filter(takesCalls).filter(this.#stays).reverse().sort(byConnection);
-    return new Handover({
+    return new MessageTransfer({
       calls,
       silences,
       candidates,
@@ -116,7 +116,7 @@ export class Resumption {
   /** Returns the log of the piece; undefined if it is refused. @param sentAt when the call was sent, by this node's clock */
   onKeep(from: string, keep: Keep, sentAt: number, now: number): SenderLog | undefined {
     const { channel, isHeir, start } = keep;
-    const log = isHeir && this.handover ? undefined : this.archive.add(from, keep, sentAt, now);
+    const log = isHeir && this.transfer ? undefined : this.archive.add(from, keep, sentAt, now);
     if (!log || !isHeir) return log;
     const { directory } = this.#host;
     directory!.begin(now);
@@ -136,7 +136,7 @@ export class Resumption {
     if (forGood || this.#host.peers.hasLeft?.(peer)) this.#absent.delete(peer);
     else this.#absent.add(peer);
     // An heir that has left has handed the messages on.
-    if (!this.#host.peers.hasLeft?.(peer)) this.handover?.forget(peer);
+    if (!this.#host.peers.hasLeft?.(peer)) this.transfer?.forget(peer);
     this.#giveUpAwaited((from) => from === peer, now);
     for (const [channel, logs] of this.archive.logs)
       if (logs.some(({ isComplete }) => !isComplete))

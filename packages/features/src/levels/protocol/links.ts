@@ -22,12 +22,12 @@ import { upperName, type WideScope, zoneOf } from "@hearsay/mesh/scope-names";
 import type { SerfMember } from "@hearsay/serf";
 import { utf8Length } from "@hearsay/wire";
 import { LevelsPort } from "./extension.ts";
-import { Handover, type HandoverScope } from "./handover.ts";
 import { messageKind } from "./messages.ts";
 import { scoreOf } from "./ranking.ts";
 import { type LevelsHost, runIn } from "./types.ts";
+import { WideHandoff, type WideHandoffScope } from "./wide-handoff.ts";
 
-export interface LinksOptions extends Pick<HandoverScope, "name" | "rng" | "bridge" | "hasOtherZones"> {
+export interface LinksOptions extends Pick<WideHandoffScope, "name" | "rng" | "bridge" | "hasOtherZones"> {
   readonly zone: string;
   readonly host: LevelsHost;
   /** Only members of this region. Undefined: members of all zones. */
@@ -43,14 +43,14 @@ type Level = "lower" | "upper";
 /** Bytes by which the envelope and the framing in the upper pool may be longer, apart from the name of the zone. */
 const reservedBytes = 16;
 
-export class Links implements HandoverScope {
+export class Links implements WideHandoffScope {
   readonly kind: WideScope;
   readonly name: string;
   readonly rng: Rng;
   readonly bridge: () => string | undefined;
   readonly hasOtherZones: () => boolean;
   readonly list = new ExtensionList();
-  readonly handover = new Handover(this);
+  readonly handover = new WideHandoff(this);
   readonly peers = new CapablePeers();
   readonly zone: Zone;
   readonly maxBytes: number;
@@ -102,7 +102,7 @@ export class Links implements HandoverScope {
     for (const { name } of host.upper?.serf.members() ?? []) this.#review(name);
   }
 
-  // For extensions and their callers: see `Scope` and `HandoverScope`
+  // For extensions and their callers: see `Scope` and `WideHandoffScope`
 
   get isBridge(): boolean {
     return this.#options.host.upper !== undefined;

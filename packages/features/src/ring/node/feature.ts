@@ -13,7 +13,7 @@ import { decodeValue } from "../../requests/node/value-codec.ts";
 import { DrainTag, hasDrained } from "../protocol/drain-tag.ts";
 import { notOwner } from "./hand-over.ts";
 import { handOverHostOf, noTagSpace, type RingCalls } from "./hand-over-host.ts";
-import { HandOvers } from "./hand-overs.ts";
+import { KeyHandOvers } from "./hand-overs.ts";
 import {
   drainedHandler,
   NodeRing,
@@ -91,7 +91,7 @@ export const ringFeature: Feature<Service & RingCalls, RingCalls> = {
     const base = handOverHostOf(api, ending.signal, calls, firstEntries(api.settings));
     const { node, requests } = base;
     const namedRing = (name: string): NodeRing => new NodeRing(host, idOf(JSON.stringify(name)), {}, name);
-    const handOvers = new HandOvers(base, namedRing);
+    const handOvers = new KeyHandOvers(base, namedRing);
     const joinWait = joinWaitOf(api, ending.signal);
     const host: RingHost = { ...base, handOvers, namedRing, metrics: [], activities: new Set(), joinWait };
     const rings = new Map<string, NodeRing>();

@@ -22,7 +22,7 @@ const JOINING_MS = 2000;
  */
 type Entry = "joining" | "overdue" | "joined";
 
-/** The result of `HandOver.run` for work that has not run. */
+/** The result of `KeyHandOver.run` for work that has not run. */
 export const notOwner = Symbol.for("hearsay.notOwner");
 
 /** The services that the hand-overs of a node share. */
@@ -35,7 +35,7 @@ export interface Supervisor {
   remove(ring: string): void;
 }
 
-export class HandOver {
+export class KeyHandOver {
   readonly ring: RingView;
   readonly holder: Holder;
   readonly #host: HandOverHost;

@@ -4,7 +4,7 @@ import crypto from "node:crypto";
 import { Lateness } from "@hearsay/core";
 import { leftError, NodeError } from "@hearsay/node/api/errors";
 import { TERM_LENGTH } from "../protocol/drain-tag.ts";
-import { HandOver, type Supervisor } from "./hand-over.ts";
+import { KeyHandOver, type Supervisor } from "./hand-over.ts";
 import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";
 import { type Answer, checkQuestion, handOverHandler, type Question } from "./hand-over-messages.ts";
 import { holdersOf } from "./inquiries.ts";
@@ -17,11 +17,11 @@ const SOON_MS_PER_MEMBER = 0.1;
 const MIN_PAUSE_MS = 1000;
 const MAX_PAUSE_MS = 2750;
 
-export class HandOvers implements Supervisor {
+export class KeyHandOvers implements Supervisor {
   readonly #host: HandOverHost;
   readonly #namedRing: (name: string) => RingView;
   /** By the id of the ring. */
-  readonly #open = new Map<string, HandOver>();
+  readonly #open = new Map<string, KeyHandOver>();
   /** Of the main thread. The machine's own measure may be in a worker, and learns of a pause only after the sockets were read. */
   readonly #lateness = new Lateness();
   readonly #pauseMs: number;
@@ -46,7 +46,7 @@ export class HandOvers implements Supervisor {
     host.ended.addEventListener("abort", () => host.node.scheduler.time.clearTimer(this.#timer));
   }
 
-  of(ring: RingView): HandOver | undefined {
+  of(ring: RingView): KeyHandOver | undefined {
     return this.#open.get(ring.id);
   }
 
@@ -54,12 +54,12 @@ export class HandOvers implements Supervisor {
    * @param place a ring, or a name: the ring then consists of the members that have opened this name
    * @throws NodeError ALREADY_OPEN, TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
    */
-  open(place: RingView | string, holder: Holder): HandOver {
+  open(place: RingView | string, holder: Holder): KeyHandOver {
     this.#host.requests.requireOpen();
     if (this.#isLeaving) throw leftError();
     const ring = typeof place === "string" ? this.#namedRing(place) : place;
     if (this.of(ring)) throw new NodeError("ALREADY_OPEN", `this node has registered for ${ring.label} already`);
-    const handOver = new HandOver(this.#host, this, ring, holder);
+    const handOver = new KeyHandOver(this.#host, this, ring, holder);
     this.#open.set(ring.id, handOver);
     this.reviewSoon();
     return handOver;
@@ -72,7 +72,7 @@ export class HandOvers implements Supervisor {
   #leave(phase: "finish" | "handOver"): Promise<unknown> | undefined {
     this.#isLeaving = true;
     const due = [...this.#open.values()].filter(({ holder }) => phase === "handOver" || !holder.movesData);
-    const drain = async ({ ring }: HandOver) => ring.name ?? this.#host.announce(ring.id, ring.id);
+    const drain = async ({ ring }: KeyHandOver) => ring.name ?? this.#host.announce(ring.id, ring.id);
     return due.length > 0 ? Promise.allSettled(due.flatMap((one) => [one.exit("leave"), drain(one)])) : undefined;
   }
 

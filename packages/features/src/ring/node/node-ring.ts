@@ -18,7 +18,7 @@ import { checkHandlerName, encodeLimited, failureOf } from "../../requests/node/
 import { traceRequest, tracesRequests } from "../../requests/node/tracing.ts";
 import { hasDrained, markOf, Stage } from "../protocol/drain-tag.ts";
 import type { HandOverHost, RingView } from "./hand-over-contract.ts";
-import type { HandOvers } from "./hand-overs.ts";
+import type { KeyHandOvers } from "./hand-overs.ts";
 import type { Ring, RingEventMap, RingRelease } from "./ring-api.ts";
 
 const hostKey = keyOfCopies("ring host");
@@ -40,7 +40,7 @@ export type OwnerReply = { readonly outcome: "replied" | "no-handler" | "not-own
 
 /** The parts of a node that its rings share. */
 export interface RingHost extends HandOverHost {
-  readonly handOvers: HandOvers;
+  readonly handOvers: KeyHandOvers;
   /** A new view of the ring of the members that have opened this name. */
   namedRing(name: string): NodeRing;
   /** Sources of further metrics of the node. */

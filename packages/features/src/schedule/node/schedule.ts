@@ -8,7 +8,7 @@ import { PATIENCE_MS } from "@hearsay/node/stop";
 import { Histogram } from "@hearsay/node/time/histogram";
 import { pause } from "@hearsay/node/time/pause";
 import { describeThrown } from "../../requests/node/request-errors.ts";
-import type { HandOver } from "../../ring/node/hand-over.ts";
+import type { KeyHandOver } from "../../ring/node/hand-over.ts";
 import { LIMIT_MS } from "../../ring/node/hand-over-contract.ts";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
 import type { RingApi, RingRelease } from "../../ring/node/ring-api.ts";
@@ -61,7 +61,7 @@ class Job {
   readonly #host: RingHost;
   readonly #next: NextTick;
   readonly #run: (tick: Tick) => unknown;
-  readonly #handOver: HandOver;
+  readonly #handOver: KeyHandOver;
   readonly #store: JobStore;
   readonly #registeredAt: number;
   /** `stuckAt` is in monotonic ms. */

@@ -3,13 +3,13 @@ import { Lateness } from "@hearsay/core";
 import { beforeEach, expect, it } from "vitest";
 import type { CapablePeer } from "./capable-peers.ts";
 import type { HeldData } from "./extension.ts";
-import { Handoff } from "./handoff.ts";
+import { ReplicaHandoff } from "./replica-handoff.ts";
 
 const peer = (name: string): CapablePeer => ({ name, endpoint: { address: name, port: 1 }, can: "", alive: true });
 let candidates: CapablePeer[];
 let asked: string[];
 let held: { state: boolean; counters: boolean };
-let handoff: Handoff;
+let handoff: ReplicaHandoff;
 
 beforeEach(() => {
   candidates = ["a", "b"].map(peer);
@@ -34,7 +34,7 @@ beforeEach(() => {
       return held.counters;
     },
   };
-  handoff = new Handoff([state, counters] as unknown as HeldData[], () => candidates, new Lateness());
+  handoff = new ReplicaHandoff([state, counters] as unknown as HeldData[], () => candidates, new Lateness());
 });
 
 /** Runs all deadlines up to `end`. Returns the members asked, with the time of the first request to each. */

@@ -10,7 +10,7 @@ import type { Calls } from "../peers/calls.ts";
 import { logBytes } from "./archive.ts";
 import { type KeepCall, messagesOf, type Span } from "./pieces.ts";
 
-interface HandoverHost {
+interface MessageTransferHost {
   readonly calls: Calls;
   readonly silences: Silences;
   /** Most bytes that an heir takes. */
@@ -33,9 +33,9 @@ interface Heir {
 
 const hasAll = ({ openCalls, hasFailed }: Heir) => openCalls === 0 && !hasFailed;
 
-export class Handover implements Transfer {
+export class MessageTransfer implements Transfer {
   progressAt = Number.NEGATIVE_INFINITY;
-  readonly #host: HandoverHost;
+  readonly #host: MessageTransferHost;
   #heirs: Heir[] = [];
   readonly #spans = new Map<SenderLog, Span[]>();
   /** Number of messages in the spans, and number of messages that have not fitted into the share. */
@@ -44,7 +44,7 @@ export class Handover implements Transfer {
   /** Bytes that further spans may take. */
   #space: number;
 
-  constructor(host: HandoverHost) {
+  constructor(host: MessageTransferHost) {
     this.#host = host;
     // The messages that are published during the leave find space beside a full share.
     this.#space = host.share * (9 / 8);

@@ -18,7 +18,7 @@ const firstRetryMs = 300;
  */
 const leastUnanswered = 4;
 
-export class Handoff {
+export class ReplicaHandoff {
   readonly #lateness: Lateness;
   readonly #progress: TransferProgress;
   readonly #data: readonly HeldData[];

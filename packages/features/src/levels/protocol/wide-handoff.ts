@@ -6,13 +6,13 @@ import { wideRefusalType } from "@hearsay/core";
 import type { CapablePeer } from "@hearsay/mesh/capable-peers";
 import type { Extension, Scope } from "@hearsay/mesh/extension";
 import type { ExtensionList } from "@hearsay/mesh/extension-list";
-import { Handoff } from "@hearsay/mesh/handoff";
+import { ReplicaHandoff } from "@hearsay/mesh/replica-handoff";
 
 /** Time without a request of a leaving member after which a leaving bridge takes its own handover for complete: ms. */
 const quietMs = 250;
 const types = [wideRefusalType];
 
-export interface HandoverScope extends Scope {
+export interface WideHandoffScope extends Scope {
   readonly list: ExtensionList;
   readonly isBridge: boolean;
   /** A bridge of this zone, but this node. Undefined: none is known. */
@@ -27,10 +27,10 @@ export interface HandoverScope extends Scope {
   isGivenUp(name: string): boolean;
 }
 
-export class Handover implements Extension {
+export class WideHandoff implements Extension {
   readonly types = types;
-  readonly #scope: HandoverScope;
-  #handoff: Handoff | undefined;
+  readonly #scope: WideHandoffScope;
+  #handoff: ReplicaHandoff | undefined;
   /** Members that have refused the data of this node, because they leave, too. */
   readonly #leaving = new Set<string>();
   /** When a member of this zone has last handed over its data to this bridge: ms. */
@@ -40,7 +40,7 @@ export class Handover implements Extension {
   /** The handover is over, so no other member may rely on this node. */
   #isGone = false;
 
-  constructor(scope: HandoverScope) {
+  constructor(scope: WideHandoffScope) {
     this.#scope = scope;
   }
 
@@ -106,7 +106,7 @@ export class Handover implements Extension {
     if (now >= this.nextDeadline()) this.#handoff!.handleTimeout(now);
   }
 
-  /** See `Handoff.isPending`. */
+  /** See `ReplicaHandoff.isPending`. */
   get isPending(): boolean {
     return this.#handoff?.isPending ?? false;
   }
@@ -116,7 +116,7 @@ export class Handover implements Extension {
   }
 
   #handOff(now: number): void {
-    const handoff = new Handoff(this.#scope.list.data, () => this.#receivers(), this.#scope.lateness);
+    const handoff = new ReplicaHandoff(this.#scope.list.data, () => this.#receivers(), this.#scope.lateness);
     this.#handoff = handoff;
     this.#hasMore = false;
     this.#scope.run(now, () => handoff.start(now));
