@@ -149,7 +149,7 @@ const { setTimeout: startTimer } = globalThis;
  * Much longer than any step takes on a busy host, and shorter than the time limit of the test runner, whose message would not
  * name the condition.
  */
-const hangMs = 300_000;
+const hangMs = 240_000;
 
 /** Waits until `condition` holds. Rejects if it never does, with `what` in the message. For real sockets only. */
 export async function until(condition: () => boolean, what = "condition"): Promise<void> {
