@@ -3,7 +3,7 @@
  * `hearsay/cache` in three processes, beside `@keyv/redis` on a Redis of this run: both through Keyv, with values of 1 kB and nine reads
  * to one write. Then the entries that survive a rolling deploy, and the memory of a full cache. Needs `npm run build`.
  *
- *   node bench/cache.mjs [--entries 50000] [--runs 15] [--ms 400] [--only speed|deploy|memory] [--redis /path/redis-server]
+ *   node bench/cache.mjs [--entries 50000] [--runs 15] [--ms 400] [--encrypt] [--only speed|deploy|memory] [--redis /path/redis-server]
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -23,10 +23,12 @@ const { values } = parseArgs({
     runs: { type: "string", default: "15" },
     ms: { type: "string", default: "400" },
     only: { type: "string" },
+    encrypt: { type: "boolean", default: false },
     redis: { type: "string", default: "redis-server" },
     serve: { type: "string" },
   },
 });
+const keys = values.encrypt ? [Buffer.alloc(32, 1)] : [];
 const entries = Number(values.entries);
 
 /** @typedef {{ name: string, seeds: string[], maxBytes: number, redisPort: number }} Settings */
@@ -42,7 +44,7 @@ async function forKeys(count, call) {
 }
 
 async function serve(/** @type {Settings} */ { name, seeds, maxBytes, redisPort }) {
-  const node = await createNode({ name, bind: "127.0.0.1:0", seeds });
+  const node = await createNode({ name, bind: "127.0.0.1:0", seeds, keys });
   const stores = {
     hearsay: new Keyv({ store: keyvStore(createCache(node, { name: "bench", maxBytes })), throwOnErrors: true }),
     redis: new Keyv({ store: new KeyvRedis(`redis://127.0.0.1:${redisPort}`), throwOnErrors: true }),
@@ -82,7 +84,7 @@ async function serve(/** @type {Settings} */ { name, seeds, maxBytes, redisPort 
 }
 
 async function start(/** @type {Settings} */ settings) {
-  const args = ["--ms", values.ms, "--serve", JSON.stringify(settings)];
+  const args = [...process.argv.slice(2), "--serve", JSON.stringify(settings)];
   const child = fork(fileURLToPath(import.meta.url), args, { execArgv: [...process.execArgv, "--expose-gc"] });
   child.on("exit", (code) => code === 0 || process.exit(1));
   const [address] = await once(child, "message");

@@ -3,11 +3,10 @@
  * Channels beside the publish/subscribe of Redis or NATS: one publisher, and a process for each subscriber. The runs of the systems
  * alternate. Needs `npm run build`, and the servers on the PATH.
  *
- *   node bench/channels.mjs [--with redis,node-redis,nats] [--subscribers 2] [--encrypt] [--runs 5] [--ms 800] [--only TEXT]
+ *   node bench/channels.mjs [--with redis,nats] [--subscribers 2] [--encrypt] [--runs 5] [--ms 800] [--only TEXT]
  *
- * `node-redis` is Redis through the `redis` package, as programs use it. The other clients are minimal: they write each command at once,
- * as ioredis does by default. All await the server's answer. `--encrypt` applies
- * only to channels. A rate counts the time until the last subscriber has the last message.
+ * The client of Redis is the `redis` package. The client of NATS is minimal, and writes each command at once. Both await the server's
+ * answer. `--encrypt` applies only to channels. A rate counts the time until the last subscriber has the last message.
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -19,7 +18,7 @@ import { median, medianRun } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
-    with: { type: "string", default: "redis,node-redis" },
+    with: { type: "string", default: "redis" },
     subscribers: { type: "string", default: "2" },
     encrypt: { type: "boolean", default: false },
     runs: { type: "string", default: "5" },
@@ -34,34 +33,19 @@ const options = { bind: `${host}:0`, keys: values.encrypt ? [Buffer.alloc(32, 1)
 /** A clock that all processes share: ms. */
 const clock = () => Number(process.hrtime.bigint()) / 1e6;
 
-/**
- * Both protocols are lines, some of which announce a payload. `sizeIn` has its size; -1 for the answer to a command; undefined otherwise.
- * @type {Record<string, { start(port: number): [string, string[]], hello: string, subscribe: string, head(size: number): string,
- *   sizeIn(line: string): number | undefined }>}
- */
+/** @type {Record<string, { start(port: number): [string, string[]], client: typeof natsClient }>} */
 const servers = {
   redis: {
     start: (port) => ["redis-server", ["--bind", host, "--port", `${port}`, "--save", ""]],
-    hello: "DBSIZE\r\n",
-    subscribe: "SUBSCRIBE bench\r\n",
-    head: (size) => `*3\r\n$7\r\nPUBLISH\r\n$5\r\nbench\r\n$${size}\r\n`,
-    sizeIn: (line) => (line[0] === ":" ? -1 : line[0] === "$" ? Number(line.slice(1)) : undefined),
+    client: redisClient,
   },
-  nats: {
-    start: (port) => ["nats-server", ["-a", host, "-p", `${port}`]],
-    hello: 'CONNECT {"verbose":true}\r\n',
-    subscribe: "SUB bench 1\r\n",
-    head: (size) => `PUB bench ${size}\r\n`,
-    sizeIn: (line) => (line === "+OK" ? -1 : line[0] === "M" ? Number(line.slice(line.lastIndexOf(" "))) : undefined),
-  },
+  nats: { start: (port) => ["nats-server", ["-a", host, "-p", `${port}`]], client: natsClient },
 };
 
-/** @param {string} kind
+/** Connects, subscribes if there is a listener, and returns the function that publishes.
  *  @param {number} port
  *  @param {(payload: Uint8Array) => void} [onMessage] */
-async function client(kind, port, onMessage) {
-  if (kind === "node-redis") return packageClient(port, onMessage);
-  const server = servers[kind] ?? process.exit(64);
+async function natsClient(port, onMessage) {
   const socket = connect({ host, port, noDelay: true });
   await once(socket, "connect");
   /** @type {((value: void) => void)[]} */
@@ -72,12 +56,11 @@ async function client(kind, port, onMessage) {
     let at = 0;
     for (let end = bytes.indexOf(10); end >= 0; end = bytes.indexOf(10, at)) {
       const line = bytes.toString("latin1", at, end - 1);
-      const size = server.sizeIn(line) ?? -2;
+      const size = line.startsWith("MSG") ? Number(line.slice(line.lastIndexOf(" "))) : -1;
       if (size >= 0 && end + size + 3 > bytes.length) break;
       if (line === "PING") socket.write("PONG\r\n");
-      if (size === -1) waiting.shift()?.();
-      // Shorter payloads are the words of Redis.
-      if (size >= 100) onMessage?.(bytes.subarray(end + 1, end + 1 + size));
+      if (line === "+OK") waiting.shift()?.();
+      if (size >= 0) onMessage?.(bytes.subarray(end + 1, end + 1 + size));
       at = end + 1 + (size >= 0 ? size + 2 : 0);
     }
     rest = bytes.subarray(at);
@@ -88,16 +71,16 @@ async function client(kind, port, onMessage) {
       waiting.push(resolve);
       socket.write(command);
     });
-  await call(server.hello);
-  if (onMessage) await call(server.subscribe);
+  await call('CONNECT {"verbose":true}\r\n');
+  if (onMessage) await call("SUB bench 1\r\n");
   const lineEnd = Buffer.from("\r\n");
   return (/** @type {Uint8Array} */ payload) =>
-    call(Buffer.concat([Buffer.from(server.head(payload.length)), payload, lineEnd]));
+    call(Buffer.concat([Buffer.from(`PUB bench ${payload.length}\r\n`), payload, lineEnd]));
 }
 
 /** @param {number} port
  *  @param {(payload: Uint8Array) => void} [onMessage] */
-async function packageClient(port, onMessage) {
+async function redisClient(port, onMessage) {
   const { createClient } = await import("redis");
   const redis = createClient({ socket: { host, port, reconnectStrategy: false } });
   // A failure also rejects `connect` or `publish`.
@@ -125,7 +108,7 @@ async function subscriber({ name, seed, ports }) {
   };
   process.on("message", (count) => ((expected = Number(count)) <= seen.count ? report() : undefined));
   process.on("disconnect", () => process.exit());
-  for (const [kind, port] of Object.entries(ports)) await client(kind, port, onMessage);
+  for (const [kind, port] of Object.entries(ports)) await servers[kind]?.client(port, onMessage);
   const node = await createNode({ ...options, name, seeds: [seed] });
   const messages = node.channel("bench").subscribe();
   await messages.ready;
@@ -142,12 +125,13 @@ async function startServer(/** @type {string} */ kind) {
   await once(probe, "listening");
   const { port } = /** @type {import("node:net").AddressInfo} */ (probe.address());
   await once(probe.close(), "close");
-  const server = servers[kind === "node-redis" ? "redis" : kind] ?? process.exit(64);
+  const server = servers[kind];
+  if (!server) throw new Error(`--with: "${kind}" is none of ${Object.keys(servers).join(", ")}`);
   const child = spawn(...server.start(port), { stdio: "ignore" });
   process.on("exit", () => child.kill("SIGKILL"));
   for (let tries = 0; ; tries++) {
     try {
-      return { port, publish: await client(kind, port) };
+      return { port, publish: await server.client(port) };
     } catch (error) {
       if (tries === 100) throw error;
       await sleep(50);

@@ -4,6 +4,7 @@
  * Socket.IO broadcasts. Each item blocks the receiver for 5 ms, and a request has a time limit of 1 s. Needs `npm run build`.
  *
  *   node bench/overload.mjs [--seconds 20] [--times 1,2,10] [--ways requests,http,channel,socket.io] [--isolate]
+ *   node bench/overload.mjs --ratios [--seconds 20] [--runs 3]     requests and `node:http` in alternating runs, at tenfold load
  *
  * Further ways: `ring` for `ring.request`, and `async` for a handler that blocks after an `await`. Warnings go to stderr.
  */
@@ -16,7 +17,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
-import { median } from "./compare.mjs";
+import { median, medianRun } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -24,6 +25,8 @@ const { values } = parseArgs({
     times: { type: "string", default: "1,2,10" },
     ways: { type: "string", default: "requests,http,channel,socket.io" },
     isolate: { type: "boolean", default: false },
+    ratios: { type: "boolean", default: false },
+    runs: { type: "string", default: "3" },
     role: { type: "string" },
     seed: { type: "string" },
   },
@@ -137,7 +140,7 @@ async function probe(request) {
   return `${times.length} of ${PROBES}${times.length > 0 ? `, ${Math.round(median(times))} ms` : ""}`;
 }
 
-/** Measures and prints one row. @param {string} way */
+/** Measures one row, and sends its cells to the parent process. @param {string} way */
 async function send(way) {
   const { node, io, turns, report } = await member("sender");
   const receiver = start("--role", "receiver", "--seed", `${host}:${node.port}`);
@@ -188,41 +191,53 @@ async function send(way) {
   // A receiver that is still blocked reports no figures.
   const whole = (/** @type {number} */ figure) => (Number.isNaN(figure) ? "blocked" : Math.round(figure));
   const served = io || way === "channel" ? other?.delivered : answered;
-  const cells = [
-    way === "http" ? "`node:http`" : way,
-    `${values.times} ×`,
-    whole((100 * served * WORK_MS) / loadMs),
-    whole((100 * refused) / sent),
-    whole(Math.max(own.p99Ms, other?.p99Ms)),
-    whole(Math.max(own.longestMs, other?.longestMs)),
-    own.failed + (other?.failed ?? 0),
-    `${warnings.length} (${warnings.filter((text) => /\bports?\b/.test(text)).length})`,
-    whole(Math.max(own.megabytes, other?.megabytes)),
-    recovery,
-  ];
-  process.stdout.write(`| ${cells.join(" | ")} |\n`, () => process.exit());
+  const row = {
+    way: way === "http" ? "`node:http`" : way,
+    load: `${values.times} ×`,
+    "served, % of capacity": whole((100 * served * WORK_MS) / loadMs),
+    "refused, % of load": whole((100 * refused) / sent),
+    "turns, p99, ms": whole(Math.max(own.p99Ms, other?.p99Ms)),
+    "longest, ms": whole(Math.max(own.longestMs, other?.longestMs)),
+    "failed members": own.failed + (other?.failed ?? 0),
+    "warnings (about ports)": `${warnings.length} (${warnings.filter((text) => /\bports?\b/.test(text)).length})`,
+    "peak MB": whole(Math.max(own.megabytes, other?.megabytes)),
+    "answered 2 s later": recovery,
+  };
+  process.send?.(row, () => process.exit());
+}
+
+/** Returns the cells of one row by their column titles.
+ *  @param {string} way
+ *  @param {string} times
+ *  @returns {Promise<Record<string, string | number>>} */
+async function measure(way, times) {
+  const sender = start("--role", "sender", "--ways", way, "--times", times);
+  sender.on("exit", (code) => code === 0 || process.exit(1));
+  const [[row]] = await Promise.all([once(sender, "message"), once(sender, "exit")]);
+  return row;
+}
+
+async function printWays() {
+  const rows = [];
+  for (const way of values.ways.split(","))
+    for (const times of values.times.split(",")) rows.push(await measure(way, times));
+  const heads = Object.keys(rows[0] ?? {});
+  console.log(`| ${heads.join(" | ")} |\n| --- |${" ---: |".repeat(heads.length - 1)}`);
+  for (const row of rows) console.log(`| ${Object.values(row).join(" | ")} |`);
+}
+
+async function printRatios() {
+  const runs = [];
+  for (let i = 0; i < Number(values.runs); i++)
+    runs.push({ requests: await measure("requests", "10"), http: await measure("http", "10") });
+  console.log("| tenfold load | `node:http` | requests | ratio |\n| --- | ---: | ---: | ---: |");
+  for (const title of ["served, % of capacity", "turns, p99, ms", "peak MB"]) {
+    const { own, other, ratio } = medianRun(runs.map((run) => [Number(run.requests[title]), Number(run.http[title])]));
+    console.log(`| ${title} | ${other} | ${own} | ${ratio} |`);
+  }
 }
 
 if (values.role) {
   process.on("disconnect", () => process.exit());
   await (values.role === "sender" ? send : receive)(values.ways);
-} else {
-  const heads = [
-    "load",
-    "served, % of capacity",
-    "refused, % of load",
-    "turns, p99, ms",
-    "longest, ms",
-    "failed members",
-    "warnings (about ports)",
-    "peak MB",
-    "answered 2 s later",
-  ];
-  console.log(`| way | ${heads.join(" | ")} |\n| --- |${" ---: |".repeat(heads.length)}`);
-  for (const way of values.ways.split(",")) {
-    for (const times of values.times.split(",")) {
-      const [code] = await once(start("--role", "sender", "--ways", way, "--times", times), "exit");
-      if (code !== 0) process.exit(1);
-    }
-  }
-}
+} else await (values.ratios ? printRatios() : printWays());

@@ -4,7 +4,7 @@
  * a Redis of this run. With `--memory`: the heap of three members under 100,000 new clients a minute, for ten minutes of virtual time.
  * With `--leave`: the leave of a member with 500,000 keys, beside two other processes. Needs `npm run build`.
  *
- *   node bench/rate-limit.mjs [--runs 20] [--ms 300] [--redis /path/redis-server]
+ *   node bench/rate-limit.mjs [--runs 20] [--ms 300] [--encrypt] [--redis /path/redis-server]
  *   node --expose-gc bench/rate-limit.mjs --memory
  *   node bench/rate-limit.mjs --leave
  */
@@ -23,6 +23,7 @@ const { values } = parseArgs({
   options: {
     runs: { type: "string", default: "20" },
     ms: { type: "string", default: "300" },
+    encrypt: { type: "boolean", default: false },
     redis: { type: "string", default: "redis-server" },
     memory: { type: "boolean", default: false },
     leave: { type: "boolean", default: false },
@@ -30,6 +31,7 @@ const { values } = parseArgs({
     serve: { type: "string" },
   },
 });
+const keys = values.encrypt ? [Buffer.alloc(32, 1)] : [];
 const tags = { role: "web" };
 const portOf = (/** @type {import("node:net").Server} */ server) =>
   /** @type {import("node:net").AddressInfo} */ (server.address()).port;
@@ -43,7 +45,7 @@ async function serve(/** @type {{ name: string, seed: string, redisPort: number 
   const { createClient } = await import("redis");
   const redis = await createClient({ socket: { host: "127.0.0.1", port: redisPort } }).connect();
   redis.on("error", () => process.exit(1));
-  const node = await createNode({ name, bind: "127.0.0.1:0", seeds: [seed], tags });
+  const node = await createNode({ name, bind: "127.0.0.1:0", seeds: [seed], tags, keys });
   const stores = {
     redis: new RedisStore({ sendCommand: (...args) => redis.sendCommand(args) }),
     hearsay: expressStore(node, { tags }),
@@ -74,9 +76,10 @@ async function speed() {
     redis.on("exit", () => reject(new Error("Redis has ended")));
     redis.stdout.on("data", (text) => /Ready to accept/.test(text) && resolve(undefined));
   });
-  const seed = await createNode({ name: "seed", bind: "127.0.0.1:0" });
+  const seed = await createNode({ name: "seed", bind: "127.0.0.1:0", keys });
   const servers = ["a", "b", "c"].map((name) =>
     fork(fileURLToPath(import.meta.url), [
+      ...process.argv.slice(2),
       "--serve",
       JSON.stringify({ name, seed: `127.0.0.1:${seed.port}`, redisPort }),
     ]),

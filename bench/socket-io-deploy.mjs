@@ -1,11 +1,13 @@
 // @ts-check
 /**
- * A rolling deploy of three Socket.IO servers with connection state recovery: `hearsay/socket.io` with `routing: "rooms"`, then Redis'
+ * A rolling deploy of three Socket.IO servers with connection state recovery: `hearsay/socket.io` with `routing: "rooms"`, in turn with Redis'
  * streams adapter. Each WebSocket client is in its own room and in one for all. It gets a broadcast of 1 kB every second, and a private
  * event of 100 bytes from another server every ten seconds. Fails if a client of Hearsay does not recover with exactly its messages.
  * Needs `redis-server` and `npm run build`.
  *
- *   node bench/socket-io-deploy.mjs [--clients 3000] [--seconds 180]
+ *   node bench/socket-io-deploy.mjs [--clients 300] [--seconds 10] [--runs 3]
+ *
+ * `--seconds` is the time of traffic before the deploy. Each cell is the median of the runs.
  */
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -16,11 +18,13 @@ import { parseArgs } from "node:util";
 import { createClient } from "redis";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
+import { median } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
-    clients: { type: "string", default: "3000" },
-    seconds: { type: "string", default: "180" },
+    clients: { type: "string", default: "300" },
+    seconds: { type: "string", default: "10" },
+    runs: { type: "string", default: "3" },
     serve: { type: "string" },
     peer: { type: "string" },
   },
@@ -189,7 +193,7 @@ async function measure(kind, redisAddress, redisBytes = async () => 0) {
   return {
     recovered: recovered.length,
     exact: recovered.filter(({ due, wrong }) => due.size + wrong === 0).length,
-    megabytes: Math.max(...stops.map((stop) => stop.megabytes)).toFixed(1),
+    megabytes: Number(Math.max(...stops.map((stop) => stop.megabytes)).toFixed(1)),
     closeMs: Math.round(Math.max(...stops.map((stop) => stop.closeMs))),
     backMs: Math.round(Math.max(...stops.map((stop) => stop.backMs))),
   };
@@ -201,11 +205,17 @@ async function compare() {
   const store = spawn("redis-server", ["--bind", "127.0.0.1", "--port", `${port}`, "--save", ""], { stdio: "ignore" });
   process.on("exit", () => store.kill()).on("SIGTERM", () => process.exit(1));
   const redis = await redisClient(`127.0.0.1:${port}`);
-  const own = await measure("hearsay");
-  const other = await measure("streams", `127.0.0.1:${port}`, async () => {
+  const redisBytes = async () => {
     const counts = [...(await redis.info("stats")).matchAll(/total_net_(?:in|out)put_bytes:(\d+)/g)];
     return counts.reduce((sum, match) => sum + Number(match[1]), 0);
-  });
+  };
+  const own = [];
+  const other = [];
+  for (let i = 0; i < Number(values.runs); i++) {
+    own.push(await measure("hearsay"));
+    other.push(await measure("streams", `127.0.0.1:${port}`, redisBytes));
+    await redis.flushAll();
+  }
 
   console.log("| | Redis streams adapter | Hearsay |\n| --- | ---: | ---: |");
   for (const [field, title] of /** @type {const} */ ([
@@ -214,9 +224,11 @@ async function compare() {
     ["megabytes", "traffic of all servers until the clients are back, MB per 1,000 sessions, worst stop"],
     ["closeMs", "hand-over in `io.close()`, ms per 1,000 sessions, worst stop"],
     ["backMs", "time until all clients are back, with their reconnection delay, ms, worst stop"],
-  ]))
-    console.log(`| ${title} | ${other[field].toLocaleString("en")} | ${own[field].toLocaleString("en")} |`);
-  process.exit(own.exact === Number(values.clients) ? 0 : 1);
+  ])) {
+    const cells = [other, own].map((runs) => median(runs.map((run) => run[field])).toLocaleString("en"));
+    console.log(`| ${title} | ${cells.join(" | ")} |`);
+  }
+  process.exit(own.every(({ exact }) => exact === Number(values.clients)) ? 0 : 1);
 }
 
 await (values.serve ? runServer() : compare());

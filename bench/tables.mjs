@@ -47,45 +47,18 @@ function figures(name) {
 }
 
 function headline() {
-  const lines = headlines.flatMap((entry) => {
-    const pairs = entry.parts.flatMap((part) => pairsOf(part, entry));
-    if (pairs.length === 0) return [];
-    const figures = range(
-      pairs.map(({ own }) => own),
-      0,
-    );
-    if (entry.other === undefined) return [[entry.title, figures, ""]];
-    const ratios = range(
-      pairs.map(({ own, other }) => own / other),
-      2,
-    );
-    return [[entry.title, figures, `${ratios} × ${entry.program ?? entry.other}`]];
-  });
-  return table([["Measure", "Hearsay", "Ratio"], ["---", "---:", "---"], ...lines]);
+  return table([["Measure", "Hearsay", "Ratio"], ["---", "---:", "---"], ...headlines.map(headlineRow)]);
 }
 
-/** Hearsay's figure and the other program's, for each matching row of a part.
- *  @param {string} part
- *  @param {(typeof headlines)[number]} entry */
-function pairsOf(part, { rows, load, ours, other = ours }) {
+/** @param {(typeof headlines)[number]} entry */
+function headlineRow({ title, part, row, ours, other, program = other }) {
   const lines = saved(part)?.tables[0];
-  if (!lines) return [];
+  if (!lines) return [title, "no current result", ""];
   const [heads = [], ...body] = lines.map(cellsOf);
-  const figure = (/** @type {string[]} */ cells, /** @type {string} */ column) =>
-    Number(cells[heads.findIndex((head) => head.toLowerCase() === column.toLowerCase())]);
-  const pairs = body
-    .filter(([first = "", second]) => rows.test(first) && (load === undefined || second === load))
-    .map((cells) => ({ own: figure(cells, ours), other: figure(cells, other) }));
-  if (pairs.length > 0 && pairs.every((pair) => pair.own > 0 && pair.other > 0)) return pairs;
-  throw new Error(`bench/results/${part}.json has no row ${rows} with "${ours}" and "${other}": see bench/parts.mjs`);
-}
-
-/** The lowest and the highest value, or one value if both are equal.
- *  @param {number[]} values
- *  @param {number} digits */
-function range(values, digits) {
-  const ends = [Math.min(...values), Math.max(...values)].map((value) => grouped(value.toFixed(digits)));
-  return [...new Set(ends)].join("–");
+  const cells = body.find(([first]) => first === row) ?? [];
+  const [own, theirs] = [ours, other].map((column) => Number(cells[heads.indexOf(column)]));
+  if (own && theirs) return [title, own.toFixed(0), `${(own / theirs).toFixed(2)} × ${program}`];
+  throw new Error(`bench/results/${part}.json has no row "${row}" with "${ours}" and "${other}": see bench/parts.mjs`);
 }
 
 /** @param {string} line */
